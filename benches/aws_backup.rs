@@ -41,20 +41,14 @@ fn by_jobs(model: &mut Model) {
 fn round_trips(criterion: &mut Criterion<CpuTime>) {
     let mut group = criterion.benchmark_group("backup and restore");
     group.sampling_mode(SamplingMode::Flat);
-    for (name, round_trip) in [
-        ("DynamoDB", by_dynamodb as fn(&mut Model)),
-        ("AWS Backup", by_jobs),
-    ] {
+    for (name, round_trip) in [("DynamoDB", by_dynamodb as fn(&mut Model)), ("AWS Backup", by_jobs)] {
         let mut model = Model::with_items(ITEMS).expect("the table is filled");
         let vault = json!({"BackupVaultName": "bench"});
         call(&mut model, "AWSBackup.CreateBackupVault", &vault);
         let (model, has_copy) = (RefCell::new(model), Cell::new(false));
         let remove_copy = || {
             if has_copy.replace(true) {
-                model
-                    .borrow_mut()
-                    .remove_table(COPY, ITEMS)
-                    .expect("the copy is deleted");
+                model.borrow_mut().remove_table(COPY, ITEMS).expect("the copy is deleted");
             }
         };
         let restore = |()| {

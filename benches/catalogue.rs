@@ -1,5 +1,5 @@
-//! Runs all conformance test cases against the reference model: in process, with a new model for each case, and over HTTP, as
-//! `lookback check` does. Starting the server is measured; reading the case files (the corpus) is not.
+//! Runs all conformance test cases against the reference model: in process, with a new model for each case, and over
+//! HTTP, as `lookback check` does. Starting the server is measured; reading the case files (the corpus) is not.
 //!
 //! The benchmark stops if a case fails.
 
@@ -49,19 +49,12 @@ async fn over_http(cases: &[&Case]) {
 }
 
 /// Runs the cases sequentially, because they move the server's clock.
-async fn assert_all_pass(
-    target: impl Fn() -> Arc<dyn Target> + Send + Sync + 'static,
-    cases: &[&Case],
-) {
+async fn assert_all_pass(target: impl Fn() -> Arc<dyn Target> + Send + Sync + 'static, cases: &[&Case]) {
     // One job, and no callback for results.
     let runs = judge_many(target, cases, 1, &Options::new(), |_| {}).await;
     let runs = runs.expect("the target answers");
     let failed = |run: &&CaseResult| run.verdict == Verdict::Fail;
-    let failed: Vec<&str> = runs
-        .iter()
-        .filter(failed)
-        .map(|run| run.id.as_str())
-        .collect();
+    let failed: Vec<&str> = runs.iter().filter(failed).map(|run| run.id.as_str()).collect();
     assert!(failed.is_empty(), "failed: {}", failed.join(", "));
 }
 

@@ -34,9 +34,7 @@ fn backups(criterion: &mut Criterion<CpuTime>) {
                 },
                 |request| {
                     let response = model.borrow_mut().apply(request);
-                    created
-                        .borrow_mut()
-                        .push(response.expect("the request is good"));
+                    created.borrow_mut().push(response.expect("the request is good"));
                 },
                 BATCH,
             );

@@ -20,10 +20,7 @@ const UPDATE: &str = "SET Price = Price + :year, InStock = :year REMOVE Notes";
 
 fn expressions(criterion: &mut Criterion<CpuTime>) {
     let names = BTreeMap::from([("#y".to_owned(), "Year".to_owned())]);
-    let values = BTreeMap::from([(
-        ":year".to_owned(),
-        AttributeValue::N(Number::from(1_960_i64)),
-    )]);
+    let values = BTreeMap::from([(":year".to_owned(), AttributeValue::N(Number::from(1_960_i64)))]);
     let album = item_from_wire(item(7)).expect("an item");
     let placeholders = || Placeholders::new(Some(&names), Some(&values)).expect("placeholders");
     let mut group = criterion.benchmark_group("condition of two clauses");

@@ -1,21 +1,17 @@
-//! Parses, streams, serialises and computes statistics of histories (logs of calls and responses, one JSON entry per line)
-//! with 10 thousand to 1 million calls.
+//! Parses, streams, serialises and computes statistics of histories (logs of calls and responses, one JSON entry per
+//! line) with 10 thousand to 1 million calls.
 //!
-//! Half the calls are PutItem and half GetItem; every thousandth is a backup of a hundred items. A line has about a hundred
-//! bytes, because short lines are the slow case. Dropping the parsed history is not measured.
+//! Half the calls are PutItem and half GetItem; every thousandth is a backup of a hundred items. A line has about a
+//! hundred bytes, because short lines are the slow case. Dropping the parsed history is not measured.
 
 #![allow(clippy::expect_used)] // A bench may panic.
 
 use std::hint::black_box;
 use std::time::Duration;
 
-use criterion::{
-    BatchSize, BenchmarkId, Criterion, SamplingMode, Throughput, criterion_group, criterion_main,
-};
+use criterion::{BatchSize, BenchmarkId, Criterion, SamplingMode, Throughput, criterion_group, criterion_main};
 use lookback_benches::CpuTime;
-use lookback_checker::history::{
-    Artefact, Call, End, Entry, Header, History, Reader, Return, Stats, read, to_lines,
-};
+use lookback_checker::history::{Artefact, Call, End, Entry, Header, History, Reader, Return, Stats, read, to_lines};
 use serde_json::value::RawValue;
 
 /// How many calls a history has.
@@ -35,11 +31,7 @@ fn history_parse(criterion: &mut Criterion<CpuTime>) {
         group.sampling_mode(SamplingMode::Flat);
         group.throughput(Throughput::Bytes(lines.len() as u64));
         group.bench_function(BenchmarkId::new("read", calls), |bencher| {
-            bencher.iter_batched(
-                || (),
-                |()| read(&lines).expect("the history is sound"),
-                BatchSize::PerIteration,
-            );
+            bencher.iter_batched(|| (), |()| read(&lines).expect("the history is sound"), BatchSize::PerIteration);
         });
         group.bench_function(BenchmarkId::new("stream", calls), |bencher| {
             bencher.iter(|| stream(&lines));
@@ -69,11 +61,7 @@ fn stream(lines: &[u8]) -> u64 {
 /// Generates a history with this many calls.
 fn history(calls: u64) -> History {
     let mut history = History {
-        header: Header {
-            version: 1,
-            target: Some("a bench".to_owned()),
-            ..Header::default()
-        },
+        header: Header { version: 1, target: Some("a bench".to_owned()), ..Header::default() },
         ..History::default()
     };
     let mut at_us = 0;
@@ -85,19 +73,14 @@ fn history(calls: u64) -> History {
             999 => (
                 "CreateBackup",
                 r#"{"TableName":"music","BackupName":"nightly"}"#.to_owned(),
-                r#"{"BackupDetails":{"BackupStatus":"CREATING","BackupCreationDateTime":1.5}}"#
-                    .to_owned(),
+                r#"{"BackupDetails":{"BackupStatus":"CREATING","BackupCreationDateTime":1.5}}"#.to_owned(),
             ),
-            even if even % 2 == 0 => (
-                "PutItem",
-                format!(r#"{{"TableName":"music","Item":{}}}"#, item(key, id)),
-                "{}".to_owned(),
-            ),
+            even if even % 2 == 0 => {
+                ("PutItem", format!(r#"{{"TableName":"music","Item":{}}}"#, item(key, id)), "{}".to_owned())
+            }
             _ => (
                 "GetItem",
-                format!(
-                    r#"{{"TableName":"music","Key":{{"pk":{{"S":"album-{key}"}}}},"ConsistentRead":true}}"#
-                ),
+                format!(r#"{{"TableName":"music","Key":{{"pk":{{"S":"album-{key}"}}}},"ConsistentRead":true}}"#),
                 format!(r#"{{"Item":{}}}"#, item(key, id)),
             ),
         };

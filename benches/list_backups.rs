@@ -1,7 +1,7 @@
 //! ListBackups among 100 and among 100,000 backups. A page's cost should depend only on its size.
 //!
-//! Most backups are of one table; a hundred, spread over the whole time, are of another, and one is a SYSTEM backup. Each
-//! benchmark's name includes the number of backups on its page.
+//! Most backups are of one table; a hundred, spread over the whole time, are of another, and one is a SYSTEM backup.
+//! Each benchmark's name includes the number of backups on its page.
 
 #![allow(clippy::expect_used, clippy::panic)] // A bench may panic.
 
@@ -62,16 +62,12 @@ impl Fixture {
             created_backups.push((arn, model.now_us()));
         }
         model.advance_one_minute();
-        Self {
-            model,
-            created_backups,
-        }
+        Self { model, created_backups }
     }
 
     /// The ARN and creation time of the backup at this percentile.
     fn at_percentile(&self, percent: usize) -> (String, Timestamp) {
-        let index =
-            (self.created_backups.len() * percent / 100).min(self.created_backups.len() - 1);
+        let index = (self.created_backups.len() * percent / 100).min(self.created_backups.len() - 1);
         self.at_index(index)
     }
 
@@ -84,25 +80,12 @@ impl Fixture {
     /// The requests to measure, each with its benchmark name.
     fn pages(&self) -> Vec<(&'static str, ListBackupsInput)> {
         let all = ListBackupsInput::default;
-        let of_table = |table: &str| ListBackupsInput {
-            table_name: Some(table.to_owned()),
-            ..all()
-        };
-        let after = |arn: &String, input| ListBackupsInput {
-            exclusive_start_backup_arn: Some(arn.clone()),
-            ..input
-        };
-        let within = |from, to, input| ListBackupsInput {
-            time_range_lower_bound: from,
-            time_range_upper_bound: to,
-            ..input
-        };
-        let system_backups = ListBackupsInput {
-            backup_type: Some("SYSTEM".to_owned()),
-            ..all()
-        };
-        let ((_, first_time), (middle, middle_time)) =
-            (self.at_percentile(0), self.at_percentile(50));
+        let of_table = |table: &str| ListBackupsInput { table_name: Some(table.to_owned()), ..all() };
+        let after = |arn: &String, input| ListBackupsInput { exclusive_start_backup_arn: Some(arn.clone()), ..input };
+        let within =
+            |from, to, input| ListBackupsInput { time_range_lower_bound: from, time_range_upper_bound: to, ..input };
+        let system_backups = ListBackupsInput { backup_type: Some("SYSTEM".to_owned()), ..all() };
+        let ((_, first_time), (middle, middle_time)) = (self.at_percentile(0), self.at_percentile(50));
         let later_time = Timestamp(middle_time.0 + 50 * INTERVAL_US);
         let bounded = within(Some(middle_time), Some(later_time), of_table(TABLE));
         // Far enough from the end for a nearly full page.
@@ -112,10 +95,7 @@ impl Fixture {
             ("middle", after(&middle, all())),
             ("last", after(&last, all())),
             ("first of a table with many", of_table(TABLE)),
-            (
-                "middle of a table with many",
-                after(&middle, of_table(TABLE)),
-            ),
+            ("middle of a table with many", after(&middle, of_table(TABLE))),
             ("of a table with few", of_table(OTHER_TABLE)),
             ("from a time on", within(Some(middle_time), None, all())),
             ("up to a time", within(None, Some(first_time), all())),

@@ -1,4 +1,5 @@
-//! Items for the export benchmark: 400 bytes as DynamoDB counts them, with text that gzip compresses three to five times.
+//! Items for the export benchmark: 400 bytes as DynamoDB counts them, with text that gzip compresses three to five
+//! times.
 
 use lookback_protocol::wire::{WireItem, WireValue};
 use oorandom::Rand32;
@@ -27,19 +28,10 @@ pub fn exported_item(number: u32) -> WireItem {
     let mut item = key(number);
     item.extend([
         ("Artist".to_owned(), WireValue::S(artist)),
-        (
-            "InStock".to_owned(),
-            WireValue::Bool(!number.is_multiple_of(3)),
-        ),
+        ("InStock".to_owned(), WireValue::Bool(!number.is_multiple_of(3))),
         ("Notes".to_owned(), WireValue::S(notes)),
-        (
-            "Price".to_owned(),
-            WireValue::N(format!("{}.95", 10 + number % 80)),
-        ),
-        (
-            "Year".to_owned(),
-            WireValue::N(format!("{}", 1901 + number % 99)),
-        ),
+        ("Price".to_owned(), WireValue::N(format!("{}.95", 10 + number % 80))),
+        ("Year".to_owned(), WireValue::N(format!("{}", 1901 + number % 99))),
     ]);
     item
 }

@@ -15,10 +15,7 @@ pub struct Figures {
 impl Figures {
     /// An empty report. `binary_name` also names the JSON file.
     pub fn of(binary_name: &str) -> Self {
-        Self {
-            binary_name: binary_name.to_owned(),
-            figures: Map::new(),
-        }
+        Self { binary_name: binary_name.to_owned(), figures: Map::new() }
     }
 
     /// Adds a measurement: a number, or a JSON array of rows.
@@ -34,17 +31,11 @@ impl Figures {
         println!("{line}");
         let exe = env::current_exe()?;
         // <target>/<profile>/<binary>
-        let target = exe
-            .ancestors()
-            .nth(2)
-            .ok_or("the binary is in no target directory")?;
+        let target = exe.ancestors().nth(2).ok_or("the binary is in no target directory")?;
         let folder = target.join("figures");
         fs::create_dir_all(&folder)?;
         let text = serde_json::to_string_pretty(&self.figures)?;
-        fs::write(
-            folder.join(format!("{}.json", self.binary_name)),
-            text + "\n",
-        )?;
+        fs::write(folder.join(format!("{}.json", self.binary_name)), text + "\n")?;
         Ok(())
     }
 }

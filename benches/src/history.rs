@@ -53,10 +53,7 @@ pub struct HistorySpec {
 impl HistorySpec {
     /// The header (first line) of every generated history.
     pub fn header() -> Header {
-        Header {
-            version: 1,
-            ..Header::default()
-        }
+        Header { version: 1, ..Header::default() }
     }
 
     /// Passes each entry after the header to `emit`, in time order.
@@ -93,12 +90,7 @@ mod tests {
     fn applied_rule_counts(kind: WorkloadKind) -> Vec<(Rule, u64)> {
         let contract = Contract::dynamodb();
         let mut builder = Builder::new(HistorySpec::header(), contract.in_place_kinds());
-        let spec = HistorySpec {
-            kind,
-            calls: 6_000,
-            keys: 50,
-            backups: 2,
-        };
+        let spec = HistorySpec { kind, calls: 6_000, keys: 50, backups: 2 };
         spec.generate(|entry| builder.push(&entry)).unwrap();
         let trace = builder.finish();
         let unchecked_entries = &trace.unread;
@@ -111,21 +103,13 @@ mod tests {
 
     #[test]
     fn a_plain_history_passes() {
-        assert_eq!(
-            applied_rule_counts(WorkloadKind::Plain),
-            [(Rule::ItemOrder, 50)]
-        );
+        assert_eq!(applied_rule_counts(WorkloadKind::Plain), [(Rule::ItemOrder, 50)]);
     }
 
     #[test]
     fn a_mixed_history_passes_and_exercises_multi_item_rules() {
         let rules = applied_rule_counts(WorkloadKind::Mixed);
-        let transaction_rule = rules
-            .iter()
-            .find(|(rule, _)| *rule == Rule::TransactionInstant);
-        assert!(
-            transaction_rule.is_some_and(|(_, count)| *count > 100),
-            "{rules:?}"
-        );
+        let transaction_rule = rules.iter().find(|(rule, _)| *rule == Rule::TransactionInstant);
+        assert!(transaction_rule.is_some_and(|(_, count)| *count > 100), "{rules:?}");
     }
 }

@@ -22,10 +22,7 @@ pub fn item(number: u32) -> WireItem {
         ("InStock", WireValue::Bool(true)),
         ("Notes", WireValue::S(notes(number))),
         ("Price", WireValue::N("19.95".to_owned())),
-        (
-            TITLE_ATTRIBUTE,
-            WireValue::S(format!("Recordings, volume {number:010}")),
-        ),
+        (TITLE_ATTRIBUTE, WireValue::S(format!("Recordings, volume {number:010}"))),
         ("Year", WireValue::N("1959".to_owned())),
     ];
     let mut item = key(number);
@@ -39,10 +36,7 @@ pub fn key(number: u32) -> WireItem {
 }
 
 fn to_wire_item<const N: usize>(attributes: [(&str, WireValue); N]) -> WireItem {
-    attributes
-        .into_iter()
-        .map(|(name, value)| (name.to_owned(), value))
-        .collect()
+    attributes.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
 /// A text that differs from item to item.

@@ -1,7 +1,7 @@
 //! Shared benchmark fixtures: a [`Model`] with a filled table, [`request`] builders, and generated histories.
 //!
-//! Each benchmark is one file: a Criterion bench in the parent folder, or a binary under `bin` if its setup is too slow for many
-//! samples or it does not measure time. `docs/CONTRIBUTING.md` lists the commands.
+//! Each benchmark is one file: a Criterion bench in the parent folder, or a binary under `bin` if its setup is too slow
+//! for many samples or it does not measure time. `docs/CONTRIBUTING.md` lists the commands.
 
 mod cpu_time;
 mod exported;

@@ -11,7 +11,8 @@ pub fn resident_bytes() -> Result<u64, Box<dyn Error>> {
     status_bytes("VmRSS:")
 }
 
-/// The most resident memory that this process has had since it started or last called [`reset_peak`], in bytes, exact to a page.
+/// The most resident memory that this process has had since it started or last called [`reset_peak`], in bytes, exact
+/// to a page.
 ///
 /// # Errors
 /// There is no /proc/self/status, or no `VmHWM` in it.

@@ -8,9 +8,7 @@ use lookback_protocol::wire::{Request, Response};
 use lookback_reference::{Answer, Caller, Service, Settings};
 use serde_json::Value;
 
-use crate::request::{
-    TABLE, create_backup, create_table, delete_backup, delete_table, get_item, put_item, restore,
-};
+use crate::request::{TABLE, create_backup, create_table, delete_backup, delete_table, get_item, put_item, restore};
 
 /// The initial time: 2025-01-01, in microseconds since the Unix epoch.
 const BEGIN_US: i64 = 1_735_689_600 * SECOND_US;
@@ -66,8 +64,7 @@ impl Model {
     /// Executes a JSON request and returns the JSON response. `target` is the X-Amz-Target header.
     pub fn answer(&mut self, target: &str, body: &[u8]) -> Answer {
         self.now_us += 1;
-        self.service
-            .answer(self.now_us, &self.caller, Some(target), body)
+        self.service.answer(self.now_us, &self.caller, Some(target), body)
     }
 
     /// Like [`Self::answer`], with parsed JSON. The body of a rejection is the error.
@@ -145,18 +142,10 @@ impl Model {
 /// InternalServerError: the response has none.
 pub fn backup_arn(response: &Response) -> Result<String, ServiceError> {
     let arn = match response {
-        Response::CreateBackup(output) => output
-            .backup_details
-            .as_ref()
-            .map(|details| details.backup_arn.clone()),
+        Response::CreateBackup(output) => output.backup_details.as_ref().map(|details| details.backup_arn.clone()),
         _ => None,
     };
-    arn.ok_or_else(|| {
-        ServiceError::new(
-            ErrorCode::InternalServerError,
-            "CreateBackup answered without an ARN",
-        )
-    })
+    arn.ok_or_else(|| ServiceError::new(ErrorCode::InternalServerError, "CreateBackup answered without an ARN"))
 }
 
 #[cfg(test)]

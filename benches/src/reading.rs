@@ -1,4 +1,5 @@
-//! Builds Scan and Query requests for a table whose items all share one partition key value, and TransactWriteItems requests.
+//! Builds Scan and Query requests for a table whose items all share one partition key value, and TransactWriteItems
+//! requests.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -57,11 +58,7 @@ fn partition_key_value() -> WireValue {
 pub fn put_in_collection(number: u32) -> Request {
     let mut item = item(number);
     item.insert(PARTITION_ATTRIBUTE.to_owned(), partition_key_value());
-    Request::from(PutItemInput {
-        table_name: COLLECTION_TABLE.to_owned(),
-        item,
-        ..PutItemInput::default()
-    })
+    Request::from(PutItemInput { table_name: COLLECTION_TABLE.to_owned(), item, ..PutItemInput::default() })
 }
 
 /// The first page of a Scan of the table of [`create_collection_table`].

@@ -30,11 +30,7 @@ impl RegisterCall {
             // The earliest and latest instants at which it can have taken effect.
             lo_us: self.call_us,
             hi_us: self.return_us,
-            effect: if self.writes {
-                Effect::Writes(self.value)
-            } else {
-                Effect::Sees(self.value)
-            },
+            effect: if self.writes { Effect::Writes(self.value) } else { Effect::Sees(self.value) },
             // The call was acknowledged, so it certainly took effect.
             must: true,
         }
@@ -44,9 +40,7 @@ impl RegisterCall {
 /// The fields in order, separated by commas.
 impl fmt::Display for RegisterCall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self {
-            key, client, value, ..
-        } = self;
+        let Self { key, client, value, .. } = self;
         let writes = u8::from(self.writes);
         let (call_us, return_us) = (self.call_us, self.return_us);
         write!(f, "{key},{client},{writes},{value},{call_us},{return_us}")
@@ -75,8 +69,7 @@ impl FromStr for RegisterCall {
 /// Generates a linearizable history of one key, sorted by start time. About half the calls write, each a unique value.
 pub fn calls_of_key(key: u32, calls: u32, clients: u32) -> Vec<RegisterCall> {
     let mut rng = Rand64::new(u128::from(key));
-    let mut random_between =
-        |from: i64, to: i64| from + rng.rand_range(0..(to - from) as u64) as i64;
+    let mut random_between = |from: i64, to: i64| from + rng.rand_range(0..(to - from) as u64) as i64;
     let mut now_us = vec![0_i64; clients as usize];
     let mut by_effect_time: Vec<(i64, RegisterCall)> = Vec::with_capacity(calls as usize);
     for index in 0..calls {
@@ -87,14 +80,8 @@ pub fn calls_of_key(key: u32, calls: u32, clients: u32) -> Vec<RegisterCall> {
         let call_us = *now_us + random_between(1, 100);
         let return_us = call_us + random_between(10, 100);
         *now_us = return_us;
-        let call = RegisterCall {
-            key,
-            client,
-            writes: random_between(0, 2) == 0,
-            value: index + 1,
-            call_us,
-            return_us,
-        };
+        let call =
+            RegisterCall { key, client, writes: random_between(0, 2) == 0, value: index + 1, call_us, return_us };
         by_effect_time.push((random_between(call_us + 1, return_us), call));
     }
     by_effect_time.sort_by_key(|(effect_us, _)| *effect_us);
@@ -155,11 +142,7 @@ mod tests {
         for client in 0..4 {
             let client_calls = calls.iter().filter(|call| call.client == client);
             let client_calls: Vec<_> = client_calls.collect();
-            assert!(
-                client_calls
-                    .windows(2)
-                    .all(|pair| pair[0].return_us <= pair[1].call_us)
-            );
+            assert!(client_calls.windows(2).all(|pair| pair[0].return_us <= pair[1].call_us));
         }
     }
 

@@ -2,14 +2,10 @@
 
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::backup::{CreateBackupInput, DeleteBackupInput};
-use lookback_protocol::wire::continuous_backups::{
-    PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
-};
+use lookback_protocol::wire::continuous_backups::{PointInTimeRecoverySpecification, UpdateContinuousBackupsInput};
 use lookback_protocol::wire::item::{GetItemInput, PutItemInput};
 use lookback_protocol::wire::restore::RestoreTableFromBackupInput;
-use lookback_protocol::wire::table::{
-    AttributeDefinition, CreateTableInput, DeleteTableInput, KeySchemaElement,
-};
+use lookback_protocol::wire::table::{AttributeDefinition, CreateTableInput, DeleteTableInput, KeySchemaElement};
 
 use crate::item::{HASH_ATTRIBUTE, item, key};
 
@@ -27,10 +23,8 @@ pub(crate) fn create_table_with_keys(table: &str, keys: &[(&str, &str)]) -> Requ
         attribute_name: name.to_owned(),
         attribute_type: "S".to_owned(),
     };
-    let element = |&(name, role): &(&str, &str)| KeySchemaElement {
-        attribute_name: name.to_owned(),
-        key_type: role.to_owned(),
-    };
+    let element =
+        |&(name, role): &(&str, &str)| KeySchemaElement { attribute_name: name.to_owned(), key_type: role.to_owned() };
     Request::from(CreateTableInput {
         table_name: table.to_owned(),
         attribute_definitions: Some(keys.iter().map(definition).collect()),
@@ -42,20 +36,12 @@ pub(crate) fn create_table_with_keys(table: &str, keys: &[(&str, &str)]) -> Requ
 
 /// PutItem of the item with this number.
 pub fn put_item(number: u32) -> Request {
-    Request::from(PutItemInput {
-        table_name: TABLE.to_owned(),
-        item: item(number),
-        ..PutItemInput::default()
-    })
+    Request::from(PutItemInput { table_name: TABLE.to_owned(), item: item(number), ..PutItemInput::default() })
 }
 
 /// GetItem of the item with this number.
 pub fn get_item(number: u32) -> Request {
-    Request::from(GetItemInput {
-        table_name: TABLE.to_owned(),
-        key: key(number),
-        ..GetItemInput::default()
-    })
+    Request::from(GetItemInput { table_name: TABLE.to_owned(), key: key(number), ..GetItemInput::default() })
 }
 
 /// CreateBackup of [`TABLE`].
@@ -65,17 +51,12 @@ pub fn create_backup() -> Request {
 
 /// CreateBackup of a table.
 pub fn create_backup_of(table: &str) -> Request {
-    Request::from(CreateBackupInput {
-        table_name: table.to_owned(),
-        backup_name: "Nightly".to_owned(),
-    })
+    Request::from(CreateBackupInput { table_name: table.to_owned(), backup_name: "Nightly".to_owned() })
 }
 
 /// DeleteBackup.
 pub fn delete_backup(backup_arn: &str) -> Request {
-    Request::from(DeleteBackupInput {
-        backup_arn: backup_arn.to_owned(),
-    })
+    Request::from(DeleteBackupInput { backup_arn: backup_arn.to_owned() })
 }
 
 /// RestoreTableFromBackup into a new table.
@@ -105,9 +86,7 @@ pub fn set_recovery_of(table: &str, period_days: Option<i32>) -> Request {
 
 /// DeleteTable.
 pub fn delete_table(table: &str) -> Request {
-    Request::from(DeleteTableInput {
-        table_name: table.to_owned(),
-    })
+    Request::from(DeleteTableInput { table_name: table.to_owned() })
 }
 
 /// Deterministic pseudo-random item numbers, which defeat CPU caches.
@@ -124,10 +103,7 @@ impl RandomItemNumbers {
 
     /// The next number: a step of a linear congruential generator (Knuth's MMIX constants), upper bits scaled.
     pub fn next_number(&mut self) -> u32 {
-        self.state = self
-            .state
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
+        self.state = self.state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         let scaled = (self.state >> 32) * u64::from(self.items);
         (scaled >> 32) as u32
     }

@@ -1,8 +1,8 @@
 //! The command `lookback`.
 //!
-//! Exit statuses: 0 nothing unexpected, 1 unexpected verdicts, 2 usage or setup error, 3 an expected verdict is missing, 130
-//! interrupted. `history`, `soak`, `explore` and `verify-export` document their own; `simulate`
-//! returns the exit status of the program `lookback-simulate`.
+//! Exit statuses: 0 nothing unexpected, 1 unexpected verdicts, 2 usage or setup error, 3 an expected verdict is
+//! missing, 130 interrupted. `history`, `soak`, `explore` and `verify-export` document their own; `simulate` returns
+//! the exit status of the program `lookback-simulate`.
 
 pub mod args;
 mod level_soak;
@@ -25,9 +25,7 @@ use lookback_check::cli::{cases, check, clauses, compare, table, triage};
 use lookback_check::report;
 use lookback_client::environment::Environment;
 use lookback_command::{CommandError, INTERRUPTED};
-use lookback_command::{
-    log, log_verbosely, print, print_diagnostic, report_error, report_usage_error,
-};
+use lookback_command::{log, log_verbosely, print, print_diagnostic, report_error, report_usage_error};
 use lookback_drill::cli as drill;
 use lookback_explore::cli as explore;
 use lookback_history as history;
@@ -54,17 +52,12 @@ fn parse_and_run() -> Result<ExitCode, clap::Error> {
     let parsed = parser.try_get_matches_from_mut(std::env::args_os());
     let mut matches = parsed.map_err(|error| remedy::with_remedy(error, &parser, &words))?;
     let begun = lookback_command::begin_run(&parser, &matches);
-    if let Err(error) =
-        begun.and_then(|()| lookback_command::modes::check(modes::MODES, &parser, &matches))
-    {
+    if let Err(error) = begun.and_then(|()| lookback_command::modes::check(modes::MODES, &parser, &matches)) {
         return Ok(report_error(&error));
     }
-    let options = matches
-        .subcommand()
-        .map_or(&matches, |(_, options)| options);
+    let options = matches.subcommand().map_or(&matches, |(_, options)| options);
     if let Ok(Some(mut regions)) = options.try_get_raw("region")
-        && let Some(warning) =
-            regions.find_map(|it| connection::region_warning("--region", it.to_str()?))
+        && let Some(warning) = regions.find_map(|it| connection::region_warning("--region", it.to_str()?))
     {
         lookback_command::warn(&warning);
     }
@@ -83,10 +76,7 @@ fn parse_and_run() -> Result<ExitCode, clap::Error> {
 }
 
 fn block_on(command: impl Future<Output = ExitCode>) -> ExitCode {
-    match tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()
-    {
+    match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
         Ok(runtime) => catch_unwind(AssertUnwindSafe(|| runtime.block_on(command)))
             .unwrap_or_else(|_| report_error(&CommandError::internal(None))),
         Err(error) => report_error(&CommandError(format!("cannot start: {error}"))),
@@ -95,9 +85,7 @@ fn block_on(command: impl Future<Output = ExitCode>) -> ExitCode {
 
 /// Completes the connection options with defaults and with settings from the environment.
 async fn resolve_connection(connection: &mut At, aws: &AwsArgs) -> Result<(), CommandError> {
-    connection
-        .resolve_defaults(aws.aws, aws.profile_name.as_deref())
-        .await
+    connection.resolve_defaults(aws.aws, aws.profile_name.as_deref()).await
 }
 
 /// Loads the CA bundle that the environment names, if any of `urls` uses TLS.
@@ -108,8 +96,8 @@ async fn load_ca_bundle_for(urls: impl IntoIterator<Item = &String>) -> Result<(
 
 /// Runs a parsed command line.
 pub async fn run(mut cli: Cli) -> ExitCode {
-    // Only `serve` logs at INFO, which shows why an import failed. Elsewhere that is noise: test cases send broken imports
-    // on purpose.
+    // Only `serve` logs at INFO, which shows why an import failed. Elsewhere that is noise: test cases send broken
+    // imports on purpose.
     log(match cli.command {
         Command::Serve(_) => Level::INFO,
         _ => Level::WARN,

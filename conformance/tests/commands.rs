@@ -1,4 +1,5 @@
-//! One run of each command, from end to end, with nothing but Rust and on the smallest main stack. The slow tier has their options and their failures.
+//! One run of each command, from end to end, with nothing but Rust and on the smallest main stack. The slow tier has
+//! their options and their failures.
 #![cfg(test)]
 
 #[path = "product/closed_port.rs"]
@@ -55,12 +56,7 @@ fn without_a_command_the_help_is_printed_and_no_file_is_deleted() {
     run(folder.path(), "", 2, "Main commands:");
     let report = folder.path().join("report.json");
     std::fs::write(&report, "{}").unwrap();
-    run(
-        folder.path(),
-        "--json report.json",
-        2,
-        "`lookback check --json`",
-    );
+    run(folder.path(), "--json report.json", 2, "`lookback check --json`");
     assert!(report.exists());
 }
 
@@ -68,15 +64,9 @@ fn without_a_command_the_help_is_printed_and_no_file_is_deleted() {
 fn check_and_the_commands_that_read_its_report() {
     let folder = tempdir().unwrap();
     let run = |line, text| run(folder.path(), line, 0, text);
-    let report = run(
-        "check --profile promises --json a.json",
-        "all 6 promises are kept",
-    );
+    let report = run("check --profile promises --json a.json", "all 6 promises are kept");
     assert!(report.lines().count() <= 15, "{report}");
-    run(
-        "table a.json",
-        "| calls within the rate limits succeed | kept: enforces the limits |",
-    );
+    run("table a.json", "| calls within the rate limits succeed | kept: enforces the limits |");
     run("compare a.json a.json", "");
     run("triage a.json --expectations known.json", "");
 }
@@ -92,19 +82,9 @@ fn soak_and_history() {
     let folder = tempdir().unwrap();
     let soak = "soak --seed 7 --seconds 10 --clients 1 --history run.jsonl";
     run(folder.path(), soak, 0, "verdict   pass");
-    run(
-        folder.path(),
-        "history check run.jsonl",
-        0,
-        "verdict   pass",
-    );
+    run(folder.path(), "history check run.jsonl", 0, "verdict   pass");
     let lost = "history check corpus/traces/backup-lacks-a-write-of-a-minute-before.jsonl";
-    run(
-        CHECKOUT.as_ref(),
-        lost,
-        1,
-        "An acknowledged write is missing",
-    );
+    run(CHECKOUT.as_ref(), lost, 1, "An acknowledged write is missing");
 }
 
 #[test]
@@ -141,8 +121,7 @@ async fn health_drill_and_sweep() {
         "BillingMode": "PAY_PER_REQUEST",
     });
     call("CreateTable", table).await;
-    let recovery =
-        json!({ "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+    let recovery = json!({ "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
     call("UpdateContinuousBackups", recovery).await;
     call("PutItem", json!({ "Item": { "pk": { "S": "a" } } })).await;
 

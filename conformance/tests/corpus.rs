@@ -1,5 +1,5 @@
-//! Consistency checks of `corpus/`: the test cases, the clauses and records that they cite, and the known results of other
-//! services.
+//! Consistency checks of `corpus/`: the test cases, the clauses and records that they cite, and the known results of
+//! other services.
 #![cfg(test)]
 
 use std::collections::BTreeSet;
@@ -38,10 +38,7 @@ fn corpus() -> &'static Corpus {
 }
 
 fn format_findings(findings: &[LintWarning]) -> String {
-    findings
-        .iter()
-        .map(|finding| format!("\n{} {}", finding.about, finding.text))
-        .collect()
+    findings.iter().map(|finding| format!("\n{} {}", finding.about, finding.text)).collect()
 }
 
 #[test]
@@ -77,45 +74,25 @@ fn every_recorded_aws_observation_is_cited_by_a_case_or_exempted() {
 fn every_operation_that_takes_the_arn_of_a_table_is_sent_one() {
     let api: serde_json::Value = serde_json::from_str(&page("corpus/api/shapes.json")).unwrap();
     let corpus = corpus();
-    let steps = corpus
-        .cases
-        .iter()
-        .filter_map(|it| it.source["steps"].as_array());
-    let names_arn = |it: &&serde_json::Value| {
-        it["in"]["TableName"]
-            .as_str()
-            .is_some_and(|it| it.contains("arn"))
-    };
+    let steps = corpus.cases.iter().filter_map(|it| it.source["steps"].as_array());
+    let names_arn = |it: &&serde_json::Value| it["in"]["TableName"].as_str().is_some_and(|it| it.contains("arn"));
     let sent = Vec::from_iter(steps.flatten().filter(names_arn));
     let operations = api["operations"].as_object().unwrap().iter();
     let unsent = operations.filter(|(name, it)| {
-        let shape =
-            &api["shapes"][it["input"].as_str().unwrap_or_default()]["members"]["TableName"];
-        shape
-            .as_str()
-            .is_some_and(|it| it.starts_with("TableNameOrArn"))
-            && !sent
-                .iter()
-                .any(|it| it["call"] == **name || it["pages"] == **name)
+        let shape = &api["shapes"][it["input"].as_str().unwrap_or_default()]["members"]["TableName"];
+        shape.as_str().is_some_and(|it| it.starts_with("TableNameOrArn"))
+            && !sent.iter().any(|it| it["call"] == **name || it["pages"] == **name)
     });
     // No record tells the name of a table that is created by its ARN, and the other needs a stream that exists.
-    assert_eq!(
-        Vec::from_iter(unsent.map(|(name, _)| name)),
-        ["CreateTable", "UpdateKinesisStreamingDestination"]
-    );
+    assert_eq!(Vec::from_iter(unsent.map(|(name, _)| name)), ["CreateTable", "UpdateKinesisStreamingDestination"]);
 }
 
 #[test]
 fn the_embedded_corpus_matches_the_folder() {
-    for folder in [
-        "cases", "clauses", "paths", "profiles", "records", "stories", "targets",
-    ] {
+    for folder in ["cases", "clauses", "paths", "profiles", "records", "stories", "targets"] {
         let built_in = Source::BuiltIn.files(folder).unwrap();
         let checked_in = source().files(folder).unwrap();
-        let first_difference = built_in
-            .iter()
-            .zip(&checked_in)
-            .find(|(left, right)| left != right);
+        let first_difference = built_in.iter().zip(&checked_in).find(|(left, right)| left != right);
         assert!(
             first_difference.is_none() && built_in.len() == checked_in.len(),
             "{folder}: {} and {} files, the first that differs: {:?}",
@@ -132,24 +109,16 @@ fn expectation_files_are_canonical_and_list_existing_cases() {
     for name in Expectations::names(&source()).unwrap() {
         let file = Expectations::load(&source(), &name).unwrap().unwrap();
         assert_eq!(file.target, name);
-        assert_eq!(
-            source().file(&Expectations::path(&name)).unwrap().unwrap(),
-            file.text(),
-            "{name}"
-        );
+        assert_eq!(source().file(&Expectations::path(&name)).unwrap().unwrap(), file.text(), "{name}");
         for (id, expected) in &file.expectations {
-            assert!(
-                corpus.cases.iter().any(|case| case.id == *id),
-                "{name}: there is no case {id}"
-            );
+            assert!(corpus.cases.iter().any(|case| case.id == *id), "{name}: there is no case {id}");
             assert_ne!(expected.verdict, Verdict::Pass, "{name}: {id}");
         }
         // These files give the published scores. Only a run writes a verdict together with the checksum of its case.
         for (id, recorded) in &file.ran {
             let recorded = String::from(recorded.clone());
             let is_pass = recorded.starts_with("pass") && !recorded.contains("00000000");
-            let is_explained =
-                file.expectations.contains_key(id) || recorded.starts_with("unspecified");
+            let is_explained = file.expectations.contains_key(id) || recorded.starts_with("unspecified");
             assert!(is_pass || is_explained, "{name}: {id} is {recorded}");
         }
     }
@@ -169,19 +138,11 @@ fn every_check_of_the_aws_evaluation_suite_is_listed_once_with_cases_or_a_reason
         assert_eq!(lines.next(), Some("check\tcases"), "{path:?}");
         for line in lines {
             let (check, cases) = line.split_once('\t').expect(line);
-            assert!(
-                !cases.trim().is_empty(),
-                "{path:?}: {check} has neither cases nor a reason"
-            );
+            assert!(!cases.trim().is_empty(), "{path:?}: {check} has neither cases nor a reason");
             // A row has either case ids, which contain a slash, or a reason.
             let ids = cases.split(' ').filter(|word| word.contains('/')).count();
-            assert!(
-                ids == 0 || ids == cases.split(' ').count(),
-                "{path:?}: {line}"
-            );
-            let unknown = cases
-                .split(' ')
-                .find(|word| word.contains('/') && !is_case(word));
+            assert!(ids == 0 || ids == cases.split(' ').count(), "{path:?}: {line}");
+            let unknown = cases.split(' ').find(|word| word.contains('/') && !is_case(word));
             assert_eq!(unknown, None, "{path:?}: {check}");
             let previous_file = files_by_check.insert(check.to_owned(), path.clone());
             assert_eq!(previous_file, None, "{check} is listed again in {path:?}");
@@ -195,16 +156,9 @@ fn every_check_of_the_aws_evaluation_suite_is_listed_once_with_cases_or_a_reason
 #[test]
 fn only_tests_of_exports_and_imports_are_cited_from_moto() {
     for (id, clause) in corpus().clauses.clone() {
-        for source in clause
-            .sources
-            .iter()
-            .filter(|source| source.starts_with("MOTO"))
-        {
+        for source in clause.sources.iter().filter(|source| source.starts_with("MOTO")) {
             let citation = format!("{id} {source}").to_lowercase();
-            assert!(
-                citation.contains("export") || citation.contains("import"),
-                "{citation}"
-            );
+            assert!(citation.contains("export") || citation.contains("import"), "{citation}");
         }
     }
 }
@@ -219,9 +173,7 @@ fn observers<'c>(corpus: &'c Corpus, source: &'c str) -> Vec<&'c str> {
         "record" => {
             let records = words.filter_map(|id| corpus.records.get(id));
             let sources = records.flat_map(|record| record.source.as_deref().unwrap().split(';'));
-            sources
-                .flat_map(|source| observers(corpus, source))
-                .collect()
+            sources.flat_map(|source| observers(corpus, source)).collect()
         }
         "aws-emulator-evaluation-suite" => vec!["AWS", "AWS on another account"],
         "Alternator" => vec!["SCY"],
@@ -238,16 +190,9 @@ fn the_strength_of_every_clause_follows_from_its_sources() {
         let file: serde_json::Value = serde_json::from_str(&text).unwrap();
         for written in file["clauses"].as_array().into_iter().flatten() {
             let clause = &corpus.clauses[written["id"].as_str().unwrap()];
-            let is = |word: &str| {
-                written["confidence"]
-                    .as_array()
-                    .unwrap()
-                    .contains(&json!(word))
-            };
+            let is = |word: &str| written["confidence"].as_array().unwrap().contains(&json!(word));
             let sources = clause.sources.iter();
-            let has_document = sources
-                .clone()
-                .any(|it| DOCUMENTS.contains(&it.split(' ').next().unwrap()));
+            let has_document = sources.clone().any(|it| DOCUMENTS.contains(&it.split(' ').next().unwrap()));
             let measured = sources.filter(|_| is("observed-by-others"));
             let observers: BTreeSet<&str> = measured.flat_map(|it| observers(corpus, it)).collect();
             let strength = match (is("documented") && has_document, observers.len()) {
@@ -266,16 +211,8 @@ fn the_strength_of_every_clause_follows_from_its_sources() {
 /// The Rust files in a folder and below it.
 fn rust_files(folder: &Path) -> Vec<PathBuf> {
     let paths = folder.read_dir().unwrap().map(|it| it.unwrap().path());
-    let files = paths.flat_map(|it| {
-        if it.is_dir() {
-            rust_files(&it)
-        } else {
-            vec![it]
-        }
-    });
-    files
-        .filter(|it| it.extension().is_some_and(|it| it == "rs"))
-        .collect()
+    let files = paths.flat_map(|it| if it.is_dir() { rust_files(&it) } else { vec![it] });
+    files.filter(|it| it.extension().is_some_and(|it| it == "rs")).collect()
 }
 
 #[test]
@@ -293,7 +230,8 @@ fn the_model_rejects_requests_by_clauses_that_exist_and_are_not_about_wording() 
     }
 }
 
-/// The first clause grades a case, so a broader clause in front would make one measurement strong in this case and weak in another.
+/// The first clause grades a case, so a broader clause in front would make one measurement strong in this case and weak
+/// in another.
 #[test]
 fn a_case_that_needs_a_single_measurement_is_graded_by_it() {
     let corpus = corpus();
@@ -302,11 +240,7 @@ fn a_case_that_needs_a_single_measurement_is_graded_by_it() {
         let is_exempt = case.unspecified.is_some() || corpus.is_verified_by_aws(case);
         if !is_exempt && !corpus.strength(case).is_weak() {
             let single = case.clauses.iter().find(is_single);
-            assert_eq!(
-                single, None,
-                "{}: cite this clause first, or not at all",
-                case.id
-            );
+            assert_eq!(single, None, "{}: cite this clause first, or not at all", case.id);
         }
     }
 }
@@ -350,10 +284,7 @@ fn a_case_citing_an_aws_verified_record_has_strong_evidence() {
 /// The checked-in corpus, with its test cases replaced by the one that `text` defines.
 fn corpus_with_case(text: &str) -> Corpus {
     let case = load::parse("group/name", "name.json", text).unwrap();
-    Corpus {
-        cases: vec![case],
-        ..corpus().part(|_| false)
-    }
+    Corpus { cases: vec![case], ..corpus().part(|_| false) }
 }
 
 #[test]
@@ -365,24 +296,16 @@ fn lints_report_unknown_clauses_unknown_records_and_unprefixed_table_names() {
         ("WIRE-001", "1.1", "music", 1),
     ] {
         let call = json!({ "call": "CreateTable", "in": { "TableName": table } });
-        let case =
-            json!({ "title": "t", "clauses": [clause], "records": [record], "steps": [call] });
+        let case = json!({ "title": "t", "clauses": [clause], "records": [record], "steps": [call] });
         let found = lint::cases(&corpus_with_case(&case.to_string()));
-        assert_eq!(
-            found.len(),
-            expected_count,
-            "{case}: {}",
-            format_findings(&found)
-        );
+        assert_eq!(found.len(), expected_count, "{case}: {}", format_findings(&found));
     }
 }
 
 #[test]
 fn lints_report_untyped_attribute_values() {
-    let untyped_item =
-        json!({ "pk": { "S": "${case}" }, "a": "x", "b": { "s": "x" }, "c": "${case}" });
-    let loop_step =
-        json!({ "each": { "n": [1] }, "do": [{ "items": "t", "lack": [untyped_item] }] });
+    let untyped_item = json!({ "pk": { "S": "${case}" }, "a": "x", "b": { "s": "x" }, "c": "${case}" });
+    let loop_step = json!({ "each": { "n": [1] }, "do": [{ "items": "t", "lack": [untyped_item] }] });
     let case = json!({
         "title": "t",
         "clauses": ["WIRE-001"],
@@ -390,7 +313,8 @@ fn lints_report_untyped_attribute_values() {
         "steps": [{ "items": "t", "are": [untyped_item] }, loop_step],
     });
     let found = lint::cases(&corpus_with_case(&case.to_string()));
-    // `a` and `b` are reported in each of the three uses of the item. `c` is a variable, which may expand to a typed value.
+    // `a` and `b` are reported in each of the three uses of the item. `c` is a variable, which may expand to a typed
+    // value.
     assert_eq!(found.len(), 6, "{}", format_findings(&found));
 }
 
@@ -414,28 +338,17 @@ fn the_documented_emulator_tables_match_the_expectation_files() {
             Column::of_expectations(&corpus, &known)
         })
         .collect();
-    let rows = names.iter().map(|name| {
-        PathsRow::of_expectations(
-            &corpus,
-            &Expectations::load(&source, name).unwrap().unwrap(),
-        )
-    });
+    let rows = names
+        .iter()
+        .map(|name| PathsRow::of_expectations(&corpus, &Expectations::load(&source, name).unwrap().unwrap()));
     let tables = [
         ("docs/results.md", MARKS, totals(&columns)),
-        (
-            "docs/results.md",
-            paths::MARKS,
-            paths::markdown(&rows.collect::<Vec<_>>()),
-        ),
+        ("docs/results.md", paths::MARKS, paths::markdown(&rows.collect::<Vec<_>>())),
     ];
     for (name, section_markers, table) in tables {
         let page = page(name);
-        let current =
-            replace_section(&page, section_markers, &table).expect("the page has no table markers");
-        assert!(
-            page == current,
-            "run: cargo run --release -- table --totals --into {name}"
-        );
+        let current = replace_section(&page, section_markers, &table).expect("the page has no table markers");
+        assert!(page == current, "run: cargo run --release -- table --totals --into {name}");
     }
 }
 
@@ -473,11 +386,7 @@ fn each_profile_has_the_cases_of_the_one_before() {
             gate: (profile == Profile::Gate).then(|| smoke.clone()),
             ..Selection::default()
         };
-        let args = CheckArgs {
-            profile,
-            start_cmd: Some(String::new()),
-            ..CheckArgs::default()
-        };
+        let args = CheckArgs { profile, start_cmd: Some(String::new()), ..CheckArgs::default() };
         let cases = corpus().cases.iter();
         let cases = cases.filter(|it| selection.includes(it) && args.has_time_for(it, true));
         BTreeSet::from_iter(cases.map(|it| &it.id))
@@ -492,13 +401,8 @@ fn each_profile_has_the_cases_of_the_one_before() {
     // The gate has the rest of smoke, or else what replaces it or what it replaces.
     let (gate, replacements) = (selected(Profile::Gate), corpus().replacements());
     for id in selected(Profile::Smoke).difference(&gate) {
-        let is_replaced = replacements
-            .get(*id)
-            .is_some_and(|ids| ids.iter().all(|it| gate.contains(it)));
-        let mut replaced = replacements
-            .iter()
-            .filter(|(_, ids)| ids.contains(id))
-            .peekable();
+        let is_replaced = replacements.get(*id).is_some_and(|ids| ids.iter().all(|it| gate.contains(it)));
+        let mut replaced = replacements.iter().filter(|(_, ids)| ids.contains(id)).peekable();
         let is_replacement = replaced.peek().is_some() && replaced.all(|(it, _)| gate.contains(it));
         assert!(is_replaced || is_replacement, "{id}");
     }
@@ -508,16 +412,10 @@ fn each_profile_has_the_cases_of_the_one_before() {
 fn the_case_of_each_real_fix_is_in_the_gate_profile() {
     let smoke = SmokeProfile::read(&source()).unwrap();
     let (corpus, fixes) = (corpus(), page("corpus/fixes.tsv"));
-    let ids = fixes
-        .lines()
-        .skip(1)
-        .map(|it| it.split('\t').nth(4).unwrap());
+    let ids = fixes.lines().skip(1).map(|it| it.split('\t').nth(4).unwrap());
     for id in ids.filter(|it| *it != "none") {
         let case = corpus.cases.iter().find(|it| it.id == id);
-        assert!(
-            case.is_some_and(|it| !it.is_slow() && smoke.gate_includes(it)),
-            "{id}"
-        );
+        assert!(case.is_some_and(|it| !it.is_slow() && smoke.gate_includes(it)), "{id}");
     }
 }
 
@@ -537,8 +435,8 @@ fn the_table_of_known_differences_names_every_undecided_cause() {
     }
 }
 
-/// `lookback explore` excuses known differences between an emulator and the model. No such entry may match too broadly, and
-/// each must cite evidence unless it is still classified as undecided.
+/// `lookback explore` excuses known differences between an emulator and the model. No such entry may match too broadly,
+/// and each must cite evidence unless it is still classified as undecided.
 #[test]
 fn known_exploration_differences_have_specific_patterns_and_cite_evidence() {
     let corpus = corpus();
@@ -547,17 +445,10 @@ fn known_exploration_differences_have_specific_patterns_and_cite_evidence() {
         for classification in &known.causes {
             let label = format!("{}: {}", known.target, classification.about);
             let is_undecided = classification.class == EvidenceClass::Undecided;
-            assert!(
-                is_undecided || !classification.cite.is_empty(),
-                "{label}: cites nothing"
-            );
-            // Regular expressions for the location of the difference, the model's response, the target's response and the request.
-            let patterns = [
-                &classification.at,
-                &classification.model,
-                &classification.found,
-                &classification.request,
-            ];
+            assert!(is_undecided || !classification.cite.is_empty(), "{label}: cites nothing");
+            // Regular expressions for the location of the difference, the model's response, the target's response and
+            // the request.
+            let patterns = [&classification.at, &classification.model, &classification.found, &classification.request];
             let is_specific = patterns.iter().any(|pattern| pattern.is_some())
                 || (!is_undecided && classification.operation.is_some());
             assert!(is_specific, "{label}: matches every difference of its kind");

@@ -43,14 +43,9 @@ fn no_import_runs_upward() {
     for folder in folders.values() {
         let manifest = manifest(folder);
         let without_tests = manifest.split("[dev-dependencies]").next().unwrap();
-        let names = without_tests
-            .lines()
-            .filter_map(|it| it.split(['.', ' ']).next());
+        let names = without_tests.lines().filter_map(|it| it.split(['.', ' ']).next());
         for imported in names.filter_map(|name| folders.get(name)) {
-            assert!(
-                layer(imported) <= layer(folder),
-                "{folder} imports {imported}"
-            );
+            assert!(layer(imported) <= layer(folder), "{folder} imports {imported}");
         }
     }
 }
@@ -60,9 +55,6 @@ fn a_package_is_named_after_its_folder() {
     for (name, folder) in folders() {
         let last = folder.rsplit('/').next().unwrap();
         let own_name = format!("lookback-{last}");
-        assert!(
-            name == own_name || name == format!("lookback-simulate-{last}"),
-            "{name} is in {folder}"
-        );
+        assert!(name == own_name || name == format!("lookback-simulate-{last}"), "{name} is in {folder}");
     }
 }

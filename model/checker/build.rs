@@ -1,4 +1,5 @@
-//! Lists the clauses of `corpus/clauses/`, so that violations take their grades and the words of their rules from the corpus.
+//! Lists the clauses of `corpus/clauses/`, so that violations take their grades and the words of their rules from the
+//! corpus.
 
 // Clippy's ban on file access applies to the library, not to its build script.
 #![allow(clippy::disallowed_methods)]
@@ -29,9 +30,7 @@ pub fn main() -> Result<(), Box<dyn Error>> {
             statements.extend(text("id").zip(text("statement")));
         }
     }
-    let undocumented = strengths
-        .iter()
-        .filter(|it| !it.1.starts_with("documented"));
+    let undocumented = strengths.iter().filter(|it| !it.1.starts_with("documented"));
     let folder = PathBuf::from(env::var("OUT_DIR")?);
     let undocumented = format!("&{:?}", Vec::from_iter(undocumented));
     fs::write(folder.join("undocumented.rs"), undocumented)?;

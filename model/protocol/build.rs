@@ -73,15 +73,9 @@ fn collect_reachable(shapes: &Shapes, name: &str, reached: &mut BTreeSet<String>
 /// Generates one Rust struct for each structure shape.
 fn types(shapes: &Shapes, request_shapes: &BTreeSet<String>) -> Result<String, Box<dyn Error>> {
     let mut code = String::new();
-    let structures = shapes
-        .iter()
-        .filter(|(name, shape)| shape.r#type == "structure" && *name != "AttributeValue");
+    let structures = shapes.iter().filter(|(name, shape)| shape.r#type == "structure" && *name != "AttributeValue");
     for (name, shape) in structures {
-        let item = if request_shapes.contains(name) {
-            "WireItem"
-        } else {
-            "AnswerItem"
-        };
+        let item = if request_shapes.contains(name) { "WireItem" } else { "AnswerItem" };
         if shape.members.0.len() > 64 {
             // `structure::read` tracks the members it has seen in a 64-bit mask.
             return Err(format!("{name} has more than 64 members").into());
@@ -95,14 +89,8 @@ fn types(shapes: &Shapes, request_shapes: &BTreeSet<String>) -> Result<String, B
                 field_type = format!("Option<{field_type}>");
                 attribute.push_str(", skip_serializing_if = \"Option::is_none\"");
             }
-            writeln!(
-                fields,
-                "    #[serde({attribute})]\n    pub {field}: {field_type},"
-            )?;
-            writeln!(
-                reads,
-                "            {index} => self.{field} = from.next_value()?,"
-            )?;
+            writeln!(fields, "    #[serde({attribute})]\n    pub {field}: {field_type},")?;
+            writeln!(reads, "            {index} => self.{field} = from.next_value()?,")?;
             names.push(member);
         }
         let about = &shape.about;
@@ -161,8 +149,7 @@ fn snake_case(name: &str) -> String {
     let mut previous = 'A';
     let mut letters = name.chars().peekable();
     while let Some(letter) = letters.next() {
-        let starts_word =
-            !previous.is_ascii_uppercase() || letters.peek().is_some_and(char::is_ascii_lowercase);
+        let starts_word = !previous.is_ascii_uppercase() || letters.peek().is_some_and(char::is_ascii_lowercase);
         if letter.is_ascii_uppercase() && starts_word && !snake.is_empty() {
             snake.push('_');
         }

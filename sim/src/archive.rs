@@ -8,8 +8,9 @@
 //! export/<table>/<export>/...                 the files of an export
 //! ```
 //!
-//! Segments may overlap, because two tasks, or two nodes after a leader change, can upload the same records. Readers apply each
-//! record once. A segment's name includes its whole range, so a shorter segment never overwrites a longer one.
+//! Segments may overlap, because two tasks, or two nodes after a leader change, can upload the same records. Readers
+//! apply each record once. A segment's name includes its whole range, so a shorter segment never overwrites a longer
+//! one.
 
 mod export;
 mod restore;

@@ -1,4 +1,5 @@
-//! The S3 of a simulated store. In a [recovery run](crate::recovery), the store's own calls fail, hang and store half an object.
+//! The S3 of a simulated store. In a [recovery run](crate::recovery), the store's own calls fail, hang and store half
+//! an object.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -13,8 +14,9 @@ use crate::{RunContext, runtime, time};
 #[error("S3 has failed")]
 pub struct S3Error;
 
-/// One bucket. The `async` methods are the store's calls, which take time and meet faults; any of them may never return. The others
-/// serve [`Store::object`](crate::Store::object) and [`Store::put_object`](crate::Store::put_object).
+/// One bucket. The `async` methods are the store's calls, which take time and meet faults; any of them may never
+/// return. The others serve [`Store::object`](crate::Store::object) and
+/// [`Store::put_object`](crate::Store::put_object).
 #[derive(Debug)]
 pub struct Bucket {
     objects: RefCell<BTreeMap<String, Rc<[u8]>>>,
@@ -37,11 +39,7 @@ impl Bucket {
     /// A fault has struck.
     pub async fn put(&self, key: &str, bytes: &[u8]) -> Result<(), S3Error> {
         let store = |is_whole| {
-            let length = if is_whole {
-                bytes.len()
-            } else {
-                bytes.len() / 2
-            };
+            let length = if is_whole { bytes.len() } else { bytes.len() / 2 };
             self.insert(key.to_owned(), bytes.get(..length).unwrap_or_default());
         };
         self.call("PutObject", key, store).await
@@ -60,8 +58,7 @@ impl Bucket {
     /// # Errors
     /// A fault has struck.
     pub async fn list(&self, prefix: &str) -> Result<Vec<String>, S3Error> {
-        self.call("ListObjects", prefix, |_| self.keys(prefix))
-            .await
+        self.call("ListObjects", prefix, |_| self.keys(prefix)).await
     }
 
     pub fn insert(&self, key: String, bytes: &[u8]) {
@@ -79,18 +76,10 @@ impl Bucket {
     }
 
     /// `effect` is told whether the whole request has arrived.
-    async fn call<T>(
-        &self,
-        operation: &'static str,
-        key: &str,
-        effect: impl FnOnce(bool) -> T,
-    ) -> Result<T, S3Error> {
+    async fn call<T>(&self, operation: &'static str, key: &str, effect: impl FnOnce(bool) -> T) -> Result<T, S3Error> {
         let (injector, log) = (&self.context.injector, &self.context.log);
         let latency = || time::sleep_us(self.rng.between(1_000, 20_000));
-        injector
-            .s3_calls
-            .borrow_mut()
-            .push((runtime::now_us(), operation));
+        injector.s3_calls.borrow_mut().push((runtime::now_us(), operation));
         let faults = injector.faults_at(operation);
         injector.before_effect(&faults);
         latency().await;

@@ -1,10 +1,11 @@
 //! Bugs that can be planted in the specimen. Each is a switch that the affected code reads.
 //!
-//! To add one, add an entry to the end of the table and `plan.plants(PlantedBug::...)` at the faulty code. Where several bugs meet in one algorithm,
-//! they are read in *hooks*, the functions of a module `planted`. Without its bug, a hook returns what it is given, returns
-//! false or does nothing, so a reader of the algorithm can skip it.
+//! To add one, add an entry to the end of the table and `plan.plants(PlantedBug::...)` at the faulty code. Where
+//! several bugs meet in one algorithm, they are read in *hooks*, the functions of a module `planted`. Without its bug,
+//! a hook returns what it is given, returns false or does nothing, so a reader of the algorithm can skip it.
 //!
-//! The checker or the liveness phase (the fault-free end of a run) must catch each bug, and must find nothing when all are off.
+//! The checker or the liveness phase (the fault-free end of a run) must catch each bug, and must find nothing when all
+//! are off.
 //!
 //! An *incarnation* is one of several tables that had the same name. The *archive* is the object store's copy of each
 //! partition's snapshots and change log; the log is uploaded in *segments*.
@@ -197,17 +198,11 @@ mod tests {
     #[test]
     fn a_saved_plan_plants_its_bug_and_changes_nothing_else() {
         for &bug in PlantedBug::ALL {
-            let kind = Kind {
-                profile: bug.shown_by().to_owned(),
-                mutant: Some(bug),
-            };
+            let kind = Kind { profile: bug.shown_by().to_owned(), mutant: Some(bug) };
             let mut plan = Plan::from_json(&kind.plan(1).unwrap().to_json()).unwrap();
             assert_eq!(plan.bug, Some(bug));
             plan.bug = None;
-            assert_eq!(
-                plan,
-                Plan::new(1, Profile::named(bug.shown_by(), 1).unwrap())
-            );
+            assert_eq!(plan, Plan::new(1, Profile::named(bug.shown_by(), 1).unwrap()));
         }
     }
 

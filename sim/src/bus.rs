@@ -1,8 +1,8 @@
 //! The simulated network. Each message has its own latency, so messages are reordered. Links can fail in one direction.
 //!
-//! The network of madsim (the simulation runtime) has one latency and loss rate for all links, and immediately refuses connections
-//! to a node that is down. [`Bus`] is instead a queue ordered by delivery time: links can differ, a failed link drops messages
-//! silently, and a message needs neither a timer nor a task.
+//! The network of madsim (the simulation runtime) has one latency and loss rate for all links, and immediately refuses
+//! connections to a node that is down. [`Bus`] is instead a queue ordered by delivery time: links can differ, a failed
+//! link drops messages silently, and a message needs neither a timer nor a task.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -95,9 +95,7 @@ impl Bus {
         let number = self.sent.get();
         self.sent.set(number + 1);
         let mut queue = self.queue.borrow_mut();
-        let is_earliest = queue
-            .first_key_value()
-            .is_none_or(|((due, _), _)| due_us < *due);
+        let is_earliest = queue.first_key_value().is_none_or(|((due, _), _)| due_us < *due);
         queue.insert((due_us, number), envelope);
         if is_earliest && let Some(waker) = self.delivery_waker.borrow_mut().take() {
             waker.wake();

@@ -25,9 +25,7 @@ pub struct GroupClient {
 impl GroupClient {
     /// A client that sends from `host`.
     pub fn new(host: &Rc<Host>) -> Self {
-        Self {
-            host: Rc::clone(host),
-        }
+        Self { host: Rc::clone(host) }
     }
 
     /// The simulated environment.
@@ -42,11 +40,7 @@ impl GroupClient {
     }
 
     /// Like [`Self::propose`], to the control plane, whose leader is looked for among `nodes`.
-    pub async fn propose_control(
-        &self,
-        nodes: &[NodeId],
-        command: ControlCommand,
-    ) -> Option<Outcome> {
+    pub async fn propose_control(&self, nodes: &[NodeId], command: ControlCommand) -> Option<Outcome> {
         let rpc = Rpc::Propose(CONTROL_PLANE_GROUP, Rc::new(Command::Control(command)));
         self.call(CONTROL_PLANE_GROUP, nodes, rpc).await
     }
@@ -55,8 +49,8 @@ impl GroupClient {
         self.call(partition.group, &partition.replicas, rpc).await
     }
 
-    /// Sends an RPC to a group's leader. `None` if no leader responds. A proposal is not retried after a timeout, because
-    /// it is not idempotent.
+    /// Sends an RPC to a group's leader. `None` if no leader responds. A proposal is not retried after a timeout,
+    /// because it is not idempotent.
     pub async fn call(&self, group: GroupId, nodes: &[NodeId], rpc: Rpc) -> Option<Outcome> {
         let idempotent = !matches!(rpc, Rpc::Propose(..));
         let retries_writes = self.host.world.plan.plants(PlantedBug::WriteSentTwice);

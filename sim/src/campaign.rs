@@ -40,10 +40,7 @@ impl Kind {
     /// The plan of a seed; `None` if the profile is unknown.
     pub fn plan(&self, seed: u64) -> Option<Plan> {
         let plan = Plan::new(seed, Profile::named(&self.profile, seed)?);
-        Some(Plan {
-            bug: self.mutant,
-            ..plan
-        })
+        Some(Plan { bug: self.mutant, ..plan })
     }
 
     /// Whether the profile of a seed has backups, restores or exports; false if the profile is unknown.
@@ -54,9 +51,7 @@ impl Kind {
                 || self.profile == crate::plain::profile(seed).name;
         };
         let mut weights = profile.load.deeds.iter();
-        weights.any(|(kind, weight)| {
-            *weight > 0 && !matches!(kind, RecoveryOn | RecoveryOff | DeleteTable)
-        })
+        weights.any(|(kind, weight)| *weight > 0 && !matches!(kind, RecoveryOn | RecoveryOff | DeleteTable))
     }
 }
 
@@ -83,7 +78,8 @@ pub struct SeedResult {
     pub artefacts: u64,
     /// The number of injected faults.
     pub faults: usize,
-    /// How often each kind of fault fired. One injected fault may fire several, as the outage of a rack crashes its nodes.
+    /// How often each kind of fault fired. One injected fault may fire several, as the outage of a rack crashes its
+    /// nodes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub faults_by_kind: BTreeMap<String, u64>,
     /// How often each promise was checked, by its id in `corpus/promises.json`.
@@ -129,8 +125,8 @@ pub struct Campaign {
     pub seeds: BTreeMap<u64, SeedResult>,
     /// How often each coverage point (rare situation) was reached, by name.
     pub reached: BTreeMap<String, u64>,
-    /// The lowest seed for each key `"<event kind> <bucket>"`. The bucket is the bit length of the number of such events in
-    /// one run.
+    /// The lowest seed for each key `"<event kind> <bucket>"`. The bucket is the bit length of the number of such
+    /// events in one run.
     pub coverage: BTreeMap<String, u64>,
 }
 
@@ -183,12 +179,8 @@ impl Campaign {
                 *self.reached.entry((*name).to_owned()).or_default() += count;
             }
             for (event_kind, count) in &report.logged.counts {
-                let first_seed = self
-                    .coverage
-                    .entry(format!("{event_kind} {}", bucket(*count)));
-                first_seed
-                    .and_modify(|it| *it = seed.min(*it))
-                    .or_insert(seed);
+                let first_seed = self.coverage.entry(format!("{event_kind} {}", bucket(*count)));
+                first_seed.and_modify(|it| *it = seed.min(*it)).or_insert(seed);
             }
         }
         self.seeds.insert(seed, result);
@@ -205,16 +197,11 @@ impl Campaign {
                 None => kind.profile.clone(),
             };
             let (ours, theirs) = (name(&self.kind), name(&other.kind));
-            return Err(format!(
-                "results of {theirs} cannot be merged with those of {ours}"
-            ));
+            return Err(format!("results of {theirs} cannot be merged with those of {ours}"));
         }
         if self.interrupted.is_some() || other.interrupted.is_some() {
             let (ours, theirs) = (self.progress(), other.progress());
-            self.interrupted = Some(Interrupted {
-                after: ours.after + theirs.after,
-                of: ours.of + theirs.of,
-            });
+            self.interrupted = Some(Interrupted { after: ours.after + theirs.after, of: ours.of + theirs.of });
         }
         for (seed, result) in other.seeds {
             match self.seeds.get(&seed) {
@@ -236,9 +223,7 @@ impl Campaign {
         }
         for (event_kind, seed) in other.coverage {
             let first_seed = self.coverage.entry(event_kind);
-            first_seed
-                .and_modify(|it| *it = seed.min(*it))
-                .or_insert(seed);
+            first_seed.and_modify(|it| *it = seed.min(*it)).or_insert(seed);
         }
         Ok(())
     }
@@ -246,11 +231,7 @@ impl Campaign {
     /// Marks the campaign as interrupted if it has fewer results than the planned number of `seeds`.
     pub fn interrupted_of(&mut self, seeds: u64) {
         let of = seeds;
-        self.interrupted = Some(Interrupted {
-            of,
-            ..self.progress()
-        })
-        .filter(|it| it.after < of);
+        self.interrupted = Some(Interrupted { of, ..self.progress() }).filter(|it| it.after < of);
     }
 
     /// Completed and planned runs.
@@ -282,17 +263,13 @@ impl Campaign {
             return false;
         };
         self.seeds.len() > window
-            && self
-                .coverage
-                .values()
-                .all(|first_seed| first_seed < window_start)
+            && self.coverage.values().all(|first_seed| first_seed < window_start)
             && self.reached.values().all(|count| *count > 0)
     }
 
     /// Whether no seed read a backup, restore or export, although the profile has them.
     pub fn read_no_artefact(&self) -> bool {
-        self.seeds.values().all(|it| it.artefacts == 0)
-            && self.seeds.keys().any(|seed| self.kind.has_artefacts(*seed))
+        self.seeds.values().all(|it| it.artefacts == 0) && self.seeds.keys().any(|seed| self.kind.has_artefacts(*seed))
     }
 
     /// Whether the campaign is complete, has no findings, reached the required situations and read a backup, restore or
@@ -303,9 +280,7 @@ impl Campaign {
 
     /// Like [`Self::is_good`], but another shard may be the one that reads a backup, restore or export.
     pub fn is_good_as_shard(&self) -> bool {
-        self.failing().next().is_none()
-            && self.never_reached().is_empty()
-            && self.interrupted.is_none()
+        self.failing().next().is_none() && self.never_reached().is_empty() && self.interrupted.is_none()
     }
 }
 
@@ -320,20 +295,12 @@ mod tests {
 
     /// A campaign in which every seed panics, and seeds 4, 8, ... each add a coverage key.
     fn campaign(seeds: &[u64]) -> Campaign {
-        let mut campaign = Campaign::new(Kind {
-            profile: "quick".to_owned(),
-            mutant: None,
-        });
+        let mut campaign = Campaign::new(Kind { profile: "quick".to_owned(), mutant: None });
         for seed in seeds {
             campaign.add(*seed, &Err(format!("broke at {seed}")));
-            campaign
-                .coverage
-                .entry(format!("crash {}", seed / 4))
-                .or_insert(*seed);
+            campaign.coverage.entry(format!("crash {}", seed / 4)).or_insert(*seed);
         }
-        campaign
-            .reached
-            .insert("torn upload".to_owned(), seeds.len() as u64);
+        campaign.reached.insert("torn upload".to_owned(), seeds.len() as u64);
         campaign
     }
 

@@ -16,15 +16,10 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// A clock that is off by `offset_us` when the run begins and gains `drift_ppm` microseconds a second, never more than
-    /// `skew_us_max` from the true time.
+    /// A clock that is off by `offset_us` when the run begins and gains `drift_ppm` microseconds a second, never more
+    /// than `skew_us_max` from the true time.
     pub fn new(offset_us: i64, drift_ppm: i64, skew_us_max: i64) -> Self {
-        Self {
-            offset_us: Cell::new(offset_us),
-            drift_ppm,
-            skew_us_max,
-            hybrid_us: Cell::new(0),
-        }
+        Self { offset_us: Cell::new(offset_us), drift_ppm, skew_us_max, hybrid_us: Cell::new(0) }
     }
 
     /// How far this clock is ahead of the true time, in microseconds.
@@ -42,8 +37,7 @@ impl Clock {
     /// Adds to the offset, up to the maximum skew.
     pub fn jump(&self, by_us: i64) {
         let offset = self.offset_us.get().saturating_add(by_us);
-        self.offset_us
-            .set(offset.clamp(-self.skew_us_max, self.skew_us_max));
+        self.offset_us.set(offset.clamp(-self.skew_us_max, self.skew_us_max));
     }
 
     /// Issues a hybrid logical timestamp: the local time, but later than every timestamp issued or received so far.

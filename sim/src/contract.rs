@@ -1,7 +1,7 @@
 //! The specimen's contract for each profile.
 //!
-//! DynamoDB allows the data of a backup to be up to a minute older or newer than the request (CONSISTENCY-001). The store
-//! does not enforce that limit: it stays within it as long as its clock skew is below a minute.
+//! DynamoDB allows the data of a backup to be up to a minute older or newer than the request (CONSISTENCY-001). The
+//! store does not enforce that limit: it stays within it as long as its clock skew is below a minute.
 
 use lookback_checker::Contract;
 use lookback_checker::contract::{Scope, TimeMargins};
@@ -13,10 +13,7 @@ use crate::plan::Profile;
 pub fn contract(profile: &Profile) -> Contract {
     // With hybrid logical clocks, every backup is a consistent snapshot.
     if profile.hybrid {
-        return Contract {
-            skew_us: profile.skew_us,
-            ..Contract::snapshot()
-        };
+        return Contract { skew_us: profile.skew_us, ..Contract::snapshot() };
     }
     let mut contract = Contract::dynamodb();
     // Skew beyond the documented minute must be reported as a violation.

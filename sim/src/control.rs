@@ -1,8 +1,8 @@
 //! The control plane: the catalogue of tables, backups and exports.
 //!
-//! It is the state machine of its own Raft group, so it survives the crash of any node. Slow work (creating groups, closing
-//! partitions, building backups) runs in jobs: [`Control::work`] lists the pending jobs, the group's leader runs them, and a
-//! command records their completion. A new leader derives the same list.
+//! It is the state machine of its own Raft group, so it survives the crash of any node. Slow work (creating groups,
+//! closing partitions, building backups) runs in jobs: [`Control::work`] lists the pending jobs, the group's leader
+//! runs them, and a command records their completion. A new leader derives the same list.
 
 mod api;
 mod describe;
@@ -184,7 +184,8 @@ pub enum ControlRead {
     Map(String),
     /// A read-only client request.
     Api(Request),
-    /// Whether a table of this name exists, even if it is being deleted: [`Outcome::Done`] if so, else [`Outcome::Gone`].
+    /// Whether a table of this name exists, even if it is being deleted: [`Outcome::Done`] if so, else
+    /// [`Outcome::Gone`].
     TableExists(String),
 }
 
@@ -216,18 +217,10 @@ impl Control {
     }
 
     /// Applies a command that the leader proposed when its clock showed `at_us`.
-    pub fn apply(
-        &mut self,
-        at_us: i64,
-        command: &ControlCommand,
-        bug: Option<PlantedBug>,
-    ) -> Outcome {
+    pub fn apply(&mut self, at_us: i64, command: &ControlCommand, bug: Option<PlantedBug>) -> Outcome {
         // Planted bugs that lose committed entries can lose a table.
         debug_assert!(
-            bug.is_some()
-                || command
-                    .table()
-                    .is_none_or(|id| self.tables.contains_key(&id)),
+            bug.is_some() || command.table().is_none_or(|id| self.tables.contains_key(&id)),
             "{command:?} names an unknown table"
         );
         self.timestamp_us = at_us.max(self.timestamp_us + 1);
@@ -260,9 +253,7 @@ impl Control {
             return;
         };
         match (command, table.state) {
-            (ControlCommand::GroupsCreated(_), TableState::Creating)
-                if table.restored.is_some() =>
-            {
+            (ControlCommand::GroupsCreated(_), TableState::Creating) if table.restored.is_some() => {
                 table.state = TableState::Loading;
             }
             (ControlCommand::GroupsCreated(_), TableState::Creating)
@@ -271,9 +262,7 @@ impl Control {
                 table.state = TableState::Deleted;
                 self.names.remove(&table.name);
             }
-            (ControlCommand::TtlPropagated(_, attribute), _)
-                if table.ttl_attribute == *attribute =>
-            {
+            (ControlCommand::TtlPropagated(_, attribute), _) if table.ttl_attribute == *attribute => {
                 table.ttl_propagated = true;
             }
             (ControlCommand::ReplicasRemoved(_), _) => table.replicas_removed = true,
@@ -310,11 +299,7 @@ impl Control {
         let mut partitions: Vec<PartitionMeta> = routable.map(|it| it.meta.clone()).collect();
         partitions.sort_by_key(|meta| meta.low);
         debug_assert!(covers_each_hash_once(&partitions), "{partitions:?}");
-        Some(TableMap {
-            key_schema: table.key_schema.clone(),
-            definitions: table.definitions.clone(),
-            partitions,
-        })
+        Some(TableMap { key_schema: table.key_schema.clone(), definitions: table.definitions.clone(), partitions })
     }
 
     /// Assigns hash ranges, groups and replicas to a new table's partitions.
@@ -327,19 +312,11 @@ impl Control {
         let width = u32::MAX / self.partitions;
         let partitions = (0..self.partitions).map(|index| {
             let low = index * width + u32::from(index > 0);
-            let high = if index + 1 == self.partitions {
-                u32::MAX
-            } else {
-                (index + 1) * width
-            };
+            let high = if index + 1 == self.partitions { u32::MAX } else { (index + 1) * width };
             let group = self.next_group;
             self.next_group += 1;
             let first = usize::try_from(group).unwrap_or(0);
-            let nodes = self
-                .nodes
-                .iter()
-                .cycle()
-                .skip(first % self.nodes.len().max(1));
+            let nodes = self.nodes.iter().cycle().skip(first % self.nodes.len().max(1));
             PartitionInfo {
                 meta: PartitionMeta {
                     group,
@@ -361,14 +338,9 @@ impl Control {
 
 /// Whether the partitions' hash ranges have neither gaps nor overlaps.
 pub fn covers_each_hash_once<'a>(partitions: impl IntoIterator<Item = &'a PartitionMeta>) -> bool {
-    let mut ranges: Vec<_> = partitions
-        .into_iter()
-        .map(|meta| (u64::from(meta.low), u64::from(meta.high)))
-        .collect();
+    let mut ranges: Vec<_> = partitions.into_iter().map(|meta| (u64::from(meta.low), u64::from(meta.high))).collect();
     ranges.sort_unstable();
-    let end = ranges
-        .into_iter()
-        .try_fold(0, |next, (low, high)| (low == next).then_some(high + 1));
+    let end = ranges.into_iter().try_fold(0, |next, (low, high)| (low == next).then_some(high + 1));
     end == Some(1 << u32::BITS)
 }
 

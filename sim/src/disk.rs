@@ -1,8 +1,8 @@
 //! A node's disk. A crash may lose unsynced writes.
 //!
-//! A file is appended to or replaced as a whole. A crash keeps the synced data and a random prefix of later appends, which may
-//! end in a torn record. Values are stored unencoded and only turned into bytes when a crash tears them, so writes are cheap and
-//! a file can still be truncated at any byte.
+//! A file is appended to or replaced as a whole. A crash keeps the synced data and a random prefix of later appends,
+//! which may end in a torn record. Values are stored unencoded and only turned into bytes when a crash tears them, so
+//! writes are cheap and a file can still be truncated at any byte.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -92,7 +92,8 @@ impl<W: Encode> Disk<W> {
         self.full.set(full);
     }
 
-    /// Starts or stops acknowledging syncs without persisting the data. On stopping, everything synced so far becomes durable.
+    /// Starts or stops acknowledging syncs without persisting the data. On stopping, everything synced so far becomes
+    /// durable.
     pub fn set_lying(&self, lying: bool) {
         self.lying.set(lying);
         if !lying {
@@ -149,15 +150,14 @@ impl<W: Encode> Disk<W> {
         }
     }
 
-    /// Waits until all earlier writes are synced. That makes them durable, except while [`Self::set_lying`] is in effect.
+    /// Waits until all earlier writes are synced. That makes them durable, except while [`Self::set_lying`] is in
+    /// effect.
     pub async fn sync(&self, rng: &SeededRng) {
         // The sync does not cover writes made while it is in progress.
         // For each dirty file: its name, the number of unsynced appends, and whether it was replaced.
         let pending: Vec<(Rc<str>, usize, bool)> = {
             let files = self.files.borrow();
-            let dirty = files
-                .iter()
-                .filter(|(_, file)| file.replacement.is_some() || !file.appended.is_empty());
+            let dirty = files.iter().filter(|(_, file)| file.replacement.is_some() || !file.appended.is_empty());
             dirty
                 .map(|(name, file)| {
                     let replaced = file.replacement.is_some();
@@ -269,12 +269,7 @@ mod tests {
             disk.crash(&rng);
             let incomplete_after_crash = disk.may_be_incomplete("log");
             disk.mark_repaired("log");
-            (
-                before,
-                bytes(&disk, "log"),
-                incomplete_after_crash,
-                disk.may_be_incomplete("log"),
-            )
+            (before, bytes(&disk, "log"), incomplete_after_crash, disk.may_be_incomplete("log"))
         });
         let expected = (b"safelost".to_vec(), b"safe".to_vec(), true, false);
         assert_eq!(observed.unwrap(), expected);
@@ -316,10 +311,7 @@ mod tests {
     #[test]
     fn a_crash_keeps_synced_data_and_a_prefix_of_the_rest() {
         let logs: Vec<Vec<u8>> = (0..40).map(|seed| after_crash(seed).0).collect();
-        assert!(
-            logs.iter()
-                .all(|log| b"safelost".starts_with(log) && log.len() >= 4)
-        );
+        assert!(logs.iter().all(|log| b"safelost".starts_with(log) && log.len() >= 4));
         assert!(logs.iter().any(|log| log == b"safe") && logs.iter().any(|log| log.len() > 4));
     }
 

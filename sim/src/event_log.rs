@@ -1,6 +1,7 @@
 //! The event log: what a run did, the same for the same seed.
 //!
-//! Its digest covers the calls and the events. What is logged only for a trace stays outside it, so a seed has one digest.
+//! Its digest covers the calls and the events. What is logged only for a trace stays outside it, so a seed has one
+//! digest.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -92,12 +93,7 @@ pub(crate) struct SentCall {
 impl EventLog {
     /// An empty log.
     pub fn new(level: Level) -> Self {
-        Self {
-            level,
-            hasher: RefCell::default(),
-            buffer: RefCell::default(),
-            summary: RefCell::default(),
-        }
+        Self { level, hasher: RefCell::default(), buffer: RefCell::default(), summary: RefCell::default() }
     }
 
     /// Logs and counts an event.
@@ -135,11 +131,7 @@ impl EventLog {
             }));
             entries.len() - 1
         });
-        SentCall {
-            client,
-            operation,
-            position,
-        }
+        SentCall { client, operation, position }
     }
 
     pub(crate) fn returned(&self, call: SentCall, result: &CallResult, remarks: Vec<String>) {
@@ -148,10 +140,7 @@ impl EventLog {
             Some(Err(error)) => error.code.name(),
             None => "no response",
         };
-        self.count(
-            call.operation.name(),
-            format_args!("{} {outcome}", call.client),
-        );
+        self.count(call.operation.name(), format_args!("{} {outcome}", call.client));
         let entries = &mut self.summary.borrow_mut().entries;
         if let Some(Logged::Call(exchange)) = call.position.and_then(|it| entries.get_mut(it)) {
             exchange.returned_us = runtime::elapsed_us();
@@ -167,10 +156,7 @@ impl EventLog {
 
     /// Finishes the log.
     pub fn take(&self) -> LogSummary {
-        LogSummary {
-            digest: self.hasher.take().finalize(),
-            ..self.summary.take()
-        }
+        LogSummary { digest: self.hasher.take().finalize(), ..self.summary.take() }
     }
 
     /// Counts something, and adds it to the digest.

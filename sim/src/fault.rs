@@ -1,7 +1,7 @@
 //! Fault injection. Faults are scheduled from the seed before the run, so that shrinking can remove them one by one.
 //!
-//! A kind of fault is a [`FaultKind`] in a module here, such as [`full_disk`], a line in [`KINDS`], and a variant of [`Fault`].
-//! Faults overlap, so a kind that undoes its effect registers it in [`ActiveFaults`].
+//! A kind of fault is a [`FaultKind`] in a module here, such as [`full_disk`], a line in [`KINDS`], and a variant of
+//! [`Fault`]. Faults overlap, so a kind that undoes its effect registers it in [`ActiveFaults`].
 
 mod active;
 mod clock_jump;
@@ -33,7 +33,8 @@ use crate::plan::Profile;
 use crate::rng::{SeededRng, Stream};
 use crate::world::World;
 
-/// All kinds. They draw from one random stream in this order, so a new one goes to the end, where it moves no other fault.
+/// All kinds. They draw from one random stream in this order, so a new one goes to the end, where it moves no other
+/// fault.
 static KINDS: &[&FaultKind] = &[
     &crash::CRASH,
     &crash::LEADER_LOSS,
@@ -84,11 +85,7 @@ struct Injection {
 
 impl FaultKind {
     fn with(&'static self, target: impl Into<u64>, amount: impl Into<i64>) -> Injection {
-        Injection {
-            kind: self,
-            target: target.into(),
-            amount: amount.into(),
-        }
+        Injection { kind: self, target: target.into(), amount: amount.into() }
     }
 }
 
@@ -154,11 +151,7 @@ const LASTS_US_MIN: i64 = 50_000;
 /// Generates the faults of a run from its seed, in the order of time.
 pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     let rng = &SeededRng::new(seed, Stream::Faults);
-    let draws = Draws {
-        rng,
-        profile,
-        unreliable_node: storage_node(rng, profile),
-    };
+    let draws = Draws { rng, profile, unreliable_node: storage_node(rng, profile) };
     let mut planned = Vec::new();
     for schedule in KINDS.iter().filter_map(|kind| kind.schedule.as_ref()) {
         let Some(mean_interval_us) = (schedule.mean_interval_us)(profile) else {
@@ -178,8 +171,8 @@ pub fn schedule(seed: u64, profile: &Profile) -> Vec<ScheduledFault> {
     planned
 }
 
-/// Injects a fault, and removes its effect after its duration unless another fault still causes it. A clock keeps the offset that
-/// a jump or a drift gave it.
+/// Injects a fault, and removes its effect after its duration unless another fault still causes it. A clock keeps the
+/// offset that a jump or a drift gave it.
 pub async fn inject(world: Rc<World>, planned: ScheduledFault) {
     let injection = planned.fault.injection();
     (injection.kind.inject)(&world, injection, planned.lasts_us).await;

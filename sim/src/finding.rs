@@ -13,8 +13,8 @@ use crate::run::Report;
 pub enum Finding {
     /// The checker found a violation of the contract.
     Violation {
-        /// The name of the checker rule that was violated. Under the contract `dynamodb-exclusive`, the id of the violated
-        /// clause instead, such as PITR-CFG-008.
+        /// The name of the checker rule that was violated. Under the contract `dynamodb-exclusive`, the id of the
+        /// violated clause instead, such as PITR-CFG-008.
         rule: String,
         /// The strength of the evidence: whether the violated guarantee is documented or only inferred.
         grade: Grade,
@@ -61,22 +61,14 @@ impl Finding {
         // cannot turn the violation of one clause into that of another.
         let by_clause = report.history.header.contract == Some(Contract::dynamodb_exclusive().name);
         let violations = report.verdict.violations.iter().map(|it| Self::Violation {
-            rule: it
-                .clauses
-                .first()
-                .filter(|_| by_clause)
-                .map_or(it.rule.name(), String::as_str)
-                .to_owned(),
+            rule: it.clauses.first().filter(|_| by_clause).map_or(it.rule.name(), String::as_str).to_owned(),
             grade: it.grade,
         });
         let unfinished = report.unfinished.iter().map(|operation| {
             let kind = operation.split(" of table ").next().unwrap_or(operation);
             Self::Unfinished(kind.to_owned())
         });
-        let broken = report
-            .broken
-            .iter()
-            .map(|broken| Self::Broken(broken.promise.to_owned()));
+        let broken = report.broken.iter().map(|broken| Self::Broken(broken.promise.to_owned()));
         for finding in violations.chain(broken).chain(unfinished) {
             if !all.contains(&finding) {
                 all.push(finding);
@@ -104,12 +96,10 @@ impl Finding {
         };
         let violation = report.verdict.violations.first();
         let description = violation.map(|it| it.witness.summary.clone());
-        description
-            .or_else(|| report.broken.first().map(ToString::to_string))
-            .or_else(|| {
-                let operation = report.unfinished.first()?;
-                Some(format!("did not finish: {operation}"))
-            })
+        description.or_else(|| report.broken.first().map(ToString::to_string)).or_else(|| {
+            let operation = report.unfinished.first()?;
+            Some(format!("did not finish: {operation}"))
+        })
     }
 }
 
@@ -134,24 +124,15 @@ mod tests {
     #[test]
     fn a_finding_is_read_as_it_was_written() {
         let findings = [
-            Finding::Violation {
-                rule: "item-order".to_owned(),
-                grade: Grade::Documented,
-            },
+            Finding::Violation { rule: "item-order".to_owned(), grade: Grade::Documented },
             Finding::Unfinished("Backup".to_owned()),
             Finding::Panic,
         ];
         let text = serde_json::to_string(&findings).unwrap();
         insta::assert_snapshot!(text, @r#"[{"violation":{"rule":"item-order","grade":"documented"}},{"unfinished":"Backup"},"panic"]"#);
-        assert_eq!(
-            serde_json::from_str::<Vec<Finding>>(&text).unwrap(),
-            findings
-        );
+        assert_eq!(serde_json::from_str::<Vec<Finding>>(&text).unwrap(), findings);
         let description: Vec<String> = findings.iter().map(ToString::to_string).collect();
-        assert_eq!(
-            description,
-            ["item-order (documented)", "unfinished (Backup)", "panic"]
-        );
+        assert_eq!(description, ["item-order (documented)", "unfinished (Backup)", "panic"]);
     }
 
     #[test]
@@ -170,24 +151,14 @@ mod tests {
         let (first_run, second_run) = (Ok(run("sim-0-hash")), Ok(run("sim-1-ranged")));
         assert_eq!(Finding::all(&first_run), Finding::all(&second_run));
         let description = Finding::all(&first_run).pop().unwrap().to_string();
-        assert_eq!(
-            description,
-            "broken (the window reaches back too far (PITR-CFG-008))"
-        );
-        assert!(
-            Finding::describe(&first_run)
-                .unwrap()
-                .starts_with("sim-0-hash: ")
-        );
+        assert_eq!(description, "broken (the window reaches back too far (PITR-CFG-008))");
+        assert!(Finding::describe(&first_run).unwrap().starts_with("sim-0-hash: "));
     }
 
     #[test]
     fn a_panic_is_a_finding() {
         let result = Err("at line 7".to_owned());
         assert_eq!(Finding::all(&result), [Finding::Panic]);
-        assert_eq!(
-            Finding::describe(&result).unwrap(),
-            "the simulation panicked: at line 7"
-        );
+        assert_eq!(Finding::describe(&result).unwrap(), "the simulation panicked: at line 7");
     }
 }

@@ -64,9 +64,8 @@ impl Guarantee {
     pub(crate) fn failed_in(report: &Report) -> BTreeSet<Self> {
         let mut failed = report.stats.deeds.failed_guarantees.clone();
         let violations = report.verdict.violations.iter();
-        let (certain, ambiguous): (Vec<_>, Vec<_>) = violations
-            .map(|violation| Self::of_violation(report, violation))
-            .partition(|suspects| suspects.len() == 1);
+        let (certain, ambiguous): (Vec<_>, Vec<_>) =
+            violations.map(|violation| Self::of_violation(report, violation)).partition(|suspects| suspects.len() == 1);
         failed.extend(certain.into_iter().flatten());
         // Where copies of several kinds contradict each other, one that is known to be wrong explains it.
         for mut suspects in ambiguous {
@@ -98,36 +97,23 @@ impl Guarantee {
             return BTreeSet::new();
         };
         if DEFINITION_CLAUSES.contains(&clause.as_str()) {
-            let restore = facts
-                .last()
-                .and_then(|fact| Self::of_restore(report, fact.source));
+            let restore = facts.last().and_then(|fact| Self::of_restore(report, fact.source));
             return BTreeSet::from_iter(restore);
         }
-        let rows = CLAUSES
-            .iter()
-            .filter(|(start, _)| clause.starts_with(start));
+        let rows = CLAUSES.iter().filter(|(start, _)| clause.starts_with(start));
         rows.map(|(_, guarantee)| *guarantee).collect()
     }
 
     /// The guarantee of the restore that has created the table which this call restores or describes.
     fn of_restore(report: &Report, source: Source) -> Option<Self> {
-        let calls = report
-            .history
-            .entries
-            .iter()
-            .rev()
-            .filter_map(|entry| match entry {
-                Entry::Call(call) => Some(call),
-                _ => None,
-            });
-        let mut calls_up_to_source = calls
-            .skip_while(|call| source != Source::Call(call.id))
-            .peekable();
+        let calls = report.history.entries.iter().rev().filter_map(|entry| match entry {
+            Entry::Call(call) => Some(call),
+            _ => None,
+        });
+        let mut calls_up_to_source = calls.skip_while(|call| source != Source::Call(call.id)).peekable();
         let last = calls_up_to_source.peek()?;
-        let table =
-            input_member(last, "TargetTableName").or_else(|| input_member(last, "TableName"))?;
-        let restore = calls_up_to_source
-            .find(|call| input_member(call, "TargetTableName").as_ref() == Some(&table))?;
+        let table = input_member(last, "TargetTableName").or_else(|| input_member(last, "TableName"))?;
+        let restore = calls_up_to_source.find(|call| input_member(call, "TargetTableName").as_ref() == Some(&table))?;
         match Operation::from_name(&restore.op)? {
             Operation::RestoreTableFromBackup => Some(Self::Backup),
             Operation::RestoreTableToPointInTime => Some(Self::PointInTime),

@@ -97,12 +97,7 @@ impl Host {
 
     /// Sends a message.
     pub fn send(&self, to: NodeId, body: Body) {
-        self.world.send(Envelope {
-            from: self.id,
-            to,
-            hybrid_us: self.clock.latest_hybrid_us(),
-            body,
-        });
+        self.world.send(Envelope { from: self.id, to, hybrid_us: self.clock.latest_hybrid_us(), body });
     }
 
     /// Sends an RPC to another node. `None` on timeout.

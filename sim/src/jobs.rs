@@ -1,7 +1,7 @@
 //! Background jobs. The control plane's leader runs each in its own task.
 //!
-//! A job may be restarted at any point, on another node. Each step is idempotent, and the last one is a command that marks the
-//! job as done.
+//! A job may be restarted at any point, on another node. Each step is idempotent, and the last one is a command that
+//! marks the job as done.
 
 mod build;
 mod close;
@@ -80,10 +80,7 @@ struct Job {
 
 impl Job {
     fn new(storage: &Rc<Storage>) -> Self {
-        Self {
-            storage: Rc::clone(storage),
-            group_client: GroupClient::new(&storage.host),
-        }
+        Self { storage: Rc::clone(storage), group_client: GroupClient::new(&storage.host) }
     }
 
     fn world(&self) -> &World {
@@ -133,9 +130,7 @@ impl Job {
 
     /// Records the job's result in the control plane.
     async fn record_done(&self, command: ControlCommand) -> Option<()> {
-        let answer = self
-            .storage
-            .propose(CONTROL_PLANE_GROUP, Command::Control(command));
+        let answer = self.storage.propose(CONTROL_PLANE_GROUP, Command::Control(command));
         matches!(answer.await, Answer::Applied(_)).then_some(())
     }
 
@@ -161,11 +156,7 @@ impl Job {
 
     /// A table's items at `at_us`, by storage key. First seals the logs (forbids further records up to that time) and
     /// archives them. `i64::MAX` reads the whole logs, without sealing them.
-    async fn table_items_at(
-        &self,
-        table: &Table,
-        at_us: i64,
-    ) -> Option<BTreeMap<String, AnswerItem>> {
+    async fn table_items_at(&self, table: &Table, at_us: i64) -> Option<BTreeMap<String, AnswerItem>> {
         let mut items = BTreeMap::new();
         let partitions = table.partitions_at(at_us);
         debug_assert!(
@@ -183,7 +174,8 @@ impl Job {
         Some(items)
     }
 
-    /// Confirms that this node still leads the control plane, so no other leader can have garbage-collected the data just read.
+    /// Confirms that this node still leads the control plane, so no other leader can have garbage-collected the data
+    /// just read.
     async fn confirm_leadership(&self) -> Option<()> {
         self.storage.read_barrier(CONTROL_PLANE_GROUP).await.ok()
     }
@@ -223,8 +215,7 @@ impl Job {
             }
         };
         self.archive_log(meta, through_record).await?;
-        self.items_in_archive(partition, point, through_record)
-            .await
+        self.items_in_archive(partition, point, through_record).await
     }
 
     async fn items_in_archive(

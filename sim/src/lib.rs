@@ -1,8 +1,10 @@
-//! Deterministic simulation of a store under virtual time and faults, with its history of calls verified by `lookback-checker`.
+//! Deterministic simulation of a store under virtual time and faults, with its history of calls verified by
+//! `lookback-checker`.
 //!
-//! Entry points: [`recovery`] takes any [`System`], such as the reference model, through weeks of backups, restores and faults.
-//! [`run_on`] runs the short, dense load of a [`Plan`] on one, and [`search()`] finds and shrinks a failing seed of that load.
-//! [`run()`] runs a plan on the [`Specimen`], a small distributed store, to which most modules here belong:
+//! Entry points: [`recovery`] takes any [`System`], such as the reference model, through weeks of backups, restores and
+//! faults. [`run_on`] runs the short, dense load of a [`Plan`] on one, and [`search()`] finds and shrinks a failing
+//! seed of that load. [`run()`] runs a plan on the [`Specimen`], a small distributed store, to which most modules here
+//! belong:
 //!
 //! ```text
 //!  clients ──> routers ──> partitions: Raft over three storage nodes each ──> archive: log segments, snapshots

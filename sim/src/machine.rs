@@ -61,10 +61,7 @@ pub struct Applied {
 
 impl From<Outcome> for Applied {
     fn from(outcome: Outcome) -> Self {
-        Self {
-            outcome,
-            children: Vec::new(),
-        }
+        Self { outcome, children: Vec::new() }
     }
 }
 
@@ -80,14 +77,9 @@ impl StateMachine {
                 }
                 applied
             }
-            (Self::Control(control), Command::Control(command)) => {
-                control.apply(entry.at_us, command, bug).into()
-            }
+            (Self::Control(control), Command::Control(command)) => control.apply(entry.at_us, command, bug).into(),
             _ => {
-                debug_assert!(
-                    false,
-                    "a command reached the wrong kind of group: {entry:?}"
-                );
+                debug_assert!(false, "a command reached the wrong kind of group: {entry:?}");
                 Outcome::Moved.into()
             }
         }

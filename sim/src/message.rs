@@ -180,8 +180,8 @@ pub enum Outcome {
     Moved,
     /// The table was deleted or does not exist.
     Gone,
-    /// The partition's change log takes no more records up to the requested time (see [`Rpc::Seal`]), or none at all if the
-    /// partition is closed. This is the number of its last record.
+    /// The partition's change log takes no more records up to the requested time (see [`Rpc::Seal`]), or none at all if
+    /// the partition is closed. This is the number of its last record.
     Sealed(u64),
     /// Items with their versions: the number of the log record that last changed each.
     Items(Rc<Vec<(Option<AnswerItem>, u64)>>),

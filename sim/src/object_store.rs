@@ -1,7 +1,7 @@
 //! The object store: where segments of the log, snapshots, backups and exports are kept.
 //!
-//! Reads and listings see every acknowledged put. A failed put may still have taken effect. The store returns the checksum of the
-//! stored bytes, so a truncated (torn) upload is detected and retried.
+//! Reads and listings see every acknowledged put. A failed put may still have taken effect. The store returns the
+//! checksum of the stored bytes, so a truncated (torn) upload is detected and retried.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -105,11 +105,7 @@ impl ObjectStore {
                 objects.insert(name.to_owned(), stored);
             }
         }
-        if fails {
-            Err(ObjectError)
-        } else {
-            Ok(checksum)
-        }
+        if fails { Err(ObjectError) } else { Ok(checksum) }
     }
 
     /// The content of an object; `None` if it does not exist.
@@ -133,10 +129,7 @@ impl ObjectStore {
         }
         let objects = self.objects.borrow();
         let names = objects.range(prefix.to_owned()..).map(|(name, _)| name);
-        Ok(names
-            .take_while(|name| name.starts_with(prefix))
-            .cloned()
-            .collect())
+        Ok(names.take_while(|name| name.starts_with(prefix)).cloned().collect())
     }
 
     /// Deletes these objects if they exist.
@@ -173,11 +166,7 @@ mod tests {
     use crate::runtime::Pace;
 
     /// Uploads an object at this truncation rate. Returns the stored bytes and the number of retries.
-    fn upload_with_tearing(
-        seed: u64,
-        torn_per_mille: u32,
-        verifies_checksums: bool,
-    ) -> (Option<Vec<u8>>, u64) {
+    fn upload_with_tearing(seed: u64, torn_per_mille: u32, verifies_checksums: bool) -> (Option<Vec<u8>>, u64) {
         let uploaded = runtime::run(seed, Pace::Exact, move || async move {
             let rng = SeededRng::new(seed, Stream::Objects);
             let store = ObjectStore::new(rng, (1, 2), verifies_checksums);
@@ -192,24 +181,15 @@ mod tests {
 
     #[test]
     fn a_torn_upload_is_sent_again_until_it_is_whole() {
-        let uploads: Vec<_> = (0..10)
-            .map(|seed| upload_with_tearing(seed, 300, true))
-            .collect();
+        let uploads: Vec<_> = (0..10).map(|seed| upload_with_tearing(seed, 300, true)).collect();
         let whole = |stored: &Option<Vec<u8>>| stored.as_deref() == Some(b"all of it".as_slice());
         assert!(uploads.iter().all(|(stored, _)| whole(stored)));
-        assert!(
-            uploads
-                .iter()
-                .any(|(_, retried_uploads)| *retried_uploads > 0)
-        );
+        assert!(uploads.iter().any(|(_, retried_uploads)| *retried_uploads > 0));
     }
 
     #[test]
     fn an_upload_that_is_always_torn_fails() {
-        assert_eq!(
-            upload_with_tearing(3, 1_000, true),
-            (None, u64::from(UPLOAD_ATTEMPTS_MAX))
-        );
+        assert_eq!(upload_with_tearing(3, 1_000, true), (None, u64::from(UPLOAD_ATTEMPTS_MAX)));
     }
 
     #[test]

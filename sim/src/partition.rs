@@ -114,7 +114,8 @@ pub enum PartitionCommand {
     Write(Box<WriteRequest>),
     /// Lock a transaction's items if its conditions are met.
     Prepare(Box<Prepare>),
-    /// Record the decision on the transaction with this id: commit at this time, or abort (`None`). The first decision wins.
+    /// Record the decision on the transaction with this id: commit at this time, or abort (`None`). The first decision
+    /// wins.
     Decide(String, Option<i64>),
     /// Apply a transaction at its commit time, or discard it (`None`), and release its locks.
     Finish(String, Option<i64>),
@@ -155,12 +156,7 @@ impl Partition {
     }
 
     /// Applies a command that a leader proposed when its clock showed `at_us`.
-    pub fn apply(
-        &mut self,
-        at_us: i64,
-        command: &PartitionCommand,
-        bug: Option<PlantedBug>,
-    ) -> Applied {
+    pub fn apply(&mut self, at_us: i64, command: &PartitionCommand, bug: Option<PlantedBug>) -> Applied {
         if let Some(outcome) = self.outcome_if_closed_or_split(command) {
             return outcome.into();
         }
@@ -209,9 +205,7 @@ impl Partition {
                 self.meta.ttl_attribute.clone_from(attribute);
                 Outcome::Done.into()
             }
-            PartitionCommand::Expire(now_s, storage_keys) => {
-                self.expire(at_us, *now_s, storage_keys, bug).into()
-            }
+            PartitionCommand::Expire(now_s, storage_keys) => self.expire(at_us, *now_s, storage_keys, bug).into(),
         }
     }
 
@@ -227,9 +221,7 @@ impl Partition {
             "every record must be either archived or pending"
         );
         debug_assert!(
-            self.records
-                .last()
-                .is_none_or(|record| record.at_us <= self.timestamp_us),
+            self.records.last().is_none_or(|record| record.at_us <= self.timestamp_us),
             "a record is later than the partition's timestamp"
         );
         debug_assert!(
@@ -245,10 +237,7 @@ impl Partition {
 
     /// The response of a closed or split partition; `None` if the command is to be applied.
     fn outcome_if_closed_or_split(&self, command: &PartitionCommand) -> Option<Outcome> {
-        let bookkeeping = matches!(
-            command,
-            PartitionCommand::Archived(..) | PartitionCommand::Decide(..)
-        );
+        let bookkeeping = matches!(command, PartitionCommand::Archived(..) | PartitionCommand::Decide(..));
         match &self.status {
             PartitionStatus::Open => None,
             _ if bookkeeping => None,
@@ -257,12 +246,10 @@ impl Partition {
                 Some(Outcome::Prepared(self.timestamp_us))
             }
             // Its log is final already.
-            _ if matches!(command, PartitionCommand::Seal(_) | PartitionCommand::Close) => {
-                Some(match self.status {
-                    PartitionStatus::Split(..) => Outcome::Moved,
-                    _ => Outcome::Sealed(self.last_record),
-                })
-            }
+            _ if matches!(command, PartitionCommand::Seal(_) | PartitionCommand::Close) => Some(match self.status {
+                PartitionStatus::Split(..) => Outcome::Moved,
+                _ => Outcome::Sealed(self.last_record),
+            }),
             PartitionStatus::Closed => Some(Outcome::Gone),
             PartitionStatus::Split(..) => Some(Outcome::Moved),
         }
@@ -282,17 +269,10 @@ impl Partition {
     fn record(&mut self, at_us: i64, changes: Vec<(String, Option<AnswerItem>)>) {
         self.last_record += 1;
         for (storage_key, item) in &changes {
-            let slot = Slot {
-                item: item.clone(),
-                version: self.last_record,
-            };
+            let slot = Slot { item: item.clone(), version: self.last_record };
             self.items.insert(storage_key.clone(), slot);
         }
-        self.records.push(Record {
-            number: self.last_record,
-            at_us,
-            changes,
-        });
+        self.records.push(Record { number: self.last_record, at_us, changes });
     }
 
     /// The table's validation rules for items.
@@ -307,23 +287,14 @@ impl Partition {
         self.meta.holds(storage_key)
     }
 
-    fn split(
-        &mut self,
-        at_us: i64,
-        left: GroupId,
-        right: GroupId,
-        bug: Option<PlantedBug>,
-    ) -> Applied {
+    fn split(&mut self, at_us: i64, left: GroupId, right: GroupId, bug: Option<PlantedBug>) -> Applied {
         if let Some(lock) = self.any_lock() {
             return Outcome::Locked(lock).into();
         }
         let middle = self.meta.low + (self.meta.high - self.meta.low) / 2 + 1;
         let timestamp_us = self.next_timestamp(at_us);
         self.status = PartitionStatus::Split(left, right, middle);
-        Applied {
-            outcome: Outcome::Prepared(timestamp_us),
-            children: self.children(bug),
-        }
+        Applied { outcome: Outcome::Prepared(timestamp_us), children: self.children(bug) }
     }
 
     /// The initial states of this partition's children; empty unless it was split.
@@ -333,22 +304,10 @@ impl Partition {
         };
         let boundary = format!("{middle:08x}");
         let child = |group, low, high, is_upper_half: bool| {
-            let mut child = Self::new(
-                PartitionMeta {
-                    group,
-                    low,
-                    high,
-                    ..self.meta.clone()
-                },
-                self.timestamp_us,
-            );
+            let mut child = Self::new(PartitionMeta { group, low, high, ..self.meta.clone() }, self.timestamp_us);
             let items = self.items.iter();
-            let items = items.filter(|(storage_key, _)| {
-                (storage_key.as_str() >= boundary.as_str()) == is_upper_half
-            });
-            child.items = items
-                .map(|(storage_key, slot)| (storage_key.clone(), slot.clone()))
-                .collect();
+            let items = items.filter(|(storage_key, _)| (storage_key.as_str() >= boundary.as_str()) == is_upper_half);
+            child.items = items.map(|(storage_key, slot)| (storage_key.clone(), slot.clone())).collect();
             child.last_record = self.last_record;
             child.last_archived_record = self.last_record;
             child.parent_last_record = self.last_record;
@@ -357,19 +316,14 @@ impl Partition {
             child.tokens.clone_from(&self.tokens);
             planted::child(bug, is_upper_half, child)
         };
-        vec![
-            child(left, self.meta.low, middle - 1, false),
-            child(right, middle, self.meta.high, true),
-        ]
+        vec![child(left, self.meta.low, middle - 1, false), child(right, middle, self.meta.high, true)]
     }
 }
 
 impl PartitionMeta {
     /// Whether a storage key is in this partition's hash range.
     pub fn holds(&self, storage_key: &str) -> bool {
-        let hash = storage_key
-            .get(..8)
-            .and_then(|it| u32::from_str_radix(it, 16).ok());
+        let hash = storage_key.get(..8).and_then(|it| u32::from_str_radix(it, 16).ok());
         hash.is_some_and(|hash| (self.low..=self.high).contains(&hash))
     }
 }
@@ -387,24 +341,12 @@ pub fn key_attributes(key_schema: &[KeySchemaElement], item: &AnswerItem) -> Ans
 }
 
 /// The validation rules for items of a table with this key. `None` if the definition is invalid.
-pub fn rules(
-    key_schema: &[KeySchemaElement],
-    definitions: &[AttributeDefinition],
-) -> Option<ItemRules> {
+pub fn rules(key_schema: &[KeySchemaElement], definitions: &[AttributeDefinition]) -> Option<ItemRules> {
     let attribute = |role: &str| {
         let element = key_schema.iter().find(|it| it.key_type == role)?;
         let name = &element.attribute_name;
         let definition = definitions.iter().find(|it| it.attribute_name == *name)?;
-        Some(KeyAttribute {
-            name: name.clone(),
-            kind: KeyType::from_name(&definition.attribute_type)?,
-        })
+        Some(KeyAttribute { name: name.clone(), kind: KeyType::from_name(&definition.attribute_type)? })
     };
-    Some(ItemRules {
-        key: KeySchema {
-            hash: attribute("HASH")?,
-            range: attribute("RANGE"),
-        },
-        indexes: Vec::new(),
-    })
+    Some(ItemRules { key: KeySchema { hash: attribute("HASH")?, range: attribute("RANGE") }, indexes: Vec::new() })
 }

@@ -1,8 +1,8 @@
 //! An adapter for key-value stores that do not speak DynamoDB's protocol.
 //!
-//! Implement [`KeyValueStore`] and wrap it with [`StoreAdapter::new`] to get a [`Store`] with tables, reads and writes by key,
-//! scans, backups, restores and crashes. Conditions, updates, transactions and point-in-time recovery are not supported;
-//! [`profile`] is a workload without them, and [`contract`] is what such a store promises.
+//! Implement [`KeyValueStore`] and wrap it with [`StoreAdapter::new`] to get a [`Store`] with tables, reads and writes
+//! by key, scans, backups, restores and crashes. Conditions, updates, transactions and point-in-time recovery are not
+//! supported; [`profile`] is a workload without them, and [`contract`] is what such a store promises.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,9 +12,7 @@ use std::rc::Rc;
 use futures::future::{AbortHandle, LocalBoxFuture, abortable};
 use lookback_checker::Contract;
 use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_protocol::wire::backup::{
-    BackupDescription, BackupDetails, CreateBackupOutput, DescribeBackupOutput,
-};
+use lookback_protocol::wire::backup::{BackupDescription, BackupDetails, CreateBackupOutput, DescribeBackupOutput};
 use lookback_protocol::wire::item::{DeleteItemOutput, GetItemOutput, PutItemOutput};
 use lookback_protocol::wire::query::ScanOutput;
 use lookback_protocol::wire::restore::RestoreTableFromBackupOutput;
@@ -33,8 +31,8 @@ use crate::time;
 /// The one-way latency of requests and responses.
 const LATENCY_US: i64 = 2_000;
 
-/// The operations of a simple store. Each returns `None` if its outcome is unknown. The adapter rejects requests for tables and
-/// backups that do not exist.
+/// The operations of a simple store. Each returns `None` if its outcome is unknown. The adapter rejects requests for
+/// tables and backups that do not exist.
 pub trait KeyValueStore {
     /// Creates an empty table.
     fn create(&self, table: &str) -> impl Future<Output = Option<()>>;
@@ -57,8 +55,8 @@ pub trait KeyValueStore {
     fn back_up(&self, table: &str, backup: &str) -> impl Future<Output = Option<()>>;
     /// Restores a backup into a new table.
     fn restore(&self, backup: &str, table: &str) -> impl Future<Output = Option<()>>;
-    /// Loses everything that is not durable, and returns `true`. The adapter then cancels the operations in progress, and
-    /// does not respond for a while. Without this method, crashes are reported as not applied.
+    /// Loses everything that is not durable, and returns `true`. The adapter then cancels the operations in progress,
+    /// and does not respond for a while. Without this method, crashes are reported as not applied.
     fn crash(&self) -> bool {
         false
     }
@@ -131,10 +129,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
             }
             Request::DescribeTable(input) => {
                 self.key_schema(&input.table_name)?;
-                let table = TableDescription {
-                    table_status: Some("ACTIVE".to_owned()),
-                    ..TableDescription::default()
-                };
+                let table = TableDescription { table_status: Some("ACTIVE".to_owned()), ..TableDescription::default() };
                 Some(DescribeTableOutput { table: Some(table) }.into())
             }
             Request::DeleteTable(input) => {
@@ -144,9 +139,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
                 let dropped = self.drop_table(&input.table_name).await;
                 dropped.map(|()| DeleteTableOutput::default().into())
             }
-            Request::PutItem(input)
-                if input.condition_expression.is_none() && input.expected.is_none() =>
-            {
+            Request::PutItem(input) if input.condition_expression.is_none() && input.expected.is_none() => {
                 let (key, item) = self.key_and_item(&input.table_name, input.item)?;
                 let old = inner.write(&input.table_name, &key, Some(item)).await;
                 self.unless_deleted(&input.table_name, old).map(|old| {
@@ -157,9 +150,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
                     .into()
                 })
             }
-            Request::DeleteItem(input)
-                if input.condition_expression.is_none() && input.expected.is_none() =>
-            {
+            Request::DeleteItem(input) if input.condition_expression.is_none() && input.expected.is_none() => {
                 let (key, _) = self.key_and_item(&input.table_name, input.key)?;
                 let old = inner.write(&input.table_name, &key, None).await;
                 self.unless_deleted(&input.table_name, old).map(|old| {
@@ -173,32 +164,20 @@ impl<V: KeyValueStore> StoreAdapter<V> {
             Request::GetItem(input) => {
                 let (key, _) = self.key_and_item(&input.table_name, input.key)?;
                 let read = inner.read(&input.table_name, &key).await;
-                self.unless_deleted(&input.table_name, read).map(|item| {
-                    GetItemOutput {
-                        item,
-                        ..GetItemOutput::default()
-                    }
-                    .into()
-                })
+                self.unless_deleted(&input.table_name, read)
+                    .map(|item| GetItemOutput { item, ..GetItemOutput::default() }.into())
             }
             Request::Scan(input) => {
                 self.key_schema(&input.table_name)?;
                 let items = inner.scan(&input.table_name).await;
-                self.unless_deleted(&input.table_name, items).map(|items| {
-                    ScanOutput {
-                        items: Some(items),
-                        ..ScanOutput::default()
-                    }
-                    .into()
-                })
+                self.unless_deleted(&input.table_name, items)
+                    .map(|items| ScanOutput { items: Some(items), ..ScanOutput::default() }.into())
             }
             Request::CreateBackup(input) => self.back_up(&input.table_name).await?,
             Request::DescribeBackup(input) => {
                 let (details, _) = self.backup(&input.backup_arn)?;
-                let backup_description = Some(BackupDescription {
-                    backup_details: Some(details),
-                    ..BackupDescription::default()
-                });
+                let backup_description =
+                    Some(BackupDescription { backup_details: Some(details), ..BackupDescription::default() });
                 Some(DescribeBackupOutput { backup_description }.into())
             }
             Request::RestoreTableFromBackup(input) => {
@@ -234,11 +213,7 @@ impl<V: KeyValueStore> StoreAdapter<V> {
     }
 
     /// Validates an item, and returns it with its serialized key.
-    fn key_and_item(
-        &self,
-        table: &str,
-        item: WireItem,
-    ) -> Result<(String, AnswerItem), ServiceError> {
+    fn key_and_item(&self, table: &str, item: WireItem) -> Result<(String, AnswerItem), ServiceError> {
         let item = AnswerItem::from(item_from_wire(item)?);
         let key = key_attributes(&self.key_schema(table)?, &item);
         // Serializing to memory cannot fail.
@@ -290,10 +265,8 @@ impl<V: KeyValueStore + 'static> Store for StoreAdapter<V> {
     /// The store is one node, so every kind of crash hits it. Other faults do not apply.
     fn fault(self: Rc<Self>, fault: ScheduledFault) -> LocalBoxFuture<'static, ()> {
         use Fault::{ControlOutage, Crash, LeaderLoss, LossAt, RackOutage, Storm};
-        let is_crash = matches!(
-            fault.fault,
-            Crash(_) | LeaderLoss(_) | RackOutage(_) | ControlOutage | Storm(..) | LossAt(..)
-        );
+        let is_crash =
+            matches!(fault.fault, Crash(_) | LeaderLoss(_) | RackOutage(_) | ControlOutage | Storm(..) | LossAt(..));
         if !is_crash || !self.inner.crash() {
             return Box::pin(async {});
         }
@@ -312,33 +285,21 @@ impl<V: KeyValueStore + 'static> Store for StoreAdapter<V> {
 /// The guarantees of a [`KeyValueStore`]: a backup is its table at one instant of the call, however long that takes.
 pub fn contract() -> Contract {
     let mut contract = Contract::statement();
-    contract
-        .artefacts
-        .retain(|kind, _| kind == "on-demand-backup");
+    contract.artefacts.retain(|kind, _| kind == "on-demand-backup");
     contract
 }
 
-/// The workload for a [`KeyValueStore`]: puts, deletions and reads on one table, which is backed up, deleted and created
-/// again. Three of four seeds have crashes; the others show operations that always fail.
+/// The workload for a [`KeyValueStore`]: puts, deletions and reads on one table, which is backed up, deleted and
+/// created again. Three of four seeds have crashes; the others show operations that always fail.
 pub fn profile(seed: u64) -> Profile {
     let mut profile = Profile::quick(seed);
-    let mix = [
-        (Family::Put, 6),
-        (Family::Delete, 1),
-        (Family::GetStrong, 4),
-    ];
+    let mix = [(Family::Put, 6), (Family::Delete, 1), (Family::GetStrong, 4)];
     profile.load.tables = vec![TableShape::hash_only(8)];
     profile.load.mix = Mix(mix.into_iter().collect());
-    profile.load.deeds = vec![
-        (AdminOperationKind::Backup, 3),
-        (AdminOperationKind::DeleteTable, 1),
-    ];
+    profile.load.deeds = vec![(AdminOperationKind::Backup, 3), (AdminOperationKind::DeleteTable, 1)];
     Profile {
         name: "plain".to_owned(),
-        rates: Rates {
-            crash_us: (!seed.is_multiple_of(4)).then_some(profile.load_us / 4),
-            ..Rates::default()
-        },
+        rates: Rates { crash_us: (!seed.is_multiple_of(4)).then_some(profile.load_us / 4), ..Rates::default() },
         expiry: false,
         ..profile
     }

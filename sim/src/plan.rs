@@ -39,30 +39,17 @@ impl Plan {
         let mut faults = schedule(seed, &profile);
         faults.extend(profile.long_outage());
         faults.sort_by_key(|fault| fault.at_us);
-        Self {
-            version: VERSION,
-            seed,
-            bug: None,
-            steps: Steps::Drawn,
-            faults,
-            profile,
-        }
+        Self { version: VERSION, seed, bug: None, steps: Steps::Drawn, faults, profile }
     }
 
     /// Enables a planted bug.
     pub fn with_bug(self, bug: PlantedBug) -> Self {
-        Self {
-            bug: Some(bug),
-            ..self
-        }
+        Self { bug: Some(bug), ..self }
     }
 
     /// Replaces the generated steps with an explicit list.
     pub fn with_steps(self, steps: StepList) -> Self {
-        Self {
-            steps: Steps::Listed(steps),
-            ..self
-        }
+        Self { steps: Steps::Listed(steps), ..self }
     }
 
     /// Parses a plan file.
@@ -70,8 +57,7 @@ impl Plan {
     /// # Errors
     /// The text is not a valid plan; the message has the location.
     pub fn from_json(text: &str) -> Result<Self, String> {
-        let mut plan: Self =
-            lookback_files::read(text, VERSION).map_err(|error| error.to_string())?;
+        let mut plan: Self = lookback_files::read(text, VERSION).map_err(|error| error.to_string())?;
         plan.bug = plan.bug.or(crate::stored::take_bug(&mut plan.profile.name));
         Ok(plan)
     }

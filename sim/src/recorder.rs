@@ -3,9 +3,7 @@
 use std::cell::{Cell, RefCell};
 
 use lookback_checker::History;
-use lookback_checker::history::{
-    Artefact, Call, End, Entry, Estimate, Fault, Header, Return, VERSION,
-};
+use lookback_checker::history::{Artefact, Call, End, Entry, Estimate, Fault, Header, Return, VERSION};
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::wire::{Request, Response, error_body};
 use serde_json::Value;
@@ -35,10 +33,7 @@ impl Recorder {
             ..Header::default()
         };
         Self {
-            history: RefCell::new(History {
-                header,
-                ..History::default()
-            }),
+            history: RefCell::new(History { header, ..History::default() }),
             call_count: Cell::new(0),
             artefacts: Cell::new(0),
             unapplied_faults: Cell::new(0),
@@ -75,10 +70,7 @@ impl Recorder {
 
     /// Records that a call has succeeded with this body.
     pub(crate) fn succeeded(&self, id: u64, body: &Value) {
-        self.push(Entry::Return(Return {
-            output: Some(raw_json(body.to_string().into_bytes())),
-            ..empty_return(id)
-        }));
+        self.push(Entry::Return(Return { output: Some(raw_json(body.to_string().into_bytes())), ..empty_return(id) }));
     }
 
     /// Records the content of a backup, restore or export, and assigns its id.
@@ -105,18 +97,12 @@ impl Recorder {
 
     /// Ends the history and returns it. Later entries are discarded.
     pub fn end(&self) -> History {
-        self.push(Entry::End(End {
-            at_us: runtime::now_us(),
-        }));
+        self.push(Entry::End(End { at_us: runtime::now_us() }));
         let mut history = self.history.take();
         // The checker has to allow for the error that the store's clock has had, and for no more.
         let (offset_us_min, offset_us_max) = time::clock_error_extremes_us();
         if offset_us_min < offset_us_max {
-            let estimate = Estimate {
-                at_us: runtime::EPOCH_US,
-                offset_us_min,
-                offset_us_max,
-            };
+            let estimate = Estimate { at_us: runtime::EPOCH_US, offset_us_min, offset_us_max };
             history.entries.insert(0, Entry::Estimate(estimate));
         }
         history

@@ -68,9 +68,7 @@ impl Router {
     async fn handle_request(&self, request: &Request) -> ApiResult {
         match request {
             Request::GetItem(input) => self.get_item(input).await,
-            Request::PutItem(_) | Request::UpdateItem(_) | Request::DeleteItem(_) => {
-                self.write_item(request).await
-            }
+            Request::PutItem(_) | Request::UpdateItem(_) | Request::DeleteItem(_) => self.write_item(request).await,
             Request::Query(input) => self.query(input).await,
             Request::Scan(input) => self.scan(input).await,
             Request::BatchGetItem(input) => self.batch_get(input).await,
@@ -87,11 +85,7 @@ impl Router {
         let map = match cached {
             Some(map) => map,
             None => {
-                let map = self
-                    .group_client
-                    .table_map(name)
-                    .await
-                    .ok_or_else(unknown_outcome)?;
+                let map = self.group_client.table_map(name).await.ok_or_else(unknown_outcome)?;
                 let map = map.ok_or_else(no_such_table)?;
                 let cached = Rc::clone(&map);
                 self.maps.borrow_mut().insert(name.to_owned(), cached);
@@ -121,7 +115,8 @@ impl Router {
             let (meta, request) = address(&route)?;
             let idempotent = matches!(request, Rpc::Read(..));
             let Some(outcome) = self.group_client.call_partition(&meta, request).await else {
-                // An idempotent RPC has tried every replica. Those of a deleted table are no longer there to answer `Gone`.
+                // An idempotent RPC has tried every replica. Those of a deleted table are no longer there to answer
+                // `Gone`.
                 if idempotent {
                     self.invalidate_map(table);
                 }
@@ -171,13 +166,12 @@ impl TableRoute {
             self.rules.key.key_of_item(item_or_key)?;
             return Err(ServiceError::validation("no key"));
         };
-        let meta = self
-            .partition_of(&storage_key)
-            .ok_or_else(unknown_outcome)?;
+        let meta = self.partition_of(&storage_key).ok_or_else(unknown_outcome)?;
         Ok((meta.clone(), storage_key))
     }
 
-    /// The partition that holds a storage key. The key's first eight hexadecimal digits are the hash of the partition key.
+    /// The partition that holds a storage key. The key's first eight hexadecimal digits are the hash of the partition
+    /// key.
     fn partition_of(&self, storage_key: &str) -> Option<&PartitionMeta> {
         self.map.partitions.iter().find(|it| it.holds(storage_key))
     }
@@ -185,11 +179,7 @@ impl TableRoute {
 
 /// Releases a lock on the partition `meta`. Asks the partition that records the outcome of the lock's transaction (the
 /// decider), and commits or aborts the transaction on `meta` accordingly. An undecided transaction is aborted.
-pub async fn resolve_lock(
-    group_client: &GroupClient,
-    meta: &PartitionMeta,
-    lock: &Lock,
-) -> Option<()> {
+pub async fn resolve_lock(group_client: &GroupClient, meta: &PartitionMeta, lock: &Lock) -> Option<()> {
     let id = lock.transaction.clone();
     let decide = Command::Partition(PartitionCommand::Decide(id.clone(), None));
     let decide = Rpc::Propose(lock.decider, Rc::new(decide));
@@ -213,8 +203,5 @@ fn unknown_outcome() -> ServiceError {
 }
 
 fn no_such_table() -> ServiceError {
-    ServiceError::new(
-        ErrorCode::ResourceNotFoundException,
-        "Requested resource not found",
-    )
+    ServiceError::new(ErrorCode::ResourceNotFoundException, "Requested resource not found")
 }

@@ -40,18 +40,12 @@ pub struct RunOptions {
 
 impl RunOptions {
     pub(crate) fn for_shrinking() -> Self {
-        Self {
-            findings_only: true,
-            ..Self::default()
-        }
+        Self { findings_only: true, ..Self::default() }
     }
 
     /// Keeps the whole log.
     pub fn traced() -> Self {
-        Self {
-            level: Level::Trace,
-            ..Self::default()
-        }
+        Self { level: Level::Trace, ..Self::default() }
     }
 }
 
@@ -104,15 +98,11 @@ impl Report {
         self.verdict.violations.is_empty() && self.unfinished.is_empty() && self.broken.is_empty()
     }
 
-    /// The number of faults in the plan or, if it has none, in the history: a recovery run picks its faults call by call.
+    /// The number of faults in the plan or, if it has none, in the history: a recovery run picks its faults call by
+    /// call.
     pub fn fault_count(&self) -> usize {
         match self.plan.faults.len() {
-            0 => self
-                .history
-                .entries
-                .iter()
-                .filter(|entry| matches!(entry, Entry::Fault(_)))
-                .count(),
+            0 => self.history.entries.iter().filter(|entry| matches!(entry, Entry::Fault(_))).count(),
             planned_count => planned_count,
         }
     }
@@ -160,31 +150,22 @@ pub fn run(plan: &Plan) -> Result<Report, String> {
 /// The simulation panicked: its message.
 pub fn run_on(system: &dyn System, plan: &Plan, options: RunOptions) -> Result<Report, String> {
     let contract = system.contract(&plan.profile);
-    run_and_judge(
-        system,
-        plan,
-        Faults::default(),
-        options,
-        |context, store| async move {
-            let workload = Workload::new(&context, &store, &contract, options.list_steps);
-            let mut unfinished = Vec::new();
-            if runtime::within_us(CREATE_TABLES_TIMEOUT_US, workload.create_tables())
-                .await
-                .is_none()
-            {
-                unfinished.push("the initial tables were never created".to_owned());
-            }
-            run_safety_phase(&context, &store, &workload).await;
-            unfinished.extend(run_liveness_phase(&context, &store, &workload).await);
-            workload.report_operations_that_always_failed();
-            WorkloadResult {
-                unfinished,
-                admin_stats: workload.admin_stats(),
-                sometimes: BTreeMap::new(),
-                steps: workload.executed_steps(),
-            }
-        },
-    )
+    run_and_judge(system, plan, Faults::default(), options, |context, store| async move {
+        let workload = Workload::new(&context, &store, &contract, options.list_steps);
+        let mut unfinished = Vec::new();
+        if runtime::within_us(CREATE_TABLES_TIMEOUT_US, workload.create_tables()).await.is_none() {
+            unfinished.push("the initial tables were never created".to_owned());
+        }
+        run_safety_phase(&context, &store, &workload).await;
+        unfinished.extend(run_liveness_phase(&context, &store, &workload).await);
+        workload.report_operations_that_always_failed();
+        WorkloadResult {
+            unfinished,
+            admin_stats: workload.admin_stats(),
+            sometimes: BTreeMap::new(),
+            steps: workload.executed_steps(),
+        }
+    })
 }
 
 /// Starts the system in a new simulation, runs a workload on it, and checks the history.
@@ -213,28 +194,20 @@ pub(crate) fn run_and_judge<F: Future<Output = WorkloadResult>>(
     // A store with a bug can have a hundred wrong items, and a report begins with the first.
     let minimal_count = usize::from(!options.findings_only);
     let trace = Trace::new(&report.history, contract);
-    let verdict =
-        judge_with_minimal_witnesses(&trace, contract, &Options::default(), minimal_count);
+    let verdict = judge_with_minimal_witnesses(&trace, contract, &Options::default(), minimal_count);
     let remarks = std::mem::replace(&mut report.verdict, verdict).remarks;
     report.verdict.remarks.extend(remarks);
     Ok(report)
 }
 
-fn report_without_verdict(
-    context: &RunContext,
-    store: &dyn Store,
-    result: WorkloadResult,
-) -> Report {
+fn report_without_verdict(context: &RunContext, store: &dyn Store, result: WorkloadResult) -> Report {
     let (calls, artefacts) = context.recorder.counts();
     let mut store_stats = store.figures();
     store_stats.sometimes.extend(result.sometimes);
     let unapplied_count = context.recorder.unapplied_faults.get();
     let unapplied = (unapplied_count > 0).then(|| Remark {
         rule: Rule::ItemOrder,
-        subject: format!(
-            "{unapplied_count} of {} planned faults",
-            context.plan.faults.len()
-        ),
+        subject: format!("{unapplied_count} of {} planned faults", context.plan.faults.len()),
         text: NOT_APPLIED.to_owned(),
     });
     let history = context.recorder.end();
@@ -244,18 +217,13 @@ fn report_without_verdict(
             Entry::Return(returned) => returned.output.as_ref(),
             _ => None,
         };
-        context
-            .log
-            .digest(body.map_or("", |it| it.get()).as_bytes());
+        context.log.digest(body.map_or("", |it| it.get()).as_bytes());
     }
     Report {
         plan: Plan::clone(&context.plan),
         history,
         struck: context.injector.struck(),
-        verdict: Verdict {
-            remarks: Vec::from_iter(unapplied),
-            ..Verdict::default()
-        },
+        verdict: Verdict { remarks: Vec::from_iter(unapplied), ..Verdict::default() },
         unfinished: result.unfinished,
         broken: result.admin_stats.broken.keys().cloned().collect(),
         sometimes: store_stats.sometimes,
@@ -286,9 +254,7 @@ async fn run_safety_phase(context: &RunContext, store: &Rc<dyn Store>, workload:
                 context.fault("crashed", "the store");
             }
             fault.await;
-            recorder
-                .unapplied_faults
-                .update(|it| it + usize::from(state() == before));
+            recorder.unapplied_faults.update(|it| it + usize::from(state() == before));
         });
     }
     workload.start();
@@ -297,11 +263,7 @@ async fn run_safety_phase(context: &RunContext, store: &Rc<dyn Store>, workload:
 
 /// The liveness phase: after the last fault, waits for the running operations and scans the tables. Returns the
 /// operations that do not finish.
-async fn run_liveness_phase(
-    context: &RunContext,
-    store: &Rc<dyn Store>,
-    workload: &Rc<Workload>,
-) -> Vec<String> {
+async fn run_liveness_phase(context: &RunContext, store: &Rc<dyn Store>, workload: &Rc<Workload>) -> Vec<String> {
     let faults = context.plan.faults.iter();
     let last_fault_end_us = faults.map(|it| it.at_us + it.lasts_us).max().unwrap_or(0);
     Sleep::until(runtime::EPOCH_US + last_fault_end_us + 1).await;

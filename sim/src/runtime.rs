@@ -1,9 +1,11 @@
 //! The interface to madsim, the deterministic simulator library. No other module uses madsim directly.
 //!
-//! Madsim provides an executor with seeded scheduling and a virtual clock, and intercepts the system's time and entropy.
+//! Madsim provides an executor with seeded scheduling and a virtual clock, and intercepts the system's time and
+//! entropy.
 //!
-//! Each run gets a new OS thread, because the standard library's hash seeds depend on the thread's history. Madsim's sleeps last
-//! at least a millisecond and its wake-ups have nanoseconds of jitter; [`Pace`] can scale time to hide both.
+//! Each run gets a new OS thread, because the standard library's hash seeds depend on the thread's history. Madsim's
+//! sleeps last at least a millisecond and its wake-ups have nanoseconds of jitter; [`Pace`] can scale time to hide
+//! both.
 
 use std::cell::{Cell, RefCell};
 use std::future::Future;
@@ -74,9 +76,10 @@ where
     })
 }
 
-/// mimalloc asks the system for entropy when a thread first fills a good part of a fresh page. On macOS it does so through a function
-/// that madsim replaces, so inside a run it would draw from the scheduler's random numbers, at a point that depends on earlier runs. This
-/// brings that moment forward. It uses several sizes, because the pages of one size may all be inherited from threads that have ended.
+/// mimalloc asks the system for entropy when a thread first fills a good part of a fresh page. On macOS it does so
+/// through a function that madsim replaces, so inside a run it would draw from the scheduler's random numbers, at a
+/// point that depends on earlier runs. This brings that moment forward. It uses several sizes, because the pages of one
+/// size may all be inherited from threads that have ended.
 fn let_the_allocator_seed_itself() {
     const BYTES_OF_EACH_SIZE: usize = 96 << 10;
     for size in [448, 896, 1_280, 1_792] {
@@ -118,10 +121,7 @@ pub struct Sleep {
 impl Sleep {
     /// Sleeps until this instant, in microseconds since the Unix epoch.
     pub fn until(until_us: i64) -> Self {
-        Self {
-            until_us,
-            is_timer_registered: false,
-        }
+        Self { until_us, is_timer_registered: false }
     }
 }
 

@@ -38,18 +38,11 @@ pub fn search(
         let result = run_on(system, &plan, RunOptions::default());
         let mut remarks = result.iter().flat_map(|it| &it.verdict.remarks);
         if let Some(remark) = remarks.find(|it| !has_warned && it.text == NOT_APPLIED) {
-            let _ = writeln!(
-                io::stderr(),
-                "warning: seed {seed}: {}: {NOT_APPLIED}",
-                remark.subject
-            );
+            let _ = writeln!(io::stderr(), "warning: seed {seed}: {}: {NOT_APPLIED}", remark.subject);
             has_warned = true;
         }
         let finding = Finding::all(&result).into_iter().next()?;
-        let budget = Budget {
-            runs_max,
-            go_on: &mut |_, _| true,
-        };
+        let budget = Budget { runs_max, go_on: &mut |_, _| true };
         let small = shrink(system, &plan, &finding, budget).unwrap_or_else(|_| ShrinkResult {
             before: Size::of(&plan),
             after: Size::of(&plan),

@@ -1,13 +1,13 @@
 //! Shrinks a failing plan to fewer steps, fewer faults and shorter gaps with the same finding.
 //!
-//! This is delta debugging. A smaller plan is kept if its run has the same finding: a violation of the same rule with the same
-//! strength of evidence (a documented or only an inferred guarantee), or a liveness failure of the same kind.
+//! This is delta debugging. A smaller plan is kept if its run has the same finding: a violation of the same rule with
+//! the same strength of evidence (a documented or only an inferred guarantee), or a liveness failure of the same kind.
 //!
-//! The passes truncate the plan, remove whole clients and tables, remove ever smaller chunks of steps and faults, shorten
-//! idle gaps, and simplify the cluster.
+//! The passes truncate the plan, remove whole clients and tables, remove ever smaller chunks of steps and faults,
+//! shorten idle gaps, and simplify the cluster.
 //!
-//! A removal shifts the timing of everything after it, and a finding may depend on timing. So each candidate is also tried with a
-//! few other seeds, which change latencies and elections but not the listed steps.
+//! A removal shifts the timing of everything after it, and a finding may depend on timing. So each candidate is also
+//! tried with a few other seeds, which change latencies and elections but not the listed steps.
 //!
 //! Deterministic: the same plan, finding and budget give the same result.
 
@@ -39,11 +39,7 @@ impl Size {
             Steps::Drawn => 0,
             Steps::Listed(listed) => listed.steps.len(),
         };
-        Self {
-            steps,
-            faults: plan.faults.len(),
-            load_us: plan.profile.load_us,
-        }
+        Self { steps, faults: plan.faults.len(), load_us: plan.profile.load_us }
     }
 }
 
@@ -73,17 +69,12 @@ pub struct Budget<'a> {
 /// Shrinks a plan whose run has this finding.
 ///
 /// # Errors
-/// The plan's run panics, a run of the plan with its steps listed does not have the finding, or the budget allows no run.
-pub fn shrink(
-    system: &dyn System,
-    plan: &Plan,
-    finding: &Finding,
-    budget: Budget<'_>,
-) -> Result<ShrinkResult, String> {
+/// The plan's run panics, a run of the plan with its steps listed does not have the finding, or the budget allows no
+/// run.
+pub fn shrink(system: &dyn System, plan: &Plan, finding: &Finding, budget: Budget<'_>) -> Result<ShrinkResult, String> {
     let plan = listed(system, plan)?;
-    let mut reproduces = |plan: &Plan| {
-        Finding::all(&run_on(system, plan, RunOptions::for_shrinking())).contains(finding)
-    };
+    let mut reproduces =
+        |plan: &Plan| Finding::all(&run_on(system, plan, RunOptions::for_shrinking())).contains(finding);
     shrink_by(plan, &mut reproduces, budget)
         .ok_or_else(|| format!("replaying the listed steps does not reproduce {finding}"))
 }
@@ -93,21 +84,14 @@ pub fn shrink(
 /// # Errors
 /// The simulation panicked, so the steps are unknown.
 pub fn listed(system: &dyn System, plan: &Plan) -> Result<Plan, String> {
-    let options = RunOptions {
-        list_steps: true,
-        ..RunOptions::for_shrinking()
-    };
+    let options = RunOptions { list_steps: true, ..RunOptions::for_shrinking() };
     let report: Report = run_on(system, plan, options)?;
     let steps = report.steps.unwrap_or_default();
     Ok(plan.clone().with_steps(steps))
 }
 
 /// Shrinks a plan for as long as `reproduces` accepts it. `None` if `reproduces` rejects the original plan.
-fn shrink_by(
-    plan: Plan,
-    reproduces: &mut dyn FnMut(&Plan) -> bool,
-    budget: Budget<'_>,
-) -> Option<ShrinkResult> {
+fn shrink_by(plan: Plan, reproduces: &mut dyn FnMut(&Plan) -> bool, budget: Budget<'_>) -> Option<ShrinkResult> {
     let before = Size::of(&plan);
     let mut search = Search {
         plan,
@@ -166,10 +150,7 @@ impl Search<'_> {
     fn try_plan(&mut self, plan: Plan) -> bool {
         let seed = plan.seed;
         for offset in 0..=self.extra_seeds {
-            let plan = Plan {
-                seed: seed.wrapping_add(offset),
-                ..plan.clone()
-            };
+            let plan = Plan { seed: seed.wrapping_add(offset), ..plan.clone() };
             if self.exhausted || self.runs >= self.runs_max {
                 self.exhausted = true;
                 return false;
@@ -197,10 +178,7 @@ impl Search<'_> {
 
     /// Like [`Self::try_plan`], for the current plan with its steps replaced.
     fn try_steps(&mut self, steps: StepList) -> bool {
-        let plan = Plan {
-            steps: Steps::Listed(steps),
-            ..self.plan.clone()
-        };
+        let plan = Plan { steps: Steps::Listed(steps), ..self.plan.clone() };
         self.try_plan(plan)
     }
 }

@@ -141,15 +141,11 @@ impl Coverage {
             Activity::Split(table) => Some(Activity::Build(table)),
             _ => None,
         };
-        let overlaps =
-            overlapping_activity.is_some_and(|other| self.activities.borrow().contains_key(&other));
+        let overlaps = overlapping_activity.is_some_and(|other| self.activities.borrow().contains_key(&other));
         self.count_if(overlaps, Sometimes::BackupDuringASplit);
         let mut activities = self.activities.borrow_mut();
         *activities.entry(activity.clone()).or_default() += 1;
-        ActivityGuard {
-            coverage: self,
-            activity,
-        }
+        ActivityGuard { coverage: self, activity }
     }
 
     /// Whether the log of this group is being read for a restore.
@@ -214,8 +210,7 @@ impl Coverage {
     pub fn counts(&self) -> BTreeMap<&'static str, u64> {
         let counts = self.counts.borrow();
         let all = Sometimes::ALL.iter();
-        all.map(|it| (it.name(), counts.get(it).copied().unwrap_or(0)))
-            .collect()
+        all.map(|it| (it.name(), counts.get(it).copied().unwrap_or(0))).collect()
     }
 }
 

@@ -44,17 +44,10 @@ impl System for Specimen {
         let bus_world = Rc::clone(&world);
         let delivery = runtime::spawn(async move {
             let world = Rc::clone(&bus_world);
-            bus_world
-                .network
-                .deliver_forever(move |envelope| world.deliver(envelope))
-                .await;
+            bus_world.network.deliver_forever(move |envelope| world.deliver(envelope)).await;
         });
         world.start_all();
-        Rc::new(Cluster {
-            world,
-            delivery,
-            clients: RefCell::default(),
-        })
+        Rc::new(Cluster { world, delivery, clients: RefCell::default() })
     }
 }
 

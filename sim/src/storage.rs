@@ -4,8 +4,8 @@
 //! messages, proposals, timers ─> Raft ─> disk ─ sync ─> messages out ─> commands applied ─> proposers answered
 //! ```
 //!
-//! The node works in rounds. Input that arrives during a sync waits for the next round, so one sync serves many groups. An idle
-//! group sleeps, without timers or heartbeats, so simulating idle weeks costs nothing.
+//! The node works in rounds. Input that arrives during a sync waits for the next round, so one sync serves many groups.
+//! An idle group sleeps, without timers or heartbeats, so simulating idle weeks costs nothing.
 
 mod alarms;
 mod early_evaluation_bugs;
@@ -91,9 +91,7 @@ impl Storage {
             expiring: RefCell::default(),
             jobs: RefCell::default(),
         });
-        host.world
-            .coverage
-            .count_if(disk.has_lost_data(), Sometimes::DiskHadLied);
+        host.world.coverage.count_if(disk.has_lost_data(), Sometimes::DiskHadLied);
         let ignores_checksums = host.world.plan.plants(PlantedBug::TornRecordAccepted);
         for name in disk.names() {
             let group = name.strip_prefix("group-").and_then(|it| it.parse().ok());
@@ -108,9 +106,7 @@ impl Storage {
             if let Some(group) = group
                 && let Some(recovered) = wal::recover(&file, ignores_checksums)
             {
-                host.world
-                    .coverage
-                    .count_if(recovered.torn, Sometimes::TornLog);
+                host.world.coverage.count_if(recovered.torn, Sometimes::TornLog);
                 let torn = recovered.torn;
                 let mut replica = Replica::recovered(group, host.id, recovered);
                 // Rewrite the file, so that new records do not follow a torn one.
@@ -127,10 +123,7 @@ impl Storage {
     /// Creates the control plane's replica unless it was recovered from disk.
     pub fn bootstrap_control(&self, voters: &[NodeId], machine: StateMachine) {
         if !self.replicas.borrow().contains_key(&CONTROL_PLANE_GROUP) {
-            self.add_replica(
-                Replica::new(CONTROL_PLANE_GROUP, self.host.id, voters, machine),
-                Some(true),
-            );
+            self.add_replica(Replica::new(CONTROL_PLANE_GROUP, self.host.id, voters, machine), Some(true));
         }
     }
 
@@ -172,11 +165,7 @@ impl Storage {
     }
 
     /// Calls `inspect` on a partition's state, if this node has a replica.
-    pub fn inspect_partition<T>(
-        &self,
-        group: GroupId,
-        inspect: impl FnOnce(&Partition) -> T,
-    ) -> Option<T> {
+    pub fn inspect_partition<T>(&self, group: GroupId, inspect: impl FnOnce(&Partition) -> T) -> Option<T> {
         let replicas = self.replicas.borrow();
         match &replicas.get(&group)?.machine {
             StateMachine::Partition(partition) => Some(inspect(partition)),
@@ -194,9 +183,7 @@ impl Storage {
         let replicas = self.replicas.borrow();
         let led = groups.iter().filter_map(|group| replicas.get(group));
         let led = led.filter(|replica| match &replica.machine {
-            StateMachine::Partition(partition) => {
-                replica.is_leader() && !partition.records.is_empty()
-            }
+            StateMachine::Partition(partition) => replica.is_leader() && !partition.records.is_empty(),
             StateMachine::Control(_) => false,
         });
         led.map(|replica| replica.group).collect()
@@ -236,24 +223,17 @@ impl Storage {
 
     /// The timestamp for a new proposal.
     pub fn timestamp_us(&self) -> i64 {
-        if self.host.world.uses_hybrid_clocks() {
-            self.host.clock.hybrid_us()
-        } else {
-            self.host.clock.now_us()
-        }
+        if self.host.world.uses_hybrid_clocks() { self.host.clock.hybrid_us() } else { self.host.clock.now_us() }
     }
 
     /// Puts a command into the log of a group that this node leads, and waits until it is applied.
     pub async fn propose(&self, group: GroupId, command: impl Into<Rc<Command>>) -> Answer {
-        let entry = Entry {
-            at_us: self.timestamp_us(),
-            command: command.into(),
-        };
+        let entry = Entry { at_us: self.timestamp_us(), command: command.into() };
         self.submit(group, Some(Rc::new(entry))).await
     }
 
-    /// A read barrier: waits until an entry sent after this call is applied. That proves that this node was still the leader, and
-    /// that all earlier entries are applied.
+    /// A read barrier: waits until an entry sent after this call is applied. That proves that this node was still the
+    /// leader, and that all earlier entries are applied.
     pub async fn read_barrier(&self, group: GroupId) -> Result<(), Answer> {
         match self.submit(group, None).await {
             Answer::Applied(_) => Ok(()),
@@ -296,7 +276,8 @@ impl Storage {
         self.wake();
     }
 
-    /// An election may need a node that has missed the split which created the group. Only the parent's log can tell it.
+    /// An election may need a node that has missed the split which created the group. Only the parent's log can tell
+    /// it.
     fn wake_ancestors(&self, group: GroupId) {
         let groups: Vec<GroupId> = self.replicas.borrow().keys().copied().collect();
         let is_parent = |it: &Partition| match it.status {
@@ -344,12 +325,12 @@ impl Storage {
         }
     }
 
-    /// Creates the replicas of the partitions that splits produced, in case the node crashed before it wrote them to disk.
+    /// Creates the replicas of the partitions that splits produced, in case the node crashed before it wrote them to
+    /// disk.
     fn create_missing_children(&self) {
         let groups: Vec<GroupId> = self.replicas.borrow().keys().copied().collect();
         for group in groups {
-            let children =
-                self.inspect_partition(group, |it| it.children(self.host.world.plan.bug));
+            let children = self.inspect_partition(group, |it| it.children(self.host.world.plan.bug));
             for child in children.unwrap_or_default() {
                 self.add_child(child);
             }

@@ -25,10 +25,7 @@ pub(crate) struct StoredKind {
 impl From<StoredKind> for Kind {
     fn from(mut stored: StoredKind) -> Self {
         let mutant = stored.mutant.or(take_bug(&mut stored.profile));
-        Self {
-            profile: stored.profile,
-            mutant,
-        }
+        Self { profile: stored.profile, mutant }
     }
 }
 
@@ -49,11 +46,7 @@ mod tests {
 
     #[test]
     fn results_with_their_bug_in_the_name_of_their_profile_keep_that_bug() {
-        let kind: Kind =
-            serde_json::from_value(serde_json::json!({ "profile": STORED_NAME })).unwrap();
-        assert_eq!(
-            (kind.profile.as_str(), kind.mutant),
-            ("swarm+hybrid", Some(BUG))
-        );
+        let kind: Kind = serde_json::from_value(serde_json::json!({ "profile": STORED_NAME })).unwrap();
+        assert_eq!((kind.profile.as_str(), kind.mutant), ("swarm+hybrid", Some(BUG)));
     }
 }

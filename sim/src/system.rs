@@ -7,8 +7,8 @@
 //!
 //! A [`System`] starts a [`Store`] and declares its contract: the guarantees that it gives. The workload acts as an
 //! ordinary client: it creates tables, writes and reads items, takes backups, restores them under other names and scans
-//! the results. The plan's profile selects the operations. A store returns `UnknownOperationException` for those that it
-//! does not implement.
+//! the results. The plan's profile selects the operations. A store returns `UnknownOperationException` for those that
+//! it does not implement.
 //!
 //! For runs to be repeatable, the store must take time and randomness from madsim or [`crate::time`], start no threads,
 //! and never depend on the order of a hashed collection.
@@ -55,7 +55,8 @@ pub trait Store {
     /// as when the result is `None`.
     fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, CallResult>;
 
-    /// Handles a request of another region or account, which no history records and no fault strikes. `None` if the store has no such place.
+    /// Handles a request of another region or account, which no history records and no fault strikes. `None` if the
+    /// store has no such place.
     fn call_elsewhere(&self, _place: Place, _request: Request) -> CallResult {
         None
     }
@@ -63,12 +64,13 @@ pub trait Store {
     /// Releases the state of a client that will not call again.
     fn leave(&self, _client: u32) {}
 
-    /// Injects a fault and resolves when it is over. Record it with [`RunContext::fault`]. A fault that resolves at once
-    /// without a record is reported as not applied.
+    /// Injects a fault and resolves when it is over. Record it with [`RunContext::fault`]. A fault that resolves at
+    /// once without a record is reported as not applied.
     ///
-    /// A [`crate::recovery`] run sends only [`Fault::Crash`](crate::Fault::Crash), and records it itself. The store then drops what is
-    /// not durable and its running tasks, waits for `lasts_us`, and starts again. The run ends the calls that were under way, and
-    /// sends none meanwhile. Its other faults reach the store through [`crate::time`] and [`crate::Bucket`].
+    /// A [`crate::recovery`] run sends only [`Fault::Crash`](crate::Fault::Crash), and records it itself. The store
+    /// then drops what is not durable and its running tasks, waits for `lasts_us`, and starts again. The run ends the
+    /// calls that were under way, and sends none meanwhile. Its other faults reach the store through [`crate::time`]
+    /// and [`crate::Bucket`].
     fn fault(self: Rc<Self>, _fault: ScheduledFault) -> LocalBoxFuture<'static, ()> {
         Box::pin(async {})
     }
@@ -136,7 +138,8 @@ impl RunContext {
         }
     }
 
-    /// What the clock of a client shows, as in the header `X-Amz-Date` of its requests. It may be off by more than a minute.
+    /// What the clock of a client shows, as in the header `X-Amz-Date` of its requests. It may be off by more than a
+    /// minute.
     pub fn client_now_us(&self, client: u32) -> i64 {
         self.injector.client_now_us(client)
     }

@@ -1,7 +1,7 @@
 //! The clocks, timers and tasks of a simulated store.
 //!
-//! In a [recovery run](crate::recovery), faults reach a store through them: its clock steps and drifts, and its timers wait for the end
-//! of a stall.
+//! In a [recovery run](crate::recovery), faults reach a store through them: its clock steps and drifts, and its timers
+//! wait for the end of a stall.
 
 use std::cell::Cell;
 use std::future::Future;

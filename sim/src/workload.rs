@@ -66,12 +66,7 @@ pub struct Caller {
 
 impl Workload {
     /// The load of a plan.
-    pub fn new(
-        context: &RunContext,
-        store: &Rc<dyn Store>,
-        contract: &Contract,
-        list_steps: bool,
-    ) -> Rc<Self> {
+    pub fn new(context: &RunContext, store: &Rc<dyn Store>, contract: &Contract, list_steps: bool) -> Rc<Self> {
         let plan = &context.plan;
         Rc::new(Self {
             context: context.clone(),
@@ -96,18 +91,13 @@ impl Workload {
     /// Spawns the clients and the admin operations.
     pub fn start(self: &Rc<Self>) {
         for number in 0..self.context.plan.profile.clients {
-            runtime::spawn(
-                self.caller_with_number(number)
-                    .run_actor(Lane::Client(number)),
-            );
+            runtime::spawn(self.caller_with_number(number).run_actor(Lane::Client(number)));
         }
         runtime::spawn(Rc::clone(self).run_admin_operations());
         if self.has_ttl_table() {
-            runtime::spawn(
-                self.track_until_finished("the expiring table", |it| async move {
-                    it.caller().run_ttl_workload().await;
-                }),
-            );
+            runtime::spawn(self.track_until_finished("the expiring table", |it| async move {
+                it.caller().run_ttl_workload().await;
+            }));
         }
     }
 
@@ -125,11 +115,7 @@ impl Workload {
         if self.has_ttl_table() {
             tables.push(expiry::TABLE.to_owned());
         }
-        Some(StepList {
-            tables,
-            steps,
-            read_at_end: self.scans_tables_at_end(),
-        })
+        Some(StepList { tables, steps, read_at_end: self.scans_tables_at_end() })
     }
 
     /// The tables to create, except the TTL table.
@@ -139,10 +125,7 @@ impl Workload {
             Steps::Drawn => self.traffic.names().to_vec(),
             Steps::Listed(step_list) => {
                 let names = step_list.tables.iter();
-                names
-                    .filter(|name| *name != expiry::TABLE)
-                    .cloned()
-                    .collect()
+                names.filter(|name| *name != expiry::TABLE).cloned().collect()
             }
         }
     }
@@ -157,11 +140,7 @@ impl Workload {
     /// Records the start of a step.
     fn record_step(&self, actor: Lane, action: &Action) {
         if let Some(executed_steps) = &self.executed_steps {
-            executed_steps.borrow_mut().push(Step {
-                at_us: runtime::elapsed_us(),
-                by: actor,
-                doing: action.clone(),
-            });
+            executed_steps.borrow_mut().push(Step { at_us: runtime::elapsed_us(), by: actor, doing: action.clone() });
         }
     }
 
@@ -179,11 +158,7 @@ impl Workload {
 
     fn caller_with_number(self: &Rc<Self>, number: u32) -> Caller {
         let workload = Rc::clone(self);
-        Caller {
-            workload,
-            number,
-            has_recorded_artefact: Cell::new(false),
-        }
+        Caller { workload, number, has_recorded_artefact: Cell::new(false) }
     }
 }
 
@@ -207,9 +182,7 @@ impl Caller {
         let log = &self.workload.context.log;
         let sent = log.sent(self.number, &request);
         let answer = Rc::clone(&self.workload.store).call(self.number, request);
-        let result = runtime::within_us(CLIENT_TIMEOUT_US, answer)
-            .await
-            .flatten();
+        let result = runtime::within_us(CLIENT_TIMEOUT_US, answer).await.flatten();
         log.returned(sent, &result, Vec::new());
         result
     }

@@ -85,11 +85,8 @@ impl World {
             let skew_us = profile.skew_us;
             let drift_ppm = clock_rng.between(-profile.drift_ppm, profile.drift_ppm);
             let offset_us = clock_rng.between(-skew_us, skew_us);
-            let offset_us = if clock_rng.chance(MAXIMUM_SKEW_PER_MILLE) {
-                offset_us.signum() * skew_us
-            } else {
-                offset_us
-            };
+            let offset_us =
+                if clock_rng.chance(MAXIMUM_SKEW_PER_MILLE) { offset_us.signum() * skew_us } else { offset_us };
             let machine = PhysicalMachine {
                 clock: Rc::new(Clock::new(offset_us, drift_ppm, skew_us)),
                 disk: Rc::new(Disk::new(profile.sync_us)),
@@ -204,9 +201,7 @@ impl World {
     /// Whether a node is running.
     pub fn is_running(&self, id: NodeId) -> bool {
         let machines = self.machines.borrow();
-        machines
-            .get(&id)
-            .is_some_and(|machine| machine.process.is_some())
+        machines.get(&id).is_some_and(|machine| machine.process.is_some())
     }
 
     /// Adds a client. Clients never crash.
@@ -215,11 +210,8 @@ impl World {
         // A client's clock is exact: no offset and no drift.
         let clock = Rc::new(Clock::new(0, 0, 0));
         let host = Host::new(id, self, Rc::clone(&clock));
-        let machine = PhysicalMachine {
-            clock,
-            disk: Rc::new(Disk::new((0, 0))),
-            process: Some((Rc::clone(&host), None)),
-        };
+        let machine =
+            PhysicalMachine { clock, disk: Rc::new(Disk::new((0, 0))), process: Some((Rc::clone(&host), None)) };
         self.machines.borrow_mut().insert(id, machine);
         host
     }
@@ -248,25 +240,15 @@ impl World {
         if !self.log.is_tracing() {
             return;
         }
-        let event_kind = if result == SendResult::Lost {
-            "lose"
-        } else {
-            "send"
-        };
-        self.log.trace(
-            node_name(from),
-            event_kind,
-            format_args!("{label} to {}", node_name(to)),
-        );
+        let event_kind = if result == SendResult::Lost { "lose" } else { "send" };
+        self.log.trace(node_name(from), event_kind, format_args!("{label} to {}", node_name(to)));
     }
 
     /// Delivers a message, or drops it if the recipient is down.
     pub fn deliver(&self, envelope: Envelope) {
         let host = {
             let machines = self.machines.borrow();
-            let process = machines
-                .get(&envelope.to)
-                .and_then(|it| it.process.as_ref());
+            let process = machines.get(&envelope.to).and_then(|it| it.process.as_ref());
             process.map(|(host, _)| Rc::clone(host))
         };
         let Some(host) = host else { return };
@@ -274,11 +256,7 @@ impl World {
             self.log.trace(
                 node_name(envelope.to),
                 "receive",
-                format_args!(
-                    "{} from {}",
-                    envelope.body.label(),
-                    node_name(envelope.from)
-                ),
+                format_args!("{} from {}", envelope.body.label(), node_name(envelope.from)),
             );
         }
         host.receive(envelope);
@@ -292,33 +270,23 @@ impl World {
         // Raft elects one leader per term, unless a vote is lost to a planted bug or to a disk that drops synced data.
         debug_assert!(
             self.plan.bug.is_some()
-                || known.is_none_or(
-                    |(known_term, known_leader)| known_term != term || known_leader == node
-                )
+                || known.is_none_or(|(known_term, known_leader)| known_term != term || known_leader == node)
                 || self.any_disk_lost_data(),
             "group {} has two leaders in term {term}",
             replica.group
         );
         if known.is_none() {
-            self.groups_with_leader_count
-                .set(self.groups_with_leader_count.get() + 1);
+            self.groups_with_leader_count.set(self.groups_with_leader_count.get() + 1);
         }
         if known.is_none_or(|(known_term, _)| known_term < term) {
             leaders.insert(replica.group, (term, node));
             let group = replica.group;
-            self.log.event(
-                node_name(node),
-                "lead",
-                format_args!("group {group} term {term}"),
-            );
+            self.log.event(node_name(node), "lead", format_args!("group {group} term {term}"));
         }
     }
 
     fn any_disk_lost_data(&self) -> bool {
-        self.machines
-            .borrow()
-            .values()
-            .any(|machine| machine.disk.has_lost_data())
+        self.machines.borrow().values().any(|machine| machine.disk.has_lost_data())
     }
 
     /// The most recently elected leader of a group.

@@ -1,6 +1,7 @@
 //! Prints the CPU time of daily backups of 100 tables of 1,000 items: by a plan in one step of the clock, and by calls.
 //!
-//! Run `cargo run --release -p lookback-benches --bin backup_plan [RETENTION_DAYS]`. Without a retention, every point is kept.
+//! Run `cargo run --release -p lookback-benches --bin backup_plan [RETENTION_DAYS]`. Without a retention, every point
+//! is kept.
 
 use std::error::Error;
 
@@ -34,7 +35,10 @@ fn prepared(lifecycle: &Value) -> Outcome<(Model, Vec<String>)> {
             model.call("DynamoDB_20120810.PutItem", &put)?;
         }
         let arn = created.pointer("/TableDescription/TableArn");
-        requests.push(json!({"BackupVaultName": "bench", "ResourceArn": arn, "IamRoleArn": "role", "Lifecycle": lifecycle}).to_string());
+        requests.push(
+            json!({"BackupVaultName": "bench", "ResourceArn": arn, "IamRoleArn": "role", "Lifecycle": lifecycle})
+                .to_string(),
+        );
     }
     Ok((model, requests))
 }
@@ -44,8 +48,7 @@ fn measure(is_planned: bool, days: i64, lifecycle: &Value) -> Outcome<(u64, Valu
     let (mut model, requests) = prepared(lifecycle)?;
     let start_ns = process_cpu_ns();
     if is_planned {
-        let rule =
-            json!({"RuleName": "daily", "TargetBackupVaultName": "bench", "Lifecycle": lifecycle});
+        let rule = json!({"RuleName": "daily", "TargetBackupVaultName": "bench", "Lifecycle": lifecycle});
         let input = json!({"BackupPlan": {"BackupPlanName": "bench", "Rules": [rule]}});
         let plan = model.call("AWSBackup.CreateBackupPlan", &input)?;
         let selection = json!({"SelectionName": "all", "IamRoleArn": "role", "Resources": ["arn:aws:dynamodb:*:*:table/planned-*"]});
@@ -66,26 +69,18 @@ fn measure(is_planned: bool, days: i64, lifecycle: &Value) -> Outcome<(u64, Valu
 }
 
 fn main() -> Outcome<()> {
-    let retention_days = std::env::args()
-        .nth(1)
-        .map(|it| it.parse::<u32>())
-        .transpose()?;
+    let retention_days = std::env::args().nth(1).map(|it| it.parse::<u32>()).transpose()?;
     let lifecycle = json!({"DeleteAfterDays": retention_days});
-    for (name, is_planned, days) in [
-        ("a year by calls", false, 365),
-        ("a year by a plan", true, 365),
-        ("ten years by a plan", true, 3_650),
-    ] {
+    for (name, is_planned, days) in
+        [("a year by calls", false, 365), ("a year by a plan", true, 365), ("ten years by a plan", true, 3_650)]
+    {
         let (mut times_ns, mut point_count) = (Vec::new(), Value::Null);
         for _ in 0..TURNS {
             let took_ns;
             (took_ns, point_count) = measure(is_planned, days, &lifecycle)?;
             times_ns.push(took_ns);
         }
-        println!(
-            "{name:20} {:.3} s, the median of {TURNS}; {point_count} points",
-            median(times_ns) as f64 / 1e9
-        );
+        println!("{name:20} {:.3} s, the median of {TURNS}; {point_count} points", median(times_ns) as f64 / 1e9);
     }
     Ok(())
 }

@@ -1,10 +1,11 @@
-//! Exports 1,000,000 items of 400 bytes to a folder and compares the time with gzip of the same bytes; then imports them.
+//! Exports 1,000,000 items of 400 bytes to a folder and compares the time with gzip of the same bytes; then imports
+//! them.
 //!
 //! `export_import [ITEMS [FOLDER]]`: with a folder, the last export stays there, for `benches/verify_export/run.sh`.
 //!
-//! Export and compression alternate, three times each, with the same number of threads; medians are reported. CPU time covers the
-//! whole process, and is less sensitive to other load than wall time. Peak memory is the growth during the first export, so it
-//! excludes the table itself and the page cache. Linux only.
+//! Export and compression alternate, three times each, with the same number of threads; medians are reported. CPU time
+//! covers the whole process, and is less sensitive to other load than wall time. Peak memory is the growth during the
+//! first export, so it excludes the table itself and the page cache. Linux only.
 
 use std::error::Error;
 use std::fs;
@@ -19,8 +20,7 @@ use std::time::Instant;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use lookback_benches::{
-    Figures, exported_item, median, peak_resident_bytes, process_cpu_ns, request, reset_peak,
-    resident_bytes,
+    Figures, exported_item, median, peak_resident_bytes, process_cpu_ns, request, reset_peak, resident_bytes,
 };
 use lookback_formats::{DATA_FILES, ExportPlan, Format};
 use lookback_protocol::export::ExportRecords;
@@ -58,10 +58,7 @@ impl ModelHandle for SharedModel {
 impl SharedModel {
     fn new() -> Self {
         let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
-        Self {
-            inner: Mutex::new((service, BEGIN_US)),
-            caller: Caller::new("111122223333", "us-east-1"),
-        }
+        Self { inner: Mutex::new((service, BEGIN_US)), caller: Caller::new("111122223333", "us-east-1") }
     }
 
     fn advance(&self, seconds: i64) {
@@ -81,9 +78,7 @@ impl SharedModel {
     fn call(&self, operation: &str, body: &Value) -> Result<Value, Box<dyn Error>> {
         let target = format!("DynamoDB_20120810.{operation}");
         let body = body.to_string();
-        let answer = self.enter(|service, now_us| {
-            service.answer(now_us, &self.caller, Some(&target), body.as_bytes())
-        });
+        let answer = self.enter(|service, now_us| service.answer(now_us, &self.caller, Some(&target), body.as_bytes()));
         let answer = answer.ok_or("there is no model")?;
         let text = String::from_utf8_lossy(&answer.body).into_owned();
         if answer.status != 200 {
@@ -108,12 +103,7 @@ impl SharedModel {
     }
 
     /// Requests an export and advances the clock until it is ready to be written.
-    fn start_export_and_wait(
-        &self,
-        token: &str,
-        store: &Store,
-        runtime: &Handle,
-    ) -> Result<DueExport, Box<dyn Error>> {
+    fn start_export_and_wait(&self, token: &str, store: &Store, runtime: &Handle) -> Result<DueExport, Box<dyn Error>> {
         let table = self.call("DescribeTable", &json!({"TableName": request::TABLE}))?;
         let arn = table.get("Table").and_then(|table| table.get("TableArn"));
         let request = json!({"TableArn": arn, "S3Bucket": BUCKET, "ClientToken": token});
@@ -146,10 +136,8 @@ impl Timing {
 fn timed<T>(work: impl FnOnce() -> T) -> (T, Timing) {
     let (started, cpu_ns) = (Instant::now(), process_cpu_ns());
     let result = work();
-    let timing = Timing {
-        wall_ns: started.elapsed().as_nanos() as u64,
-        cpu_ns: process_cpu_ns().saturating_sub(cpu_ns),
-    };
+    let timing =
+        Timing { wall_ns: started.elapsed().as_nanos() as u64, cpu_ns: process_cpu_ns().saturating_sub(cpu_ns) };
     (result, timing)
 }
 

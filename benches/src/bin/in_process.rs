@@ -1,7 +1,7 @@
 //! The model as `check --in-process` calls it, for `scripts/growth.py`.
 //!
-//! Each line of the input is a JSON array: an action and its arguments. Each line of the output has the CPU time of one action,
-//! and its response or error.
+//! Each line of the input is a JSON array: an action and its arguments. Each line of the output has the CPU time of one
+//! action, and its response or error.
 
 use std::error::Error;
 use std::io::{Write as _, stdin, stdout};
@@ -22,11 +22,7 @@ async fn act(model: &Model, words: &[&str]) -> Result<String, Box<dyn Error>> {
     let buckets = model.buckets().ok_or("the model has no buckets")?;
     match *words {
         ["call", target, body] => {
-            let request = Request {
-                target: Some(target.to_owned()),
-                body: body.into(),
-                ..Request::of("", &json!({}))
-            };
+            let request = Request { target: Some(target.to_owned()), body: body.into(), ..Request::of("", &json!({})) };
             let answer = model.call(&request).await?;
             let (is_ok, text) = (answer.status == 200, String::from_utf8(answer.body)?);
             return if is_ok { Ok(text) } else { Err(text.into()) };

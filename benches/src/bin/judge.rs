@@ -1,8 +1,8 @@
 //! Prints the time and memory needed to index (group by item) and check histories (logs of calls) of growing length.
 //!
-//! Run `cargo run --release -p lookback-benches --bin judge [plain|mixed] [CALLS...]`. The default is both workloads, with
-//! 10,000 to 1,000,000 calls over 1,000 items and four backups. Times are CPU time, except for the wall time on all cores. Each
-//! output row is measured in a child process, so that it cannot reuse memory that an earlier row freed.
+//! Run `cargo run --release -p lookback-benches --bin judge [plain|mixed] [CALLS...]`. The default is both workloads,
+//! with 10,000 to 1,000,000 calls over 1,000 items and four backups. Times are CPU time, except for the wall time on
+//! all cores. Each output row is measured in a child process, so that it cannot reuse memory that an earlier row freed.
 
 use std::env;
 use std::error::Error;
@@ -62,12 +62,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 fn measure(kind: WorkloadKind, calls: u64) -> Result<(), Box<dyn Error>> {
     let contract = Contract::dynamodb();
-    let spec = HistorySpec {
-        kind,
-        calls,
-        keys: 1_000,
-        backups: 4,
-    };
+    let spec = HistorySpec { kind, calls, keys: 1_000, backups: 4 };
     let before_bytes = resident_bytes()?;
     let (trace, build_ns) = build_trace(spec, &contract)?;
     let started = CpuTime.start();
@@ -77,10 +72,7 @@ fn measure(kind: WorkloadKind, calls: u64) -> Result<(), Box<dyn Error>> {
         return Err(format!("a valid history was judged {:?}", verdict.outcome()).into());
     }
     let retained_bytes = resident_bytes()?.saturating_sub(before_bytes);
-    let options = Options {
-        threads: std::thread::available_parallelism()?.get(),
-        ..Options::default()
-    };
+    let options = Options { threads: std::thread::available_parallelism()?.get(), ..Options::default() };
     let started = Instant::now();
     let parallel_verdict = judge_trace(&trace, &contract, &options);
     let parallel_wall_time = started.elapsed();

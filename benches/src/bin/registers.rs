@@ -1,8 +1,8 @@
 //! Writes and checks register histories, for the comparison with other checkers in `benches/porcupine/run.sh`.
 //!
-//! `registers write CALLS KEYS CLIENTS FILE` writes a history, one call per line, as comma-separated fields: key, client, 1
-//! for a write or 0 for a read, value, and when it began and ended in microseconds. `registers judge FILE` checks such a file
-//! as calls of PutItem and GetItem, and prints times and peak memory. Linux only.
+//! `registers write CALLS KEYS CLIENTS FILE` writes a history, one call per line, as comma-separated fields: key,
+//! client, 1 for a write or 0 for a read, value, and when it began and ended in microseconds. `registers judge FILE`
+//! checks such a file as calls of PutItem and GetItem, and prints times and peak memory. Linux only.
 
 use std::env;
 use std::error::Error;
@@ -21,9 +21,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match *arguments {
-        ["write", calls, keys, clients, file] => {
-            write(calls.parse()?, keys.parse()?, clients.parse()?, file)
-        }
+        ["write", calls, keys, clients, file] => write(calls.parse()?, keys.parse()?, clients.parse()?, file),
         ["judge", file] => check(file),
         _ => Err("registers write CALLS KEYS CLIENTS FILE, or registers judge FILE".into()),
     }
@@ -51,10 +49,7 @@ fn check(file: &str) -> Result<(), Box<dyn Error>> {
     let threads = std::thread::available_parallelism()?.get();
     let mut seconds = Vec::new();
     for threads in [1, threads] {
-        let options = Options {
-            threads,
-            ..Options::default()
-        };
+        let options = Options { threads, ..Options::default() };
         let started = Instant::now();
         let verdict = judge_trace(&trace, &contract, &options);
         seconds.push(format!("{:.3} s", started.elapsed().as_secs_f64()));
@@ -90,19 +85,14 @@ fn read(file: &str, contract: &Contract) -> Result<Builder, Box<dyn Error>> {
     Ok(builder)
 }
 
-fn push_call_and_return(
-    builder: &mut Builder,
-    id: u64,
-    call: &RegisterCall,
-) -> Result<(), serde_json::Error> {
+fn push_call_and_return(builder: &mut Builder, id: u64, call: &RegisterCall) -> Result<(), serde_json::Error> {
     let RegisterCall { key, value, .. } = call;
     let item = format!(r#"{{"pk":{{"N":"{key}"}},"v":{{"N":"{value}"}}}}"#);
     let (op, input, output) = if call.writes {
         let input = format!(r#"{{"TableName":"t","Item":{item}}}"#);
         ("PutItem", input, "{}".to_owned())
     } else {
-        let input =
-            format!(r#"{{"TableName":"t","Key":{{"pk":{{"N":"{key}"}}}},"ConsistentRead":true}}"#);
+        let input = format!(r#"{{"TableName":"t","Key":{{"pk":{{"N":"{key}"}}}},"ConsistentRead":true}}"#);
         let output = match call.value {
             0 => "{}".to_owned(),
             _ => format!(r#"{{"Item":{item}}}"#),

@@ -1,15 +1,14 @@
-//! Benchmarks the deterministic cluster simulation in three ways: runs of 35 simulated days with clients, backups and faults;
-//! many short runs; and request throughput through routers and Raft. Prints the process's CPU time, the history checker's share
-//! of it, wall time and peak memory (Linux). The event count is the number of messages plus the lines of the event log.
+//! Benchmarks the deterministic cluster simulation in three ways: runs of 35 simulated days with clients, backups and
+//! faults; many short runs; and request throughput through routers and Raft. Prints the process's CPU time, the history
+//! checker's share of it, wall time and peak memory (Linux). The event count is the number of messages plus the lines
+//! of the event log.
 //!
 //! `simulate [SEEDS]` sets the number of short runs; the default is 200.
 
 use std::error::Error;
 use std::time::Instant;
 
-use lookback_benches::{
-    Figures, cpu_ns, median, milliseconds, peak_resident_bytes, process_cpu_ns, reset_peak,
-};
+use lookback_benches::{Figures, cpu_ns, median, milliseconds, peak_resident_bytes, process_cpu_ns, reset_peak};
 use lookback_checker::{History, Options, judge};
 use lookback_protocol::time::SECOND_US;
 use lookback_sim::contract::contract;
@@ -24,9 +23,7 @@ const CLIENTS: u32 = 100;
 const JOBS: u64 = 2;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let seeds = std::env::args()
-        .nth(1)
-        .map_or(Ok(200), |text| text.parse())?;
+    let seeds = std::env::args().nth(1).map_or(Ok(200), |text| text.parse())?;
     let mut figures = Figures::of("simulate");
     let mut peak_mb = 0;
 
@@ -51,10 +48,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let simulation_only = throughput_run.without_checker();
     let per_second = simulation_only.per_second(throughput_run.calls);
     figures.add("requests_per_second", per_second);
-    figures.add(
-        "judged_requests_per_second",
-        throughput_run.per_second(throughput_run.calls),
-    );
+    figures.add("judged_requests_per_second", throughput_run.per_second(throughput_run.calls));
     peak_mb = peak_mb.max(throughput_run.peak_mb);
 
     figures.add("peak_mb", peak_mb);
@@ -71,13 +65,7 @@ fn throughput_profile(seed: u64) -> Profile {
     let mut profile = Profile::quick(seed);
     let load = &mut profile.load;
     load.tables = vec![TableShape::hash_only(1_000)];
-    let families = [
-        Family::Put,
-        Family::Set,
-        Family::Delete,
-        Family::GetStrong,
-        Family::GetEventual,
-    ];
+    let families = [Family::Put, Family::Set, Family::Delete, Family::GetStrong, Family::GetEventual];
     load.mix = Mix(families.into_iter().map(|family| (family, 1)).collect());
     load.pace.pause_us = (0, 0);
     load.pace.burst_per_mille = 0;
@@ -116,10 +104,7 @@ impl Measurements {
 
     /// The same without the checker's time.
     fn without_checker(&self) -> Self {
-        Self {
-            cpu_ns: self.cpu_ns.saturating_sub(self.checker_ns),
-            ..*self
-        }
+        Self { cpu_ns: self.cpu_ns.saturating_sub(self.checker_ns), ..*self }
     }
 
     /// `count` per second of CPU time.
@@ -148,9 +133,7 @@ impl Measurements {
 }
 
 /// Runs `work` and records its time and memory.
-fn timed(
-    work: impl FnOnce(&mut Measurements) -> Result<(), String>,
-) -> Result<Measurements, Box<dyn Error>> {
+fn timed(work: impl FnOnce(&mut Measurements) -> Result<(), String>) -> Result<Measurements, Box<dyn Error>> {
     let mut measured = Measurements::default();
     reset_peak()?;
     let (cpu_ns, wall) = (process_cpu_ns(), Instant::now());
@@ -186,13 +169,9 @@ fn short_runs(seeds: u64) -> Result<Measurements, Box<dyn Error>> {
             Ok(totals)
         };
         let jobs: Vec<Result<Measurements, String>> = std::thread::scope(|scope| {
-            let jobs: Vec<_> = (0..JOBS)
-                .map(|index| scope.spawn(move || job(index)))
-                .collect();
+            let jobs: Vec<_> = (0..JOBS).map(|index| scope.spawn(move || job(index))).collect();
             let joined = jobs.into_iter().map(std::thread::ScopedJoinHandle::join);
-            joined
-                .map(|result| result.unwrap_or_else(|_| Err("a panic".to_owned())))
-                .collect()
+            joined.map(|result| result.unwrap_or_else(|_| Err("a panic".to_owned()))).collect()
         });
         for job in jobs {
             let job = job?;
@@ -210,8 +189,6 @@ fn run_expecting_no_findings(seed: u64, profile: Profile) -> Result<Report, Stri
     if report.is_good() {
         Ok(report)
     } else {
-        Err(format!(
-            "seed {seed}: a violation was found, or an operation did not finish"
-        ))
+        Err(format!("seed {seed}: a violation was found, or an operation did not finish"))
     }
 }

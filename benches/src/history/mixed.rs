@@ -1,5 +1,5 @@
-//! Generates a history that is hard to check, because a value that is read does not always identify the write that stored it.
-//! It has counters, deletions, conditions, transactions, scans and lost responses.
+//! Generates a history that is hard to check, because a value that is read does not always identify the write that
+//! stored it. It has counters, deletions, conditions, transactions, scans and lost responses.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -34,10 +34,7 @@ pub(super) fn record<F: FnMut(Entry)>(
     rng: &mut Rand64,
     recorder: &mut Recorder<F>,
 ) -> Result<(), serde_json::Error> {
-    let mut generator = Generator {
-        state: BTreeMap::new(),
-        recorder,
-    };
+    let mut generator = Generator { state: BTreeMap::new(), recorder };
     for index in 0..spec.calls {
         let key = rng.rand_range(0..spec.keys);
         let percent = rng.rand_range(0..100);
@@ -74,43 +71,26 @@ impl<F: FnMut(Entry)> Generator<'_, F> {
     }
 
     fn increment(&mut self, key: u64, returns_value: bool) -> Result<(), serde_json::Error> {
-        let row = self.state.entry(key).or_insert(Row {
-            counter: None,
-            value: None,
-        });
+        let row = self.state.entry(key).or_insert(Row { counter: None, value: None });
         let counter = row.counter.unwrap_or(0) + 1;
         row.counter = Some(counter);
-        let return_values_field = if returns_value {
-            r#","ReturnValues":"UPDATED_NEW""#
-        } else {
-            ""
-        };
+        let return_values_field = if returns_value { r#","ReturnValues":"UPDATED_NEW""# } else { "" };
         let input = format!(
             r#"{{{},"UpdateExpression":"ADD n :one","ExpressionAttributeValues":{{":one":{{"N":"1"}}}}{return_values_field}}}"#,
             table_and_key(key)
         );
-        let output = if returns_value {
-            format!(r#"{{"Attributes":{{"n":{{"N":"{counter}"}}}}}}"#)
-        } else {
-            empty_response()
-        };
-        self.recorder
-            .call("UpdateItem", input, Answer::Output(output))
+        let output =
+            if returns_value { format!(r#"{{"Attributes":{{"n":{{"N":"{counter}"}}}}}}"#) } else { empty_response() };
+        self.recorder.call("UpdateItem", input, Answer::Output(output))
     }
 
     fn put(&mut self, key: u64, value: u64) -> Result<(), serde_json::Error> {
         let row = self.replace(key, value);
         let input = format!(r#"{{"TableName":"t","Item":{}}}"#, item(key, &row));
-        self.recorder
-            .call("PutItem", input, Answer::Output(empty_response()))
+        self.recorder.call("PutItem", input, Answer::Output(empty_response()))
     }
 
-    fn put_with_lost_response(
-        &mut self,
-        key: u64,
-        value: u64,
-        took_effect: bool,
-    ) -> Result<(), serde_json::Error> {
+    fn put_with_lost_response(&mut self, key: u64, value: u64, took_effect: bool) -> Result<(), serde_json::Error> {
         let row = row_with_value(value);
         if took_effect {
             self.state.insert(key, row);
@@ -133,42 +113,24 @@ impl<F: FnMut(Entry)> Generator<'_, F> {
         self.recorder.call("PutItem", input, answer)
     }
 
-    fn transact_put_two(
-        &mut self,
-        first_key: u64,
-        second_key: u64,
-        value: u64,
-    ) -> Result<(), serde_json::Error> {
-        let put_action = |key, row| {
-            format!(
-                r#"{{"Put":{{"TableName":"t","Item":{}}}}}"#,
-                item(key, &row)
-            )
-        };
+    fn transact_put_two(&mut self, first_key: u64, second_key: u64, value: u64) -> Result<(), serde_json::Error> {
+        let put_action = |key, row| format!(r#"{{"Put":{{"TableName":"t","Item":{}}}}}"#, item(key, &row));
         let actions = [first_key, second_key].map(|key| put_action(key, self.replace(key, value)));
         let input = format!(r#"{{"TransactItems":[{}]}}"#, actions.join(","));
-        self.recorder.call(
-            "TransactWriteItems",
-            input,
-            Answer::Output(empty_response()),
-        )
+        self.recorder.call("TransactWriteItems", input, Answer::Output(empty_response()))
     }
 
     fn delete(&mut self, key: u64) -> Result<(), serde_json::Error> {
         self.state.remove(&key);
         let input = format!("{{{}}}", table_and_key(key));
-        self.recorder
-            .call("DeleteItem", input, Answer::Output(empty_response()))
+        self.recorder.call("DeleteItem", input, Answer::Output(empty_response()))
     }
 
     fn scan(&mut self) -> Result<(), serde_json::Error> {
         let input = r#"{"TableName":"t","ConsistentRead":true}"#.to_owned();
         let items = self.items();
         let count = items.len();
-        let output = format!(
-            r#"{{"Items":[{}],"Count":{count},"ScannedCount":{count}}}"#,
-            items.join(",")
-        );
+        let output = format!(r#"{{"Items":[{}],"Count":{count},"ScannedCount":{count}}}"#, items.join(","));
         self.recorder.call("Scan", input, Answer::Output(output))
     }
 
@@ -185,10 +147,7 @@ impl<F: FnMut(Entry)> Generator<'_, F> {
 }
 
 fn row_with_value(value: u64) -> Row {
-    Row {
-        counter: None,
-        value: Some(value),
-    }
+    Row { counter: None, value: Some(value) }
 }
 
 fn empty_response() -> String {

@@ -21,9 +21,7 @@ pub(super) fn record<F: FnMut(Entry)>(
             let input = format!(r#"{{"TableName":"t","Item":{}}}"#, item(key, index));
             recorder.call("PutItem", input, Answer::Output("{}".to_owned()))?;
         } else {
-            let input = format!(
-                r#"{{"TableName":"t","Key":{{"pk":{{"S":"key-{key:06}"}}}},"ConsistentRead":true}}"#
-            );
+            let input = format!(r#"{{"TableName":"t","Key":{{"pk":{{"S":"key-{key:06}"}}}},"ConsistentRead":true}}"#);
             let output = match state.get(&key) {
                 Some(value) => format!(r#"{{"Item":{}}}"#, item(key, *value)),
                 None => "{}".to_owned(),

@@ -38,20 +38,11 @@ impl<F: FnMut(Entry)> Recorder<F> {
             attribute_definitions: raw(r#"[{"AttributeName":"pk","AttributeType":"S"}]"#)?,
             items: Vec::new(),
         }));
-        Ok(Self {
-            emit,
-            calls: 0,
-            answers: vec![None; CLIENTS as usize],
-        })
+        Ok(Self { emit, calls: 0, answers: vec![None; CLIENTS as usize] })
     }
 
     /// Records a call of the next client.
-    pub fn call(
-        &mut self,
-        op: &str,
-        input: String,
-        answer: Answer,
-    ) -> Result<(), serde_json::Error> {
+    pub fn call(&mut self, op: &str, input: String, answer: Answer) -> Result<(), serde_json::Error> {
         let id = self.calls;
         self.calls += 1;
         let at_us = self.now_us();
@@ -64,13 +55,7 @@ impl<F: FnMut(Entry)> Recorder<F> {
         if let Some(previous) = answer {
             (self.emit)(Entry::Return(Return { at_us, ..previous }));
         }
-        (self.emit)(Entry::Call(Call {
-            id,
-            at_us,
-            client: client as u32,
-            op: op.to_owned(),
-            input: raw(input)?,
-        }));
+        (self.emit)(Entry::Call(Call { id, at_us, client: client as u32, op: op.to_owned(), input: raw(input)? }));
         Ok(())
     }
 

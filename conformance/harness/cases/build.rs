@@ -1,5 +1,6 @@
 //! Embeds the corpus (the test cases and their data) in the binary, so that an installed `lookback` needs no checkout.
-//! Each folder is stored as a gzipped JSON object that maps paths to file contents, so that a run unpacks only what it reads.
+//! Each folder is stored as a gzipped JSON object that maps paths to file contents, so that a run unpacks only what it
+//! reads.
 
 use std::env;
 use std::error::Error;
@@ -14,9 +15,7 @@ use flate2::write::GzEncoder;
 mod built_in;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let root = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?)
-        .join("../../../corpus")
-        .canonicalize()?;
+    let root = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?).join("../../../corpus").canonicalize()?;
     let out = PathBuf::from(env::var("OUT_DIR")?);
     println!("cargo::rerun-if-env-changed=LOOKBACK_CORPUS_IN_PLACE");
     let is_debug = env::var("OPT_LEVEL")? == "0";

@@ -108,18 +108,12 @@ impl BackendState {
         };
         // DynamoDB has no streaming operations, so the body is always in memory.
         let body = &sort_keys(request.body().bytes().unwrap_or_default());
-        let operation = target_header
-            .and_then(|target_header| target_header.rsplit('.').next())
-            .unwrap_or_default();
-        let fault = self
-            .faults
-            .next_fault(operation, &caller, to_system_time(now_us), body);
+        let operation = target_header.and_then(|target_header| target_header.rsplit('.').next()).unwrap_or_default();
+        let fault = self.faults.next_fault(operation, &caller, to_system_time(now_us), body);
         let service = &mut self.service;
         // A fault may have only `Part` of a batch executed, and the rest returned as unprocessed.
         let mut execute = |extent| match extent {
-            _ if fault == Some(Fault::StaleRead) => {
-                service.answer_stale(now_us, &caller, target_header, body)
-            }
+            _ if fault == Some(Fault::StaleRead) => service.answer_stale(now_us, &caller, target_header, body),
             Extent::Whole => service.answer(now_us, &caller, target_header, body),
             Extent::Part => service.answer_in_part(now_us, &caller, target_header, body),
         };
@@ -128,12 +122,10 @@ impl BackendState {
             None => Some(execute(Extent::Whole)),
         };
         if let Some(transcript) = &mut self.transcript {
-            let outcome = answer
-                .as_ref()
-                .map_or(Outcome::NotReached, |answer| Outcome::Answered {
-                    status: answer.status,
-                    body: answer.body.clone(),
-                });
+            let outcome = answer.as_ref().map_or(Outcome::NotReached, |answer| Outcome::Answered {
+                status: answer.status,
+                body: answer.body.clone(),
+            });
             transcript.push(Exchange {
                 at: to_system_time(now_us),
                 operation: operation.to_owned(),

@@ -24,7 +24,8 @@ impl Clock {
     /// The built-in virtual clock. It jumps to the next deadline when all tasks are sleeping, in the SDK or in
     /// [`Rehearsal::sleep`](crate::Rehearsal::sleep).
     ///
-    /// It only detects activity on its own thread, so it may jump while a task waits for another thread, a socket or another timer.
+    /// It only detects activity on its own thread, so it may jump while a task waits for another thread, a socket or
+    /// another timer.
     pub fn own() -> Self {
         Self::default()
     }
@@ -37,10 +38,7 @@ impl Clock {
 
     /// A custom clock. The rehearsal keeps its own start time and advances at the rate of `source`.
     pub fn of(source: impl TimeSource + 'static, sleep: impl AsyncSleep + 'static) -> Self {
-        Self(Kind::External(
-            SharedTimeSource::new(source),
-            SharedAsyncSleep::new(sleep),
-        ))
+        Self(Kind::External(SharedTimeSource::new(source), SharedAsyncSleep::new(sleep)))
     }
 }
 
@@ -60,12 +58,7 @@ pub(crate) struct Time(Arc<ClockState>);
 #[derive(Debug)]
 enum ClockState {
     Virtual(Arc<Timers>),
-    External {
-        source: SharedTimeSource,
-        sleep: SharedAsyncSleep,
-        started: SystemTime,
-        offset: Mutex<Offset>,
-    },
+    External { source: SharedTimeSource, sleep: SharedAsyncSleep, started: SystemTime, offset: Mutex<Offset> },
 }
 
 /// The offset of the service's clock from an external time source.
@@ -86,10 +79,7 @@ impl Time {
                 started: source.now(),
                 source,
                 sleep,
-                offset: Mutex::new(Offset {
-                    ahead_us: start_us,
-                    latest_us: start_us,
-                }),
+                offset: Mutex::new(Offset { ahead_us: start_us, latest_us: start_us }),
             },
         }))
     }
@@ -108,14 +98,8 @@ impl Time {
                 timers.advance(us);
                 timers.now_us()
             }
-            ClockState::External {
-                source,
-                started,
-                offset,
-                ..
-            } => {
-                let elapsed_us =
-                    microseconds(source.now().duration_since(*started).unwrap_or_default());
+            ClockState::External { source, started, offset, .. } => {
+                let elapsed_us = microseconds(source.now().duration_since(*started).unwrap_or_default());
                 let mut offset = offset.lock().unwrap_or_else(PoisonError::into_inner);
                 offset.ahead_us = offset.ahead_us.saturating_add(us).min(END_US);
                 let now_us = offset.ahead_us.saturating_add(elapsed_us).min(END_US);

@@ -17,10 +17,7 @@ use crate::backend::{Backend, Reply};
 /// An HTTP client backed by the rehearsal's model.
 pub(crate) fn http_client(backend: Arc<Backend>) -> SharedHttpClient {
     http_client_fn(move |settings, _components| {
-        SharedHttpConnector::new(Connector {
-            backend: Arc::clone(&backend),
-            read_timeout: settings.read_timeout(),
-        })
+        SharedHttpConnector::new(Connector { backend: Arc::clone(&backend), read_timeout: settings.read_timeout() })
     })
 }
 
@@ -43,9 +40,7 @@ impl HttpConnector for Connector {
             // The SDK may now pick a random delay for its next retry or poll.
             backend.seed_sdk_rng();
             if waited < reply.delay {
-                return Err(ConnectorError::timeout(
-                    "the answer took longer than the read time-out".into(),
-                ));
+                return Err(ConnectorError::timeout("the answer took longer than the read time-out".into()));
             }
             response(reply)
         })
@@ -56,19 +51,12 @@ fn response(reply: Reply) -> Result<HttpResponse, ConnectorError> {
     let Some(answer) = reply.answer else {
         return Err(ConnectorError::io("the connection broke".into()));
     };
-    let connector_error =
-        |error: &dyn std::error::Error| ConnectorError::other(error.to_string().into(), None);
+    let connector_error = |error: &dyn std::error::Error| ConnectorError::other(error.to_string().into(), None);
     let headers = answer_headers(reply.id, reply.now_us, CONTENT_TYPE, &answer.body);
-    let status = answer
-        .status
-        .try_into()
-        .map_err(|error| connector_error(&error))?;
+    let status = answer.status.try_into().map_err(|error| connector_error(&error))?;
     let mut response = HttpResponse::new(status, SdkBody::from(answer.body));
     for (name, value) in headers {
-        response
-            .headers_mut()
-            .try_insert(name, value)
-            .map_err(|error| connector_error(&error))?;
+        response.headers_mut().try_insert(name, value).map_err(|error| connector_error(&error))?;
     }
     Ok(response)
 }

@@ -1,9 +1,9 @@
 //! Tests recovery code by connecting the *real* AWS SDK for Rust to an in-process model of DynamoDB: a [`Rehearsal`].
 //!
-//! Recovery code often runs for the first time when it is needed. Here it runs in any test. The client is the SDK's own, with
-//! its signing, retries, waiters and time-outs. Its HTTP connector gets its responses from [`lookback_reference`], and it
-//! sleeps and reads the time on the rehearsal's clock. There is no network, no server and no wait; 35 days pass in a second,
-//! and the same seed gives the same bytes.
+//! Recovery code often runs for the first time when it is needed. Here it runs in any test. The client is the SDK's
+//! own, with its signing, retries, waiters and time-outs. Its HTTP connector gets its responses from
+//! [`lookback_reference`], and it sleeps and reads the time on the rehearsal's clock. There is no network, no server
+//! and no wait; 35 days pass in a second, and the same seed gives the same bytes.
 //!
 //! ```
 //! use std::time::Duration;
@@ -42,12 +42,13 @@
 //!
 //! # Time
 //!
-//! Sleeps on the SDK's timer and on [`Rehearsal::sleep`] use the rehearsal's [`Clock`], which decides how time advances:
+//! Sleeps on the SDK's timer and on [`Rehearsal::sleep`] use the rehearsal's [`Clock`], which decides how time
+//! advances:
 //!
-//! - [`Clock::own`], the default, jumps to the next deadline when all tasks are sleeping. It works with any executor, but
-//!   ignores other timers.
-//! - [`Clock::tokio`] uses tokio's timer: under `#[tokio::test(start_paused = true)]` the program's own `tokio::time::sleep`
-//!   and the SDK's waiters share one virtual time.
+//! - [`Clock::own`], the default, jumps to the next deadline when all tasks are sleeping. It works with any executor,
+//!   but ignores other timers.
+//! - [`Clock::tokio`] uses tokio's timer: under `#[tokio::test(start_paused = true)]` the program's own
+//!   `tokio::time::sleep` and the SDK's waiters share one virtual time.
 //! - [`Clock::of`] takes any other time source. With madsim's clock, a rehearsal becomes part of a
 //!   simulation; `tests/rehearsal/in_madsim.rs` has the ten-line adapter and runs the SDK on
 //!   several simulated nodes.
@@ -56,10 +57,10 @@
 //!
 //! # What is guaranteed
 //!
-//! On one thread, the same program with the same [`Choices`] produces identical requests, responses and timestamps. This
-//! includes retry jitter and idempotency tokens: the SDK uses `fastrand`'s thread-local generator, which is seeded at the start
-//! of each operation and at each response. The SDK serialises maps in hash order, so their keys are sorted before the service
-//! sees them. With several threads, the order of calls depends on the scheduler.
+//! On one thread, the same program with the same [`Choices`] produces identical requests, responses and timestamps.
+//! This includes retry jitter and idempotency tokens: the SDK uses `fastrand`'s thread-local generator, which is seeded
+//! at the start of each operation and at each response. The SDK serialises maps in hash order, so their keys are sorted
+//! before the service sees them. With several threads, the order of calls depends on the scheduler.
 
 mod backend;
 mod clock;

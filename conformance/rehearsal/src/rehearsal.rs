@@ -60,8 +60,8 @@ impl Rehearsal {
         self.client_of(ACCOUNT, REGION)
     }
 
-    /// A client for an account and region. Each pair has separate tables and backups. If `account` is not twelve digits,
-    /// it is treated as an access key and hashed to an account id.
+    /// A client for an account and region. Each pair has separate tables and backups. If `account` is not twelve
+    /// digits, it is treated as an access key and hashed to an account id.
     pub fn client_of(&self, account: &str, region: &str) -> Client {
         let credentials = Credentials::new(account, "rehearsal", None, None, "rehearsal");
         let config = Config::builder()
@@ -71,8 +71,9 @@ impl Rehearsal {
         Client::from_conf(self.bind(config).build())
     }
 
-    /// Connects an SDK configuration to this rehearsal. Sets the connector, timer, time source and retry quota, and seeds the
-    /// SDK's randomness. Keeps the region, credentials (the access key selects the account), retries, timeouts and interceptors.
+    /// Connects an SDK configuration to this rehearsal. Sets the connector, timer, time source and retry quota, and
+    /// seeds the SDK's randomness. Keeps the region, credentials (the access key selects the account), retries,
+    /// timeouts and interceptors.
     pub fn bind(&self, config: config::Builder) -> config::Builder {
         config
             .http_client(http_client(Arc::clone(&self.backend)))
@@ -89,8 +90,9 @@ impl Rehearsal {
         to_system_time(self.backend.time.now_us())
     }
 
-    /// Advances the time, at most to the end of the year 9998. With [`Clock::own`](crate::Clock::own), this wakes the tasks that
-    /// are due. With other clocks, the time that the service and the SDK read moves, but sleeping tasks wake no earlier.
+    /// Advances the time, at most to the end of the year 9998. With [`Clock::own`](crate::Clock::own), this wakes the
+    /// tasks that are due. With other clocks, the time that the service and the SDK read moves, but sleeping tasks wake
+    /// no earlier.
     pub fn advance(&self, duration: Duration) {
         self.backend.time.advance(duration);
     }
@@ -100,16 +102,14 @@ impl Rehearsal {
         self.backend.time.sleep(duration).await;
     }
 
-    /// Injects a fault into the `nth` call of an operation such as `PutItem`, where 1 is the next. Retries count as calls.
+    /// Injects a fault into the `nth` call of an operation such as `PutItem`, where 1 is the next. Retries count as
+    /// calls.
     pub fn fail_nth(&self, operation: &str, nth: u64, fault: Fault) {
-        self.backend.state().faults.add(Rule {
-            operation: Some(operation.to_owned()),
-            when: When::Nth(nth),
-            fault,
-        });
+        self.backend.state().faults.add(Rule { operation: Some(operation.to_owned()), when: When::Nth(nth), fault });
     }
 
-    /// Lets `hook` choose a fault for each later call. It runs while the service is locked, so it must not use this rehearsal.
+    /// Lets `hook` choose a fault for each later call. It runs while the service is locked, so it must not use this
+    /// rehearsal.
     pub fn fail_when(&self, hook: impl FnMut(&Call<'_>) -> Option<Fault> + Send + 'static) {
         self.backend.state().faults.hook(hook);
     }

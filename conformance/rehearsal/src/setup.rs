@@ -24,12 +24,7 @@ pub struct Setup {
 
 impl Default for Setup {
     fn default() -> Self {
-        Self {
-            settings: Settings::default(),
-            clock: Clock::default(),
-            start: UNIX_EPOCH + START,
-            recorded: false,
-        }
+        Self { settings: Settings::default(), clock: Clock::default(), start: UNIX_EPOCH + START, recorded: false }
     }
 }
 

@@ -1,8 +1,8 @@
 //! The built-in virtual clock, which advances when the program is idle.
 //!
 //! Executors do not report idleness, so the sleep with the earliest deadline detects it by yielding repeatedly. After
-//! [`IDLE_POLLS`] polls without activity, the clock jumps to that deadline. Other threads, sockets and timers are not detected.
-//! The clock stops at [`END_US`], the latest time that the model supports.
+//! [`IDLE_POLLS`] polls without activity, the clock jumps to that deadline. Other threads, sockets and timers are not
+//! detected. The clock stops at [`END_US`], the latest time that the model supports.
 
 use std::collections::BTreeMap;
 use std::future::Future;
@@ -35,11 +35,7 @@ struct State {
 
 impl Timers {
     pub fn new(start_us: i64) -> Self {
-        Self(Mutex::new(State {
-            now_us: start_us,
-            sleepers: BTreeMap::new(),
-            activity_count: 0,
-        }))
+        Self(Mutex::new(State { now_us: start_us, sleepers: BTreeMap::new(), activity_count: 0 }))
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -65,10 +61,7 @@ impl Timers {
         state.activity_count += 1;
         let us = i64::try_from(duration.as_micros()).unwrap_or(i64::MAX);
         VirtualSleep {
-            deadline: (
-                state.now_us.saturating_add(us).min(END_US),
-                state.activity_count,
-            ),
+            deadline: (state.now_us.saturating_add(us).min(END_US), state.activity_count),
             timers: Arc::clone(self),
             activity_count: 0,
             idle_polls: 0,
@@ -77,7 +70,8 @@ impl Timers {
 }
 
 impl State {
-    /// Moves the clock forward. Returns the wakers of all due tasks and of the next one, which takes over idle detection.
+    /// Moves the clock forward. Returns the wakers of all due tasks and of the next one, which takes over idle
+    /// detection.
     fn jump_to(&mut self, to_us: i64) -> Vec<Waker> {
         self.now_us = self.now_us.max(to_us.min(END_US));
         let later = self.sleepers.split_off(&(self.now_us, u64::MAX));
@@ -86,9 +80,7 @@ impl State {
     }
 
     fn earliest_waker(&self) -> Option<Waker> {
-        self.sleepers
-            .first_key_value()
-            .map(|(_, waker)| waker.clone())
+        self.sleepers.first_key_value().map(|(_, waker)| waker.clone())
     }
 }
 
@@ -117,15 +109,8 @@ impl Future for VirtualSleep {
         if state.now_us >= self.deadline.0 {
             return Poll::Ready(());
         }
-        state
-            .sleepers
-            .insert(self.deadline, context.waker().clone());
-        if state
-            .sleepers
-            .first_key_value()
-            .map(|(deadline, _)| *deadline)
-            != Some(self.deadline)
-        {
+        state.sleepers.insert(self.deadline, context.waker().clone());
+        if state.sleepers.first_key_value().map(|(deadline, _)| *deadline) != Some(self.deadline) {
             // The earlier sleep wakes this one when it ends.
             return Poll::Pending;
         }

@@ -41,21 +41,13 @@ pub enum Outcome {
 
 impl fmt::Display for Exchange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let at = DateTime::from(self.at)
-            .fmt(Format::DateTime)
-            .map_err(|_| fmt::Error)?;
+        let at = DateTime::from(self.at).fmt(Format::DateTime).map_err(|_| fmt::Error)?;
         let Caller { account, region } = &self.caller;
         let request = String::from_utf8_lossy(&self.request);
-        write!(
-            f,
-            "{at} {account} {region} {} {request} -> ",
-            self.operation
-        )?;
+        write!(f, "{at} {account} {region} {} {request} -> ", self.operation)?;
         match &self.outcome {
             Outcome::NotReached => f.write_str("not reached")?,
-            Outcome::Answered { status, body } => {
-                write!(f, "{status} {}", String::from_utf8_lossy(body))?
-            }
+            Outcome::Answered { status, body } => write!(f, "{status} {}", String::from_utf8_lossy(body))?,
         }
         match &self.fault {
             Some(fault) => write!(f, " ({fault:?})"),

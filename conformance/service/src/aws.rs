@@ -1,4 +1,5 @@
-//! Code that `check`, `soak` and `explore` share on real DynamoDB: cost confirmation, the command that cleans up, and the location.
+//! Code that `check`, `soak` and `explore` share on real DynamoDB: cost confirmation, the command that cleans up, and
+//! the location.
 
 pub mod args;
 mod keys;
@@ -13,7 +14,8 @@ use crate::aws::args::{AwsArgs, BudgetArgs};
 use crate::connection::At;
 
 /// What a report says if DynamoDB differs from what is expected of it.
-pub const MODEL_IS_SUSPECT: &str = "DynamoDB differs from Lookback's model. It is probably the model that is wrong, and we would like to correct it.";
+pub const MODEL_IS_SUSPECT: &str =
+    "DynamoDB differs from Lookback's model. It is probably the model that is wrong, and we would like to correct it.";
 
 /// Where a run on real DynamoDB took place. Each of its reports names it.
 pub struct Location {
@@ -25,10 +27,7 @@ impl Location {
     /// `account_description` is the line of `describe_account`, or empty if STS was not asked.
     pub fn new(region: &str, account_description: &str) -> Self {
         let known = account_description.strip_prefix("account ");
-        Self {
-            region: region.to_owned(),
-            account: known.and_then(|it| it.split(' ').next()).map(str::to_owned),
-        }
+        Self { region: region.to_owned(), account: known.and_then(|it| it.split(' ').next()).map(str::to_owned) }
     }
 
     /// The name of a target or the description of a run, followed by the location, if there is one.
@@ -56,8 +55,9 @@ impl fmt::Display for Location {
     }
 }
 
-/// With `--aws`, lets a run start only with consent and within the budget. `plan` yields the run's name and cost estimate;
-/// that takes seconds, so it is skipped if the user has agreed without a budget, and the keys have no known expiry.
+/// With `--aws`, lets a run start only with consent and within the budget. `plan` yields the run's name and cost
+/// estimate; that takes seconds, so it is skipped if the user has agreed without a budget, and the keys have no known
+/// expiry.
 ///
 /// # Errors
 /// The estimate is above `--budget`, the keys expire before the run may end, or `--i-accept-costs` is missing.
@@ -73,9 +73,7 @@ pub async fn confirm_cost(
     if !args.aws || (args.i_accept_costs && budget.is_none() && expiry.is_none()) {
         return Ok(());
     }
-    lookback_command::print_diagnostic(
-        "estimating the cost and the duration on the reference model",
-    );
+    lookback_command::print_diagnostic("estimating the cost and the duration on the reference model");
     let (name, estimate) = plan.await?;
     print(&format!("plan for {name} in {region}\n{estimate}"));
     if let Some(expiry) = expiry {
@@ -96,51 +94,24 @@ pub async fn confirm_cost(
 
 /// The command that deletes whatever a run has left.
 pub fn sweep_command(args: &AwsArgs, region: &str, endpoint: Option<&str>, prefix: &str) -> String {
-    let mut command = format!(
-        "lookback sweep --aws --region {} --i-accept-costs",
-        quote(region)
-    );
+    let mut command = format!("lookback sweep --aws --region {} --i-accept-costs", quote(region));
     if let Some(url) = endpoint {
         command.push_str(&format!(" --endpoint {}", quote(url)));
     }
-    format!(
-        "{command}{} --prefix {prefix}- --older-than 0s",
-        args.command_options()
-    )
+    format!("{command}{} --prefix {prefix}- --older-than 0s", args.command_options())
 }
 
 /// Like [`sweep_command`], with all connection options.
-pub(crate) fn sweep_command_with_connection(
-    args: &AwsArgs,
-    connection: &At,
-    prefix: &str,
-) -> String {
+pub(crate) fn sweep_command_with_connection(args: &AwsArgs, connection: &At, prefix: &str) -> String {
     let extra_options = [
-        (
-            "s3-endpoint",
-            connection
-                .s3_endpoint
-                .clone()
-                .filter(|_| connection.endpoint.is_some()),
-        ),
-        (
-            "ca-bundle",
-            connection
-                .ca_bundle
-                .as_ref()
-                .map(|path| path.display().to_string()),
-        ),
+        ("s3-endpoint", connection.s3_endpoint.clone().filter(|_| connection.endpoint.is_some())),
+        ("ca-bundle", connection.ca_bundle.as_ref().map(|path| path.display().to_string())),
     ];
     let extra_options: String = extra_options
         .iter()
         .filter_map(|(name, value)| Some(format!(" --{name} {}", quote(value.as_ref()?))))
         .collect();
-    sweep_command(
-        args,
-        &connection.region,
-        connection.endpoint.as_deref(),
-        prefix,
-    ) + &extra_options
+    sweep_command(args, &connection.region, connection.endpoint.as_deref(), prefix) + &extra_options
 }
 
 #[cfg(test)]
@@ -149,16 +120,8 @@ mod tests {
 
     #[test]
     fn the_sweep_of_one_run_names_it_and_where_it_was() {
-        let args = AwsArgs {
-            profile_name: Some("my profile".to_owned()),
-            ..AwsArgs::default()
-        };
-        let command = sweep_command(
-            &args,
-            "eu-west-1",
-            Some("http://127.0.0.1:1"),
-            "lb-mlz5s0ao",
-        );
+        let args = AwsArgs { profile_name: Some("my profile".to_owned()), ..AwsArgs::default() };
+        let command = sweep_command(&args, "eu-west-1", Some("http://127.0.0.1:1"), "lb-mlz5s0ao");
         insta::assert_snapshot!(command);
     }
 }

@@ -12,7 +12,8 @@ use crate::values::{start_command, url};
 #[derive(Clone, Debug, Default, Args)]
 #[group(id = "baseline_build", multiple = false)]
 pub struct BaselineArgs {
-    /// Start the baseline, such as the main branch's build, with this command, and fail only on regressions (docs/ci.md)
+    /// Start the baseline, such as the main branch's build, with this command, and fail only on regressions
+    /// (docs/ci.md)
     #[arg(long, value_name = "COMMAND", value_parser = start_command, display_order = 0)]
     pub baseline_cmd: Option<String>,
     /// The URL of a running baseline to compare --endpoint with
@@ -24,20 +25,10 @@ pub struct BaselineArgs {
 #[derive(Clone, Debug, Default, Args)]
 pub struct BuildNames {
     /// What reports call the baseline, such as "moto 5.2.6" or a commit [default: its program or its URL]
-    #[arg(
-        long,
-        value_name = "TEXT",
-        requires = "baseline_build",
-        help_heading = "Names in reports"
-    )]
+    #[arg(long, value_name = "TEXT", requires = "baseline_build", help_heading = "Names in reports")]
     pub baseline_name: Option<String>,
     /// What reports call the build that is compared with the baseline [default: its program or its URL]
-    #[arg(
-        long,
-        value_name = "TEXT",
-        requires = "baseline_build",
-        help_heading = "Names in reports"
-    )]
+    #[arg(long, value_name = "TEXT", requires = "baseline_build", help_heading = "Names in reports")]
     pub change_name: Option<String>,
 }
 
@@ -46,11 +37,8 @@ impl BuildNames {
     pub fn of(&self, baseline: &BaselineArgs, start_cmd: Option<&String>, at: &At) -> [String; 2] {
         let change = start_cmd.or(at.endpoint.as_ref());
         let change = change.map(|it| lookback_command::service_name(it));
-        [
-            self.baseline_name.clone().or(baseline.name()),
-            self.change_name.clone().or(change),
-        ]
-        .map(Option::unwrap_or_default)
+        [self.baseline_name.clone().or(baseline.name()), self.change_name.clone().or(change)]
+            .map(Option::unwrap_or_default)
     }
 }
 
@@ -61,10 +49,7 @@ impl BaselineArgs {
     }
 
     fn value(&self) -> Option<&str> {
-        let name = self
-            .baseline_cmd
-            .as_ref()
-            .or(self.baseline_endpoint.as_ref());
+        let name = self.baseline_cmd.as_ref().or(self.baseline_endpoint.as_ref());
         name.map(String::as_str)
     }
 
@@ -74,21 +59,14 @@ impl BaselineArgs {
             Some(_) => "--baseline-cmd",
             None => "--baseline-endpoint",
         };
-        Some(format!(
-            "{option} {}",
-            lookback_command::quote(self.value()?)
-        ))
+        Some(format!("{option} {}", lookback_command::quote(self.value()?)))
     }
 
     /// Turns the options that name the change into those that name the baseline.
     ///
     /// # Errors
     /// The two builds would not be treated alike, so that a difference might be the fault of neither.
-    pub fn in_place_of(
-        &self,
-        start_cmd: &Option<String>,
-        at: &At,
-    ) -> Result<(Option<String>, At), CommandError> {
+    pub fn in_place_of(&self, start_cmd: &Option<String>, at: &At) -> Result<(Option<String>, At), CommandError> {
         let problem = match (&self.baseline_cmd, start_cmd, &at.endpoint) {
             (Some(_), None, _) => {
                 "--baseline-cmd needs --start-cmd, so that both builds are started alike and have a clock that moves"

@@ -76,16 +76,12 @@ pub struct At {
 impl At {
     /// Fills in defaults and loads the CA bundle. Call this once, before connecting.
     ///
-    /// The environment's credentials are only sent to the endpoint that the environment names; any other gets dummy keys.
-    /// `profile` selects the AWS profile that supplies the endpoint and the CA bundle.
+    /// The environment's credentials are only sent to the endpoint that the environment names; any other gets dummy
+    /// keys. `profile` selects the AWS profile that supplies the endpoint and the CA bundle.
     ///
     /// # Errors
     /// The certificate authorities cannot be read, or nothing names a region for AWS.
-    pub async fn resolve_defaults(
-        &mut self,
-        is_aws: bool,
-        profile: Option<&str>,
-    ) -> Result<(), CommandError> {
+    pub async fn resolve_defaults(&mut self, is_aws: bool, profile: Option<&str>) -> Result<(), CommandError> {
         if self.endpoint.is_some() || is_aws {
             let environment = Environment::of(profile).await;
             let environment_url = environment.endpoint();
@@ -93,29 +89,25 @@ impl At {
                 environment.adopt_route();
                 if self.region.is_empty() {
                     self.region = environment.region().ok_or_else(|| {
-                        CommandError("--aws needs a region; give --region, set AWS_REGION, or name one in the profile".to_owned())
+                        CommandError(
+                            "--aws needs a region; give --region, set AWS_REGION, or name one in the profile"
+                                .to_owned(),
+                        )
                     })?;
                 }
             }
             if is_aws && self.endpoint.is_none() {
                 self.endpoint.clone_from(&environment_url);
-                self.s3_endpoint = environment
-                    .s3_endpoint()
-                    .filter(|url| Some(url) != environment_url.as_ref());
+                self.s3_endpoint = environment.s3_endpoint().filter(|url| Some(url) != environment_url.as_ref());
             }
             self.load_ca_bundle(&environment)?;
-            if !is_aws
-                && self.access_key.is_empty()
-                && is_same_url(&self.endpoint, &environment_url)
-            {
+            if !is_aws && self.access_key.is_empty() && is_same_url(&self.endpoint, &environment_url) {
                 self.use_environment_keys(&environment);
             }
         }
-        for (value, default) in [
-            (&mut self.access_key, ACCESS_KEY),
-            (&mut self.secret_key, SECRET_KEY),
-            (&mut self.region, REGION),
-        ] {
+        for (value, default) in
+            [(&mut self.access_key, ACCESS_KEY), (&mut self.secret_key, SECRET_KEY), (&mut self.region, REGION)]
+        {
             if value.is_empty() {
                 default.clone_into(value);
             }
@@ -123,11 +115,10 @@ impl At {
         Ok(())
     }
 
-    /// The `--access-key` to print in a command that reruns this one; `None` for the default key. A key from the environment
-    /// is left out too: given as an option, it would be paired with the dummy secret.
+    /// The `--access-key` to print in a command that reruns this one; `None` for the default key. A key from the
+    /// environment is left out too: given as an option, it would be paired with the dummy secret.
     pub fn access_key_for_rerun(&self) -> Option<&String> {
-        Some(&self.access_key)
-            .filter(|key| !key.is_empty() && *key != ACCESS_KEY && !self.has_environment_keys)
+        Some(&self.access_key).filter(|key| !key.is_empty() && *key != ACCESS_KEY && !self.has_environment_keys)
     }
 
     /// Goes back to the dummy keys, for another endpoint than the one that the environment's keys belong to.
@@ -184,22 +175,15 @@ impl At {
     ///
     /// # Errors
     /// No DynamoDB responds there, an option is invalid, or its clock may not be used in this way.
-    pub async fn connect(
-        &self,
-        url: &str,
-        name: &str,
-        usage: ClockUse,
-    ) -> Result<Endpoint, CommandError> {
-        let options = ConnectOptions {
-            clock_rules: Some(lookback_account::names::clock_rules(usage)),
-            ..self.connect_options()
-        };
+    pub async fn connect(&self, url: &str, name: &str, usage: ClockUse) -> Result<Endpoint, CommandError> {
+        let options =
+            ConnectOptions { clock_rules: Some(lookback_account::names::clock_rules(usage)), ..self.connect_options() };
         Ok(options.connect(url, name).await?)
     }
 }
 
-/// The region of the user's own tables: that of the `option`, or else the environment's. A table of the same name in a guessed
-/// region would be another table.
+/// The region of the user's own tables: that of the `option`, or else the environment's. A table of the same name in a
+/// guessed region would be another table.
 ///
 /// # Errors
 /// Nothing names a region.
@@ -216,10 +200,8 @@ pub fn users_region(option: &str, environment: &Environment) -> Result<String, C
 /// A warning if `text` is a misspelt region of AWS, which AWS would blame on the keys. An emulator may take any word.
 pub fn region_warning(option: &str, text: &str) -> Option<String> {
     let meant = text.trim().trim_matches(['"', '\'']).to_ascii_lowercase();
-    let is_of_aws =
-        meant.matches('-').count() >= 2 && meant.ends_with(|it: char| it.is_ascii_digit());
-    (is_of_aws && meant != text)
-        .then(|| format!("{option}: AWS has no region {text:?}; did you mean {meant}?"))
+    let is_of_aws = meant.matches('-').count() >= 2 && meant.ends_with(|it: char| it.is_ascii_digit());
+    (is_of_aws && meant != text).then(|| format!("{option}: AWS has no region {text:?}; did you mean {meant}?"))
 }
 
 /// Trusts the given CA bundle. The environment's bundle is the fallback, and is only read if TLS is used.
@@ -246,8 +228,7 @@ pub fn trust_ca_bundle(
 
 /// Whether both URLs are present and equal, ignoring trailing slashes.
 fn is_same_url(left: &Option<String>, right: &Option<String>) -> bool {
-    let trimmed =
-        |url: &Option<String>| url.as_ref().map(|url| url.trim_end_matches('/').to_owned());
+    let trimmed = |url: &Option<String>| url.as_ref().map(|url| url.trim_end_matches('/').to_owned());
     left.is_some() && trimmed(left) == trimmed(right)
 }
 
@@ -257,21 +238,11 @@ mod tests {
 
     #[test]
     fn only_a_key_from_the_command_line_appears_in_the_rerun_command() {
-        for (key, is_from_environment, is_in_rerun_command) in [
-            ("alice", false, true),
-            ("AKIAFROMTHESHELL", true, false),
-            (ACCESS_KEY, false, false),
-        ] {
-            let at = At {
-                access_key: key.to_owned(),
-                has_environment_keys: is_from_environment,
-                ..At::default()
-            };
-            assert_eq!(
-                at.access_key_for_rerun().is_some(),
-                is_in_rerun_command,
-                "{key}"
-            );
+        for (key, is_from_environment, is_in_rerun_command) in
+            [("alice", false, true), ("AKIAFROMTHESHELL", true, false), (ACCESS_KEY, false, false)]
+        {
+            let at = At { access_key: key.to_owned(), has_environment_keys: is_from_environment, ..At::default() };
+            assert_eq!(at.access_key_for_rerun().is_some(), is_in_rerun_command, "{key}");
         }
     }
 }

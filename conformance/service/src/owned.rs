@@ -20,7 +20,8 @@ use lookback_launch::one_clock;
 
 use crate::connection::{At, REGION};
 
-/// How long the clean-up waits for what cannot be deleted yet: on AWS, where a restore may take an hour, and on another service.
+/// How long the clean-up waits for what cannot be deleted yet: on AWS, where a restore may take an hour, and on another
+/// service.
 const LIMITS: (Duration, Duration) = (Duration::from_secs(7_200), Duration::from_secs(600));
 /// The least time for the search that follows the ledger's clean-up.
 const SEARCH_LIMIT_MIN: Duration = Duration::from_secs(30);
@@ -42,7 +43,8 @@ pub struct OwnedRun {
     pub location: Option<crate::aws::Location>,
     /// The command that deletes what is left.
     sweep: String,
-    /// Whether the clean-up also searches the service's listings, for what requests beside the ledger or late ones have created.
+    /// Whether the clean-up also searches the service's listings, for what requests beside the ledger or late ones have
+    /// created.
     searches: bool,
     /// With `--resume`: its suspended cases keep their resources.
     resume: Option<Arc<ResumeStore>>,
@@ -56,17 +58,8 @@ impl OwnedRun {
             ("clock-url", connection.clock_url.clone()),
             ("s3-endpoint", connection.s3_endpoint.clone()),
             ("access-key", connection.access_key_for_rerun().cloned()),
-            (
-                "region",
-                Some(connection.region.clone()).filter(|it| it != REGION),
-            ),
-            (
-                "ca-bundle",
-                connection
-                    .ca_bundle
-                    .as_ref()
-                    .map(|it| it.display().to_string()),
-            ),
+            ("region", Some(connection.region.clone()).filter(|it| it != REGION)),
+            ("ca-bundle", connection.ca_bundle.as_ref().map(|it| it.display().to_string())),
         ];
         let options = options.iter().filter_map(|(name, value)| {
             let value = value.as_ref().filter(|it| !it.is_empty())?;
@@ -86,11 +79,7 @@ impl OwnedRun {
 
     /// A run on real DynamoDB.
     pub fn on_aws(target: Arc<RateLimitedTarget>, prefix: &str, sweep: String) -> Self {
-        Self {
-            aws: Some(target.clone()),
-            sweep,
-            ..Self::on_endpoint(target, prefix, &At::default()).searching()
-        }
+        Self { aws: Some(target.clone()), sweep, ..Self::on_endpoint(target, prefix, &At::default()).searching() }
     }
 
     /// On AWS, prints the command that cleans up if the process is killed.
@@ -106,10 +95,7 @@ impl OwnedRun {
 
     /// Makes the clean-up also search the service's listings.
     pub fn searching(self) -> Self {
-        Self {
-            searches: true,
-            ..self
-        }
+        Self { searches: true, ..self }
     }
 
     /// Takes over the suspended cases of earlier invocations.
@@ -147,11 +133,7 @@ impl OwnedRun {
         let mut ledger = self.target.ledger().clone();
         if let Some(store) = &self.resume {
             let suspended = store.with_suspended_cases(Ledger::default());
-            let kept: Vec<_> = ledger
-                .remaining()
-                .filter(|it| suspended.owns(it))
-                .cloned()
-                .collect();
+            let kept: Vec<_> = ledger.remaining().filter(|it| suspended.owns(it)).cloned().collect();
             kept.iter().for_each(|resource| ledger.release(resource));
         }
         ledger
@@ -159,44 +141,26 @@ impl OwnedRun {
 
     async fn delete_all(&self) -> Result<CleanupReport, String> {
         self.target.wait_until_idle(IN_FLIGHT_LIMIT).await;
-        let limit = if self.aws.is_some() {
-            LIMITS.0
-        } else {
-            LIMITS.1
-        };
+        let limit = if self.aws.is_some() { LIMITS.0 } else { LIMITS.1 };
         let (target, mut wait) = (self.target.as_ref(), Wait::new(limit));
         // An emulator that has never created anything is broken, and waiting does not mend it.
         let may_recover = self.aws.is_some() || self.target.ledger().has_created();
         let patience_max = if may_recover { limit } else { Duration::ZERO };
-        let (started, backoff) = (
-            std::time::Instant::now(),
-            clean::backoff(target, patience_max),
-        );
-        let cleanup = self
-            .due()
-            .clean_up(target, &mut wait, &backoff, |_| {})
-            .await;
+        let (started, backoff) = (std::time::Instant::now(), clean::backoff(target, patience_max));
+        let cleanup = self.due().clean_up(target, &mut wait, &backoff, |_| {}).await;
         let mut report = CleanupReport::default();
         if self.searches && !cleanup.met_outage {
             let filter = ResourceFilter {
-                held: self
-                    .resume
-                    .as_ref()
-                    .map(|it| it.suspended_prefixes())
-                    .unwrap_or_default(),
+                held: self.resume.as_ref().map(|it| it.suspended_prefixes()).unwrap_or_default(),
                 ..ResourceFilter::of_run(&self.prefix)
             };
-            let limit = limit
-                .saturating_sub(started.elapsed())
-                .max(SEARCH_LIMIT_MIN);
+            let limit = limit.saturating_sub(started.elapsed()).max(SEARCH_LIMIT_MIN);
             report = clean::clean(target, &filter, limit, |_| {}).await?;
         }
         // The search has the last word on what it has seen.
         for (resource, why) in cleanup.left {
             let (name, line_start) = (resource.to_string(), format!("{resource}:"));
-            if !report.deleted.contains(&name)
-                && !report.left.iter().any(|it| it.starts_with(&line_start))
-            {
+            if !report.deleted.contains(&name) && !report.left.iter().any(|it| it.starts_with(&line_start)) {
                 report.left.push(format!("{name}: {why}"));
             }
         }
@@ -208,11 +172,7 @@ impl OwnedRun {
         let report_progress = async {
             loop {
                 tokio::time::sleep(PROGRESS_INTERVAL).await;
-                let waited_for = self
-                    .due()
-                    .remaining()
-                    .next()
-                    .map(|it| format!(": waiting for {it}"));
+                let waited_for = self.due().remaining().next().map(|it| format!(": waiting for {it}"));
                 print_diagnostic(&format!("cleaning up{}", waited_for.unwrap_or_default()));
             }
         };
@@ -233,9 +193,7 @@ impl OwnedRun {
         };
         let left = report.left.iter().map(|line| format!("left: {line}"));
         let system_backups = report.system_backups_note().filter(|_| self.aws.is_some());
-        let lines = left
-            .chain(report.unseen.iter().cloned())
-            .chain(system_backups);
+        let lines = left.chain(report.unseen.iter().cloned()).chain(system_backups);
         lines.for_each(|line| print_diagnostic(&line));
         if !report.left.is_empty() {
             self.print_sweep(completion);
@@ -263,9 +221,7 @@ impl OwnedRun {
 
 /// Runs [`OwnedRun::check_clock`] under a prefix of its own, for a run that has not begun.
 pub async fn check_clock(target: Arc<dyn Target>, connection: &At) -> Result<(), CommandError> {
-    OwnedRun::on_endpoint(target, &Options::new().prefix, connection)
-        .check_clock()
-        .await
+    OwnedRun::on_endpoint(target, &Options::new().prefix, connection).check_clock().await
 }
 
 /// How a run and its clean-up ended.
@@ -322,13 +278,14 @@ impl Default for Completion {
     }
 }
 
-/// Runs `work` and then cleans up, also after an error, a panic or a signal. `work` is expected to end by itself after the
-/// first signal. A second one ends everything at once; if that hits `work`, there is no result.
+/// Runs `work` and then cleans up, also after an error, a panic or a signal. `work` is expected to end by itself after
+/// the first signal. A second one ends everything at once; if that hits `work`, there is no result.
 ///
 /// `signals` must be as old as the listener that ends `work`, so that both count alike.
 ///
 /// # Errors
-/// The [clock](shared_clock) of a service was stopped. That has ended `work`, whose results would say nothing about the service.
+/// The [clock](shared_clock) of a service was stopped. That has ended `work`, whose results would say nothing about the
+/// service.
 pub async fn supervise<T>(
     runs: &[&OwnedRun],
     signals: Signals,
@@ -351,11 +308,7 @@ pub async fn supervise<T>(
         why_stopped = urls.filter_map(shared_clock::why_stopped).next();
         is_working.store(false, Ordering::Relaxed);
         for run in runs {
-            cleaning_up(
-                run.target.describe().url.as_deref(),
-                run.clean_up(&mut completion),
-            )
-            .await;
+            cleaning_up(run.target.describe().url.as_deref(), run.clean_up(&mut completion)).await;
         }
     };
     let abandon = async {
@@ -375,10 +328,7 @@ pub async fn supervise<T>(
         () = whole => None,
     };
     if let Some(abandoned) = abandoned {
-        completion = Completion {
-            interrupted: true,
-            ..abandoned
-        };
+        completion = Completion { interrupted: true, ..abandoned };
     }
     let result = result.map(|result| result.unwrap_or_else(|panic| resume_unwind(panic)));
     why_stopped.map_or(Ok((result, completion)), |why| Err(CommandError(why)))
@@ -438,12 +388,8 @@ mod tests {
             panic!("a defect");
         };
         let runs = [&run];
-        let supervised =
-            AssertUnwindSafe(supervise::<()>(&runs, Signals::new().unwrap(), work)).catch_unwind();
-        assert_eq!(
-            supervised.await.unwrap_err().downcast_ref(),
-            Some(&"a defect")
-        );
+        let supervised = AssertUnwindSafe(supervise::<()>(&runs, Signals::new().unwrap(), work)).catch_unwind();
+        assert_eq!(supervised.await.unwrap_err().downcast_ref(), Some(&"a defect"));
         model.wait(Duration::from_secs(60)).await.unwrap();
         let listed = model.call(&Request::of("ListTables", &json!({}))).await;
         assert_eq!(listed.unwrap().body, br#"{"TableNames":[]}"#);

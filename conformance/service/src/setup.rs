@@ -1,4 +1,5 @@
-//! Opens the service that the options name: AWS, a started process, an endpoint, the embedded server or the in-process model.
+//! Opens the service that the options name: AWS, a started process, an endpoint, the embedded server or the in-process
+//! model.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -26,7 +27,8 @@ use crate::owned::OwnedRun;
 /// The services in this process, by the URLs that stand for them.
 static IN_PROCESS: Mutex<BTreeMap<String, Arc<dyn Target>>> = Mutex::new(BTreeMap::new());
 
-/// Makes `--endpoint URL` mean a service in this process. Whole commands can then run in virtual time, which sockets would not follow.
+/// Makes `--endpoint URL` mean a service in this process. Whole commands can then run in virtual time, which sockets
+/// would not follow.
 pub fn serve_in_process(url: &str, service: Arc<dyn Target>) {
     let mut services = IN_PROCESS.lock().unwrap_or_else(PoisonError::into_inner);
     services.insert(url.to_owned(), service);
@@ -37,7 +39,8 @@ fn in_process_at(url: &str) -> Option<Arc<dyn Target>> {
     services.get(url).cloned()
 }
 
-/// What the options of a command say about its service. The first of `aws`, `start_cmd` and the endpoint that is given counts.
+/// What the options of a command say about its service. The first of `aws`, `start_cmd` and the endpoint that is given
+/// counts.
 pub struct Named<'a> {
     pub aws: &'a AwsArgs,
     pub start_cmd: Option<&'a str>,
@@ -89,26 +92,18 @@ impl TargetSetup {
         let Named { at, lacks, .. } = named;
         if named.aws.aws {
             let (target, account_description) = connect_to_aws(named.aws, at, lacks).await?;
-            return Ok(Self {
-                aws: Some(target.clone()),
-                account_description,
-                ..Self::on_target(target)
-            });
+            return Ok(Self { aws: Some(target.clone()), account_description, ..Self::on_target(target) });
         }
         if let Some(command) = named.start_cmd {
             let incidents = named.incidents.clone();
-            let started =
-                Launcher::start_first(command, at.connect_options(), lacks, incidents).await?;
+            let started = Launcher::start_first(command, at.connect_options(), lacks, incidents).await?;
             return Ok(Self::on_started(started));
         }
         if let Some(service) = at.endpoint.as_deref().and_then(in_process_at) {
             return Ok(Self::on_target(service));
         }
         if let Some(url) = &at.endpoint {
-            let options = ConnectOptions {
-                ignores_clock: lacks.contains(&Need::MovableClock),
-                ..at.connect_options()
-            };
+            let options = ConnectOptions { ignores_clock: lacks.contains(&Need::MovableClock), ..at.connect_options() };
             let endpoint = options.connect(url, named.name).await?.without(lacks);
             return Ok(Self::on_target(Arc::new(endpoint)));
         }
@@ -116,11 +111,7 @@ impl TargetSetup {
         if named.in_process {
             let factory = move || -> Arc<dyn Target> { Arc::new(Model::new(settings.clone())) };
             let first = Self::on_target(factory());
-            return Ok(Self {
-                factory: Arc::new(factory),
-                is_reference: true,
-                ..first
-            });
+            return Ok(Self { factory: Arc::new(factory), is_reference: true, ..first });
         }
         let started = reference::start(settings, at.identities()).await;
         let started = started.map_err(|error| CommandError(error.to_string()))?;
@@ -158,16 +149,9 @@ impl TargetSetup {
     /// The guarded access of a run to a service that outlives it. `None` if the service ends with the run.
     pub fn own(&self, args: &AwsArgs, at: &At, prefix: &str) -> Option<OwnedRun> {
         let Some(target) = self.aws.clone() else {
-            return at
-                .endpoint
-                .as_ref()
-                .map(|_| OwnedRun::on_endpoint(self.target(), prefix, at));
+            return at.endpoint.as_ref().map(|_| OwnedRun::on_endpoint(self.target(), prefix, at));
         };
-        let mut run = OwnedRun::on_aws(
-            target,
-            prefix,
-            sweep_command_with_connection(args, at, prefix),
-        );
+        let mut run = OwnedRun::on_aws(target, prefix, sweep_command_with_connection(args, at, prefix));
         run.location = Some(Location::new(&at.region, &self.account_description));
         Some(run)
     }
@@ -191,17 +175,14 @@ impl TargetSetup {
         (self.factory)()
     }
 
-    /// Rejects a target whose virtual clock does not advance for all accounts and regions. It creates tables to check that,
-    /// and deletes them, also after a signal.
+    /// Rejects a target whose virtual clock does not advance for all accounts and regions. It creates tables to check
+    /// that, and deletes them, also after a signal.
     ///
     /// # Errors
     /// The clock cannot be advanced, or time stands still for some caller.
     pub async fn check_shared_clock(&self, connection: &At) -> Result<(), CommandError> {
         // A clock that Lookback moves is that of whole processes, and has its own proof.
-        let is_proved = self
-            .started
-            .as_ref()
-            .is_some_and(|it| it.1.has_moved_clock());
+        let is_proved = self.started.as_ref().is_some_and(|it| it.1.has_moved_clock());
         match self.is_reference || is_proved {
             true => Ok(()),
             false => crate::owned::check_clock(self.target(), connection).await,
@@ -223,7 +204,8 @@ pub fn require_address(target: Option<&str>, has_address: bool) -> Result<(), Co
     }
 }
 
-/// Connects to real DynamoDB, or to a substitute at `--endpoint`, and prints and returns the line that names the account.
+/// Connects to real DynamoDB, or to a substitute at `--endpoint`, and prints and returns the line that names the
+/// account.
 ///
 /// # Errors
 /// There are no credentials, the service does not respond or rejects ListTables, or `--bucket` cannot be listed.
@@ -252,15 +234,16 @@ pub async fn connect_to_aws(
     }
     let target = connect_paced(endpoint).await?;
     if let (Some(location), Some(buckets)) = (&args.bucket, target.buckets()) {
-        buckets.names().await.map_err(|why| CommandError(format!("--bucket {location}: {why}; give a bucket in {region} that the policy allows (docs/aws.md)")))?;
+        buckets.names().await.map_err(|why| {
+            CommandError(format!(
+                "--bucket {location}: {why}; give a bucket in {region} that the policy allows (docs/aws.md)"
+            ))
+        })?;
     }
     Ok((Arc::new(target), account))
 }
 
 /// The settings of an embedded model. `mode` selects how it behaves where the documentation allows several behaviours.
 pub fn model_settings(mode: ChoiceMode, seed: u64) -> Settings {
-    Settings {
-        choices: mode.choices(seed),
-        ..Settings::default()
-    }
+    Settings { choices: mode.choices(seed), ..Settings::default() }
 }

@@ -10,8 +10,7 @@ pub struct Seconds(pub f64);
 /// Parses an option value that must be an HTTP or HTTPS URL.
 pub fn url(text: &str) -> Result<String, String> {
     // The parser also takes what browsers repair, such as a blank or a missing slash.
-    let is_plain = (text.starts_with("http://") || text.starts_with("https://"))
-        && !text.contains(char::is_whitespace);
+    let is_plain = (text.starts_with("http://") || text.starts_with("https://")) && !text.contains(char::is_whitespace);
     match url::Url::parse(text) {
         Ok(_) if is_plain => Ok(text.to_owned()),
         _ => Err("give a whole URL, such as http://127.0.0.1:8000".to_owned()),
@@ -22,7 +21,10 @@ pub fn url(text: &str) -> Result<String, String> {
 pub fn start_command(text: &str) -> Result<String, String> {
     match text.contains("{port}") {
         true => Ok(text.to_owned()),
-        false => Err("put {port} where the command takes its port, as in 'moto_server -p {port}' or 'PORT={port} ./service'".to_owned()),
+        false => {
+            Err("put {port} where the command takes its port, as in 'moto_server -p {port}' or 'PORT={port} ./service'"
+                .to_owned())
+        }
     }
 }
 
@@ -51,8 +53,5 @@ pub fn minutes(text: &str) -> Result<f64, String> {
 /// Parses the number of Scan segments. It is limited because each segment needs a thread and a
 /// temporary file.
 pub fn segments(text: &str) -> Result<NonZero<u32>, &'static str> {
-    text.parse()
-        .ok()
-        .filter(|count: &NonZero<u32>| count.get() <= 64)
-        .ok_or("give a number from 1 to 64")
+    text.parse().ok().filter(|count: &NonZero<u32>| count.get() <= 64).ok_or("give a number from 1 to 64")
 }

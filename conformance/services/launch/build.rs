@@ -1,5 +1,5 @@
-//! Compiles the clock library and the supervisor, which the program carries inside itself. Cargo cannot yet depend on a shared
-//! library or a program as a file.
+//! Compiles the clock library and the supervisor, which the program carries inside itself. Cargo cannot yet depend on a
+//! shared library or a program as a file.
 
 use std::env;
 use std::error::Error;
@@ -29,9 +29,7 @@ fn embed_library(file: &Path) -> Result<(), Box<dyn Error>> {
         && ["x86_64", "aarch64"].contains(&&*architecture)
         && let Err(messages) = compile(library(&architecture)?, "clock-preload", file)
     {
-        println!(
-            "cargo::warning=clock-preload did not compile, so --start-cmd cannot move a clock"
-        );
+        println!("cargo::warning=clock-preload did not compile, so --start-cmd cannot move a clock");
         for line in messages.lines() {
             println!("cargo::warning={line}");
         }
@@ -43,11 +41,7 @@ fn embed_library(file: &Path) -> Result<(), Box<dyn Error>> {
 
 fn library(architecture: &str) -> Result<Command, Box<dyn Error>> {
     let mut rustc = Command::new(env::var("RUSTC")?);
-    rustc.args([
-        "--crate-type=cdylib",
-        "--crate-name=lookback_clock",
-        "--cfg=preload",
-    ]);
+    rustc.args(["--crate-type=cdylib", "--crate-name=lookback_clock", "--cfg=preload"]);
     rustc.args(["-Ctarget-feature=-crt-static", "-Clink-arg=-nostdlib"]);
     // The library links to no C library, so the host's toolchain also serves a static build for musl.
     let mut target = env::var("HOST")?;
@@ -81,13 +75,7 @@ fn for_target(rustc: &mut Command) -> Result<(), env::VarError> {
 
 /// Compiles the crate in a neighbouring folder into a file. The error has the compiler's messages.
 fn compile(mut rustc: Command, folder: &str, file: &Path) -> Result<(), String> {
-    rustc.args([
-        "--edition=2024",
-        "-Copt-level=2",
-        "-Cpanic=abort",
-        "-Clto",
-        "-Cstrip=symbols",
-    ]);
+    rustc.args(["--edition=2024", "-Copt-level=2", "-Cpanic=abort", "-Clto", "-Cstrip=symbols"]);
     rustc.arg(format!("../{folder}/src/lib.rs"));
     let output = rustc.arg("-o").arg(file).output();
     let output = output.map_err(|error| format!("cannot run rustc: {error}"))?;

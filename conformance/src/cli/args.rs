@@ -32,7 +32,8 @@ Examples:
 Exit status: 0 nothing unexpected, 1 unexpected verdicts, 2 the run could not be made, 3 an expected verdict \
 is missing, or nothing was judged. Other commands: see their help.";
 
-/// Checks DynamoDB's promises: backups and exports are right to a minute, point-in-time restores to a second, backups survive their table, SYSTEM backups last 35 days, and rate limits hold
+/// Checks DynamoDB's promises: backups and exports are right to a minute, point-in-time restores to a second, backups
+/// survive their table, SYSTEM backups last 35 days, and rate limits hold
 #[derive(Debug, Parser)]
 #[command(name = "lookback", version, after_help = EXAMPLES, arg_required_else_help = true)]
 #[command(max_term_width = 110)]

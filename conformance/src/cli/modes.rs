@@ -19,24 +19,14 @@ pub(super) const MODES: &[Mode] = &[
         "with --explain, which runs no case",
         AllBut("explain endpoint verbose case-file corpus"),
     ),
-    warns(
-        CHECK,
-        |it| it.has("replay"),
-        "with --replay, which contacts no service",
-        Only("jobs region ca-bundle"),
-    ),
+    warns(CHECK, |it| it.has("replay"), "with --replay, which contacts no service", Only("jobs region ca-bundle")),
     warns(
         CHECK,
         |it| it.has("replay") && it.value("profile") == Some("quick"),
         "with --replay, which has no slow cases to leave out",
         Only("profile"),
     ),
-    warns(
-        CHECK,
-        |it| it.has("in-process"),
-        "with --in-process, which makes no connection",
-        Only("region ca-bundle"),
-    ),
+    warns(CHECK, |it| it.has("in-process"), "with --in-process, which makes no connection", Only("region ca-bundle")),
     warns(
         CHECK,
         |it| !it.has("endpoint aws start-cmd"),
@@ -55,31 +45,14 @@ pub(super) const MODES: &[Mode] = &[
         "on an existing copy without --bucket, because the drill creates nothing",
         Only("keep"),
     ),
-    warns(
-        &["drill"],
-        |it| !it.has("aws"),
-        "without --aws, because the drill runs anyway",
-        Only("i-accept-costs"),
-    ),
-    warns(
-        &["explore"],
-        |it| it.has("known"),
-        "with --known, which runs no program",
-        AllBut("known into corpus"),
-    ),
-    warns(
-        &["explore"],
-        |it| it.has("agree"),
-        "with --agree, which runs no program",
-        AllBut("agree corpus"),
-    ),
+    warns(&["drill"], |it| !it.has("aws"), "without --aws, because the drill runs anyway", Only("i-accept-costs")),
+    warns(&["explore"], |it| it.has("known"), "with --known, which runs no program", AllBut("known into corpus")),
+    warns(&["explore"], |it| it.has("agree"), "with --agree, which runs no program", AllBut("agree corpus")),
     Mode {
         commands: &["explore"],
         applies: |it| it.has("report"),
         when: "with --report, which neither runs nor saves a case",
-        unread: AllBut(
-            "report target tier expectations update-expectations junit json update target-version corpus",
-        ),
+        unread: AllBut("report target tier expectations update-expectations junit json update target-version corpus"),
         refused: "regressions",
     },
     warns(
@@ -88,12 +61,7 @@ pub(super) const MODES: &[Mode] = &[
         "without item programs, whose figures it writes",
         Only("update target-version"),
     ),
-    warns(
-        &["explore"],
-        |it| explored(it) == Some("items"),
-        "without recovery programs",
-        Only("small-data"),
-    ),
+    warns(&["explore"], |it| explored(it) == Some("items"), "without recovery programs", Only("small-data")),
     warns(
         &["explore"],
         |it| explored(it) == Some("items") && !it.has("regressions start-cmd"),
@@ -159,24 +127,14 @@ pub(super) const MODES: &[Mode] = &[
         "on exports in folders, which need no connection",
         Only("endpoint s3-endpoint region profile-name ca-bundle"),
     ),
-    warns(
-        &["verify-export"],
-        |it| !it.values(LOCATIONS).any(is_in_s3),
-        "without an export in S3",
-        Only("s3-endpoint"),
-    ),
+    warns(&["verify-export"], |it| !it.values(LOCATIONS).any(is_in_s3), "without an export in S3", Only("s3-endpoint")),
     warns(
         &["sweep"],
         |it| it.has("dry-run"),
         "with --dry-run, except as a limit on retries, because nothing is deleted",
         Only("max-wait"),
     ),
-    warns(
-        &["history check"],
-        |it| it.has("json"),
-        "with --json, which prints no text",
-        Only("violations ascii"),
-    ),
+    warns(&["history check"], |it| it.has("json"), "with --json, which prints no text", Only("violations ascii")),
     warns(
         &["serve"],
         |it| it.value("choices") == Some("typical"),
@@ -189,19 +147,10 @@ pub(super) const MODES: &[Mode] = &[
         "with --choices adversarial, which draws each delay",
         Only("backup-ms restore-ms"),
     ),
-    // clap drops what an option requires if another option conflicts with that. These modes name what it then lets through.
-    warns(
-        SERVICE_TESTS,
-        |it| !it.has("aws"),
-        "without --aws",
-        Only("i-accept-costs budget bucket"),
-    ),
-    warns(
-        SERVICE_TESTS,
-        |it| !it.has("persistent"),
-        "without --persistent",
-        Only("clean-stops"),
-    ),
+    // clap drops what an option requires if another option conflicts with that. These modes name what it then lets
+    // through.
+    warns(SERVICE_TESTS, |it| !it.has("aws"), "without --aws", Only("i-accept-costs budget bucket")),
+    warns(SERVICE_TESTS, |it| !it.has("persistent"), "without --persistent", Only("clean-stops")),
     Mode {
         commands: &["explore"],
         applies: |it| !it.has("start-cmd"),
@@ -209,24 +158,9 @@ pub(super) const MODES: &[Mode] = &[
         unread: Only(""),
         refused: "persistent",
     },
-    warns(
-        &["sweep"],
-        |it| !it.has("aws"),
-        "without --aws",
-        Only("i-accept-costs"),
-    ),
-    warns(
-        SERVICE_TESTS,
-        |it| !it.has("endpoint aws"),
-        "without --endpoint or --aws",
-        Only("profile-name"),
-    ),
-    warns(
-        &["explore"],
-        |it| !it.has("aws"),
-        "without --aws",
-        Only("profile-name"),
-    ),
+    warns(&["sweep"], |it| !it.has("aws"), "without --aws", Only("i-accept-costs")),
+    warns(SERVICE_TESTS, |it| !it.has("endpoint aws"), "without --endpoint or --aws", Only("profile-name")),
+    warns(&["explore"], |it| !it.has("aws"), "without --aws", Only("profile-name")),
     warns(
         &["check", "soak"],
         |it| !it.has("endpoint aws start-cmd"),
@@ -245,30 +179,15 @@ pub(super) const MODES: &[Mode] = &[
         "on any file without --expectations",
         Only("update-expectations"),
     ),
-    warns(
-        &["explore"],
-        |it| !it.has("known"),
-        "without --known",
-        Only("into"),
-    ),
-    warns(
-        &["drill"],
-        |it| !it.has("copy"),
-        "without --copy",
-        Only("point-in-time of-backup"),
-    ),
+    warns(&["explore"], |it| !it.has("known"), "without --known", Only("into")),
+    warns(&["drill"], |it| !it.has("copy"), "without --copy", Only("point-in-time of-backup")),
     warns(
         &["drill"],
         |it| !it.has("bucket"),
         "without --bucket, because the drill exports nothing",
         Only("export-kms-key bucket-owner"),
     ),
-    warns(
-        &["drill"],
-        |it| !it.has("backup"),
-        "without --backup",
-        Only("restore-role"),
-    ),
+    warns(&["drill"], |it| !it.has("backup"), "without --backup", Only("restore-role")),
     warns(
         &["drill"],
         |it| it.has("bucket export") && !it.has("copy"),
@@ -284,26 +203,16 @@ const fn warns(
     when: &'static str,
     unread: Unread,
 ) -> Mode {
-    Mode {
-        commands,
-        applies,
-        when,
-        unread,
-        refused: "",
-    }
+    Mode { commands, applies, when, unread, refused: "" }
 }
 
 /// The value of `explore --focus`, or the one that another option implies.
 fn explored(given: &Given) -> Option<&str> {
-    given
-        .value("focus")
-        .or(given.has("choices faults persistent").then_some("recovery"))
+    given.value("focus").or(given.has("choices faults persistent").then_some("recovery"))
 }
 
 fn reads_only_folders(given: &Given) -> bool {
-    !given
-        .values(LOCATIONS)
-        .any(|it| is_in_s3(it) || is_table(Some(it)))
+    !given.values(LOCATIONS).any(|it| is_in_s3(it) || is_table(Some(it)))
 }
 
 fn is_in_s3(location: &str) -> bool {

@@ -21,8 +21,7 @@ pub fn completions(shell: Shell) {
 pub fn man() -> Result<(), CommandError> {
     let mut text = Vec::new();
     let page = clap_mangen::Man::new(Cli::command());
-    page.render(&mut text)
-        .map_err(|error| CommandError(error.to_string()))?;
+    page.render(&mut text).map_err(|error| CommandError(error.to_string()))?;
     print(&String::from_utf8_lossy(&text));
     Ok(())
 }

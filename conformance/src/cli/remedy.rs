@@ -12,38 +12,26 @@ const GUESSED_DURATIONS: [&str; 5] = ["--seconds", "--minutes", "--hours", "--du
 pub fn with_remedy(mut error: clap::Error, program: &Command, words: &[String]) -> clap::Error {
     if let Some(remedy) = remedy(&error, program, words) {
         error.remove(ContextKind::SuggestedArg);
-        error.insert(
-            ContextKind::Suggested,
-            ContextValue::StyledStrs(vec![remedy.into()]),
-        );
+        error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![remedy.into()]));
     }
     error
 }
 
 fn remedy(error: &clap::Error, program: &Command, words: &[String]) -> Option<String> {
-    let unexpected = error
-        .get(ContextKind::InvalidArg)
-        .or(error.get(ContextKind::InvalidSubcommand))?
-        .to_string();
+    let unexpected = error.get(ContextKind::InvalidArg).or(error.get(ContextKind::InvalidSubcommand))?.to_string();
     let command = words.get(1).and_then(|name| program.find_subcommand(name));
     let has_option = |name: &str| {
         let mut options = command.into_iter().flat_map(Command::get_arguments);
         options.any(|option| option.get_long() == Some(name))
     };
     if let Some(option) = unquoted_command(words, &unexpected) {
-        return Some(format!(
-            "put the whole command of {option} in quotes, as in {option} 'emulator --port {{port}}'"
-        ));
+        return Some(format!("put the whole command of {option} in quotes, as in {option} 'emulator --port {{port}}'"));
     }
-    if (unexpected.starts_with("http://") || unexpected.starts_with("https://"))
-        && has_option("endpoint")
-    {
+    if (unexpected.starts_with("http://") || unexpected.starts_with("https://")) && has_option("endpoint") {
         return Some(format!("name a running service by --endpoint {unexpected}"));
     }
     if command.is_none() && unexpected.starts_with("--") {
-        return Some(format!(
-            "name a command first, as in `lookback check {unexpected}`"
-        ));
+        return Some(format!("name a command first, as in `lookback check {unexpected}`"));
     }
     if GUESSED_DURATIONS.contains(&unexpected.as_str()) {
         let option = DURATIONS.into_iter().find(|it| has_option(it))?;
@@ -58,9 +46,7 @@ fn unquoted_command<'a>(words: &'a [String], unexpected: &str) -> Option<&'a str
     words.iter().enumerate().find_map(|(index, option)| {
         let (value, later) = words.get(index + 1..)?.split_first()?;
         let mut rest = later.iter().take_while(|word| !is_command_option(word));
-        let goes_on = later
-            .first()
-            .is_some_and(|next| next == unexpected && !next.starts_with("--"))
+        let goes_on = later.first().is_some_and(|next| next == unexpected && !next.starts_with("--"))
             || rest.any(|word| word.contains("{port}"));
         (is_command_option(option) && !value.contains(' ') && goes_on).then_some(option.as_str())
     })
@@ -84,18 +70,9 @@ mod tests {
             ("lookback soak --minutes 1", "as --seconds"),
             ("lookback explore --seconds 5", "as --minutes"),
             ("lookback bench --duration=5", "as --minutes"),
-            (
-                "lookback check --start-cmd emulator -p {port}",
-                "--start-cmd in quotes",
-            ),
-            (
-                "lookback soak --baseline-cmd emulator --port {port}",
-                "--baseline-cmd in quotes",
-            ),
-            (
-                "lookback check http://127.0.0.1:1",
-                "--endpoint http://127.0.0.1:1",
-            ),
+            ("lookback check --start-cmd emulator -p {port}", "--start-cmd in quotes"),
+            ("lookback soak --baseline-cmd emulator --port {port}", "--baseline-cmd in quotes"),
+            ("lookback check http://127.0.0.1:1", "--endpoint http://127.0.0.1:1"),
             ("lookback --profile smoke", "`lookback check --profile`"),
         ] {
             assert!(message(line).contains(remedy), "{}", message(line));

@@ -23,8 +23,7 @@ const SILENT_BUILD_MAX: Duration = Duration::from_secs(2);
 pub fn run() -> Result<u8, CommandError> {
     if cfg!(windows) {
         return Err(CommandError(
-            "`lookback simulate` needs madsim, which does not run on Windows; run it in WSL"
-                .to_owned(),
+            "`lookback simulate` needs madsim, which does not run on Windows; run it in WSL".to_owned(),
         ));
     }
     let current_exe_path = current_exe().unwrap_or_default();
@@ -72,8 +71,8 @@ fn with_original_argv0(process: Command) -> Command {
     process
 }
 
-/// The command that builds the program beside this executable, if that lies in a checkout. There the program may be missing, or
-/// of an earlier build.
+/// The command that builds the program beside this executable, if that lies in a checkout. There the program may be
+/// missing, or of an earlier build.
 fn cargo_build(current_exe_path: &Path) -> Option<Command> {
     let folder = current_exe_path.parent()?;
     let target = folder.parent().filter(|it| it.ends_with("target"))?;
@@ -107,9 +106,7 @@ fn compile(cargo: &mut Command) -> Result<(), CommandError> {
     match status {
         Ok(status) if status.success() => Ok(()),
         Ok(_) => Err(CommandError(format!("Cargo could not build {PROGRAM}"))),
-        Err(error) => Err(CommandError(format!(
-            "cannot start cargo, which builds {PROGRAM} in a checkout: {error}"
-        ))),
+        Err(error) => Err(CommandError(format!("cannot start cargo, which builds {PROGRAM} in a checkout: {error}"))),
     }
 }
 
@@ -122,8 +119,5 @@ fn exec(process: &mut Command) -> io::Result<u8> {
 #[cfg(not(unix))]
 fn exec(process: &mut Command) -> io::Result<u8> {
     let status = process.status()?;
-    Ok(status
-        .code()
-        .and_then(|code| u8::try_from(code).ok())
-        .unwrap_or(1))
+    Ok(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(1))
 }

@@ -17,7 +17,8 @@ use lookback_drill::sweep::Sweep;
 use lookback_service::aws::args::AwsArgs;
 use lookback_service::setup;
 
-/// Runs the command and returns the exit status: 2 if the search was incomplete or something could not be deleted, otherwise 0.
+/// Runs the command and returns the exit status: 2 if the search was incomplete or something could not be deleted,
+/// otherwise 0.
 ///
 /// # Errors
 /// The service could not be searched, or `--i-accept-costs` is missing.
@@ -28,15 +29,13 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
             args.at.region
         )));
     }
-    // `check --resume` spreads a run over several invocations. The leftovers of such a run are deleted only if its state
-    // file is given, and even then not those that its suspended test cases still need.
+    // `check --resume` spreads a run over several invocations. The leftovers of such a run are deleted only if its
+    // state file is given, and even then not those that its suspended test cases still need.
     let (mut resumable_runs, mut suspended_prefixes) = (BTreeSet::new(), BTreeSet::new());
     let mut locks = Vec::new();
     for path in &args.resume {
         let (lock, state) = lookback_cases::resume::invocation::read(path).map_err(|error| {
-            CommandError(format!(
-                "{error}. For the file of a drill, give its field `name` as --prefix instead"
-            ))
+            CommandError(format!("{error}. For the file of a drill, give its field `name` as --prefix instead"))
         })?;
         suspended_prefixes.extend(state.suspended_prefixes());
         resumable_runs.extend(state.runs);
@@ -57,12 +56,8 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     let wait_max = Duration::try_from_secs_f64(args.max_wait.0).unwrap_or(Duration::MAX);
     let on_progress = |line: &str| print(&format!("{line}\n"));
     let (mut text, mut report) = if args.dry_run {
-        let (resources, report) = dry_run(cleanup_target.as_ref(), &filter)
-            .await
-            .map_err(CommandError)?;
-        let lines = resources
-            .iter()
-            .map(|resource| format!("would delete {resource}\n"));
+        let (resources, report) = dry_run(cleanup_target.as_ref(), &filter).await.map_err(CommandError)?;
+        let lines = resources.iter().map(|resource| format!("would delete {resource}\n"));
         (lines.collect(), report)
     } else {
         let report = clean(cleanup_target.as_ref(), &filter, wait_max, on_progress).await;
@@ -73,11 +68,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
         filter,
         is_dry_run: args.dry_run,
         wait_max,
-        bucket: args
-            .aws
-            .bucket
-            .as_ref()
-            .and_then(|it| it.to_string().parse().ok()),
+        bucket: args.aws.bucket.as_ref().and_then(|it| it.to_string().parse().ok()),
         ..Sweep::default()
     };
     drill_sweep.run(target, &mut report, &on_progress).await?;
@@ -101,10 +92,7 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
             Some(age) => format!("started less than {} s ago (--older-than)", age.as_secs()),
             None => format!("may still be going; if it has ended, add --prefix {run}-"),
         };
-        lines.push(format!(
-            "kept: {} of the run {run}, which {reason}",
-            resources(*count)
-        ));
+        lines.push(format!("kept: {} of the run {run}, which {reason}", resources(*count)));
     }
     if report.held > 0 {
         lines.push(format!(
@@ -125,10 +113,7 @@ fn summary(args: &SweepArgs, report: &CleanupReport) -> String {
 async fn connect(args: &SweepArgs) -> Result<Arc<RateLimitedTarget>, CommandError> {
     let url = args.at.endpoint.as_deref();
     if args.aws.aws {
-        let whole_account = AwsArgs {
-            bucket: None,
-            ..args.aws.clone()
-        };
+        let whole_account = AwsArgs { bucket: None, ..args.aws.clone() };
         return Ok(setup::connect_to_aws(&whole_account, &args.at, []).await?.0);
     }
     let url = url.unwrap_or_default();

@@ -27,33 +27,22 @@ pub fn on_the_model(is_chosen: fn(&Case) -> bool) {
         .into_iter()
         .enumerate()
         .filter(|(_, case)| is_chosen(case))
-        .map(|(case_index, case)| {
-            Trial::test(case.id.clone(), move || {
-                assert_case_passes(case_index, &case)
-            })
-        })
+        .map(|(case_index, case)| Trial::test(case.id.clone(), move || assert_case_passes(case_index, &case)))
         .collect();
     libtest_mimic::run(&arguments, trials).exit();
 }
 
 #[tokio::main(flavor = "current_thread", start_paused = true)]
 async fn assert_case_passes(case_index: usize, case: &Case) -> Result<(), Failed> {
-    let options = Options {
-        prefix: "lb-test".to_owned(),
-        ..Options::new()
-    };
+    let options = Options { prefix: "lb-test".to_owned(), ..Options::new() };
     let model = Model::new(Settings::default());
     let run = judge_case(&model, case, case_index, &options).await?;
-    let needs_http =
-        run.verdict == Verdict::Unsupported && run.reason.as_deref() == Some("needs HTTP");
-    let needs_partiql =
-        run.verdict == Verdict::Unsupported && case.id.starts_with("item/valid-partiql-");
-    let passed =
-        matches!(run.verdict, Verdict::Pass | Verdict::Unspecified) || needs_http || needs_partiql;
+    let needs_http = run.verdict == Verdict::Unsupported && run.reason.as_deref() == Some("needs HTTP");
+    let needs_partiql = run.verdict == Verdict::Unsupported && case.id.starts_with("item/valid-partiql-");
+    let passed = matches!(run.verdict, Verdict::Pass | Verdict::Unspecified) || needs_http || needs_partiql;
     if passed && run.leftovers.is_empty() {
         return Ok(());
     }
-    let text = serde_json::to_string_pretty(&lookback_cases::stored::StoredResult::from(&run))
-        .unwrap_or_default();
+    let text = serde_json::to_string_pretty(&lookback_cases::stored::StoredResult::from(&run)).unwrap_or_default();
     Err(text.into())
 }

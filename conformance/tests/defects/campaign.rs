@@ -16,7 +16,8 @@ const SAMPLE_STEP: u32 = 8;
 
 static CATALOGUE: LazyLock<Judge> = LazyLock::new(|| Judge::new(trial::cases(false, |_| true)));
 
-/// The groups of cases that run with restarts. Each restart repeats all earlier calls, so the others would take too long.
+/// The groups of cases that run with restarts. Each restart repeats all earlier calls, so the others would take too
+/// long.
 const RESTARTED_GROUPS: [&str; 10] = [
     "members/",
     "backup-",
@@ -41,8 +42,7 @@ static EXPLORE: LazyLock<Judge> = LazyLock::new(|| {
     Judge::new(trials)
 });
 
-static PERSISTENT_EXPLORE: LazyLock<Judge> =
-    LazyLock::new(|| Judge::new(trial::recovery_programs(true)));
+static PERSISTENT_EXPLORE: LazyLock<Judge> = LazyLock::new(|| Judge::new(trial::recovery_programs(true)));
 
 /// What has become of a defect.
 pub struct Outcome {
@@ -85,9 +85,7 @@ pub fn outcomes(defects: &[Defect]) -> Vec<Outcome> {
     let log = Log::open();
     in_parallel(defects, |defect| Outcome {
         defect: defect.clone(),
-        catalogue: log.verdict(format!("catalogue {defect}"), || {
-            verdict_of_catalogue(defect)
-        }),
+        catalogue: log.verdict(format!("catalogue {defect}"), || verdict_of_catalogue(defect)),
         explore: log.verdict(format!("explore {defect}"), || verdict_of_explore(defect)),
     })
 }

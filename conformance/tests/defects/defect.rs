@@ -27,14 +27,7 @@ pub enum Change {
 }
 
 impl Change {
-    pub const ALL: [Self; 6] = [
-        Self::Drops,
-        Self::Alters,
-        Self::Ignores,
-        Self::Rejects,
-        Self::Swaps,
-        Self::Forgets,
-    ];
+    pub const ALL: [Self; 6] = [Self::Drops, Self::Alters, Self::Ignores, Self::Rejects, Self::Swaps, Self::Forgets];
 
     pub fn is_of_request(self) -> bool {
         matches!(self, Self::Ignores | Self::Rejects)
@@ -57,11 +50,7 @@ pub struct Defect {
 
 impl Defect {
     pub fn new(change: Change, operation: &str, path: &str) -> Self {
-        Self {
-            change,
-            operation: operation.to_owned(),
-            path: path.to_owned(),
-        }
+        Self { change, operation: operation.to_owned(), path: path.to_owned() }
     }
 
     /// The name of the member or the error, without the members around it.
@@ -69,7 +58,8 @@ impl Defect {
         self.path.rsplit('/').next().unwrap()
     }
 
-    /// Whether it is in the sample of one defect in so many. Its name decides, so a new member leaves the rest of a sample as it is.
+    /// Whether it is in the sample of one defect in so many. Its name decides, so a new member leaves the rest of a
+    /// sample as it is.
     pub fn is_one_in(&self, step: u32) -> bool {
         let sum: u32 = self.to_string().bytes().map(u32::from).sum();
         sum.is_multiple_of(step)
@@ -85,18 +75,12 @@ impl Defect {
         let (operation, path) = (&self.operation, &self.path);
         let of_member = |deviation| {
             let pointer = members::pointer_in_response(&self.operation, &self.path);
-            Some(knowledge::ruling_of_member(
-                &self.operation,
-                &pointer,
-                deviation,
-            ))
+            Some(knowledge::ruling_of_member(&self.operation, &pointer, deviation))
         };
         let ruling = match self.change {
             Change::Drops => of_member(MemberDeviation::Missing { is_empty: false }),
             Change::Alters => of_member(MemberDeviation::Value),
-            Change::Ignores | Change::Rejects => {
-                knowledge::rule_of_request(operation, path).map(RowRuling::Rule)
-            }
+            Change::Ignores | Change::Rejects => knowledge::rule_of_request(operation, path).map(RowRuling::Rule),
             Change::Swaps => {
                 let found = AnswerKind::Rejected(other_error(path).name());
                 knowledge::ruling_of_error(operation, path, found)

@@ -1,4 +1,5 @@
-//! The reference model as a durable service. It keeps a log of what has happened, and a restart replays that on a new model.
+//! The reference model as a durable service. It keeps a log of what has happened, and a restart replays that on a new
+//! model.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -40,12 +41,7 @@ fn new_model() -> Model {
 
 impl Durable {
     pub fn new(forgotten: Option<String>) -> Self {
-        Self {
-            unused_model: new_model(),
-            model: Mutex::new(Arc::new(new_model())),
-            log: Mutex::default(),
-            forgotten,
-        }
+        Self { unused_model: new_model(), model: Mutex::new(Arc::new(new_model())), log: Mutex::default(), forgotten }
     }
 
     fn model(&self) -> Arc<Model> {
@@ -70,15 +66,10 @@ impl Durable {
                 Event::Call(request) => drop(model.call(&request).await.unwrap()),
                 Event::Time(time_s) => {
                     let gap_us = (time_s - model.now().await.unwrap()) * 1e6;
-                    model
-                        .wait(Duration::from_micros(gap_us.round() as u64))
-                        .await
-                        .unwrap();
+                    model.wait(Duration::from_micros(gap_us.round() as u64)).await.unwrap();
                 }
                 Event::Bucket(name) => buckets.create(&name).await.unwrap(),
-                Event::Object { bucket, key, bytes } => {
-                    buckets.put(&bucket, &key, bytes).await.unwrap()
-                }
+                Event::Object { bucket, key, bytes } => buckets.put(&bucket, &key, bytes).await.unwrap(),
             }
         }
         *self.model.lock().unwrap() = Arc::new(model);
@@ -130,11 +121,7 @@ impl Wrapper for Durable {
         let (bucket, key) = (request.bucket.to_owned(), request.key.to_owned());
         match &request.action {
             S3Action::Create => self.note(Event::Bucket(bucket)),
-            S3Action::Put(bytes) => self.note(Event::Object {
-                bucket,
-                key,
-                bytes: bytes.clone(),
-            }),
+            S3Action::Put(bytes) => self.note(Event::Object { bucket, key, bytes: bytes.clone() }),
             // Programs delete objects and buckets only when they clean up.
             _ => {}
         }

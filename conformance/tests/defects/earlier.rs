@@ -1,7 +1,7 @@
 //! Says whether a changed response shows an earlier state, which a poll may pass over.
 //!
-//! The product has to work that out. This test knows it: the service is sent the same read before and after each call, from the start
-//! of the run. Each changed member has to be one that it has then shown.
+//! The product has to work that out. This test knows it: the service is sent the same read before and after each call,
+//! from the start of the run. Each changed member has to be one that it has then shown.
 
 use std::sync::Mutex;
 
@@ -9,16 +9,8 @@ use lookback_client::{Answer, Request, Target};
 use serde_json::Value;
 
 /// The members that identify an element of a list.
-const IDENTIFIERS: [&str; 8] = [
-    "BackupArn",
-    "ExportArn",
-    "ImportArn",
-    "IndexName",
-    "AttributeName",
-    "Key",
-    "StreamArn",
-    "TableName",
-];
+const IDENTIFIERS: [&str; 8] =
+    ["BackupArn", "ExportArn", "ImportArn", "IndexName", "AttributeName", "Key", "StreamArn", "TableName"];
 
 /// The right responses to one read, until a defect has changed one.
 pub struct Watch {
@@ -48,10 +40,10 @@ impl Watch {
     }
 }
 
-/// Whether a value, or else each of its parts, is in one of the `states`. `None` stands for an absent member, or an empty list.
+/// Whether a value, or else each of its parts, is in one of the `states`. `None` stands for an absent member, or an
+/// empty list.
 fn was_shown(value: Option<&Value>, states: &[Option<&Value>]) -> bool {
-    let is_absent =
-        |it: &Option<&Value>| it.is_none_or(|it| it.as_array().is_some_and(Vec::is_empty));
+    let is_absent = |it: &Option<&Value>| it.is_none_or(|it| it.as_array().is_some_and(Vec::is_empty));
     let present = || states.iter().flatten().copied();
     match value {
         _ if is_absent(&value) => states.iter().any(is_absent),

@@ -1,7 +1,9 @@
-//! Finds out whether the catalogue or `explore` fails a service with a defect, at a small part of the cost of running all of it.
+//! Finds out whether the catalogue or `explore` fails a service with a defect, at a small part of the cost of running
+//! all of it.
 //!
-//! Each case or program runs once on the correct model, which shows the defects that it meets. A defect then gets only the few
-//! trials that are most likely to show it. So a failure here is one of the whole command, but the command may find more.
+//! Each case or program runs once on the correct model, which shows the defects that it meets. A defect then gets only
+//! the few trials that are most likely to show it. So a failure here is one of the whole command, but the command may
+//! find more.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -60,11 +62,8 @@ impl Verdict {
 
     /// The ids of the rules that its story cites.
     pub fn rules(&self) -> Vec<&str> {
-        let ids = RULE_ID
-            .find_iter(self.story().unwrap_or_default())
-            .map(|it| it.as_str());
-        ids.filter(|it| corpus().clauses.contains_key(*it))
-            .collect()
+        let ids = RULE_ID.find_iter(self.story().unwrap_or_default()).map(|it| it.as_str());
+        ids.filter(|it| corpus().clauses.contains_key(*it)).collect()
     }
 }
 
@@ -88,11 +87,7 @@ impl Judge {
         let mut users = BTreeMap::<Defect, Vec<User>>::new();
         for (trial_index, usage) in in_parallel(&trials, usage_of).into_iter().enumerate() {
             for (defect, how) in usage.uses {
-                let user = User {
-                    trial_index,
-                    cost: usage.cost,
-                    how,
-                };
+                let user = User { trial_index, cost: usage.cost, how };
                 users.entry(defect).or_default().push(user);
             }
         }
@@ -116,8 +111,7 @@ impl Judge {
 
     /// Programs are long, and compare each response as it comes. So the beginning of one is usually enough.
     fn story_of_short_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
-        let is_program =
-            |user: &&User| !matches!(self.trials[user.trial_index], Trial::Case { .. });
+        let is_program = |user: &&User| !matches!(self.trials[user.trial_index], Trial::Case { .. });
         let mut programs = Vec::from_iter(users.iter().filter(is_program));
         programs.sort_by_key(|it| (it.how.plain_count == 0, it.how.first_cost));
         let mut earliest = programs.into_iter().take(SHORT_RUNS_MAX);
@@ -126,15 +120,15 @@ impl Judge {
 
     /// An item program also calls an operation to wait for a table, but compares only the responses to its steps.
     fn story_of_item_step(&self, defect: &Defect, users: &[User]) -> Option<String> {
-        let has_step =
-            |user: &&User| self.trials[user.trial_index].has_item_step(&defect.operation);
+        let has_step = |user: &&User| self.trials[user.trial_index].has_item_step(&defect.operation);
         let mut programs = Vec::from_iter(users.iter().filter(has_step));
         programs.sort_by_key(|it| Reverse(it.how.plain_count));
         let mut likeliest = programs.into_iter().take(ITEM_RUNS_MAX);
         likeliest.find_map(|it| self.run(defect, it, usize::MAX))
     }
 
-    /// The few trials that are most likely to show a defect. Of programs, which compare every response, these are the shortest.
+    /// The few trials that are most likely to show a defect. Of programs, which compare every response, these are the
+    /// shortest.
     pub fn likeliest_trials(&self, defect: &Defect) -> Vec<&Trial> {
         let users = self.users.get(defect).map_or(&[][..], Vec::as_slice);
         let mut users = self.by_likelihood(defect, users);
@@ -145,8 +139,8 @@ impl Judge {
         likeliest.map(|it| &self.trials[it.trial_index]).collect()
     }
 
-    /// Of the trials in which the defect would be plain, first the broad cases, then those that seem to be about the defect, and
-    /// then those that meet it most often for their cost.
+    /// Of the trials in which the defect would be plain, first the broad cases, then those that seem to be about the
+    /// defect, and then those that meet it most often for their cost.
     fn by_likelihood<'u>(&self, defect: &Defect, users: &'u [User]) -> Vec<&'u User> {
         let rule = defect.ruling().rule().unwrap_or_default();
         let mut users = Vec::from_iter(users);
@@ -155,22 +149,13 @@ impl Judge {
             let hint_count = usize::from(trial.cites(rule)) + usize::from(trial.mentions(defect));
             let plain_count = user.how.plain_count;
             let cost_of_use = user.cost / plain_count.max(1);
-            (
-                plain_count == 0,
-                !trial.compares_every_member(),
-                Reverse(hint_count),
-                cost_of_use,
-            )
+            (plain_count == 0, !trial.compares_every_member(), Reverse(hint_count), cost_of_use)
         });
         users
     }
 
     fn story_of_whole_run(&self, defect: &Defect, users: &[User]) -> Option<String> {
-        let mut budget = if defect.change.shows_at_once() {
-            COST_MAX_IF_SHOWN_AT_ONCE
-        } else {
-            COST_MAX
-        };
+        let mut budget = if defect.change.shows_at_once() { COST_MAX_IF_SHOWN_AT_ONCE } else { COST_MAX };
         for user in self.by_likelihood(defect, users) {
             let story = self.run(defect, user, usize::MAX);
             // One large case must not use up the budget of the others.
@@ -193,24 +178,12 @@ impl Judge {
 /// The conditions of a run with a defect, which is interrupted after `calls_max` calls.
 pub fn conditions(defect: &Defect, calls_max: usize) -> Conditions {
     // `check` reports the breach of a rule with weak evidence, but only `--strict` lets that fail a run.
-    let rule = defect
-        .ruling()
-        .rule()
-        .and_then(|it| corpus().clauses.get(it));
-    Conditions {
-        shared: Arc::default(),
-        calls_max,
-        is_strict: rule.is_some_and(|it| it.strength.is_weak()),
-    }
+    let rule = defect.ruling().rule().and_then(|it| corpus().clauses.get(it));
+    Conditions { shared: Arc::default(), calls_max, is_strict: rule.is_some_and(|it| it.strength.is_weak()) }
 }
 
 /// Makes the services of one run with a defect.
-pub fn services(
-    trial: &Trial,
-    defect: &Defect,
-    conditions: &Conditions,
-    strikes: Arc<Strikes>,
-) -> TargetFactory {
+pub fn services(trial: &Trial, defect: &Defect, conditions: &Conditions, strikes: Arc<Strikes>) -> TargetFactory {
     let forgotten = (defect.change == Change::Forgets).then(|| defect.operation.clone());
     let (models, defect) = (trial.models(forgotten), defect.clone());
     let (shared, calls_max) = (conditions.shared.clone(), conditions.calls_max);
@@ -228,21 +201,11 @@ pub fn services(
 
 fn usage_of(trial: &Trial) -> Usage {
     let usage = Arc::new(Mutex::new(Usage::default()));
-    let conditions = Conditions {
-        shared: Arc::default(),
-        calls_max: usize::MAX,
-        is_strict: true,
-    };
+    let conditions = Conditions { shared: Arc::default(), calls_max: usize::MAX, is_strict: true };
     let is_recovery = matches!(trial, Trial::Recovery { .. });
     let runner = is_recovery.then(|| conditions.shared.clone());
     let (models, noted) = (trial.models(None), usage.clone());
-    let target = move || {
-        Arc::new(Observed {
-            model: models(),
-            usage: noted.clone(),
-            runner: runner.clone(),
-        }) as _
-    };
+    let target = move || Arc::new(Observed { model: models(), usage: noted.clone(), runner: runner.clone() }) as _;
     if let Some(story) = trial.story(Arc::new(target), conditions) {
         panic!("the correct model fails:\n{story}");
     }

@@ -1,4 +1,5 @@
-//! Keeps each verdict of a campaign in `target/tmp/defects.jsonl`, so that a repair can be tried without a whole new campaign.
+//! Keeps each verdict of a campaign in `target/tmp/defects.jsonl`, so that a repair can be tried without a whole new
+//! campaign.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -26,21 +27,14 @@ pub struct Log {
 }
 
 impl Log {
-    /// Starts a new log. If the variable `AGAIN` has a regular expression, it continues the last one instead, without the
-    /// verdicts whose names match.
+    /// Starts a new log. If the variable `AGAIN` has a regular expression, it continues the last one instead, without
+    /// the verdicts whose names match.
     pub fn open() -> Self {
         let Ok(pattern) = std::env::var("AGAIN") else {
-            return Self {
-                kept: BTreeMap::new(),
-                file: Mutex::new(File::create(PATH).unwrap()),
-            };
+            return Self { kept: BTreeMap::new(), file: Mutex::new(File::create(PATH).unwrap()) };
         };
         let pattern = Regex::new(&format!("^(?:{pattern})$")).unwrap();
-        let file = File::options()
-            .create(true)
-            .append(true)
-            .open(PATH)
-            .unwrap();
+        let file = File::options().create(true).append(true).open(PATH).unwrap();
         let mut kept = BTreeMap::new();
         for text in std::fs::read_to_string(PATH).unwrap().lines() {
             let Line { name, verdict } = serde_json::from_str(text).unwrap();
@@ -48,10 +42,7 @@ impl Log {
                 kept.insert(name, verdict);
             }
         }
-        Self {
-            kept,
-            file: Mutex::new(file),
-        }
+        Self { kept, file: Mutex::new(file) }
     }
 
     /// The verdict that was kept, or else a new one.
@@ -59,16 +50,9 @@ impl Log {
         if let Some(verdict) = self.kept.get(&name) {
             return verdict.clone();
         }
-        let line = Line {
-            name,
-            verdict: judge(),
-        };
+        let line = Line { name, verdict: judge() };
         let text = serde_json::to_string(&line).unwrap() + "\n";
-        self.file
-            .lock()
-            .unwrap()
-            .write_all(text.as_bytes())
-            .unwrap();
+        self.file.lock().unwrap().write_all(text.as_bytes()).unwrap();
         line.verdict
     }
 }

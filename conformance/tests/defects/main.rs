@@ -1,5 +1,6 @@
 //! Generates thousands of wrong services from the API model. The catalogue and `explore` each have to fail them, unless
-//! `corpus/api/fields.txt` allows what they do, or `survivors.txt` has a reason. The catalogue must not fail one that the table allows.
+//! `corpus/api/fields.txt` allows what they do, or `survivors.txt` has a reason. The catalogue must not fail one that
+//! the table allows.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -14,9 +15,10 @@
 //! | `stories` | says whether the report of a defect shows what that has touched |
 //! | `survivors`, `score` | compare the outcomes with the list of survivors, and with `docs/results.md` |
 //!
-//! A small sample runs by default, and `-- --ignored` runs the one of `docs/results.md`. `ONLY='drops Query .*'` runs the defects that
-//! match instead, and `ONLY='.*'` all. That leaves each verdict with its story in `target/tmp/defects.jsonl`.
-//! After a repair, `AGAIN='catalogue drops Query .*'` judges only some defects again, and takes the other verdicts from there.
+//! A small sample runs by default, and `-- --ignored` runs the one of `docs/results.md`. `ONLY='drops Query .*'` runs
+//! the defects that match instead, and `ONLY='.*'` all. That leaves each verdict with its story in
+//! `target/tmp/defects.jsonl`. After a repair, `AGAIN='catalogue drops Query .*'` judges only some defects again, and
+//! takes the other verdicts from there.
 #![cfg(test)]
 
 mod campaign;
@@ -48,15 +50,10 @@ fn a_sample_of_defects_is_found() {
     let mut missed = Vec::new();
     for outcome in &outcomes {
         let claims = [Claim::NoEffect, Claim::CatalogueMisses];
-        let is_listed = claims
-            .into_iter()
-            .any(|it| survivors::is_listed(&outcome.defect, it));
+        let is_listed = claims.into_iter().any(|it| survivors::is_listed(&outcome.defect, it));
         if outcome.defect.is_excused() {
             let defect = &outcome.defect;
-            assert!(
-                !outcome.catalogue.is_found(),
-                "the table excuses `{defect}`"
-            );
+            assert!(!outcome.catalogue.is_found(), "the table excuses `{defect}`");
             continue;
         }
         // Another case may be the one that shows the effect of an ignored member.
@@ -66,17 +63,9 @@ fn a_sample_of_defects_is_found() {
     }
     assert!(missed.is_empty(), "the catalogue misses {missed:#?}");
     for outcome in outcomes.iter().filter(|it| it.has_unclear_story()) {
-        assert!(
-            survivors::is_listed(&outcome.defect, Claim::StoryHides),
-            "the story hides `{}`",
-            outcome.defect
-        );
+        assert!(survivors::is_listed(&outcome.defect, Claim::StoryHides), "the story hides `{}`", outcome.defect);
     }
-    assert!(
-        outcomes
-            .iter()
-            .any(|it| it.catalogue.is_found() && it.explore.is_found())
-    );
+    assert!(outcomes.iter().any(|it| it.catalogue.is_found() && it.explore.is_found()));
 }
 
 #[test]
@@ -86,15 +75,9 @@ fn every_defect_is_found_or_listed() {
     let outcomes = campaign::outcomes(&defects);
     let block = score::block(&outcomes);
     println!("{block}");
-    let written = std::env::var("ONLY")
-        .is_err()
-        .then(|| score::block_of_page(&block));
+    let written = std::env::var("ONLY").is_err().then(|| score::block_of_page(&block));
     let mistakes = survivors::mistakes(&outcomes);
-    assert!(
-        mistakes.is_empty(),
-        "survivors.txt or fields.txt is wrong:\n{}",
-        mistakes.join("\n")
-    );
+    assert!(mistakes.is_empty(), "survivors.txt or fields.txt is wrong:\n{}", mistakes.join("\n"));
     if let Some(written) = written {
         assert_eq!(written, block, "run this test with LOOKBACK_UPDATE_DOCS=1");
     }

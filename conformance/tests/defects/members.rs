@@ -58,11 +58,7 @@ fn visit(value: &mut Value, shape: &'static Shape, outer: &str, visitor: &mut Vi
             };
             let path = joined(outer, name);
             visit(value, &member.shape, &path, visitor);
-            visitor(Found {
-                path: &path,
-                declared: Some(member),
-                value,
-            })
+            visitor(Found { path: &path, declared: Some(member), value })
         }),
         (Kind::List { element, .. }, Value::Array(elements)) => {
             for inner in elements {
@@ -88,11 +84,7 @@ fn visit_error(body: &mut Value, outer: &str, visitor: &mut Visitor<'_>) {
                 visit_error(reason, REASONS, visitor);
             }
         }
-        visitor(Found {
-            path: &joined(outer, name),
-            declared: None,
-            value,
-        })
+        visitor(Found { path: &joined(outer, name), declared: None, value })
     });
 }
 
@@ -126,9 +118,7 @@ pub fn pointer_in_response(operation: &str, path: &str) -> String {
 
 /// Whether a value says no more than its absence.
 pub fn is_empty(value: &Value) -> bool {
-    *value == false
-        || value.as_array().is_some_and(Vec::is_empty)
-        || value.as_object().is_some_and(Map::is_empty)
+    *value == false || value.as_array().is_some_and(Vec::is_empty) || value.as_object().is_some_and(Map::is_empty)
 }
 
 impl Found<'_> {
@@ -169,9 +159,7 @@ impl Found<'_> {
         match &member.shape.kind {
             Kind::Boolean => Some(json!(true)),
             Kind::Integer(_) | Kind::Long(_) => Some(json!(1)),
-            Kind::String { values, .. } => {
-                Some(json!(values.first().map_or("constant", String::as_str)))
-            }
+            Kind::String { values, .. } => Some(json!(values.first().map_or("constant", String::as_str))),
             _ => None,
         }
     }

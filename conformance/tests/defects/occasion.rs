@@ -1,7 +1,7 @@
 //! Says at which of its chances a defect strikes.
 //!
-//! A *chance* is a call whose request or response the defect would change. The repetitions of a request, such as those of a poll,
-//! are one chance.
+//! A *chance* is a call whose request or response the defect would change. The repetitions of a request, such as those
+//! of a poll, are one chance.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -40,25 +40,15 @@ pub struct Strikes {
 
 impl Strikes {
     pub fn new(when: When) -> Arc<Self> {
-        Arc::new(Self {
-            when,
-            ..Self::default()
-        })
+        Arc::new(Self { when, ..Self::default() })
     }
 
-    /// For another run, which finds out what the service has shown before this one's strike. `None` unless that was at a read
-    /// which was then repeated.
+    /// For another run, which finds out what the service has shown before this one's strike. `None` unless that was at
+    /// a read which was then repeated.
     pub fn watching(&self) -> Option<Arc<Self>> {
         let (read, _) = self.first.get()?;
-        let is_polled =
-            Access::of(&read.operation).is_read() && self.was_asked_again.load(Ordering::Relaxed);
-        is_polled.then(|| {
-            Arc::new(Self {
-                when: self.when,
-                watch: Some(Watch::of(read.clone())),
-                ..Self::default()
-            })
-        })
+        let is_polled = Access::of(&read.operation).is_read() && self.was_asked_again.load(Ordering::Relaxed);
+        is_polled.then(|| Arc::new(Self { when: self.when, watch: Some(Watch::of(read.clone())), ..Self::default() }))
     }
 
     pub fn has_struck(&self) -> bool {
@@ -87,10 +77,7 @@ struct Chances {
 
 impl Occasion {
     pub fn new(strikes: Arc<Strikes>) -> Self {
-        Self {
-            strikes,
-            chances: Mutex::default(),
-        }
+        Self { strikes, chances: Mutex::default() }
     }
 
     /// Call this before each request.
@@ -100,9 +87,8 @@ impl Occasion {
             create_neighbour(model).await;
         }
         self.look(model).await;
-        let is_other = |(operation, body): &mut (String, Vec<u8>)| {
-            *operation != request.operation || *body != request.body
-        };
+        let is_other =
+            |(operation, body): &mut (String, Vec<u8>)| *operation != request.operation || *body != request.body;
         self.chances.lock().unwrap().repeated.take_if(is_other);
     }
 
@@ -123,7 +109,8 @@ impl Occasion {
         }
     }
 
-    /// A poll judges little of a response that says that the service is at work, so its yardstick would fail for another response.
+    /// A poll judges little of a response that says that the service is at work, so its yardstick would fail for
+    /// another response.
     pub fn is_chance(&self, response: &Value) -> bool {
         let is_single = matches!(self.strikes.when, When::Throughout(_) | When::Once(_));
         !is_single || pending_status(response).is_none()

@@ -17,11 +17,7 @@ pub struct Restarted {
 
 impl Restarted {
     pub fn new(service: Arc<dyn Target>) -> Self {
-        Self {
-            service,
-            unproved: Mutex::default(),
-            was_restarted: AtomicBool::new(false),
-        }
+        Self { service, unproved: Mutex::default(), was_restarted: AtomicBool::new(false) }
     }
 }
 

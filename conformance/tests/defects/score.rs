@@ -42,12 +42,7 @@ struct Row {
 impl Row {
     fn of(outcomes: &[Outcome], is_counted: impl Fn(&Defect) -> bool) -> Self {
         let mut row = Self::default();
-        for Outcome {
-            defect,
-            catalogue,
-            explore,
-        } in outcomes.iter().filter(|it| is_counted(&it.defect))
-        {
+        for Outcome { defect, catalogue, explore } in outcomes.iter().filter(|it| is_counted(&it.defect)) {
             row.all += 1;
             if is_listed(defect, Claim::NoEffect) {
                 row.without_effect += 1;
@@ -74,15 +69,12 @@ impl Row {
             self.found_by_explore,
             self.found_by_neither,
         ];
-        format!(
-            "| {label} | {} |\n",
-            counts.map(|it| it.to_string()).join(" | ")
-        )
+        format!("| {label} | {} |\n", counts.map(|it| it.to_string()).join(" | "))
     }
 }
 
-/// How the stories of one judge cite rules. An ignored member or a forgotten change shows in another call, which has a rule of its
-/// own, so those are left out.
+/// How the stories of one judge cite rules. An ignored member or a forgotten change shows in another call, which has a
+/// rule of its own, so those are left out.
 fn citations(outcomes: &[Outcome], verdict_of: fn(&Outcome) -> &Verdict) -> String {
     let mut right_count = 0;
     let mut none_count = 0;
@@ -93,12 +85,7 @@ fn citations(outcomes: &[Outcome], verdict_of: fn(&Outcome) -> &Verdict) -> Stri
             continue;
         }
         let rules = verdict.rules();
-        if outcome
-            .defect
-            .ruling()
-            .rule()
-            .is_some_and(|it| rules.contains(&it))
-        {
+        if outcome.defect.ruling().rule().is_some_and(|it| rules.contains(&it)) {
             right_count += 1;
         } else if rules.is_empty() {
             none_count += 1;
@@ -106,9 +93,7 @@ fn citations(outcomes: &[Outcome], verdict_of: fn(&Outcome) -> &Verdict) -> Stri
             other_count += 1;
         }
     }
-    format!(
-        "the rule of the defect's row for {right_count}, no rule for {none_count}, and another for {other_count}"
-    )
+    format!("the rule of the defect's row for {right_count}, no rule for {none_count}, and another for {other_count}")
 }
 
 /// How many of the stories of both judges show their culprits.
@@ -121,10 +106,7 @@ fn stories(outcomes: &[Outcome]) -> String {
             unclear_count += usize::from(hides_culprit(&outcome.defect, verdict));
         }
     }
-    format!(
-        "{} of the {story_count} stories",
-        story_count - unclear_count
-    )
+    format!("{} of the {story_count} stories", story_count - unclear_count)
 }
 
 /// Rounded down to a tenth of a percent, so that only all is 100.
@@ -137,10 +119,7 @@ fn percent(part: usize, whole: usize) -> String {
 fn scope(outcomes: &[Outcome]) -> String {
     match defect::all().len() {
         all if all == outcomes.len() => String::new(),
-        all => format!(
-            "This is a sample: {} of the {all} defects, chosen by their names.\n\n",
-            outcomes.len()
-        ),
+        all => format!("This is a sample: {} of the {all} defects, chosen by their names.\n\n", outcomes.len()),
     }
 }
 

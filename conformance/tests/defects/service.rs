@@ -81,19 +81,12 @@ impl Defective {
             *found.value = constant;
             true
         });
-        has_member.then(|| Request {
-            body: body.to_string().into_bytes(),
-            ..request.clone()
-        })
+        has_member.then(|| Request { body: body.to_string().into_bytes(), ..request.clone() })
     }
 
     /// The changed body of a response, if the defect changes it.
     fn edited_body(&self, answer: &RawAnswer) -> Option<Vec<u8>> {
-        let Defect {
-            change,
-            operation,
-            path,
-        } = &self.defect;
+        let Defect { change, operation, path } = &self.defect;
         let original = parsed(&answer.body);
         let mut body = original.clone();
         if *change == Change::Swaps && error_of(&body) == Some(path) {
@@ -121,11 +114,7 @@ pub fn other_error(name: &str) -> ErrorCode {
 fn rejection() -> RawAnswer {
     let code = ErrorCode::ValidationException;
     let body = json!({ "__type": code.wire_type(), "message": "One or more parameter values were invalid" });
-    RawAnswer {
-        status: code.http_status(),
-        body: body.to_string().into_bytes(),
-        ..RawAnswer::default()
-    }
+    RawAnswer { status: code.http_status(), body: body.to_string().into_bytes(), ..RawAnswer::default() }
 }
 
 impl Wrapper for Defective {
@@ -140,9 +129,7 @@ impl Wrapper for Defective {
         Box::pin(async move {
             self.occasion.note_request(&*self.model, request).await;
             let answer = self.respond(request).await?;
-            self.occasion
-                .note_response(&*self.model, request, &answer)
-                .await;
+            self.occasion.note_response(&*self.model, request, &answer).await;
             Ok(answer)
         })
     }
@@ -174,15 +161,8 @@ pub struct Usage {
 
 impl Usage {
     fn note(&mut self, change: Change, operation: &str, path: &str, is_plain: bool) {
-        let unused = Use {
-            first_call: self.call_count,
-            first_cost: self.cost,
-            plain_count: 0,
-        };
-        let known = self
-            .uses
-            .entry(Defect::new(change, operation, path))
-            .or_insert(unused);
+        let unused = Use { first_call: self.call_count, first_cost: self.cost, plain_count: 0 };
+        let known = self.uses.entry(Defect::new(change, operation, path)).or_insert(unused);
         if is_plain && known.plain_count == 0 {
             *known = unused;
         }
@@ -194,12 +174,7 @@ impl Usage {
         let is_accepted = answer.status == OK;
         visit_request(operation, &mut parsed(&request.body), &mut |found| {
             if found.constant().as_ref() != Some(&*found.value) {
-                self.note(
-                    Change::Ignores,
-                    operation,
-                    found.path,
-                    is_accepted && !is_empty(found.value),
-                );
+                self.note(Change::Ignores, operation, found.path, is_accepted && !is_empty(found.value));
             }
             self.note(Change::Rejects, operation, found.path, is_accepted);
             true
@@ -245,11 +220,7 @@ impl Wrapper for Observed {
     fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
         Box::pin(async move {
             let answer = self.model.call(request).await?;
-            if self
-                .runner
-                .as_ref()
-                .is_none_or(|it| it.longest_step().is_some())
-            {
+            if self.runner.as_ref().is_none_or(|it| it.longest_step().is_some()) {
                 self.usage.lock().unwrap().note_call(request, &answer);
             }
             Ok(answer)

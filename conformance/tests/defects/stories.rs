@@ -1,4 +1,5 @@
-//! Decides whether the story of a defect shows its culprit: the operation, and the member or the error that the defect has touched.
+//! Decides whether the story of a defect shows its culprit: the operation, and the member or the error that the defect
+//! has touched.
 
 use crate::defect::Defect;
 use crate::judge::Verdict;
@@ -24,7 +25,8 @@ const SHOWN_WITHOUT_NAME: [&str; 17] = [
     "TransactItems",
 ];
 
-/// These members identify the elements of their lists. If one is wrong, a story shows the whole list, under the name of that list.
+/// These members identify the elements of their lists. If one is wrong, a story shows the whole list, under the name of
+/// that list.
 const NAMES_OF_ELEMENTS: [&str; 2] = ["AttributeName", "IndexName"];
 
 /// Whether a judge has found the defect, but with a story that does not show it.

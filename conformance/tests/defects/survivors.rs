@@ -10,8 +10,7 @@ use crate::judge::Verdict;
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/defects/survivors.txt");
 
-static ENTRIES: LazyLock<Vec<Entry>> =
-    LazyLock::new(|| parse(&std::fs::read_to_string(PATH).unwrap()));
+static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| parse(&std::fs::read_to_string(PATH).unwrap()));
 
 /// What the list says about a defect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,9 +55,7 @@ pub fn is_listed(defect: &Defect, claim: Claim) -> bool {
 
 fn is_among(entries: &[Entry], defect: &Defect, claim: Claim) -> bool {
     let name = defect.to_string();
-    entries
-        .iter()
-        .any(|it| it.claim == claim && it.pattern.is_match(&name))
+    entries.iter().any(|it| it.claim == claim && it.pattern.is_match(&name))
 }
 
 /// Whether an outcome agrees with a claim.
@@ -66,9 +63,7 @@ fn supports(outcome: &Outcome, claim: Claim) -> bool {
     let verdicts = [&outcome.catalogue, &outcome.explore];
     match claim {
         // A wrong response is an effect, whether or not anything notices it.
-        Claim::NoEffect if outcome.defect.change.shows_at_once() => {
-            verdicts.iter().all(|it| **it == Verdict::NotMet)
-        }
+        Claim::NoEffect if outcome.defect.change.shows_at_once() => verdicts.iter().all(|it| **it == Verdict::NotMet),
         Claim::NoEffect => !verdicts.iter().any(|it| it.is_found()),
         Claim::CatalogueMisses => !outcome.catalogue.is_found(),
         Claim::ExploreMisses => !outcome.explore.is_found(),
@@ -76,7 +71,8 @@ fn supports(outcome: &Outcome, claim: Claim) -> bool {
     }
 }
 
-/// Where the list is wrong, given the outcomes of some defects. An entry can be needless only if they include all that it lists.
+/// Where the list is wrong, given the outcomes of some defects. An entry can be needless only if they include all that
+/// it lists.
 pub fn mistakes(outcomes: &[Outcome]) -> Vec<String> {
     mistakes_of(&ENTRIES, outcomes, &defect::all())
 }
@@ -85,15 +81,9 @@ fn mistakes_of(entries: &[Entry], outcomes: &[Outcome], all: &[Defect]) -> Vec<S
     let names = Vec::from_iter(all.iter().map(Defect::to_string));
     let mut mistakes = Vec::new();
     for outcome in outcomes {
-        let Outcome {
-            defect,
-            catalogue,
-            explore,
-        } = outcome;
+        let Outcome { defect, catalogue, explore } = outcome;
         if defect.is_excused() && catalogue.is_found() {
-            mistakes.push(format!(
-                "the catalogue finds `{defect}`, which the table excuses"
-            ));
+            mistakes.push(format!("the catalogue finds `{defect}`, which the table excuses"));
         }
         if defect.is_excused() || is_among(entries, defect, Claim::NoEffect) {
             continue;
@@ -109,13 +99,8 @@ fn mistakes_of(entries: &[Entry], outcomes: &[Outcome], all: &[Defect]) -> Vec<S
         }
     }
     for Entry { claim, pattern } in entries {
-        let listed = Vec::from_iter(
-            outcomes
-                .iter()
-                .filter(|it| pattern.is_match(&it.defect.to_string())),
-        );
-        let is_needed =
-            |it: &&Outcome| *claim != Claim::ExploreMisses || it.explore != Verdict::NotMet;
+        let listed = Vec::from_iter(outcomes.iter().filter(|it| pattern.is_match(&it.defect.to_string())));
+        let is_needed = |it: &&Outcome| *claim != Claim::ExploreMisses || it.explore != Verdict::NotMet;
         let is_whole = listed.len() == names.iter().filter(|it| pattern.is_match(it)).count();
         if is_whole && !listed.iter().any(is_needed) {
             mistakes.push(format!("{claim:?} is needless for {pattern}"));
@@ -137,27 +122,17 @@ fn a_list_is_wrong_if_it_has_too_little_or_too_much() {
     let mistakes = |list: &str| mistakes_of(&parse(list), &outcomes, &[outcomes[0].defect.clone()]);
     assert!(mistakes("explore: Why.\n  drops Query .*").is_empty());
     assert_eq!(mistakes(""), ["explore does not find `drops Query Count`"]);
-    assert_eq!(
-        mistakes("no effect: Why.\n  drops Query .*"),
-        ["NoEffect is untrue of `drops Query Count`"]
-    );
+    assert_eq!(mistakes("no effect: Why.\n  drops Query .*"), ["NoEffect is untrue of `drops Query Count`"]);
     assert_eq!(
         mistakes("explore: Why.\n  drops Query .*\n  drops Scan .*\ncatalogue: Why.\n  .* Count"),
-        [
-            "ExploreMisses is needless for ^(?:drops Scan .*)$",
-            "CatalogueMisses is untrue of `drops Query Count`"
-        ]
+        ["ExploreMisses is needless for ^(?:drops Scan .*)$", "CatalogueMisses is untrue of `drops Query Count`"]
     );
 }
 
 #[test]
 fn the_table_must_not_excuse_what_the_catalogue_finds() {
     let defect = Defect::new(defect::Change::Alters, "DescribeTable", "Table/ItemCount");
-    let outcome = |catalogue| Outcome {
-        defect: defect.clone(),
-        catalogue,
-        explore: Verdict::Missed,
-    };
+    let outcome = |catalogue| Outcome { defect: defect.clone(), catalogue, explore: Verdict::Missed };
     assert!(mistakes_of(&[], &[outcome(Verdict::Missed)], &[]).is_empty());
     assert_eq!(
         mistakes_of(&[], &[outcome(Verdict::Found(String::new()))], &[]),

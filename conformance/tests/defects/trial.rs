@@ -77,19 +77,15 @@ struct CommandLine {
     args: ExploreArgs,
 }
 
-/// The cases that a filter accepts, except those that cannot fail. Those with generated data are left out too, because they
-/// take most of the time and are about items, not members.
+/// The cases that a filter accepts, except those that cannot fail. Those with generated data are left out too, because
+/// they take most of the time and are about items, not members.
 pub fn cases(has_restarts: bool, is_chosen: impl Fn(&Case) -> bool) -> Vec<Trial> {
     let mut trials = Vec::new();
     for case in &corpus().cases {
         let is_about_data = || case.id.starts_with("data-") || case.has_generated_data();
         if is_chosen(case) && case.unspecified.is_none() && !is_about_data() {
             let text = case.source.to_string();
-            trials.push(Trial::Case {
-                case,
-                text,
-                has_restarts,
-            });
+            trials.push(Trial::Case { case, text, has_restarts });
         }
     }
     trials
@@ -105,43 +101,25 @@ fn run_with(options: &[&str], is_persistent: bool) -> Arc<PlannedRun> {
 pub fn item_programs(options: &[&str]) -> Vec<Trial> {
     let run = run_with(options, false);
     let programs = block_on(run.item_programs()).into_iter();
-    programs
-        .map(|program| Trial::Items {
-            run: run.clone(),
-            program,
-        })
-        .collect()
+    programs.map(|program| Trial::Items { run: run.clone(), program }).collect()
 }
 
-/// The recovery programs of `lookback explore`, or of `lookback explore --persistent --steps 1000`. As in the catalogue, a
-/// rule with weak evidence counts.
+/// The recovery programs of `lookback explore`, or of `lookback explore --persistent --steps 1000`. As in the
+/// catalogue, a rule with weak evidence counts.
 pub fn recovery_programs(has_restarts: bool) -> Vec<Trial> {
-    let options: &[&str] = if has_restarts {
-        &["--strict", "--steps", "1000"]
-    } else {
-        &["--strict"]
-    };
+    let options: &[&str] = if has_restarts { &["--strict", "--steps", "1000"] } else { &["--strict"] };
     let run = run_with(options, has_restarts);
     let programs = block_on(run.recovery_programs()).into_iter();
-    programs
-        .map(|program| Trial::Recovery {
-            run: run.clone(),
-            program,
-            has_restarts,
-        })
-        .collect()
+    programs.map(|program| Trial::Recovery { run: run.clone(), program, has_restarts }).collect()
 }
 
 impl Trial {
     /// Makes the models that it runs on. At a restart, they forget the calls of the `forgotten` operation.
     pub fn models(&self, forgotten: Option<String>) -> TargetFactory {
         match self {
-            Self::Recovery {
-                has_restarts: true, ..
+            Self::Recovery { has_restarts: true, .. } | Self::Case { has_restarts: true, .. } => {
+                Arc::new(move || Arc::new(Durable::new(forgotten.clone())))
             }
-            | Self::Case {
-                has_restarts: true, ..
-            } => Arc::new(move || Arc::new(Durable::new(forgotten.clone()))),
             _ => Arc::new(|| Arc::new(Model::new(Settings::default()))),
         }
     }
@@ -177,27 +155,20 @@ impl Trial {
     /// A program has its restarts among its steps, and a case gets them from its service.
     fn with_restarts(&self, target: TargetFactory) -> TargetFactory {
         match self {
-            Self::Case {
-                has_restarts: true, ..
-            } => Arc::new(move || Arc::new(Restarted::new(target()))),
+            Self::Case { has_restarts: true, .. } => Arc::new(move || Arc::new(Restarted::new(target()))),
             _ => target,
         }
     }
 
     /// Whether the command reports no failure, after all its second runs.
     pub fn passes(&self, target: TargetFactory, conditions: Conditions) -> bool {
-        let Conditions {
-            shared, is_strict, ..
-        } = conditions;
+        let Conditions { shared, is_strict, .. } = conditions;
         let (run, exploration) = match self {
             Self::Case { case, .. } => {
                 return Check::new(case, is_strict).passes(self.with_restarts(target), shared);
             }
             Self::Items { run, program } => (run, block_on(run.run_items(program, target))),
-            Self::Recovery { run, program, .. } => (
-                run,
-                block_on(run.confirm_recovery(program, target)).unwrap(),
-            ),
+            Self::Recovery { run, program, .. } => (run, block_on(run.confirm_recovery(program, target)).unwrap()),
         };
         // One program alone leaves most of a run unjudged, so its status is never 0.
         run.stories(&exploration, corpus()).is_none()
@@ -205,11 +176,7 @@ impl Trial {
 
     /// What the command prints about its failure; `None` unless the command fails.
     pub fn story(&self, target: TargetFactory, conditions: Conditions) -> Option<String> {
-        let Conditions {
-            shared,
-            calls_max,
-            is_strict,
-        } = conditions;
+        let Conditions { shared, calls_max, is_strict } = conditions;
         match self {
             Self::Case { case, .. } => {
                 let service = self.with_restarts(target)();
@@ -233,11 +200,7 @@ impl Trial {
 }
 
 fn options(shared: Arc<Shared>) -> Options {
-    Options {
-        prefix: "lb-test".to_owned(),
-        shared,
-        ..Options::new()
-    }
+    Options { prefix: "lb-test".to_owned(), shared, ..Options::new() }
 }
 
 /// `lookback check --case`, with or without `--strict`.
@@ -249,27 +212,15 @@ struct Check {
 impl Check {
     fn new(case: &Case, is_strict: bool) -> Self {
         let corpus = corpus().part(|it| it.id == case.id);
-        let rules = Rules {
-            strict: is_strict,
-            ..Rules::default()
-        };
+        let rules = Rules { strict: is_strict, ..Rules::default() };
         let criteria = Arc::new(Criteria::new(&corpus, &rules, Tier::Wording));
         Self { corpus, criteria }
     }
 
     fn report(&self, results: &[CaseResult]) -> Report {
-        let target = TargetReport {
-            name: "service".to_owned(),
-            url: None,
-            versions: Vec::new(),
-            movable_clock: true,
-        };
-        let info = RunInfo {
-            target,
-            profile: "selection".to_owned(),
-            took_s: 0.0,
-            repeat: "lookback check".to_owned(),
-        };
+        let target = TargetReport { name: "service".to_owned(), url: None, versions: Vec::new(), movable_clock: true };
+        let info =
+            RunInfo { target, profile: "selection".to_owned(), took_s: 0.0, repeat: "lookback check".to_owned() };
         Report::of_results(&self.corpus, results, &self.criteria, info)
     }
 
@@ -281,14 +232,7 @@ impl Check {
         let report = self.report(&[result]);
         let (is_gate, names_cases) = (false, false);
         let outcome = Outcome::of(&report);
-        Some(terminal::of_run(
-            &report,
-            Layout::default(),
-            &outcome,
-            is_gate,
-            names_cases,
-            &self.corpus,
-        ))
+        Some(terminal::of_run(&report, Layout::default(), &outcome, is_gate, names_cases, &self.corpus))
     }
 
     /// Runs its case with every second run, and returns whether the exit status is 0.
@@ -302,11 +246,7 @@ impl Check {
         };
         let cases = Vec::from_iter(&self.corpus.cases);
         let results = block_on(async {
-            let engine = Engine::new(
-                Arc::new(Pool::of_target(target, 1)),
-                options(shared),
-                reruns,
-            );
+            let engine = Engine::new(Arc::new(Pool::of_target(target, 1)), options(shared), reruns);
             engine.results(cases.as_slice(), |_| {}).await.unwrap()
         });
         Outcome::of(&self.report(&results)).status == 0

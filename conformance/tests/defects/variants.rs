@@ -1,7 +1,8 @@
 //! What was seen is never erased: a defect that strikes only once, or only beside another table, does not pass either.
 //!
-//! Not every changed response is wrong where it stands, so each variant has a *yardstick*: the same defect, which persists. If that
-//! fails a case or a program, the variant runs through the engine with all its second runs, and must not end with status 0.
+//! Not every changed response is wrong where it stands, so each variant has a *yardstick*: the same defect, which
+//! persists. If that fails a case or a program, the variant runs through the engine with all its second runs, and must
+//! not end with status 0.
 //!
 //! | variant | yardstick |
 //! | --- | --- |
@@ -64,7 +65,8 @@ fn fails(trial: &Trial, defect: &Defect, when: When) -> Option<bool> {
     (has_failed || strikes.has_struck()).then_some(has_failed)
 }
 
-/// Whether the whole command passes although the defect has struck, and has not merely shown an earlier state to a poll.
+/// Whether the whole command passes although the defect has struck, and has not merely shown an earlier state to a
+/// poll.
 fn passes(trial: &Trial, defect: &Defect, when: When) -> bool {
     let run = |strikes: &Arc<Strikes>| {
         let conditions = conditions(defect, usize::MAX);
@@ -75,7 +77,8 @@ fn passes(trial: &Trial, defect: &Defect, when: When) -> bool {
     if !run(&strikes) {
         return false;
     }
-    // The reads of a watch move the model's clock, and with it the ARNs. So only a second watch is sure to have the right request.
+    // The reads of a watch move the model's clock, and with it the ARNs. So only a second watch is sure to have the
+    // right request.
     for _ in 0..2 {
         match strikes.watching().filter(run) {
             Some(watched) if watched.has_shown_earlier_state() => return false,
@@ -119,10 +122,7 @@ impl Wrapper for ForgetfulOnce {
 lookback_client::target_from_wrapper!(ForgetfulOnce);
 
 fn forgetful_once(trial: &Trial, defect: &Defect) -> TargetFactory {
-    let (forgetful, correct) = (
-        trial.models(Some(defect.operation.clone())),
-        trial.models(None),
-    );
+    let (forgetful, correct) = (trial.models(Some(defect.operation.clone())), trial.models(None));
     let (made_count, first_used) = (AtomicUsize::new(0), Arc::default());
     Arc::new(move || {
         Arc::new(ForgetfulOnce {
@@ -142,10 +142,7 @@ fn try_variants(judge: &Judge, defect: &Defect) -> Tally {
     };
     let name = |variant| format!("{defect}, {variant}, in {}", trial.name());
     if defect.change == Change::Forgets {
-        let has_passed = trial.passes(
-            forgetful_once(trial, defect),
-            conditions(defect, usize::MAX),
-        );
+        let has_passed = trial.passes(forgetful_once(trial, defect), conditions(defect, usize::MAX));
         tally.note(name("once"), has_passed);
         return tally;
     }
@@ -171,8 +168,6 @@ fn no_variant_of_a_sample_passes() {
 fn no_variant_passes() {
     let mut defects = defect::chosen(|_| true);
     defects.retain(|it| !it.is_excused());
-    let tallies = in_parallel(&defects, |defect| {
-        campaign::judges(defect).map(|judge| try_variants(judge, defect))
-    });
+    let tallies = in_parallel(&defects, |defect| campaign::judges(defect).map(|judge| try_variants(judge, defect)));
     Tally::assert_none_has_passed(tallies.into_iter().flatten().collect());
 }

@@ -22,15 +22,13 @@ pub struct Call<'a> {
 impl Call<'_> {
     /// The model's response to the body as it was received.
     pub fn forward(self) -> Answer {
-        self.model
-            .answer(self.now_us, self.caller, self.target, self.body)
+        self.model.answer(self.now_us, self.caller, self.target, self.body)
     }
 
     /// The model's response to `input`.
     pub fn forward_input(self) -> Answer {
         let body = self.input.to_string().into_bytes();
-        self.model
-            .answer(self.now_us, self.caller, self.target, &body)
+        self.model.answer(self.now_us, self.caller, self.target, &body)
     }
 }
 
@@ -42,33 +40,19 @@ pub struct ModifiedBackend {
 
 impl ModifiedBackend {
     pub fn new(model: Service, hook: impl FnMut(Call<'_>) -> Answer + Send + 'static) -> Self {
-        Self {
-            model,
-            hook: Box::new(hook),
-            has_background_work: true,
-        }
+        Self { model, hook: Box::new(hook), has_background_work: true }
     }
 
     /// Starts a server on a real clock that reaches the model only through the hook, and so runs no exports or imports.
     pub async fn serve_without_background_work(mut self, start_us: Option<i64>) -> Running {
         self.has_background_work = false;
-        let config = Config {
-            clock: ClockKind::Real,
-            start_us,
-            ..Config::default()
-        };
+        let config = Config { clock: ClockKind::Real, start_us, ..Config::default() };
         Server::start_with(config, Box::new(self)).await.unwrap()
     }
 }
 
 impl Backend for ModifiedBackend {
-    fn answer(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        target: Option<&str>,
-        body: &[u8],
-    ) -> Answer {
+    fn answer(&mut self, now_us: i64, caller: &Caller, target: Option<&str>, body: &[u8]) -> Answer {
         let operation = target.and_then(|target| target.split('.').nth(1));
         (self.hook)(Call {
             now_us,

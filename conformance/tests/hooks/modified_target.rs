@@ -61,9 +61,7 @@ impl Delivery {
     ) -> BoxFuture<'a, Result<T, E>> {
         match self {
             Self::Intact => request,
-            Self::RequestLost => {
-                Box::pin(ready(Err(Unreachable::Refused("down".to_owned()).into())))
-            }
+            Self::RequestLost => Box::pin(ready(Err(Unreachable::Refused("down".to_owned()).into()))),
             Self::ResponseLost => Box::pin(async {
                 request.await?;
                 Err(Unreachable::Broken("reset".to_owned()).into())
@@ -97,10 +95,7 @@ impl ModifiedTarget {
     }
 
     pub fn with_hooks(inner: Arc<dyn Target>, hooks: Arc<dyn Hooks>) -> Self {
-        Self {
-            hooks,
-            ..Self::new(inner)
-        }
+        Self { hooks, ..Self::new(inner) }
     }
 
     async fn modified_objects(&self, bucket: &str, edit: &EditObjects) -> Result<Objects, S3Error> {
@@ -111,11 +106,7 @@ impl ModifiedTarget {
 }
 
 /// Downloads the objects whose keys begin with `prefix`.
-pub async fn objects_under(
-    s3: &dyn Buckets,
-    bucket: &str,
-    prefix: &str,
-) -> Result<Objects, S3Error> {
+pub async fn objects_under(s3: &dyn Buckets, bucket: &str, prefix: &str) -> Result<Objects, S3Error> {
     let mut objects = Objects::new();
     for listed in s3.list(bucket, prefix).await? {
         let FetchedObject { bytes, etag } = s3.get(bucket, &listed.key).await?;

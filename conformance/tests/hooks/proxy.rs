@@ -39,26 +39,15 @@ impl Incoming {
     }
 
     /// The server's response to the request with these headers.
-    pub async fn forward(
-        &self,
-        headers: Vec<(String, String)>,
-    ) -> Result<HttpResponse, Unreachable> {
+    pub async fn forward(&self, headers: Vec<(String, String)>) -> Result<HttpResponse, Unreachable> {
         let (server_url, http) = &*self.upstream;
-        let (method, url) = (
-            self.head.method.as_str(),
-            format!("{server_url}{}", self.head.uri),
-        );
-        http.request(method, &url, headers, Some(self.body.clone()))
-            .await
+        let (method, url) = (self.head.method.as_str(), format!("{server_url}{}", self.head.uri));
+        http.request(method, &url, headers, Some(self.body.clone())).await
     }
 }
 
 /// Starts a server and its proxy. Returns the server, and the URL of the proxy.
-pub async fn start<S, F>(
-    config: Config,
-    state: Arc<S>,
-    hook: fn(Arc<S>, Incoming) -> F,
-) -> (Running, String)
+pub async fn start<S, F>(config: Config, state: Arc<S>, hook: fn(Arc<S>, Incoming) -> F) -> (Running, String)
 where
     S: Send + Sync + 'static,
     F: Future<Output = Response> + Send + 'static,
@@ -69,15 +58,7 @@ where
         let (head, body) = request.into_parts();
         let body = axum::body::to_bytes(body, usize::MAX).await;
         let body = body.unwrap_or_default().into();
-        hook(
-            state,
-            Incoming {
-                head,
-                body,
-                upstream,
-            },
-        )
-        .await
+        hook(state, Incoming { head, body, upstream }).await
     };
     (server, serve(Router::new().fallback(handle)).await)
 }
@@ -95,9 +76,7 @@ pub fn edit_json(answer: &mut HttpResponse, edit: impl FnOnce(&mut Value)) {
     let mut body = serde_json::from_slice(&answer.body).unwrap();
     edit(&mut body);
     answer.body = body.to_string().into_bytes();
-    answer
-        .headers
-        .retain(|(name, _)| name != "content-length" && name != "x-amz-crc32");
+    answer.headers.retain(|(name, _)| name != "content-length" && name != "x-amz-crc32");
 }
 
 /// Passes the server's response on to the client.

@@ -1,5 +1,5 @@
-//! Runs commands of `lookback` in a child process of this test program. A service in that process shares its virtual time, so even a
-//! real clock takes no minutes.
+//! Runs commands of `lookback` in a child process of this test program. A service in that process shares its virtual
+//! time, so even a real clock takes no minutes.
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
@@ -24,14 +24,10 @@ pub fn words(line: &str) -> Vec<String> {
 /// Runs a command in this process, and returns its exit status.
 pub async fn status_of(words: &[String]) -> u8 {
     println!("=== lookback {}", words.join(" "));
-    let words = ["lookback"]
-        .into_iter()
-        .chain(words.iter().map(String::as_str));
+    let words = ["lookback"].into_iter().chain(words.iter().map(String::as_str));
     let cli = Cli::from_arg_matches(&Cli::parser().get_matches_from(words)).unwrap();
     let code = Box::pin(cli::run(cli)).await;
-    let status = (0..=u8::MAX)
-        .find(|it| ExitCode::from(*it) == code)
-        .unwrap();
+    let status = (0..=u8::MAX).find(|it| ExitCode::from(*it) == code).unwrap();
     println!("=== status {status}");
     status
 }
@@ -39,11 +35,7 @@ pub async fn status_of(words: &[String]) -> u8 {
 /// The URL by which a command in this process reaches the service.
 pub fn endpoint_of(service: impl Target + 'static) -> String {
     static COUNT: AtomicUsize = AtomicUsize::new(0);
-    let url = format!(
-        "{}/{}",
-        crate::closed_port::url(),
-        COUNT.fetch_add(1, Ordering::Relaxed)
-    );
+    let url = format!("{}/{}", crate::closed_port::url(), COUNT.fetch_add(1, Ordering::Relaxed));
     lookback_service::setup::serve_in_process(&url, Arc::new(service));
     url
 }
@@ -54,10 +46,7 @@ pub fn input<T: DeserializeOwned>() -> T {
 }
 
 /// Runs the work of the child process. A started service does not follow virtual time.
-pub fn block_on<F: Future<Output = ()>>(
-    has_virtual_time: bool,
-    work: impl FnOnce() -> F + Send + 'static,
-) {
+pub fn block_on<F: Future<Output = ()>>(has_virtual_time: bool, work: impl FnOnce() -> F + Send + 'static) {
     // Unoptimised commands need the stack of a main thread.
     let thread = std::thread::Builder::new().stack_size(8 << 20);
     let thread = thread.spawn(move || {

@@ -22,19 +22,8 @@ const OTHER_CALLERS: &str = "two-regions,two-accounts";
 
 /// What a service needs for some promises, each with the ids of those.
 const OF_PROMISES: [(&str, &[&str]); 5] = [
-    (
-        "backups",
-        &[
-            "one-minute-window",
-            "survival",
-            "system-backup-expiry",
-            "rate-limits",
-        ],
-    ),
-    (
-        "pitr",
-        &["system-backup-expiry", "point-in-time-recovery", "exports"],
-    ),
+    ("backups", &["one-minute-window", "survival", "system-backup-expiry", "rate-limits"]),
+    ("pitr", &["system-backup-expiry", "point-in-time-recovery", "exports"]),
     ("system-backups", &["system-backup-expiry"]),
     ("exports", &["exports"]),
     (S3, &["exports"]),
@@ -71,10 +60,7 @@ struct Removal {
 
 impl Removal {
     fn of(features: &[&str], is_declared: bool) -> Self {
-        Self {
-            features: features.iter().map(|it| (*it).to_owned()).collect(),
-            is_declared,
-        }
+        Self { features: features.iter().map(|it| (*it).to_owned()).collect(), is_declared }
     }
 
     fn has(&self, feature: &str) -> bool {
@@ -82,30 +68,19 @@ impl Removal {
     }
 
     fn rules_out(&self, promise: &str) -> bool {
-        OF_PROMISES
-            .iter()
-            .any(|(feature, ids)| self.has(feature) && ids.contains(&promise))
+        OF_PROMISES.iter().any(|(feature, ids)| self.has(feature) && ids.contains(&promise))
     }
 
     async fn check(self) {
-        let service = Lacking {
-            model: Arc::new(Model::new(Default::default())),
-            removal: self.clone(),
-        };
+        let service = Lacking { model: Arc::new(Model::new(Default::default())), removal: self.clone() };
         let mut line = words("check --profile promises --json report.json --endpoint");
         line.push(endpoint_of(service));
-        for feature in self
-            .features
-            .iter()
-            .filter(|it| self.is_declared && ![S3, ARNS, EXPIRY].contains(&it.as_str()))
+        for feature in self.features.iter().filter(|it| self.is_declared && ![S3, ARNS, EXPIRY].contains(&it.as_str()))
         {
             line.extend(words(&format!("--lacks {feature}")));
         }
         let status = status_of(&line).await;
-        let report: Value = std::fs::read_to_string("report.json")
-            .unwrap()
-            .parse()
-            .unwrap();
+        let report: Value = std::fs::read_to_string("report.json").unwrap().parse().unwrap();
         // Exports are offered, and cannot be tried.
         let has_untried_exports = self.has(S3) && !self.has("exports");
         for row in report["promises"].as_array().unwrap() {
@@ -131,10 +106,8 @@ impl Lacking {
     fn error_for(&self, request: &Request) -> Option<&'static str> {
         let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
         // To reject a valid CreateBackup would break a promise.
-        let names_arn = body["TableName"]
-            .as_str()
-            .is_some_and(|it| it.starts_with("arn:"))
-            && body["BackupName"].is_null();
+        let names_arn =
+            body["TableName"].as_str().is_some_and(|it| it.starts_with("arn:")) && body["BackupName"].is_null();
         if capabilities_used(request).any(|it| self.removal.has(it)) {
             Some("UnknownOperationException")
         } else if self.removal.has(ARNS) && names_arn {
@@ -155,9 +128,7 @@ impl Wrapper for Lacking {
             if let Some(error) = self.error_for(request) {
                 return Ok(RawAnswer {
                     status: 400,
-                    body: json!({ "__type": format!("x#{error}") })
-                        .to_string()
-                        .into_bytes(),
+                    body: json!({ "__type": format!("x#{error}") }).to_string().into_bytes(),
                     ..RawAnswer::default()
                 });
             }
@@ -207,19 +178,11 @@ fn case_about_expiry() {
 
 #[test]
 fn a_service_whose_items_never_expire_has_lost_nothing() {
-    assert_each(
-        "features::case_about_expiry",
-        vec![Removal::of(&[EXPIRY], false)],
-        1,
-    );
+    assert_each("features::case_about_expiry", vec![Removal::of(&[EXPIRY], false)], 1);
 }
 
 fn all_features() -> Vec<&'static str> {
-    OF_PROMISES
-        .map(|(name, _)| name)
-        .into_iter()
-        .chain(OTHERS)
-        .collect()
+    OF_PROMISES.map(|(name, _)| name).into_iter().chain(OTHERS).collect()
 }
 
 #[test]

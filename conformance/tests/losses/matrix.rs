@@ -1,7 +1,7 @@
 //! A single lost item, backup or table, on each clock, in each mode and for each question. No cell ends with status 0.
 //!
-//! The loss strikes once, so every second run passes. The expectations are the most lenient that a correct service can have: they call
-//! every case new.
+//! The loss strikes once, so every second run passes. The expectations are the most lenient that a correct service can
+//! have: they call every case new.
 
 use std::path::Path;
 
@@ -56,18 +56,8 @@ impl Cell {
         let mut cells = Vec::new();
         for question in [Case, Path, Promises, GeneratedPromises, Explore] {
             for clock in [Clock::Own, Clock::Preloaded, Clock::Traced, Clock::Real] {
-                for mode in [
-                    Mode::Plain,
-                    Mode::Expectations,
-                    Mode::Baseline,
-                    Mode::Resume,
-                ] {
-                    cells.extend(LOSSES.map(|lost| Self {
-                        lost,
-                        clock,
-                        mode,
-                        question,
-                    }));
+                for mode in [Mode::Plain, Mode::Expectations, Mode::Baseline, Mode::Resume] {
+                    cells.extend(LOSSES.map(|lost| Self { lost, clock, mode, question }));
                 }
             }
         }
@@ -110,10 +100,7 @@ impl Cell {
             }
             Clock::Own => vec![command, service::command(defect, true)],
             Clock::Preloaded => vec![command, service::command(defect, false)],
-            Clock::Traced => vec![
-                command,
-                format!("env -u LD_PRELOAD {}", service::command(defect, false)),
-            ],
+            Clock::Traced => vec![command, format!("env -u LD_PRELOAD {}", service::command(defect, false))],
         }
     }
 
@@ -132,10 +119,7 @@ impl Cell {
     }
 
     async fn check(self) {
-        let defect = Defect {
-            lost: self.lost,
-            is_in_generated_program: self.question == Question::GeneratedPromises,
-        };
+        let defect = Defect { lost: self.lost, is_in_generated_program: self.question == Question::GeneratedPromises };
         let mode = match self.mode {
             Mode::Plain => Vec::new(),
             Mode::Expectations => {
@@ -146,13 +130,7 @@ impl Cell {
             Mode::Resume => words("--resume state.json"),
         };
         let reports = words("--json report.json --junit report.xml");
-        let line = [
-            self.options(),
-            self.service(Some(defect), CHANGE),
-            mode,
-            reports,
-        ]
-        .concat();
+        let line = [self.options(), self.service(Some(defect), CHANGE), mode, reports].concat();
         // The second invocation has the loss only from the file.
         let invocation_count = if self.mode == Mode::Resume { 2 } else { 1 };
         for _ in 0..invocation_count {
@@ -164,17 +142,10 @@ impl Cell {
 
     fn assert_reported(self, status: u8) {
         // One loss proves no regression, and a clock that Lookback moves may have caused it.
-        let is_certain =
-            self.mode != Mode::Baseline && matches!(self.clock, Clock::Own | Clock::Real);
-        assert!(
-            status == 1 || (status == 3 && !is_certain),
-            "status {status}"
-        );
+        let is_certain = self.mode != Mode::Baseline && matches!(self.clock, Clock::Own | Clock::Real);
+        assert!(status == 1 || (status == 3 && !is_certain), "status {status}");
         let junit = std::fs::read_to_string("report.xml").unwrap();
-        assert!(
-            junit.contains("<failure") || junit.contains("<error"),
-            "{junit}"
-        );
+        assert!(junit.contains("<failure") || junit.contains("<error"), "{junit}");
         if self.question == Question::Explore {
             return;
         }
@@ -185,15 +156,9 @@ impl Cell {
             let is_generated = |it: &Value| it["case"].as_str().unwrap().starts_with("generated/");
             assert!(losses.iter().all(is_generated), "{losses:?}");
         }
-        if matches!(
-            self.question,
-            Question::Promises | Question::GeneratedPromises
-        ) {
+        if matches!(self.question, Question::Promises | Question::GeneratedPromises) {
             let of_backups = &report["promises"].as_array().unwrap()[..2];
-            assert!(
-                of_backups.iter().any(|it| it["answer"] != "kept"),
-                "{of_backups:?}"
-            );
+            assert!(of_backups.iter().any(|it| it["answer"] != "kept"), "{of_backups:?}");
         }
     }
 }
@@ -241,9 +206,7 @@ fn no_loss_passes_in_a_sample_of_the_cells() {
             Question::Case => true,
             Question::Path => (cell.clock, cell.mode) == (Clock::Own, Mode::Plain),
             Question::Promises => (cell.clock, cell.mode) == (Clock::Real, Mode::Baseline),
-            Question::GeneratedPromises => {
-                (cell.clock, cell.mode) == (Clock::Real, Mode::Expectations)
-            }
+            Question::GeneratedPromises => (cell.clock, cell.mode) == (Clock::Real, Mode::Expectations),
             Question::Explore => (cell.clock, cell.mode) == (Clock::Preloaded, Mode::Plain),
         };
         is_sampled && cell.has_its_turn() && !cell.is_of_quick_tier()

@@ -22,14 +22,9 @@ use crate::hooks::modified_backend::{Call, ModifiedBackend, response};
 /// The file in the working directory whose creation decides which request meets the defect.
 pub const STRUCK: &str = "struck";
 /// Parts of the names of the operations that write items.
-const WRITES: [&str; 5] = [
-    "PutItem",
-    "UpdateItem",
-    "DeleteItem",
-    "WriteItem",
-    "Execute",
-];
-/// How the name of the first backup of a generated program ends. The one case of the promises with such a name has no items.
+const WRITES: [&str; 5] = ["PutItem", "UpdateItem", "DeleteItem", "WriteItem", "Execute"];
+/// How the name of the first backup of a generated program ends. The one case of the promises with such a name has no
+/// items.
 const FIRST_GENERATED_BACKUP: &str = "-nightly-0";
 const SETTINGS: &str = "LOOKBACK_TEST_SERVICE";
 
@@ -67,35 +62,25 @@ struct Damage {
 }
 
 fn not_found(error: &str) -> Answer {
-    response(
-        400,
-        &json!({ "__type": format!("x#{error}"), "message": "not found" }),
-    )
+    response(400, &json!({ "__type": format!("x#{error}"), "message": "not found" }))
 }
 
 impl Damage {
     /// Whether a restored table has to have an item. It need not if the item was written within a minute of the backup.
     fn is_certain(&self, item: &Value, (request, response): &(Value, Value)) -> bool {
-        let Some((backup_us, table)) = self.backups.get(request["BackupArn"].as_str().unwrap())
-        else {
+        let Some((backup_us, table)) = self.backups.get(request["BackupArn"].as_str().unwrap()) else {
             return false;
         };
         let key_name = &response["TableDescription"]["KeySchema"][0]["AttributeName"];
         let key = item[key_name.as_str().unwrap()].to_string();
         !self.writes.iter().any(|(write_us, body)| {
-            write_us.abs_diff(*backup_us) <= 60_000_000
-                && body.contains(table)
-                && body.contains(&key)
+            write_us.abs_diff(*backup_us) <= 60_000_000 && body.contains(table) && body.contains(&key)
         })
     }
 
     fn respond(&mut self, defect: Defect, call: Call<'_>) -> Answer {
         let (now_us, operation, input) = (call.now_us, call.operation, call.input.clone());
-        let member = if defect.lost == Lost::Backup {
-            "BackupArn"
-        } else {
-            "TableName"
-        };
+        let member = if defect.lost == Lost::Backup { "BackupArn" } else { "TableName" };
         let name = input[member].as_str().unwrap_or_default();
         let answer = call.forward();
         let mut output: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
@@ -105,28 +90,22 @@ impl Damage {
         if let Some(arn) = output["BackupDetails"]["BackupArn"].as_str() {
             let table = arn.split('/').nth(1).unwrap().to_owned();
             let backup = input["BackupName"].as_str().unwrap();
-            if backup.ends_with(FIRST_GENERATED_BACKUP)
-                && self.writes.iter().any(|(_, body)| body.contains(&table))
-            {
+            if backup.ends_with(FIRST_GENERATED_BACKUP) && self.writes.iter().any(|(_, body)| body.contains(&table)) {
                 self.generated_backups.insert(arn.to_owned());
             }
             self.backups.insert(arn.to_owned(), (now_us, table));
         }
         let details = &output["BackupDescription"]["BackupDetails"];
         if details["BackupStatus"] == "AVAILABLE" {
-            self.available_backups
-                .insert(details["BackupArn"].as_str().unwrap().to_owned());
+            self.available_backups.insert(details["BackupArn"].as_str().unwrap().to_owned());
         }
         let is_restore = operation == "RestoreTableFromBackup"
             && answer.status == 200
             && (!defect.is_in_generated_program
-                || self
-                    .generated_backups
-                    .contains(input["BackupArn"].as_str().unwrap()));
+                || self.generated_backups.contains(input["BackupArn"].as_str().unwrap()));
         if is_restore {
             let table = input["TargetTableName"].as_str().unwrap().to_owned();
-            self.unread_tables
-                .insert(table, (input.clone(), output.clone()));
+            self.unread_tables.insert(table, (input.clone(), output.clone()));
         }
         let mut item = None;
         if operation == "Scan"
@@ -134,8 +113,7 @@ impl Damage {
             && let Some(items) = output["Items"].as_array()
             && let Some(restore) = self.unread_tables.remove(name)
         {
-            let can_be_lost =
-                |it: &&Value| defect.lost == Lost::Table || self.is_certain(it, &restore);
+            let can_be_lost = |it: &&Value| defect.lost == Lost::Table || self.is_certain(it, &restore);
             item = items.iter().find(can_be_lost).cloned();
         }
         let is_due = match defect.lost {
@@ -176,9 +154,7 @@ pub fn backend(defect: Option<Defect>) -> Box<ModifiedBackend> {
 pub fn command(defect: Option<Defect>, offers_clock: bool) -> String {
     let program = lookback_command::quote(&std::env::current_exe().unwrap().to_string_lossy());
     let settings = json!([defect, offers_clock]);
-    format!(
-        "{SETTINGS}='{settings}' PORT={{port}} {program} --exact service::serve --ignored --nocapture"
-    )
+    format!("{SETTINGS}='{settings}' PORT={{port}} {program} --exact service::serve --ignored --nocapture")
 }
 
 #[tokio::test]
@@ -186,9 +162,7 @@ pub fn command(defect: Option<Defect>, offers_clock: bool) -> String {
 async fn serve() {
     let settings = std::env::var(SETTINGS).unwrap();
     let (defect, offers_clock): (Option<Defect>, bool) = serde_json::from_str(&settings).unwrap();
-    let address: SocketAddr = format!("127.0.0.1:{}", std::env::var("PORT").unwrap())
-        .parse()
-        .unwrap();
+    let address: SocketAddr = format!("127.0.0.1:{}", std::env::var("PORT").unwrap()).parse().unwrap();
     let mut config = Config::default();
     if offers_clock {
         config.listen = address;
@@ -199,19 +173,12 @@ async fn serve() {
         std::future::pending::<()>().await;
     }
     let state = Arc::new((server.url(), Transport::default()));
-    let router = axum::Router::new()
-        .fallback(forward_all_but_clock)
-        .with_state(state);
+    let router = axum::Router::new().fallback(forward_all_but_clock).with_state(state);
     let listener = TcpListener::bind(address).await.unwrap();
-    axum::serve(listener.tap_io(|it| it.set_nodelay(true).unwrap()), router)
-        .await
-        .unwrap();
+    axum::serve(listener.tap_io(|it| it.set_nodelay(true).unwrap()), router).await.unwrap();
 }
 
-async fn forward_all_but_clock(
-    State(state): State<Arc<(String, Transport)>>,
-    request: Request,
-) -> Response<Body> {
+async fn forward_all_but_clock(State(state): State<Arc<(String, Transport)>>, request: Request) -> Response<Body> {
     let (server_url, transport) = &*state;
     let (mut head, body) = request.into_parts();
     if head.uri.path().starts_with("/_lookback") {

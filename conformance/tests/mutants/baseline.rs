@@ -1,4 +1,5 @@
-//! Properties of the gate's table, over random sets of mutants. `PROPTEST_RNG_SEED` draws others, and `PROPTEST_CASES` more.
+//! Properties of the gate's table, over random sets of mutants. `PROPTEST_RNG_SEED` draws others, and `PROPTEST_CASES`
+//! more.
 
 use fastrand::Rng;
 use libtest_mimic::Trial;
@@ -13,25 +14,17 @@ use crate::{cases_citing, runner, trial};
 /// The seed of `cargo test`. Others draw pairs that [`MASKS`] lacks, so they only compare each build with itself.
 const USUAL_SEED: u64 = 7;
 
-/// The true exceptions in its first 500 sets: the first mutant hides a defect of the second, so that a repair of the first alone looks worse.
+/// The true exceptions in its first 500 sets: the first mutant hides a defect of the second, so that a repair of the
+/// first alone looks worse.
 const MASKS: [(&str, &str); 4] = [
-    (
-        "backup-includes-next-two-minutes",
-        "backup-misses-last-two-minutes",
-    ),
+    ("backup-includes-next-two-minutes", "backup-misses-last-two-minutes"),
     ("conditions-are-ignored", "string-size-counted-in-bytes"),
     ("the-lower-bound-is-exclusive", "time-bounds-are-ignored"),
-    (
-        "ttl-never-deletes-items",
-        "ttl-expires-timestamps-over-five-years-old",
-    ),
+    ("ttl-never-deletes-items", "ttl-expires-timestamps-over-five-years-old"),
 ];
 
-const LOSE_ITEMS: [&str; 3] = [
-    "backup-holds-only-changed-items",
-    "backup-truncated-to-one-megabyte",
-    "backup-misses-last-two-minutes",
-];
+const LOSE_ITEMS: [&str; 3] =
+    ["backup-holds-only-changed-items", "backup-truncated-to-one-megabyte", "backup-misses-last-two-minutes"];
 
 /// Mutants of one group meet in the same cases.
 fn groups() -> [Vec<Mutant>; 6] {
@@ -58,25 +51,13 @@ fn run(mutants: &[Mutant], case: &Case) -> CheckedRun {
         Layer::Model(behaviour) => Some(behaviour.clone()),
         _ => None,
     });
-    CheckedRun::new(runner::judge_beside_baseline(
-        &Vec::from_iter(behaviours),
-        case,
-    ))
+    CheckedRun::new(runner::judge_beside_baseline(&Vec::from_iter(behaviours), case))
 }
 
 fn regressions(baseline: &CheckedRun, change: &CheckedRun) -> Vec<String> {
-    let worse = change
-        .results
-        .worse_than(&baseline.results, Tier::Wording)
-        .into_iter();
+    let worse = change.results.worse_than(&baseline.results, Tier::Wording).into_iter();
     worse
-        .map(|it| {
-            format!(
-                "{}: {}",
-                it.id.position,
-                lookback_cases::words::difference(&it.defects[0].example())
-            )
-        })
+        .map(|it| format!("{}: {}", it.id.position, lookback_cases::words::difference(&it.defects[0].example())))
         .collect()
 }
 
@@ -102,18 +83,11 @@ fn check_set(number: u64, cases: &[Case]) {
     let about = format!("{names:?} in {}", case.id);
     for [one, other] in [[&all, &again], [&again, &all]] {
         assert!(
-            one.results
-                .differences(&other.results, Tier::Wording)
-                .is_empty()
-                && !one.is_behind(other),
+            one.results.differences(&other.results, Tier::Wording).is_empty() && !one.is_behind(other),
             "equal builds differ: {about}"
         );
     }
-    if seed != USUAL_SEED
-        || MASKS
-            .iter()
-            .any(|(mask, hidden)| *mask == names[0] && names.contains(hidden))
-    {
+    if seed != USUAL_SEED || MASKS.iter().any(|(mask, hidden)| *mask == names[0] && names.contains(hidden)) {
         return;
     }
     let (of_repair, of_mutant) = (regressions(&all, &repaired), regressions(&repaired, &all));
@@ -121,13 +95,9 @@ fn check_set(number: u64, cases: &[Case]) {
         !loses_items || of_repair.is_empty() || !of_mutant.is_empty(),
         "a loss is only better: {about}: {of_repair:?}"
     );
-    assert!(
-        of_repair.is_empty() && !repaired.is_behind(&all),
-        "a repair is worse: {about}: {of_repair:?}"
-    );
+    assert!(of_repair.is_empty() && !repaired.is_behind(&all), "a repair is worse: {about}: {of_repair:?}");
 }
 
 pub fn trials(cases: &'static [Case]) -> impl Iterator<Item = Trial> {
-    (0..setting("PROPTEST_CASES", 100))
-        .map(move |it| trial(format!("baseline-set-{it}"), move || check_set(it, cases)))
+    (0..setting("PROPTEST_CASES", 100)).map(move |it| trial(format!("baseline-set-{it}"), move || check_set(it, cases)))
 }

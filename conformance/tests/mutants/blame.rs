@@ -45,9 +45,7 @@ fn loses_loaded_item() -> Layer {
 /// A model whose index `by-group` is empty, in the tables whose names end in `suffix`.
 fn loses_index_entries(suffix: &'static str) -> Layer {
     mutant("", "")
-        .when(move |_, call| {
-            call.text("IndexName") == "by-group" && call.table_name().ends_with(suffix)
-        })
+        .when(move |_, call| call.text("IndexName") == "by-group" && call.table_name().ends_with(suffix))
         .sets("/Items", json!([]))
         .layer
 }
@@ -56,27 +54,13 @@ fn loses_index_entries(suffix: &'static str) -> Layer {
 fn finding(layer: &Layer, id: &str) -> (String, String, String) {
     let corpus = lookback_cases::corpus::shared().unwrap();
     let cases: Vec<&Case> = corpus.cases.iter().filter(|it| it.id == id).collect();
-    let target = TargetReport {
-        name: String::new(),
-        url: None,
-        versions: Vec::new(),
-        movable_clock: true,
-    };
-    let info = RunInfo {
-        target,
-        profile: String::new(),
-        took_s: 0.0,
-        repeat: String::new(),
-    };
+    let target = TargetReport { name: String::new(), url: None, versions: Vec::new(), movable_clock: true };
+    let info = RunInfo { target, profile: String::new(), took_s: 0.0, repeat: String::new() };
     let criteria = Criteria::new(corpus, &Rules::default(), Default::default());
     let runs = runner::run(layer, &cases);
     let report = Report::of_results(corpus, &runs, &criteria, info);
     let cause = causes::of(&report.cases).remove(0).title;
-    (
-        report.cases[0].clause.clone(),
-        cause,
-        terminal::details_of(&report.cases[0]),
-    )
+    (report.cases[0].clause.clone(), cause, terminal::details_of(&report.cases[0]))
 }
 
 /// A model that ignores a member of some requests.
@@ -103,9 +87,7 @@ fn trials_of_other_calls() -> Vec<Trial> {
         (
             "token",
             // The case first asks, by a transaction with a condition, whether tokens are offered at all.
-            ignores("ClientRequestToken", |call| {
-                !call.body.to_string().contains("ConditionExpression")
-            }),
+            ignores("ClientRequestToken", |call| !call.body.to_string().contains("ConditionExpression")),
             token_case,
             "ITEM-019",
             "TransactWriteItems ignores its ClientRequestToken",
@@ -120,11 +102,7 @@ fn trials_of_other_calls() -> Vec<Trial> {
         (
             "earlier-restore",
             Layer::Model(Arc::new(|model, call| match call.is(RESTORE_TO_TIME) {
-                true => model.forward(
-                    &call
-                        .without("RestoreDateTime")
-                        .with("UseLatestRestorableTime", true),
-                ),
+                true => model.forward(&call.without("RestoreDateTime").with("UseLatestRestorableTime", true)),
                 false => model.forward(&call),
             })),
             "pitr-restore/backup-of-a-restored-table",
@@ -134,11 +112,7 @@ fn trials_of_other_calls() -> Vec<Trial> {
         (
             "restore-of-a-changed-import",
             Layer::Model(Arc::new(|model, call| match call.is(RESTORE_TO_TIME) {
-                true => model.forward(
-                    &call
-                        .without("RestoreDateTime")
-                        .with("UseLatestRestorableTime", true),
-                ),
+                true => model.forward(&call.without("RestoreDateTime").with("UseLatestRestorableTime", true)),
                 false => model.forward(&call),
             })),
             "data-chain/after-an-import-documents",
@@ -154,11 +128,9 @@ fn trials_of_other_calls() -> Vec<Trial> {
         ),
         (
             "unreadable-index",
-            Layer::Model(Arc::new(|model, call| {
-                match call.is("Scan") && call.has("IndexName") {
-                    true => model.forward(&call.with("Limit", 0)),
-                    false => model.forward(&call),
-                }
+            Layer::Model(Arc::new(|model, call| match call.is("Scan") && call.has("IndexName") {
+                true => model.forward(&call.with("Limit", 0)),
+                false => model.forward(&call),
             })),
             "data-backup/restores-numbers",
             "ITEM-024",
@@ -180,15 +152,13 @@ fn trials_of_other_calls() -> Vec<Trial> {
                 true => "Scan",
                 false => cause.split(' ').next().unwrap(),
             };
-            assert!(
-                text.contains(&format!("request   {operation} {{")),
-                "{text}"
-            );
+            assert!(text.contains(&format!("request   {operation} {{")), "{text}");
         })
     }))
 }
 
-/// A service that deletes items which expired long ago is found out by a case that waits for its timer, and by no other.
+/// A service that deletes items which expired long ago is found out by a case that waits for its timer, and by no
+/// other.
 fn the_timer_decides_nothing() {
     let reaps_too_much = Layer::Model(Arc::new(|model, call| {
         let mut reply = model.forward(&call);
@@ -198,10 +168,7 @@ fn the_timer_decides_nothing() {
         reply
     }));
     let corpus = lookback_cases::corpus::shared().unwrap();
-    for (name, fails) in [
-        ("a-minute-after-re-creation", false),
-        ("after-expiry", true),
-    ] {
+    for (name, fails) in [("a-minute-after-re-creation", false), ("after-expiry", true)] {
         let id = format!("data-chain/{name}-numbers");
         let case = corpus.cases.iter().find(|it| it.id == id).unwrap();
         let run = runner::run(&reaps_too_much, &[case]).remove(0);
@@ -210,46 +177,16 @@ fn the_timer_decides_nothing() {
 }
 
 pub fn trials() -> Vec<Trial> {
-    let (live, chain) = (
-        "live table: wrong items",
-        "data-chain/a-minute-after-a-backup-numbers",
-    );
+    let (live, chain) = ("live table: wrong items", "data-chain/a-minute-after-a-backup-numbers");
     let rows = [
-        (
-            "source",
-            "",
-            "data-backup/restores-twice-numbers",
-            "ITEM-024",
-            live,
-        ),
-        (
-            "deleted-source",
-            "",
-            "data-system-backup/holds-the-last-writes-numbers",
-            "ITEM-024",
-            live,
-        ),
+        ("source", "", "data-backup/restores-twice-numbers", "ITEM-024", live),
+        ("deleted-source", "", "data-system-backup/holds-the-last-writes-numbers", "ITEM-024", live),
         ("listed-items", "", "restore/all-items", "ITEM-024", live),
-        (
-            "point-in-time",
-            "-latest",
-            chain,
-            "PITR-RESTORE-011",
-            "point in time: wrong items",
-        ),
-        (
-            "backup",
-            "-backup",
-            chain,
-            "BACKUP-CREATE-008",
-            "backup: wrong items",
-        ),
+        ("point-in-time", "-latest", chain, "PITR-RESTORE-011", "point in time: wrong items"),
+        ("backup", "-backup", chain, "BACKUP-CREATE-008", "backup: wrong items"),
     ];
     // Where no item comes back, a new live table gets only one batch of them, unless it returns none either.
-    let empty_tables = [
-        ("import", "-copy", "import: wrong items"),
-        ("live-table", "", live),
-    ];
+    let empty_tables = [("import", "-copy", "import: wrong items"), ("live-table", "", live)];
     let empty_tables = empty_tables.map(|(name, suffix, cause)| {
         trial(format!("blame-empty-{name}"), move || {
             let id = "data-import/complete-from-json-bytes";
@@ -258,18 +195,11 @@ pub fn trials() -> Vec<Trial> {
         })
     });
     // The control repeats only the reads that differed.
-    let wrong_indexes = [
-        ("backup", "-copy", "backup: "),
-        ("live-table", "", "live table: "),
-    ];
+    let wrong_indexes = [("backup", "-copy", "backup: "), ("live-table", "", "live table: ")];
     let wrong_indexes = wrong_indexes.map(|(name, suffix, cause)| {
         trial(format!("blame-index-of-{name}"), move || {
-            let (_, found_cause, text) =
-                finding(&loses_index_entries(suffix), "data-backup/restores-numbers");
-            assert!(
-                found_cause.starts_with(cause) && text.contains("by-group"),
-                "{found_cause}\n{text}"
-            );
+            let (_, found_cause, text) = finding(&loses_index_entries(suffix), "data-backup/restores-numbers");
+            assert!(found_cause.starts_with(cause) && text.contains("by-group"), "{found_cause}\n{text}");
         })
     });
     let rows = rows.map(|(name, suffix, id, clause, cause)| {
@@ -283,9 +213,6 @@ pub fn trials() -> Vec<Trial> {
         .chain(empty_tables)
         .chain(wrong_indexes)
         .chain(trials_of_other_calls())
-        .chain([trial(
-            "blame-no-timer-in-a-case-that-does-not-wait",
-            the_timer_decides_nothing,
-        )])
+        .chain([trial("blame-no-timer-in-a-case-that-does-not-wait", the_timer_decides_nothing)])
         .collect()
 }

@@ -22,12 +22,8 @@ use crate::{runner, trial};
 pub const SAMPLE_STRIDE: usize = 7;
 
 /// The habits that every test run tries on all listed items.
-const LISTED_SAMPLE: [&str; 4] = [
-    "no-binary-set",
-    "no-consistent-scan",
-    "deletions-are-dropped",
-    "reads-add-an-attribute",
-];
+const LISTED_SAMPLE: [&str; 4] =
+    ["no-binary-set", "no-consistent-scan", "deletions-are-dropped", "reads-add-an-attribute"];
 
 /// For each path, a case that writes and reads in every way.
 const CASES: [&str; 8] = [
@@ -62,11 +58,9 @@ pub fn blamed_paths(result: &CaseResult) -> BTreeSet<RecoveryPath> {
 pub fn returns_wrong_data(result: &CaseResult) -> bool {
     let changes_source = |it: &&Finding| it.step.label.starts_with("items of the source after");
     !findings(result).iter().any(changes_source)
-        && findings(result).iter().any(|it| {
-            it.recovery_path().is_some()
-                && it.tier() == Some(Tier::Data)
-                && it.kind != Kind::NotReturned
-        })
+        && findings(result)
+            .iter()
+            .any(|it| it.recovery_path().is_some() && it.tier() == Some(Tier::Data) && it.kind != Kind::NotReturned)
 }
 
 /// A mutant that makes a path wrong is not acquitted by any defect of the live table.
@@ -74,22 +68,18 @@ pub fn assert_path_stays_blamed(mutant: &Mutant, cases: &[Case], runs: &[CaseRes
     let mut results = runs.iter();
     // A mutant of items changes the copies too, in a way that depends on which writes have succeeded.
     let is_of_a_path = !mutant.clause.starts_with("ITEM-");
-    // The closing check of the live tables is made only in a case that has not failed, so a defect of the live table hides what it finds.
+    // The closing check of the live tables is made only in a case that has not failed, so a defect of the live table
+    // hides what it finds.
     let is_closing_check = |it: &&Finding| it.step.label == "items of the source";
-    let wrong = results.find(|it| {
-        is_of_a_path && !blamed_paths(it).is_empty() && !findings(it).iter().all(is_closing_check)
-    });
+    let wrong =
+        results.find(|it| is_of_a_path && !blamed_paths(it).is_empty() && !findings(it).iter().all(is_closing_check));
     if let (Layer::Model(behaviour), Some(alone)) = (&mutant.layer, wrong) {
         let case = cases.iter().find(|it| it.id == alone.id).unwrap();
         for (name, defect) in LIVE_TABLES {
             let behaviour = beside(defect, behaviour);
             let result = runner::judge(|| runner::model(&behaviour), &[case]).remove(0);
             let are_its_paths = blamed_paths(&result).is_subset(&blamed_paths(alone));
-            assert!(
-                is_suspected(&result) && are_its_paths,
-                "{name}: {}",
-                summary(&result)
-            );
+            assert!(is_suspected(&result) && are_its_paths, "{name}: {}", summary(&result));
         }
     }
 }
@@ -100,9 +90,7 @@ pub fn assert_live_table_is_not_blamed(mutant: &Mutant, runs: &[CaseResult]) {
         return;
     }
     for result in runs {
-        let is_blamed = findings(result)
-            .iter()
-            .any(|it| it.blamed.is_live_table() && it.tier() == Some(Tier::Data));
+        let is_blamed = findings(result).iter().any(|it| it.blamed.is_live_table() && it.tier() == Some(Tier::Data));
         assert!(!is_blamed, "the live table is blamed: {}", summary(result));
     }
 }
@@ -120,25 +108,17 @@ pub fn judge(mutant: &Mutant, cases: &[&Case]) -> Vec<CaseResult> {
 
 pub fn is_judged(result: &CaseResult) -> bool {
     matches!(result.verdict, Verdict::Pass | Verdict::Fail)
-        && findings(result)
-            .iter()
-            .all(|it| it.tier().is_some() && it.blamed != Blamed::Unjudged)
+        && findings(result).iter().all(|it| it.tier().is_some() && it.blamed != Blamed::Unjudged)
 }
 
 pub fn summary(result: &CaseResult) -> String {
     let text = result.failure.as_ref().map(words::summary);
-    let text = text
-        .or(result.reason.clone().map(|it| it.text))
-        .unwrap_or_default();
+    let text = text.or(result.reason.clone().map(|it| it.text)).unwrap_or_default();
     format!("{} blames {:?}: {text}", result.id, blamed_paths(result))
 }
 
 fn assert_paths_are_right(result: &CaseResult) {
-    assert!(
-        is_judged(result) && blamed_paths(result).is_empty(),
-        "{}",
-        summary(result)
-    );
+    assert!(is_judged(result) && blamed_paths(result).is_empty(), "{}", summary(result));
     if let Some(findings) = &result.failure {
         assert_identity_is_in_the_data(findings);
     }
@@ -160,10 +140,7 @@ fn assert_identity_is_in_the_data(findings: &Findings) {
     }
     let read_back = Findings::from(&findings.into());
     let facts = |it: &Findings| {
-        let each = it
-            .counted()
-            .into_iter()
-            .map(|it| (it.tier(), it.blamed, it.shows_wrong_items()));
+        let each = it.counted().into_iter().map(|it| (it.tier(), it.blamed, it.shows_wrong_items()));
         (KnownDifferences::of(it), it.tier(), Vec::from_iter(each))
     };
     assert_eq!(facts(&reworded), facts(findings));
@@ -200,26 +177,16 @@ fn a_statement_is_judged_by_the_control() {
             if call.is("ExecuteStatement") {
                 let table = call.text("Statement").split('"').nth(1).unwrap();
                 let input = json!({ "TableName": table, "Item": { "pk": { "S": "a" } } });
-                return if is_stored {
-                    model.call("PutItem", input)
-                } else {
-                    Reply::ok(json!({}))
-                };
+                return if is_stored { model.call("PutItem", input) } else { Reply::ok(json!({})) };
             }
             let mut reply = model.forward(&call);
             if let Some(Value::Array(items)) = reply.body.get_mut("Items") {
-                items.retain(|it| {
-                    is_restored || !call.table_name().ends_with("-copy") || it["pk"]["S"] != "a"
-                });
+                items.retain(|it| is_restored || !call.table_name().ends_with("-copy") || it["pk"]["S"] != "a");
             }
             reply
         });
         let result = judge(&service, &[&case]).remove(0);
-        assert_eq!(
-            result.verdict == Verdict::Pass,
-            is_stored && is_restored,
-            "{result:#?}"
-        );
+        assert_eq!(result.verdict == Verdict::Pass, is_stored && is_restored, "{result:#?}");
         Vec::from_iter(findings(&result).iter().map(|it| it.blamed))
     };
     assert_eq!(blames(true, true), []);
@@ -228,59 +195,33 @@ fn a_statement_is_judged_by_the_control() {
 }
 
 fn an_empty_control_proves_nothing() {
-    let put =
-        json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": "a" } } } });
+    let put = json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": "a" } } } });
     let blind = mutant("", "").on("Scan").sets("/Items", json!([]));
     let result = judge(&blind, &[&restores(put.clone())]).remove(0);
-    assert!(
-        findings(&result)
-            .iter()
-            .any(|it| it.kind == Kind::NotCompared),
-        "{result:#?}"
-    );
+    assert!(findings(&result).iter().any(|it| it.kind == Kind::NotCompared), "{result:#?}");
     let right = runner::judge(|| runner::model(&unmodified()), &[&restores(put)]);
     assert_eq!(right[0].verdict, Verdict::Pass);
 }
 
 /// An export that ignores a member of its request holds just what the live table showed, and is wrong all the same.
 fn an_ignored_member_is_the_exports_fault(corpus: &Corpus) {
-    for (member, id) in [
-        ("FilterSpecification", "data-export/story-filter"),
-        ("ExportFormat", "data-export/ion-numbers"),
-    ] {
-        let ignores =
-            mutant("", "").handles(move |model, call| model.forward(&call.without(member)));
+    for (member, id) in
+        [("FilterSpecification", "data-export/story-filter"), ("ExportFormat", "data-export/ion-numbers")]
+    {
+        let ignores = mutant("", "").handles(move |model, call| model.forward(&call.without(member)));
         let result = judge(&ignores, &[case(corpus, id)]).remove(0);
-        assert_eq!(
-            blamed_paths(&result),
-            [RecoveryPath::Export].into(),
-            "{result:#?}"
-        );
-        assert!(
-            findings(&result)
-                .iter()
-                .all(|it| it.blamed != Blamed::LiveTable),
-            "{result:#?}"
-        );
+        assert_eq!(blamed_paths(&result), [RecoveryPath::Export].into(), "{result:#?}");
+        assert!(findings(&result).iter().all(|it| it.blamed != Blamed::LiveTable), "{result:#?}");
     }
 }
 
 /// An update inside an item that an import has lost is rightly rejected.
 fn a_write_to_a_lost_item_is_not_the_live_tables(corpus: &Corpus) {
     let case = case(corpus, "data-chain/story-imported");
-    let loses_documents = Layer::ImportSources(|text| {
-        text.split_inclusive('\n')
-            .filter(|it| !it.contains("nested/"))
-            .collect()
-    });
+    let loses_documents =
+        Layer::ImportSources(|text| text.split_inclusive('\n').filter(|it| !it.contains("nested/")).collect());
     let mut file = Expectations::default();
-    file.record(
-        &runner::run(&loses_documents, &[case]),
-        &corpus.cases,
-        &corpus.ids(),
-        "mutant",
-        "2026-01-01",
-    );
+    file.record(&runner::run(&loses_documents, &[case]), &corpus.cases, &corpus.ids(), "mutant", "2026-01-01");
     assert!(file.text().contains("UpdateItem"), "{:?}", file.differences);
     let table = paths::markdown(&[PathsRow::of_expectations(corpus, &file)]);
     let live_cell = table.lines().last().unwrap().split(" | ").nth(1).unwrap();
@@ -293,12 +234,7 @@ fn a_later_expiry_explains_no_loss(corpus: &Corpus) {
     let mut mutants = crate::recovery::mutants().into_iter();
     let mutant = mutants.find(|it| it.name == "pitr-restore-copies-live-table");
     let result = judge(&mutant.unwrap(), &[case]).remove(0);
-    assert_eq!(
-        blamed_paths(&result),
-        [RecoveryPath::PointInTime].into(),
-        "{}",
-        summary(&result)
-    );
+    assert_eq!(blamed_paths(&result), [RecoveryPath::PointInTime].into(), "{}", summary(&result));
 }
 
 /// A right export that is compared with a wrong read agrees with the live table, which is right too.
@@ -310,18 +246,11 @@ fn a_wrong_read_is_blamed_on_its_own_path(corpus: &Corpus) {
     });
     let restores_latest = mutant("", "")
         .on("RestoreTableToPointInTime")
-        .handles(|model, call| {
-            model.forward(
-                &call
-                    .without("RestoreDateTime")
-                    .with("UseLatestRestorableTime", true),
-            )
-        });
+        .handles(|model, call| model.forward(&call.without("RestoreDateTime").with("UseLatestRestorableTime", true)));
     let first_export_has_more = |objects: &mut Objects| {
         let is_full = |key: &str| key.ends_with(".gz") && !key.contains("AWSDynamoDB/data/");
         if let Some((_, file)) = objects.iter_mut().find(|it| is_full(it.0)) {
-            file.bytes
-                .extend(gzip(b"{\"Item\":{\"pk\":{\"S\":\"stray\"}}}\n"));
+            file.bytes.extend(gzip(b"{\"Item\":{\"pk\":{\"S\":\"stray\"}}}\n"));
         }
     };
     let adds_an_item = mutant("", "").edits_export_files(first_export_has_more);
@@ -329,11 +258,7 @@ fn a_wrong_read_is_blamed_on_its_own_path(corpus: &Corpus) {
     for (mutant, id, path) in [
         (&shortens_periods, applied, RecoveryPath::Incremental),
         (&adds_an_item, applied, RecoveryPath::Export),
-        (
-            &restores_latest,
-            "export-full/restore-and-export-agree",
-            RecoveryPath::PointInTime,
-        ),
+        (&restores_latest, "export-full/restore-and-export-agree", RecoveryPath::PointInTime),
     ] {
         let result = runner::run(&mutant.layer, &[case(corpus, id)]).remove(0);
         let blamed = BTreeSet::from_iter(findings(&result).iter().map(|it| it.blamed));
@@ -343,28 +268,16 @@ fn a_wrong_read_is_blamed_on_its_own_path(corpus: &Corpus) {
 
 fn a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus: &Corpus) {
     let lists_all = mutant("", "").ignores("TimeRangeLowerBound");
-    let result = judge(
-        &lists_all,
-        &[case(
-            corpus,
-            "data-system-backup/outlives-its-neighbours-text",
-        )],
-    )
-    .remove(0);
+    let result = judge(&lists_all, &[case(corpus, "data-system-backup/outlives-its-neighbours-text")]).remove(0);
     assert_eq!(result.verdict, Verdict::Fail);
     assert_paths_are_right(&result);
 }
 
 fn a_filter_is_applied_to_the_control(corpus: &Corpus) {
-    let cases =
-        ["data-export/story-filter", "data-incremental/story-filter"].map(|id| case(corpus, id));
+    let cases = ["data-export/story-filter", "data-incremental/story-filter"].map(|id| case(corpus, id));
     for operation in ["DeleteItem", "PutItem", "TransactWriteItems"] {
-        let drops = mutant("", "")
-            .on(operation)
-            .handles(|_, _| Reply::ok(json!({})));
-        judge(&drops, &cases)
-            .iter()
-            .for_each(|it| assert_eq!(blamed_paths(it), [].into(), "{it:#?}"));
+        let drops = mutant("", "").on(operation).handles(|_, _| Reply::ok(json!({})));
+        judge(&drops, &cases).iter().for_each(|it| assert_eq!(blamed_paths(it), [].into(), "{it:#?}"));
     }
 }
 
@@ -378,10 +291,8 @@ fn listed_items_blame_no_path(corpus: &Corpus, mutant: &Mutant) {
     let mut results = judge(mutant, &cases);
     results.retain(|it| {
         // Where nothing expires, a verdict on what happens afterwards would be wrong.
-        let can_be_told =
-            !(mutant.name == "ttl-never-deletes-items" && it.id.ends_with("/story-time-to-live"));
-        !blamed_paths(it).is_empty()
-            || (case(corpus, &it.id).kind().is_fixed() && is_judged(it) != can_be_told)
+        let can_be_told = !(mutant.name == "ttl-never-deletes-items" && it.id.ends_with("/story-time-to-live"));
+        !blamed_paths(it).is_empty() || (case(corpus, &it.id).kind().is_fixed() && is_judged(it) != can_be_told)
     });
     let lines = Vec::from_iter(results.iter().map(summary));
     assert!(lines.is_empty(), "{}", lines.join("\n"));
@@ -416,30 +327,18 @@ fn a_confused_arn_is_the_paths_fault(corpus: &Corpus) {
         { "items": "${case}-copy", "are": [item] }
     ]));
     for (mutant, case) in [
-        (
-            overwrites,
-            case(corpus, "data-backup/outlives-its-neighbours-text"),
-        ),
+        (overwrites, case(corpus, "data-backup/outlives-its-neighbours-text")),
         (lists_user_backups, &restores_system_backup),
     ] {
         let result = judge(&mutant, &[case]).remove(0);
-        let blames_live = findings(&result)
-            .iter()
-            .any(|it| it.blamed == Blamed::LiveTable);
-        assert!(
-            !blames_live && !blamed_paths(&result).is_empty(),
-            "{}",
-            summary(&result)
-        );
+        let blames_live = findings(&result).iter().any(|it| it.blamed == Blamed::LiveTable);
+        assert!(!blames_live && !blamed_paths(&result).is_empty(), "{}", summary(&result));
     }
 }
 
 /// A rejection is a wrong response of the live table, and neither a loss of data nor a gap in a path.
 fn a_rejection_stands_in_the_live_row_alone(corpus: &Corpus) {
-    let ids = [
-        "data-chain/overlapping-restores",
-        "data-chain/story-imported",
-    ];
+    let ids = ["data-chain/overlapping-restores", "data-chain/story-imported"];
     let part = corpus.part(|it| ids.contains(&it.id.as_str()));
     for operation in ["UpdateTable", "DeleteItem"] {
         let rejects = mutant("", "").on(operation).rejects("ValidationException");
@@ -447,53 +346,25 @@ fn a_rejection_stands_in_the_live_row_alone(corpus: &Corpus) {
         let mut file = Expectations::default();
         file.record(&runs, &part.cases, &part.ids(), "mutant", "2026-01-01");
         let table = paths::markdown(&[PathsRow::of_expectations(&part, &file)]);
-        assert!(
-            table.contains("| wrong responses |") && table.ends_with("| right data |\n"),
-            "{table}"
-        );
+        assert!(table.contains("| wrong responses |") && table.ends_with("| right data |\n"), "{table}");
     }
 }
 
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let mut trials = vec![
-        trial("control-has-rejections-in-its-own-row", || {
-            a_rejection_stands_in_the_live_row_alone(corpus)
-        }),
-        trial("control-excuses-no-confused-arn", || {
-            a_confused_arn_is_the_paths_fault(corpus)
-        }),
-        trial("control-precedes-an-expiry", || {
-            a_later_expiry_explains_no_loss(corpus)
-        }),
-        trial("control-is-filtered-like-its-export", || {
-            a_filter_is_applied_to_the_control(corpus)
-        }),
-        trial("control-is-not-blamed-for-a-wrong-read", || {
-            a_wrong_read_is_blamed_on_its_own_path(corpus)
-        }),
-        trial("control-blames-no-path-for-a-listing", || {
-            a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus)
-        }),
-        trial("control-blames-no-write-to-a-lost-item", || {
-            a_write_to_a_lost_item_is_not_the_live_tables(corpus)
-        }),
-        trial(
-            "control-judges-a-statement",
-            a_statement_is_judged_by_the_control,
-        ),
-        trial(
-            "control-that-is-empty-proves-nothing",
-            an_empty_control_proves_nothing,
-        ),
-        trial("control-excuses-no-ignored-member", || {
-            an_ignored_member_is_the_exports_fault(corpus)
-        }),
+        trial("control-has-rejections-in-its-own-row", || a_rejection_stands_in_the_live_row_alone(corpus)),
+        trial("control-excuses-no-confused-arn", || a_confused_arn_is_the_paths_fault(corpus)),
+        trial("control-precedes-an-expiry", || a_later_expiry_explains_no_loss(corpus)),
+        trial("control-is-filtered-like-its-export", || a_filter_is_applied_to_the_control(corpus)),
+        trial("control-is-not-blamed-for-a-wrong-read", || a_wrong_read_is_blamed_on_its_own_path(corpus)),
+        trial("control-blames-no-path-for-a-listing", || a_listing_that_ignores_its_time_makes_no_backup_wrong(corpus)),
+        trial("control-blames-no-write-to-a-lost-item", || a_write_to_a_lost_item_is_not_the_live_tables(corpus)),
+        trial("control-judges-a-statement", a_statement_is_judged_by_the_control),
+        trial("control-that-is-empty-proves-nothing", an_empty_control_proves_nothing),
+        trial("control-excuses-no-ignored-member", || an_ignored_member_is_the_exports_fault(corpus)),
     ];
     for (number, mutant) in habits().into_iter().chain(of_the_live_table()).enumerate() {
-        let (name, copy) = (
-            format!("control-{}-in-listed-items", mutant.name),
-            mutant.clone(),
-        );
+        let (name, copy) = (format!("control-{}-in-listed-items", mutant.name), mutant.clone());
         let listed = trial(name, move || listed_items_blame_no_path(corpus, &copy));
         // This one applies a write long after it has acknowledged it, so its history is wrong too.
         if mutant.name != "reads-lag-a-write-behind" {
@@ -502,9 +373,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         let mutant_name = mutant.name;
         for (position, id) in CASES.into_iter().enumerate() {
             let (name, mutant) = (format!("control-{}-in-{id}", mutant.name), mutant.clone());
-            let trial = trial(name, move || {
-                assert_paths_are_right(&judge(&mutant, &[case(corpus, id)])[0])
-            });
+            let trial = trial(name, move || assert_paths_are_right(&judge(&mutant, &[case(corpus, id)])[0]));
             // Only a lost write leaves a record without one of its images.
             let lacks_images = mutant_name == "batches-drop-a-write" && id.contains("incremental");
             let is_sampled = lacks_images || (number + position) % SAMPLE_STRIDE == 0;

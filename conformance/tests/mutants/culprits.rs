@@ -1,5 +1,5 @@
-//! Stories are tested as verdicts are: for each generated defect, the story names what the defect has touched. That is the wrong item
-//! with its write, or else the operation and its field.
+//! Stories are tested as verdicts are: for each generated defect, the story names what the defect has touched. That is
+//! the wrong item with its write, or else the operation and its field.
 //!
 //! A sample runs by default, and `-- --include-ignored culprit-` runs all. With `--nocapture`, each prints its story.
 
@@ -20,15 +20,8 @@ use crate::{control, trial};
 pub const SAMPLE_STRIDE: usize = 19;
 /// A story that is longer has not chosen its calls.
 const EVENTS_MAX: usize = 30;
-const WRITES: [&str; 7] = [
-    "PutItem",
-    "UpdateItem",
-    "DeleteItem",
-    "BatchWriteItem",
-    "TransactWriteItems",
-    "ExecuteStatement",
-    "PutObject",
-];
+const WRITES: [&str; 7] =
+    ["PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems", "ExecuteStatement", "PutObject"];
 
 /// A story as the terminal shows it.
 struct Printed(String);
@@ -36,9 +29,8 @@ struct Printed(String);
 impl Printed {
     /// The story of the first case of a promise that a generated mutant fails.
     fn of(mutant: &Generated) -> Self {
-        let mut runs = profile::sample([mutant.row])
-            .into_iter()
-            .flat_map(|id| profile::run(mutant, &[id], Clock::Movable));
+        let mut runs =
+            profile::sample([mutant.row]).into_iter().flat_map(|id| profile::run(mutant, &[id], Clock::Movable));
         let report = profile::report(&[runs.find(|run| run.failure.is_some()).unwrap()]);
         let outcome = Outcome::of(&report);
         let text = terminal::of_run(&report, Default::default(), &outcome, false, false, &CORPUS);
@@ -73,10 +65,7 @@ fn assert_names_damage(mutant: &Generated) {
         EXPORTS => "ExportTableToPointInTime",
         _ => RESTORE_FROM_BACKUP,
     };
-    assert!(
-        calls.iter().any(|call| call.contains(recovery)),
-        "no {recovery}"
-    );
+    assert!(calls.iter().any(|call| call.contains(recovery)), "no {recovery}");
     let has_write = |parts: [&str; 2]| {
         let mut writes = story.calls_of_item().into_iter();
         writes.any(|write| parts.iter().all(|part| write.contains(part)))
@@ -89,15 +78,11 @@ fn assert_names_damage(mutant: &Generated) {
             assert!(has_write([operation, "(fails with "]), "no such write");
         }
         Damage::ValueIsLost(_) | Damage::ValueIsChanged(_) => {
-            let (_, path) = sides
-                .split_once("in the attribute \"")
-                .expect("no attribute is named");
+            let (_, path) = sides.split_once("in the attribute \"").expect("no attribute is named");
             let attribute = path.split('"').next().unwrap();
             assert!(has_write(["Item", attribute]), "no write of {attribute}");
         }
-        Damage::IndexIsLost(kind)
-        | Damage::IndexHasAnotherProjection(kind)
-        | Damage::IndexHasAnotherSortKey(kind) => {
+        Damage::IndexIsLost(kind) | Damage::IndexHasAnotherProjection(kind) | Damage::IndexHasAnotherSortKey(kind) => {
             let reads_index = calls.last().unwrap().contains("IndexName=");
             assert!(sides.contains(kind) || reads_index, "no index is named");
         }
@@ -108,56 +93,29 @@ fn assert_names_damage(mutant: &Generated) {
 fn writes(event: &Event, key: &Value) -> bool {
     let partition_key = key.get("pk").unwrap_or(&key["id"]);
     // A file has the key in its own notation, in which only letters and digits are sure to be the same.
-    let text = partition_key
-        .as_object()
-        .unwrap()
-        .values()
-        .next()
-        .unwrap()
-        .text("");
-    let plain_start = text
-        .split(|it: char| !it.is_ascii_alphanumeric())
-        .next()
-        .unwrap();
-    let is_in_file = event.operation == "PutObject"
-        && event.details.contains(": ")
-        && event.details.contains(plain_start);
-    is_in_file
-        || (WRITES.contains(&event.operation.as_str())
-            && event.details.contains(&plain::value(partition_key)))
+    let text = partition_key.as_object().unwrap().values().next().unwrap().text("");
+    let plain_start = text.split(|it: char| !it.is_ascii_alphanumeric()).next().unwrap();
+    let is_in_file =
+        event.operation == "PutObject" && event.details.contains(": ") && event.details.contains(plain_start);
+    is_in_file || (WRITES.contains(&event.operation.as_str()) && event.details.contains(&plain::value(partition_key)))
 }
 
-/// Asserts that the story of a case's first wrong items has the `recovery` that has returned them, and a write of its example.
+/// Asserts that the story of a case's first wrong items has the `recovery` that has returned them, and a write of its
+/// example.
 pub fn assert_shows_wrong_item(result: &CaseResult, recovery: Option<&str>) {
     let findings = control::findings(result);
-    let finding = findings
-        .into_iter()
-        .find(|it| it.shows_wrong_items())
-        .unwrap();
+    let finding = findings.into_iter().find(|it| it.shows_wrong_items()).unwrap();
     let story = story::of(finding);
     println!("{}", story.text(None));
     assert!(story.events.len() <= EVENTS_MAX);
     if let Some(recovery) = recovery {
-        assert!(
-            story.events.iter().any(|it| it.operation == recovery),
-            "no {recovery}"
-        );
+        assert!(story.events.iter().any(|it| it.operation == recovery), "no {recovery}");
     }
     let item = &finding.items[0];
     // The order of a read is about no one item, and nobody may have written an extra one.
-    let is_extra = matches!(
-        finding.kind,
-        Kind::Generated {
-            mismatch: Mismatch::Extra,
-            ..
-        }
-    );
+    let is_extra = matches!(finding.kind, Kind::Generated { mismatch: Mismatch::Extra, .. });
     if item.key.is_object() && !is_extra {
-        assert!(
-            story.events.iter().any(|it| writes(it, &item.key)),
-            "no write of {}",
-            item.key
-        );
+        assert!(story.events.iter().any(|it| writes(it, &item.key)), "no write of {}", item.key);
     }
 }
 
@@ -178,9 +136,7 @@ fn a_rejected_batch_shows_the_item_that_is_refused(corpus: &Corpus) {
         .on("BatchWriteItem PutItem")
         .when(|model, call| {
             if model.recall("refused").is_null() {
-                let writes = call.body["RequestItems"]
-                    .as_object()
-                    .and_then(|it| it.values().next());
+                let writes = call.body["RequestItems"].as_object().and_then(|it| it.values().next());
                 let item = writes.map(|it| it[7]["PutRequest"]["Item"].clone());
                 model.remember("refused", item.unwrap_or_default());
             }
@@ -196,15 +152,9 @@ fn a_rejected_batch_shows_the_item_that_is_refused(corpus: &Corpus) {
 }
 
 fn a_restore_that_is_rejected_is_the_title_of_its_missing_table(corpus: &Corpus) {
-    let mutant = mutant("rejects-restores", "")
-        .on(RESTORE_TO_TIME)
-        .rejects("ValidationException");
+    let mutant = mutant("rejects-restores", "").on(RESTORE_TO_TIME).rejects("ValidationException");
     for name in ["put", "transaction", "version"] {
-        let story = first_story(
-            corpus,
-            &mutant,
-            &format!("pitr-restore/never-a-later-{name}"),
-        );
+        let story = first_story(corpus, &mutant, &format!("pitr-restore/never-a-later-{name}"));
         assert!(story.starts_with("RestoreTableToPointInTime fails with ValidationException\n"));
         // These cases poll a table that is named after the error, which must not show.
         assert!(!story.contains("DescribeTable") && !story.contains("ResourceNotFound"));
@@ -221,20 +171,12 @@ fn a_full_export_in_place_of_an_incremental_one_shows_its_line(corpus: &Corpus) 
 }
 
 fn a_deleted_backup_in_a_listing_is_named(corpus: &Corpus) {
-    let mutant = mutant("deletes-no-backup", "")
-        .on("DeleteBackup")
-        .handles(|model, call| {
-            let mut reply = model.forward(&Call::of("DescribeBackup", &call.body));
-            reply
-                .body
-                .put("/BackupDescription/BackupDetails/BackupStatus", "DELETED");
-            reply
-        });
-    let story = first_story(
-        corpus,
-        &mutant,
-        "backup-delete/list-drops-the-deleted-backup",
-    );
+    let mutant = mutant("deletes-no-backup", "").on("DeleteBackup").handles(|model, call| {
+        let mut reply = model.forward(&Call::of("DescribeBackup", &call.body));
+        reply.body.put("/BackupDescription/BackupDetails/BackupStatus", "DELETED");
+        reply
+    });
+    let story = first_story(corpus, &mutant, "backup-delete/list-drops-the-deleted-backup");
     assert!(story.starts_with("ListBackups lists a deleted backup\n"));
 }
 
@@ -250,55 +192,27 @@ fn a_call_in_another_region_says_so(corpus: &Corpus) {
 fn every_wrong_item_of_a_finding_can_be_the_example(corpus: &Corpus) {
     let mutant = mutant("restores-the-present", "")
         .on(RESTORE_TO_TIME)
-        .handles(|model, call| {
-            model.forward(
-                &call
-                    .without("RestoreDateTime")
-                    .with("UseLatestRestorableTime", true),
-            )
-        });
+        .handles(|model, call| model.forward(&call.without("RestoreDateTime").with("UseLatestRestorableTime", true)));
     let findings = findings(corpus, &mutant, "data-pitr/each-instant-numbers");
     let finding = findings.iter().find(|it| it.items.len() > 1).unwrap();
     for item in &finding.items {
-        let example = Finding {
-            wanted: item.wanted.clone(),
-            got: item.got.clone(),
-            ..finding.clone()
-        };
+        let example = Finding { wanted: item.wanted.clone(), got: item.got.clone(), ..finding.clone() };
         let events = story::events(&example);
-        assert!(
-            events.iter().any(|it| writes(it, &item.key)),
-            "{}: {events:#?}",
-            item.key
-        );
+        assert!(events.iter().any(|it| writes(it, &item.key)), "{}: {events:#?}", item.key);
     }
 }
 
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     let mut trials = vec![
-        trial("culprit-of-a-batch", || {
-            a_rejected_batch_shows_the_item_that_is_refused(corpus)
-        }),
-        trial("culprit-of-a-missing-table", || {
-            a_restore_that_is_rejected_is_the_title_of_its_missing_table(corpus)
-        }),
-        trial("culprit-of-a-missing-record", || {
-            a_full_export_in_place_of_an_incremental_one_shows_its_line(corpus)
-        }),
-        trial("culprit-of-a-listing", || {
-            a_deleted_backup_in_a_listing_is_named(corpus)
-        }),
-        trial("culprit-of-another-region", || {
-            a_call_in_another_region_says_so(corpus)
-        }),
-        trial("culprit-of-any-example", || {
-            every_wrong_item_of_a_finding_can_be_the_example(corpus)
-        }),
+        trial("culprit-of-a-batch", || a_rejected_batch_shows_the_item_that_is_refused(corpus)),
+        trial("culprit-of-a-missing-table", || a_restore_that_is_rejected_is_the_title_of_its_missing_table(corpus)),
+        trial("culprit-of-a-missing-record", || a_full_export_in_place_of_an_incremental_one_shows_its_line(corpus)),
+        trial("culprit-of-a-listing", || a_deleted_backup_in_a_listing_is_named(corpus)),
+        trial("culprit-of-another-region", || a_call_in_another_region_says_so(corpus)),
+        trial("culprit-of-any-example", || every_wrong_item_of_a_finding_can_be_the_example(corpus)),
     ];
     for (number, mutant) in generated::all().into_iter().enumerate() {
-        let trial = trial(format!("culprit-generated-{}", mutant.name), move || {
-            assert_names_damage(&mutant)
-        });
+        let trial = trial(format!("culprit-generated-{}", mutant.name), move || assert_names_damage(&mutant));
         trials.push(trial.with_ignored_flag(number % SAMPLE_STRIDE != 0));
     }
     trials

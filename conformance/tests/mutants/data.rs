@@ -39,8 +39,8 @@ const CASES_OF_MECHANISMS: [(&str, &str); 10] = [
     ("import-csv", "data-import/csv"),
 ];
 
-/// Each way in which the source table can have been created, and the cases that cover recovery from such a table: how their
-/// names go on, and the dataset of the one that needs a clock.
+/// Each way in which the source table can have been created, and the cases that cover recovery from such a table: how
+/// their names go on, and the dataset of the one that needs a clock.
 const CASES_OF_ORIGINS: [(&str, &str, &str); 5] = [
     ("backup", "after-a-backup", "bytes"),
     ("system-backup", "after-a-system-backup", "numbers"),
@@ -59,11 +59,9 @@ struct DataMutant {
 /// The case that has to catch a mutant.
 #[derive(Clone)]
 enum Catcher {
-    /// One of the smoke profile, whose id contains `id_part`. It belongs to `group`, whose column of the table of paths it decides.
-    Smoke {
-        group: &'static str,
-        id_part: &'static str,
-    },
+    /// One of the smoke profile, whose id contains `id_part`. It belongs to `group`, whose column of the table of paths
+    /// it decides.
+    Smoke { group: &'static str, id_part: &'static str },
     /// The case with this id.
     Case(String),
 }
@@ -82,11 +80,7 @@ impl DataMutant {
 
     fn target(&self) -> Arc<dyn Target> {
         let damage = &self.damage;
-        Arc::new(damaged_model(
-            damage.mechanism,
-            damage.source_origin,
-            damage.defect,
-        ))
+        Arc::new(damaged_model(damage.mechanism, damage.source_origin, damage.defect))
     }
 
     fn run(&self, case: &Case) -> CaseResult {
@@ -108,9 +102,7 @@ impl DataMutant {
             run: Box::new(move |case| same.run(case)),
             name: self.name(),
             may_catch: Box::new(move |case| {
-                case.capability() == group
-                    && case.id.contains(id_part)
-                    && case.source.to_string().contains(format)
+                case.capability() == group && case.id.contains(id_part) && case.source.to_string().contains(format)
             }),
             catches: Box::new(move |case| shows_wrong_copy(&self.run(case))),
         })
@@ -122,16 +114,11 @@ fn shows_wrong_copy(run: &CaseResult) -> bool {
     run.failure
         .as_ref()
         .map(Failure::from)
-        .is_some_and(|failure| {
-            !failure.step.contains("${t}") && failure.differences[0].at.starts_with("/Items/")
-        })
+        .is_some_and(|failure| !failure.step.contains("${t}") && failure.differences[0].at.starts_with("/Items/"))
 }
 
 fn mutants() -> Vec<DataMutant> {
-    let mutants = Damage::all().into_iter().map(|damage| DataMutant {
-        catcher: catcher_of(&damage),
-        damage,
-    });
+    let mutants = Damage::all().into_iter().map(|damage| DataMutant { catcher: catcher_of(&damage), damage });
     mutants.collect()
 }
 
@@ -169,12 +156,11 @@ pub fn catchers(smoke: &SmokeProfile) -> Vec<(String, String)> {
 
 /// The mutants that the smoke profile has to catch.
 pub fn smoke_goals() -> impl Iterator<Item = Goal> {
-    mutants()
-        .into_iter()
-        .filter_map(DataMutant::into_smoke_goal)
+    mutants().into_iter().filter_map(DataMutant::into_smoke_goal)
 }
 
-/// For each mutant, the test that its story shows the wrong item, the write of that item, and the call that has recovered it.
+/// For each mutant, the test that its story shows the wrong item, the write of that item, and the call that has
+/// recovered it.
 fn trials_of_stories(cases: &'static [Case], smoke: &'static SmokeProfile) -> Vec<Trial> {
     let mut trials = Vec::new();
     for (number, mutant) in mutants().into_iter().enumerate() {
@@ -197,19 +183,13 @@ fn trials_of_stories(cases: &'static [Case], smoke: &'static SmokeProfile) -> Ve
 
 /// The test of each mutant, and tests that a mere change of encoding passes.
 ///
-/// The case that catches a defect has to be one that `--profile quick` runs on a real clock. Only incremental exports are exempt,
-/// since their period lasts at least a quarter of an hour. It also has to turn `stored_gate` red.
-pub fn trials(
-    cases: &'static [Case],
-    smoke: &'static SmokeProfile,
-    stored_gate: &'static Criteria,
-) -> Vec<Trial> {
+/// The case that catches a defect has to be one that `--profile quick` runs on a real clock. Only incremental exports
+/// are exempt, since their period lasts at least a quarter of an hour. It also has to turn `stored_gate` red.
+pub fn trials(cases: &'static [Case], smoke: &'static SmokeProfile, stored_gate: &'static Criteria) -> Vec<Trial> {
     let mut trials = drill::trials();
     trials.extend(situations::trials(cases));
     // A defect of writes is on every table, and so is the live table's.
-    let of_paths = mutants()
-        .into_iter()
-        .filter(|it| !matches!(it.damage.defect, Defect::Write(_)));
+    let of_paths = mutants().into_iter().filter(|it| !matches!(it.damage.defect, Defect::Write(_)));
     for (number, mutant) in of_paths.enumerate() {
         let mutant: &'static DataMutant = Box::leak(Box::new(mutant));
         for (position, (live_name, defect)) in LIVE_TABLES.into_iter().enumerate() {
@@ -220,19 +200,12 @@ pub fn trials(
                 let of_path = damaging(damage.mechanism, damage.source_origin, damage.defect);
                 let both = [of_path.clone(), beside(defect, &unmodified())];
                 let layer = Layer::Model(of_path);
-                let target =
-                    || Arc::new(Mutation::new(Mutated::stacked(&both)).in_process(&layer)) as _;
+                let target = || Arc::new(Mutation::new(Mutated::stacked(&both)).in_process(&layer)) as _;
                 let result = runner::judge(target, &[case]).remove(0);
-                assert!(
-                    control::is_suspected(&result),
-                    "{}",
-                    control::summary(&result)
-                );
+                assert!(control::is_suspected(&result), "{}", control::summary(&result));
             });
             let stride = control::SAMPLE_STRIDE * LIVE_TABLES.len();
-            trials.push(
-                trial.with_ignored_flag(number % stride != position * control::SAMPLE_STRIDE),
-            );
+            trials.push(trial.with_ignored_flag(number % stride != position * control::SAMPLE_STRIDE));
         }
     }
     trials.extend(trials_of_stories(cases, smoke));
@@ -254,15 +227,12 @@ pub fn trials(
         }));
     }
     trials.extend(CASES_OF_MECHANISMS.map(|(mechanism, id_prefix)| {
-        trial(
-            format!("data-other-spelling-passes-on-{mechanism}"),
-            move || {
-                let model = damaged_model(mechanism, None, defects::EQUIVALENT_ENCODING);
-                let case = case_by_id(cases, &format!("{id_prefix}-numbers"));
-                let run = runner::run_on(Arc::new(model), case);
-                assert_eq!(run.verdict, Verdict::Pass, "{run:#?}");
-            },
-        )
+        trial(format!("data-other-spelling-passes-on-{mechanism}"), move || {
+            let model = damaged_model(mechanism, None, defects::EQUIVALENT_ENCODING);
+            let case = case_by_id(cases, &format!("{id_prefix}-numbers"));
+            let run = runner::run_on(Arc::new(model), case);
+            assert_eq!(run.verdict, Verdict::Pass, "{run:#?}");
+        })
     }));
     trials
 }

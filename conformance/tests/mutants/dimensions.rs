@@ -38,8 +38,7 @@ fn slips_of_the_log() -> Vec<Slip> {
         let name = model.recall("tables").list("").remove(0);
         let table = model.describe_table(name);
         let is_resized = table["ProvisionedThroughput"]["ReadCapacityUnits"] == 100;
-        (!(is_write(&call) && is_resized && table["GlobalSecondaryIndexes"].is_null()))
-            .then_some(call)
+        (!(is_write(&call) && is_resized && table["GlobalSecondaryIndexes"].is_null())).then_some(call)
     });
     let restarts = mutant("log-starts-again-at-a-new-period", "").tells_history(|model, call| {
         if call.body["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"].is_number() {
@@ -62,8 +61,7 @@ fn slips_of_the_log() -> Vec<Slip> {
             let tables = body.get_mut("RequestItems").and_then(Value::as_object_mut);
             for requests in tables.into_iter().flat_map(|it| it.values_mut()) {
                 let requests = requests.as_array_mut().unwrap();
-                requests
-                    .truncate(requests.len() - usize::from(count.is_multiple_of(40) && count > 50));
+                requests.truncate(requests.len() - usize::from(count.is_multiple_of(40) && count > 50));
             }
         }))
     });
@@ -74,57 +72,31 @@ fn slips_of_the_log() -> Vec<Slip> {
             PointInTime,
             "have a partition key that differs from another one only by a space at its end",
         ),
-        (
-            keeps_attributes,
-            "data-incremental/story-keys",
-            Incremental,
-            "with a REMOVE of every attribute",
-        ),
-        (
-            ends_at_update,
-            "data-pitr/story-changes",
-            PointInTime,
-            "after an index was added",
-        ),
-        (
-            ends_at_capacity,
-            "data-pitr/story-changes",
-            PointInTime,
-            "capacity",
-        ),
+        (keeps_attributes, "data-incremental/story-keys", Incremental, "with a REMOVE of every attribute"),
+        (ends_at_update, "data-pitr/story-changes", PointInTime, "after an index was added"),
+        (ends_at_capacity, "data-pitr/story-changes", PointInTime, "capacity"),
         (
             restarts,
             "data-pitr/story-changes",
             PointInTime,
             "the service rejects the restore to an instant of 6 days ago",
         ),
-        (
-            starts_late,
-            "data-pitr/story-hurried",
-            PointInTime,
-            "while recovery was on",
-        ),
-        (
-            skips,
-            "data-pitr/shared-table-many",
-            PointInTime,
-            "one in every 1000 of the writes",
-        ),
+        (starts_late, "data-pitr/story-hurried", PointInTime, "while recovery was on"),
+        (skips, "data-pitr/shared-table-many", PointInTime, "one in every 1000 of the writes"),
     ]
 }
 
 fn other_slips() -> Vec<Slip> {
-    let dies_with_table =
-        mutant("running-backup-dies-with-its-table", "").handles(|model, call| {
-            let is_running = |it: &Value| it["BackupStatus"] == "CREATING";
-            if call.is("DeleteTable") && model.backups(call.table_name()).iter().any(is_running) {
-                model.remember("is lost", true);
-            }
-            match call.is(RESTORE_FROM_BACKUP) && model.recall("is lost") == true {
-                true => Reply::error("BackupNotFoundException", "Backup not found"),
-                false => model.forward(&call),
-            }
-        });
+    let dies_with_table = mutant("running-backup-dies-with-its-table", "").handles(|model, call| {
+        let is_running = |it: &Value| it["BackupStatus"] == "CREATING";
+        if call.is("DeleteTable") && model.backups(call.table_name()).iter().any(is_running) {
+            model.remember("is lost", true);
+        }
+        match call.is(RESTORE_FROM_BACKUP) && model.recall("is lost") == true {
+            true => Reply::error("BackupNotFoundException", "Backup not found"),
+            false => model.forward(&call),
+        }
+    });
     let keeps_name = mutant("name-of-a-deleted-table-stays-taken", "").handles(|model, call| {
         if call.is("DeleteTable") {
             model.remember(call.table_name(), true);
@@ -140,38 +112,16 @@ fn other_slips() -> Vec<Slip> {
         }
     });
     vec![
-        (
-            dies_with_table,
-            "data-backup/story-hurried",
-            Backup,
-            "right after the request",
-        ),
-        (
-            keeps_name,
-            "data-backup/story-restored",
-            Backup,
-            "under its own name",
-        ),
-        (
-            starts_late,
-            "data-incremental/story-hurried",
-            Incremental,
-            "adjoining",
-        ),
+        (dies_with_table, "data-backup/story-hurried", Backup, "right after the request"),
+        (keeps_name, "data-backup/story-restored", Backup, "under its own name"),
+        (starts_late, "data-incremental/story-hurried", Incremental, "adjoining"),
     ]
 }
 
 pub fn screen(corpus: &Corpus, mutant: &Mutant, ids: &[&str]) -> String {
     let cases = Vec::from_iter(ids.iter().map(|id| control::case(corpus, id)));
     let report = evidence::report(corpus, &control::judge(mutant, &cases));
-    terminal::of_run(
-        &report,
-        Default::default(),
-        &Outcome::of(&report),
-        false,
-        false,
-        corpus,
-    )
+    terminal::of_run(&report, Default::default(), &Outcome::of(&report), false, false, corpus)
 }
 
 fn a_cell_names_what_was_not_judged(corpus: &Corpus) {
@@ -190,9 +140,7 @@ fn a_cell_names_what_was_not_judged(corpus: &Corpus) {
 fn a_later_path_of_a_shared_table_does_not_unsettle_an_earlier_one(corpus: &Corpus) {
     let ids = ["data-backup/story-short", "data-pitr/shared-table-bytes"];
     let part = corpus.part(|it| ids.contains(&it.id.as_str()));
-    let rejects = mutant("", "")
-        .on("ListBackups")
-        .rejects("TableNotFoundException");
+    let rejects = mutant("", "").on("ListBackups").rejects("TableNotFoundException");
     let text = screen(&part, &rejects, &ids);
     assert!(text.contains("  backup              right data"), "{text}");
 }
@@ -200,16 +148,12 @@ fn a_later_path_of_a_shared_table_does_not_unsettle_an_earlier_one(corpus: &Corp
 /// A restore to the wrong time leads, although more cases have imports that fail, in two ways.
 fn each_bad_row_gets_its_example_first(corpus: &Corpus) {
     let service = mutant("", "").handles(|model, call| match call.operation() {
-        "ImportTable" if call.text("InputFormat") == "CSV" => {
-            Reply::error("ValidationException", "m")
-        }
+        "ImportTable" if call.text("InputFormat") == "CSV" => Reply::error("ValidationException", "m"),
         "ImportTable" => Reply::error("ResourceInUseException", "m"),
         "ListBackups" => Reply::ok(json!({ "BackupSummaries": [] })),
-        _ if call.has("RestoreDateTime") => model.forward(
-            &call
-                .without("RestoreDateTime")
-                .with("UseLatestRestorableTime", true),
-        ),
+        _ if call.has("RestoreDateTime") => {
+            model.forward(&call.without("RestoreDateTime").with("UseLatestRestorableTime", true))
+        }
         _ => model.forward(&call),
     });
     let ids = [
@@ -221,9 +165,7 @@ fn each_bad_row_gets_its_example_first(corpus: &Corpus) {
         "data-system-backup/story-short",
     ];
     let text = screen(corpus, &service, &ids);
-    let examples = text
-        .lines()
-        .filter_map(|it| it.strip_prefix("FAIL  ")?.split(':').next());
+    let examples = text.lines().filter_map(|it| it.strip_prefix("FAIL  ")?.split(':').next());
     let expected = [ids[4], ids[5], ids[2], ids[0]];
     assert_eq!(Vec::from_iter(examples), expected, "{text}");
 }
@@ -235,27 +177,18 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             let result = control::judge(&mutant, &[control::case(corpus, id)]).remove(0);
             let summary = control::summary(&result);
             assert_eq!(control::blamed_paths(&result), [path].into(), "{summary}");
-            let whys = control::findings(&result)
-                .into_iter()
-                .filter(|it| words::names_cause(it))
-                .filter_map(words::insight);
+            let whys =
+                control::findings(&result).into_iter().filter(|it| words::names_cause(it)).filter_map(words::insight);
             let whys = Vec::from_iter(whys);
-            assert!(
-                whys.first().is_some_and(|it| it.contains(why)),
-                "{whys:?}: {summary}"
-            );
+            assert!(whys.first().is_some_and(|it| it.contains(why)), "{whys:?}: {summary}");
         })
     });
     let of_reports = [
         trial("story-is-not-unsettled-by-a-shared-table", || {
             a_later_path_of_a_shared_table_does_not_unsettle_an_earlier_one(corpus)
         }),
-        trial("story-cell-names-what-was-not-judged", || {
-            a_cell_names_what_was_not_judged(corpus)
-        }),
-        trial("story-of-each-bad-row-comes-first", || {
-            each_bad_row_gets_its_example_first(corpus)
-        }),
+        trial("story-cell-names-what-was-not-judged", || a_cell_names_what_was_not_judged(corpus)),
+        trial("story-of-each-bad-row-comes-first", || each_bad_row_gets_its_example_first(corpus)),
     ];
     trials.chain(of_reports).collect()
 }

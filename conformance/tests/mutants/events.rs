@@ -1,5 +1,5 @@
-//! For each event of the stories about survival, a slip that strikes at that event and at none before it. The first wrong
-//! comparison has to name the event, and the path that has lost the items.
+//! For each event of the stories about survival, a slip that strikes at that event and at none before it. The first
+//! wrong comparison has to name the event, and the path that has lost the items.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,9 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use libtest_mimic::Trial;
 use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::RecoveryPath::{
-    self, Backup, Export, Import, Incremental, PointInTime, SystemBackup,
-};
+use lookback_cases::finding::RecoveryPath::{self, Backup, Export, Import, Incremental, PointInTime, SystemBackup};
 use lookback_cases::program::Action;
 use lookback_cases::run::{CaseResult, Verdict};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
@@ -41,9 +39,7 @@ enum Harm {
 fn deleted_backup(model: &mut Model, call: &Call) -> Option<(usize, usize)> {
     let table = call.backup_arn().split('/').nth(1)?;
     let backups = call.is("DeleteBackup").then(|| model.backups(table))?;
-    let position = backups
-        .iter()
-        .position(|it| it["BackupArn"] == call.backup_arn());
+    let position = backups.iter().position(|it| it["BackupArn"] == call.backup_arn());
     Some((position?, backups.len()))
 }
 
@@ -52,8 +48,7 @@ fn deletes_middle_backup(model: &mut Model, call: &Call) -> bool {
 }
 
 fn merges_twice(model: &mut Model, call: &Call) -> bool {
-    deletes_middle_backup(model, call)
-        && model.remember_first("merged", json!(call.backup_arn())) != call.backup_arn()
+    deletes_middle_backup(model, call) && model.remember_first("merged", json!(call.backup_arn())) != call.backup_arn()
 }
 
 fn deletes_latest_backup(model: &mut Model, call: &Call) -> bool {
@@ -170,10 +165,7 @@ const SLIPS: [(&str, &str, Trigger, Harm, RecoveryPath); 45] = [
 
 fn path_of(model: &mut Model, call: &Call) -> Option<RecoveryPath> {
     Some(match call.operation() {
-        RESTORE_FROM_BACKUP => match model
-            .describe_backup(call.backup_arn())
-            .text("/BackupDetails/BackupType")
-        {
+        RESTORE_FROM_BACKUP => match model.describe_backup(call.backup_arn()).text("/BackupDetails/BackupType") {
             "SYSTEM" => SystemBackup,
             _ => Backup,
         },
@@ -208,21 +200,17 @@ fn slip(trigger: Trigger, harm: Harm, path: RecoveryPath) -> Mutant {
 /// Asserts that only `path` is blamed, and that the note of the first wrong comparison ends with `event`.
 fn assert_first_loss(corpus: &Corpus, result: &CaseResult, event: &str, path: RecoveryPath) {
     assert_eq!(blamed_paths(result), [path].into(), "{}", summary(result));
-    let wrong = findings(result)
-        .into_iter()
-        .filter(|it| it.shows_wrong_items());
+    let wrong = findings(result).into_iter().filter(|it| it.shows_wrong_items());
     let mut steps = Vec::from_iter(wrong.map(|it| {
         assert!(!it.blamed.is_live_table(), "{}", summary(result));
         it.step.index.unwrap()
     }));
     steps.sort_unstable();
-    let mut notes = steps
-        .iter()
-        .filter_map(|it| match &case(corpus, &result.id).steps[*it] {
-            Action::Items(step) => step.note.as_deref(),
-            Action::Export(step) => step.note.as_deref(),
-            _ => None,
-        });
+    let mut notes = steps.iter().filter_map(|it| match &case(corpus, &result.id).steps[*it] {
+        Action::Items(step) => step.note.as_deref(),
+        Action::Export(step) => step.note.as_deref(),
+        _ => None,
+    });
     let note = notes.next().unwrap();
     assert!(note.ends_with(event), "{note}");
 }
@@ -247,56 +235,31 @@ impl Hooks for Slow {
 fn beside_slow(corpus: &Corpus, id: &str, operations: &'static str, loses: bool) -> CaseResult {
     let is_busy = Arc::new(AtomicBool::new(false));
     let hooks = Arc::new(Slow(operations, is_busy.clone()));
-    let forgets = mutant("", "")
-        .tells_history(move |_, call| (!is_busy.load(Ordering::Relaxed)).then_some(call));
+    let forgets = mutant("", "").tells_history(move |_, call| (!is_busy.load(Ordering::Relaxed)).then_some(call));
     let behaviour = match forgets.layer {
         Layer::Model(behaviour) if loses => behaviour,
         _ => crate::model::unmodified(),
     };
-    let target = || {
-        Arc::new(ModifiedTarget::with_hooks(
-            runner::model(&behaviour),
-            hooks.clone(),
-        )) as _
-    };
+    let target = || Arc::new(ModifiedTarget::with_hooks(runner::model(&behaviour), hooks.clone())) as _;
     runner::judge(target, &[case(corpus, id)]).remove(0)
 }
 
 fn a_second_client_meets_each_request(corpus: &Corpus) {
     for (path, operation, event) in [
-        (
-            PointInTime,
-            "UpdateContinuousBackups",
-            "in the midst of writes",
-        ),
+        (PointInTime, "UpdateContinuousBackups", "in the midst of writes"),
         (PointInTime, RESTORE_TO_TIME, "between two writes"),
         (Export, EXPORT, "of another client"),
-        (
-            Incremental,
-            "UpdateContinuousBackups",
-            "beside the enabling",
-        ),
+        (Incremental, "UpdateContinuousBackups", "beside the enabling"),
     ] {
         let id = format!("{}/story-overlap", path.group());
-        assert_first_loss(
-            corpus,
-            &beside_slow(corpus, &id, operation, true),
-            event,
-            path,
-        );
+        assert_first_loss(corpus, &beside_slow(corpus, &id, operation, true), event, path);
     }
 }
 
 fn a_slow_service_passes_beside_a_second_client(corpus: &Corpus) {
-    let operations =
-        "UpdateContinuousBackups CreateBackup RestoreTableToPointInTime ExportTableToPointInTime";
+    let operations = "UpdateContinuousBackups CreateBackup RestoreTableToPointInTime ExportTableToPointInTime";
     for path in [Backup, SystemBackup, PointInTime, Export, Incremental] {
-        let result = beside_slow(
-            corpus,
-            &format!("{}/story-overlap", path.group()),
-            operations,
-            false,
-        );
+        let result = beside_slow(corpus, &format!("{}/story-overlap", path.group()), operations, false);
         assert_eq!(result.verdict, Verdict::Pass, "{}", summary(&result));
     }
 }
@@ -314,7 +277,8 @@ impl Hooks for Overtaken {
     }
 }
 
-/// A service that always exports the present has one verdict, whichever client wins. Otherwise its gate turns red by chance.
+/// A service that always exports the present has one verdict, whichever client wins. Otherwise its gate turns red by
+/// chance.
 fn no_race_decides_a_verdict(corpus: &Corpus) {
     let service = mutant("", "").on(EXPORT).handles(|model, call| {
         let call = call.without("ExportTime").edited(|it| {
@@ -324,20 +288,14 @@ fn no_race_decides_a_verdict(corpus: &Corpus) {
         });
         model.forward_after(600.0, &call)
     });
-    let Layer::Model(behaviour) = &service.layer else {
-        unreachable!()
-    };
+    let Layer::Model(behaviour) = &service.layer else { unreachable!() };
     let overtaken = || {
         let hooks = Arc::new(Overtaken);
         Arc::new(ModifiedTarget::with_hooks(runner::model(behaviour), hooks)) as _
     };
     let verdicts = |runs: Vec<CaseResult>| Vec::from_iter(runs.iter().map(|it| it.verdict));
-    let stories =
-        [Export, Incremental].map(|it| case(corpus, &format!("{}/story-overlap", it.group())));
-    assert_eq!(
-        verdicts(runner::judge(overtaken, &stories)),
-        verdicts(judge(&service, &stories))
-    );
+    let stories = [Export, Incremental].map(|it| case(corpus, &format!("{}/story-overlap", it.group())));
+    assert_eq!(verdicts(runner::judge(overtaken, &stories)), verdicts(judge(&service, &stories)));
 }
 
 /// The same stale entry is the path's fault in a copy alone, and the live table's if every table has it.
@@ -345,10 +303,8 @@ fn a_copy_has_to_agree_with_itself(corpus: &Corpus) {
     let has_ghost = |is_in_every_table: bool| {
         mutant("", "").on("Scan").handles(move |model, call| {
             let mut reply = model.forward(&call);
-            if call.has("IndexName") && (is_in_every_table || !call.table_name().contains("-live-"))
-            {
-                let ghost =
-                    json!({ "pk": { "S": "twice/ghost" }, "sk": { "N": "1" }, "v": { "N": "0" } });
+            if call.has("IndexName") && (is_in_every_table || !call.table_name().contains("-live-")) {
+                let ghost = json!({ "pk": { "S": "twice/ghost" }, "sk": { "N": "1" }, "v": { "N": "0" } });
                 reply.body["Items"].as_array_mut().unwrap().push(ghost);
             }
             reply
@@ -358,22 +314,14 @@ fn a_copy_has_to_agree_with_itself(corpus: &Corpus) {
         .when(|_, call| call.is("GetItem") && call.table_name().ends_with("-amid"))
         .handles(|_, _| Reply::ok(json!({})));
     for (service, id, paths) in [
-        (
-            has_ghost(false),
-            "data-import/story-duplicates",
-            &[Import][..],
-        ),
+        (has_ghost(false), "data-import/story-duplicates", &[Import][..]),
         (has_ghost(true), "data-import/story-duplicates", &[]),
         (has_ghost(false), "data-backup/story-overlap", &[Backup]),
         (hides_items, "data-pitr/story-overlap", &[PointInTime]),
     ] {
         let result = judge(&service, &[case(corpus, id)]).remove(0);
         assert_eq!(result.verdict, Verdict::Fail);
-        assert!(
-            blamed_paths(&result).iter().eq(paths),
-            "{}",
-            summary(&result)
-        );
+        assert!(blamed_paths(&result).iter().eq(paths), "{}", summary(&result));
     }
 }
 
@@ -382,20 +330,16 @@ fn logs_no_expiry() -> Mutant {
 }
 
 fn ignores_time_to_live() -> Mutant {
-    mutant("", "").on("UpdateTimeToLive").handles(|_, call| {
-        Reply::ok(json!({ "TimeToLiveSpecification": call.body["TimeToLiveSpecification"] }))
-    })
+    mutant("", "")
+        .on("UpdateTimeToLive")
+        .handles(|_, call| Reply::ok(json!({ "TimeToLiveSpecification": call.body["TimeToLiveSpecification"] })))
 }
 
 fn expired_items_stay_away(corpus: &Corpus) {
     for path in [PointInTime, Export, Incremental] {
         let id = format!("{}/story-time-to-live", path.group());
         let result = judge(&logs_no_expiry(), &[case(corpus, &id)]).remove(0);
-        assert!(
-            blamed_paths(&result).contains(&path),
-            "{}",
-            summary(&result)
-        );
+        assert!(blamed_paths(&result).contains(&path), "{}", summary(&result));
     }
 }
 
@@ -403,10 +347,7 @@ fn a_service_without_expiry_is_not_judged(corpus: &Corpus) {
     let ids = ["data-backup/story-short", "data-backup/story-time-to-live"];
     let part = corpus.part(|it| ids.contains(&it.id.as_str()));
     let text = crate::dimensions::screen(&part, &ignores_time_to_live(), &ids);
-    assert!(
-        text.contains("right data; not judged: time to live"),
-        "{text}"
-    );
+    assert!(text.contains("right data; not judged: time to live"), "{text}");
 }
 
 fn expiry_is_seen_without_get_item(corpus: &Corpus) {
@@ -421,10 +362,7 @@ fn expiry_is_seen_without_get_item(corpus: &Corpus) {
         });
         let result = judge(&rejects, &[story]).remove(0);
         assert_eq!(
-            (
-                is_judged(&result),
-                blamed_paths(&result).contains(&PointInTime)
-            ),
+            (is_judged(&result), blamed_paths(&result).contains(&PointInTime)),
             (expires, expires),
             "{result:#?}"
         );
@@ -457,8 +395,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
             let result = judge(&slip(trigger, harm, path), &[story]).remove(0);
             assert_first_loss(corpus, &result, event, path);
         };
-        trial(format!("event-{number}-of-{story}"), check)
-            .with_ignored_flag(number % SAMPLE_STRIDE != 0)
+        trial(format!("event-{number}-of-{story}"), check).with_ignored_flag(number % SAMPLE_STRIDE != 0)
     });
     type Check = fn(&Corpus);
     let checks: [(&str, Check); 8] = [
@@ -469,10 +406,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         ("expiry", expired_items_stay_away),
         ("no-expiry", a_service_without_expiry_is_not_judged),
         ("expiry-without-get-item", expiry_is_seen_without_get_item),
-        (
-            "expiry-in-a-written-copy",
-            later_writes_excuse_no_loss_of_a_copy_that_expires_items,
-        ),
+        ("expiry-in-a-written-copy", later_writes_excuse_no_loss_of_a_copy_that_expires_items),
     ];
     let checks = checks.map(|(name, check)| trial(format!("event-{name}"), move || check(corpus)));
     slips.chain(checks).collect()

@@ -34,12 +34,7 @@ pub fn delete(model: &mut Model, table: &str, is_lost: fn(usize) -> bool) {
 
 pub fn report(corpus: &Corpus, results: &[CaseResult]) -> Report {
     let info = RunInfo {
-        target: TargetReport {
-            name: "mutant".to_owned(),
-            url: None,
-            versions: Vec::new(),
-            movable_clock: true,
-        },
+        target: TargetReport { name: "mutant".to_owned(), url: None, versions: Vec::new(), movable_clock: true },
         profile: "smoke".to_owned(),
         took_s: 0.0,
         repeat: String::new(),
@@ -71,14 +66,12 @@ fn a_path_that_damages_its_source_is_blamed(corpus: &Corpus) {
     for result in judge(&before, &[case(corpus, STORY), case(corpus, BULK)]) {
         assert_blames_only(&result, RecoveryPath::Backup);
     }
-    let after = mutant("", "")
-        .on("ExportTableToPointInTime")
-        .handles(|model, call| {
-            let reply = model.forward(&call);
-            let table = call.text("TableArn").rsplit('/').next().unwrap();
-            delete(model, table, |position| position == 0);
-            reply
-        });
+    let after = mutant("", "").on("ExportTableToPointInTime").handles(|model, call| {
+        let reply = model.forward(&call);
+        let table = call.text("TableArn").rsplit('/').next().unwrap();
+        delete(model, table, |position| position == 0);
+        reply
+    });
     let result = judge(&after, &[case(corpus, "export-full/state-at-a-time")]).remove(0);
     assert_blames_only(&result, RecoveryPath::Export);
     let insight = Insight::ChangedSource("ExportTableToPointInTime".to_owned());
@@ -99,19 +92,11 @@ fn blame_follows_what_has_happened_between_two_readings(corpus: &Corpus) {
         model.forward(&call)
     });
     let with_backup = mutant("", "").on("DeleteBackup").handles(|model, call| {
-        delete(
-            model,
-            call.backup_arn().split('/').nth(1).unwrap(),
-            |position| position == 0,
-        );
+        delete(model, call.backup_arn().split('/').nth(1).unwrap(), |position| position == 0);
         model.forward(&call)
     });
     let with_neighbour = mutant("", "").on("DeleteTable").handles(|model, call| {
-        if let Some(table) = call
-            .table_name()
-            .strip_suffix('2')
-            .filter(|it| it.ends_with("-t"))
-        {
+        if let Some(table) = call.table_name().strip_suffix('2').filter(|it| it.ends_with("-t")) {
             delete(model, table, |position| position == 0);
         }
         model.forward(&call)
@@ -124,10 +109,7 @@ fn blame_follows_what_has_happened_between_two_readings(corpus: &Corpus) {
         }
         model.forward(&call)
     });
-    let copies_ignore_updates = mutant("", "")
-        .on("UpdateItem")
-        .on_restored_tables()
-        .returns(json!({}));
+    let copies_ignore_updates = mutant("", "").on("UpdateItem").on_restored_tables().returns(json!({}));
     let with_refusal = mutant("", "").on("CreateTable").handles(|model, call| {
         if !model.describe_table(call.table_name()).is_null() {
             delete(model, call.table_name(), |position| position == 0);
@@ -136,28 +118,12 @@ fn blame_follows_what_has_happened_between_two_readings(corpus: &Corpus) {
     });
     let of_backup = Blamed::Path(RecoveryPath::Backup);
     for (service, id, expected) in [
-        (
-            with_refusal,
-            "data-backup/story-refusals",
-            Blamed::LiveTable,
-        ),
+        (with_refusal, "data-backup/story-refusals", Blamed::LiveTable),
         (by_prefix, "data-backup/story-removals", Blamed::LiveTable),
-        (
-            copies_ignore_updates,
-            "data-system-backup/story-time-to-live",
-            Blamed::Path(RecoveryPath::SystemBackup),
-        ),
+        (copies_ignore_updates, "data-system-backup/story-time-to-live", Blamed::Path(RecoveryPath::SystemBackup)),
         (while_idle, "data-backup/story-long", Blamed::LiveTable),
-        (
-            with_backup,
-            "backup-delete/leaves-the-source-table-alone",
-            of_backup,
-        ),
-        (
-            with_neighbour,
-            "data-backup/story-removals",
-            Blamed::LiveTable,
-        ),
+        (with_backup, "backup-delete/leaves-the-source-table-alone", of_backup),
+        (with_neighbour, "data-backup/story-removals", Blamed::LiveTable),
     ] {
         let result = judge(&service, &[case(corpus, id)]).remove(0);
         // A step that reads a live table names no culprit but itself.
@@ -173,10 +139,7 @@ fn system_restores_lose_an_item(count: usize) -> Mutant {
     let struck_count = AtomicUsize::new(0);
     mutant("", "").on("Scan").handles(move |model, call| {
         let table = call.table_name();
-        let is_of_system = model
-            .restore_request(table)
-            .text("/BackupArn")
-            .ends_with("-00000000");
+        let is_of_system = model.restore_request(table).text("/BackupArn").ends_with("-00000000");
         let is_first_scan = model.memory.insert(table.to_owned(), Value::Null).is_none();
         if is_of_system && is_first_scan && struck_count.fetch_add(1, Ordering::Relaxed) < count {
             delete(model, table, |position| position == 0);
@@ -186,24 +149,16 @@ fn system_restores_lose_an_item(count: usize) -> Mutant {
 }
 
 fn a_comparison_counts_in_the_row_of_its_own_path(corpus: &Corpus) {
-    let stories =
-        ["data-pitr/story-short", "data-system-backup/story-short"].map(|id| case(corpus, id));
+    let stories = ["data-pitr/story-short", "data-system-backup/story-short"].map(|id| case(corpus, id));
     let right = runner::judge(|| runner::model(&crate::model::unmodified()), &stories);
     for (id, count, expected) in [
-        (
-            "data-chain/a-minute-after-a-backup-numbers",
-            usize::MAX,
-            "wrong data",
-        ),
+        ("data-chain/a-minute-after-a-backup-numbers", usize::MAX, "wrong data"),
         ("data-pitr/shared-table-large", 1, "not judged"),
     ] {
         let mut results = judge(&system_restores_lose_an_item(count), &[case(corpus, id)]);
         results.extend(right.clone());
         assert_eq!(cell(corpus, &results, "SYSTEM backup"), expected);
-        assert_eq!(
-            cell(corpus, &results, "point in time"),
-            "right data, in part"
-        );
+        assert_eq!(cell(corpus, &results, "point in time"), "right data, in part");
     }
 }
 
@@ -212,35 +167,25 @@ fn a_first_look_says_whether_a_loss_repeats(corpus: &Corpus) {
         let story = case(corpus, "data-system-backup/story-short");
         let result = runner::judge_at_first_look(&system_restores_lose_an_item(count), story);
         assert_blames_only(&result, RecoveryPath::SystemBackup);
-        assert_eq!(
-            (findings(&result).len(), result.reason.is_some()),
-            (1, says_so)
-        );
+        assert_eq!((findings(&result).len(), result.reason.is_some()), (1, says_so));
     }
 }
 
 fn a_scan_that_ends_early_hides_no_loss(corpus: &Corpus) {
     for loses_items in [true, false] {
-        let service = mutant("", "")
-            .on("Scan BatchGetItem")
-            .handles(move |model, call| {
-                if call.is("BatchGetItem") {
-                    return Reply::ok(json!({ "Responses": {} }));
-                }
-                if loses_items && !model.restore_request(call.table_name()).is_null() {
-                    delete(model, call.table_name(), |position| position >= 3);
-                }
-                let mut reply = model.forward(&call.with("Limit", 3));
-                reply.body.remove_at("/LastEvaluatedKey");
-                reply
-            });
+        let service = mutant("", "").on("Scan BatchGetItem").handles(move |model, call| {
+            if call.is("BatchGetItem") {
+                return Reply::ok(json!({ "Responses": {} }));
+            }
+            if loses_items && !model.restore_request(call.table_name()).is_null() {
+                delete(model, call.table_name(), |position| position >= 3);
+            }
+            let mut reply = model.forward(&call.with("Limit", 3));
+            reply.body.remove_at("/LastEvaluatedKey");
+            reply
+        });
         for result in judge(&service, &[case(corpus, STORY), case(corpus, BULK)]) {
-            assert_eq!(
-                control::is_suspected(&result),
-                loses_items,
-                "{}",
-                summary(&result)
-            );
+            assert_eq!(control::is_suspected(&result), loses_items, "{}", summary(&result));
             assert_eq!(blamed_paths(&result).len(), usize::from(loses_items));
         }
     }
@@ -251,20 +196,14 @@ fn a_value_that_varies_is_no_fault_of_a_path(corpus: &Corpus) {
         let stamps = mutant("", "").on(operations).handles(move |model, call| {
             let stamp = json!({ "N": model.now_s().to_string() });
             let mut reply = model.forward(&call.edited(|it| {
-                it.pointer_mut(member)
-                    .into_iter()
-                    .for_each(|it| it["_at"] = stamp.clone());
+                it.pointer_mut(member).into_iter().for_each(|it| it["_at"] = stamp.clone());
             }));
             for item in reply.body.children_mut(member) {
                 item["_at"] = stamp.clone();
             }
             reply
         });
-        let ids = [
-            "data-backup/story-long",
-            "data-import/story-json",
-            "data-backup/restores-numbers",
-        ];
+        let ids = ["data-backup/story-long", "data-import/story-json", "data-backup/restores-numbers"];
         for result in judge(&stamps, &ids.map(|id| case(corpus, id))) {
             assert!(blamed_paths(&result).is_empty(), "{}", summary(&result));
         }
@@ -283,18 +222,11 @@ fn findings_do_not_depend_on_earlier_cases(corpus: &Corpus) {
     });
     let facts = |results: Vec<CaseResult>| {
         let findings = findings(results.iter().find(|it| it.id == own.id).unwrap());
-        Vec::from_iter(
-            findings
-                .iter()
-                .map(|it| (it.step.clone(), it.kind.clone(), it.blamed)),
-        )
+        Vec::from_iter(findings.iter().map(|it| (it.step.clone(), it.kind.clone(), it.blamed)))
     };
     let alone = facts(judge(&loses_once, &[&own]));
     assert_eq!(alone[0].2, Blamed::LiveTable);
-    assert_eq!(
-        facts(judge(&loses_once, &[case(corpus, STORY), &own])),
-        alone
-    );
+    assert_eq!(facts(judge(&loses_once, &[case(corpus, STORY), &own])), alone);
 }
 
 fn bulk_data_is_read_only_after_wrong_items(corpus: &Corpus) {
@@ -303,29 +235,21 @@ fn bulk_data_is_read_only_after_wrong_items(corpus: &Corpus) {
         assert!(!is_control && !call.table_name().contains("-live-"));
         model.forward(&call)
     });
-    assert_eq!(
-        judge(&strict, &[case(corpus, BULK)])[0].verdict,
-        Verdict::Pass
-    );
+    assert_eq!(judge(&strict, &[case(corpus, BULK)])[0].verdict, Verdict::Pass);
 }
 
 fn wrong_items_that_are_not_repeated_still_fail(corpus: &Corpus) {
     let has_struck = AtomicBool::new(false);
-    let once = mutant("", "")
-        .on("CreateBackup")
-        .handles(move |model, call| {
-            if !has_struck.swap(true, Ordering::Relaxed) {
-                delete(model, call.table_name(), |position| position == 0);
-            }
-            model.forward(&call)
-        });
+    let once = mutant("", "").on("CreateBackup").handles(move |model, call| {
+        if !has_struck.swap(true, Ordering::Relaxed) {
+            delete(model, call.table_name(), |position| position == 0);
+        }
+        model.forward(&call)
+    });
     let mut results = judge(&once, &[case(corpus, BULK)]);
     assert_eq!(results[0].verdict, Verdict::Fail);
     assert_eq!(findings(&results[0])[0].blamed, Blamed::Unjudged);
-    results.extend(runner::judge(
-        || runner::model(&crate::model::unmodified()),
-        &[case(corpus, STORY)],
-    ));
+    results.extend(runner::judge(|| runner::model(&crate::model::unmodified()), &[case(corpus, STORY)]));
     assert_eq!(cell(corpus, &results[1..], "backup"), "right data, in part");
     assert_eq!(cell(corpus, &results, "backup"), "not judged");
 }
@@ -347,40 +271,24 @@ fn the_gate_sees_a_path_turn_wrong_beside_a_known_defect(corpus: &Corpus) {
         judge(&service, &cases)
     };
     let (mut file, before) = (Expectations::default(), run(false));
-    file.record(
-        &before,
-        &corpus.cases,
-        &corpus.ids(),
-        "mutant",
-        "2026-01-01",
-    );
+    file.record(&before, &corpus.cases, &corpus.ids(), "mutant", "2026-01-01");
     let criteria = gate::criteria_of(corpus, serde_json::from_str(&file.text()).unwrap());
     assert_eq!(criteria.standing_of(&before[0]), Standing::Expected);
     assert_eq!(criteria.standing_of(&run(true)[0]), Standing::Unexpected);
 }
 
 fn a_restore_that_always_gets_http_500_returns_no_data(corpus: &Corpus) {
-    let crashes = mutant("", "")
-        .on("RestoreTableFromBackup")
-        .handles(|model, call| match model.forward(&call) {
-            reply if reply.is_ok() => Reply {
-                status: 500,
-                ..Reply::error("InternalServerError", "m")
-            },
-            reply => reply,
-        });
+    let crashes = mutant("", "").on("RestoreTableFromBackup").handles(|model, call| match model.forward(&call) {
+        reply if reply.is_ok() => Reply { status: 500, ..Reply::error("InternalServerError", "m") },
+        reply => reply,
+    });
     let results = judge(&crashes, &[case(corpus, STORY)]);
     assert_eq!(cell(corpus, &results, "backup"), "no data");
 }
 
 fn a_rejection_on_weak_evidence_is_no_wrong_data(corpus: &Corpus) {
-    let rejects = mutant("", "")
-        .with_members("GlobalSecondaryIndexOverride")
-        .rejects("ValidationException");
-    let results = judge(
-        &rejects,
-        &[case(corpus, "pitr-restore/index-can-be-renamed")],
-    );
+    let rejects = mutant("", "").with_members("GlobalSecondaryIndexOverride").rejects("ValidationException");
+    let results = judge(&rejects, &[case(corpus, "pitr-restore/index-can-be-renamed")]);
     assert_eq!(cell(corpus, &results, "point in time"), "not judged");
 }
 
@@ -395,13 +303,10 @@ fn a_rejected_write_explains_no_other_loss(corpus: &Corpus) {
 }
 
 fn errors_of_statements_are_rejections(corpus: &Corpus) {
-    let service = mutant("", "")
-        .on("BatchExecuteStatement")
-        .handles(|_, call| {
-            let error =
-                json!({ "Error": { "Code": "ValidationError", "Message": "not understood" } });
-            Reply::ok(json!({ "Responses": vec![error; call.body.list("/Statements").len()] }))
-        });
+    let service = mutant("", "").on("BatchExecuteStatement").handles(|_, call| {
+        let error = json!({ "Error": { "Code": "ValidationError", "Message": "not understood" } });
+        Reply::ok(json!({ "Responses": vec![error; call.body.list("/Statements").len()] }))
+    });
     let results = judge(&service, &[case(corpus, "data-backup/story-long")]);
     assert!(summary(&results[0]).contains("ValidationError: not understood"));
     assert_eq!(cell(corpus, &results, "live table"), "wrong responses");
@@ -441,34 +346,14 @@ fn a_row_names_only_its_own_reasons(corpus: &Corpus) {
         _ => model.forward(&call),
     });
     let groups = ["data-incremental/periods-", "data-export/story-short"];
-    let cases = corpus
-        .cases
-        .iter()
-        .filter(|it| groups.iter().any(|group| it.id.starts_with(group)));
+    let cases = corpus.cases.iter().filter(|it| groups.iter().any(|group| it.id.starts_with(group)));
     let cases = Vec::from_iter(cases.filter(|it| !it.has_bulk_data()));
     let report = report(corpus, &runner::judge(|| runner::model(&service), &cases));
-    let text = terminal::of_run(
-        &report,
-        Default::default(),
-        &Outcome::of(&report),
-        false,
-        false,
-        corpus,
-    );
+    let text = terminal::of_run(&report, Default::default(), &Outcome::of(&report), false, false, corpus);
     let (live, paths) = text.split_once("\n  backup ").unwrap();
-    assert!(
-        live.contains("UpdateItem") && !live.contains("Export"),
-        "{text}"
-    );
+    assert!(live.contains("UpdateItem") && !live.contains("Export"), "{text}");
     let export = paths.split("full export").nth(1).unwrap();
-    assert!(
-        export
-            .lines()
-            .nth(1)
-            .unwrap()
-            .contains("ThrottlingException"),
-        "{text}"
-    );
+    assert!(export.lines().nth(1).unwrap().contains("ThrottlingException"), "{text}");
 }
 
 fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
@@ -488,10 +373,7 @@ fn explore_blames_the_restore_of_a_table_that_is_used_on(_: &Corpus) {
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
     type Check = fn(&Corpus);
     let checks: [(&str, Check); 17] = [
-        (
-            "between-readings",
-            blame_follows_what_has_happened_between_two_readings,
-        ),
+        ("between-readings", blame_follows_what_has_happened_between_two_readings),
         ("own-row", a_comparison_counts_in_the_row_of_its_own_path),
         ("repetition", a_first_look_says_whether_a_loss_repeats),
         ("damaged-source", a_path_that_damages_its_source_is_blamed),
@@ -499,32 +381,15 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         ("varying-value", a_value_that_varies_is_no_fault_of_a_path),
         ("order-of-cases", findings_do_not_depend_on_earlier_cases),
         ("right-bulk-data", bulk_data_is_read_only_after_wrong_items),
-        (
-            "unrepeated-loss",
-            wrong_items_that_are_not_repeated_still_fail,
-        ),
-        (
-            "new-blame",
-            the_gate_sees_a_path_turn_wrong_beside_a_known_defect,
-        ),
-        (
-            "http-500",
-            a_restore_that_always_gets_http_500_returns_no_data,
-        ),
-        (
-            "weak-rejection",
-            a_rejection_on_weak_evidence_is_no_wrong_data,
-        ),
+        ("unrepeated-loss", wrong_items_that_are_not_repeated_still_fail),
+        ("new-blame", the_gate_sees_a_path_turn_wrong_beside_a_known_defect),
+        ("http-500", a_restore_that_always_gets_http_500_returns_no_data),
+        ("weak-rejection", a_rejection_on_weak_evidence_is_no_wrong_data),
         ("rejected-write", a_rejected_write_explains_no_other_loss),
         ("rejected-statement", a_rejected_statement_hides_no_other),
         ("statements", errors_of_statements_are_rejections),
-        (
-            "explore",
-            explore_blames_the_restore_of_a_table_that_is_used_on,
-        ),
+        ("explore", explore_blames_the_restore_of_a_table_that_is_used_on),
         ("rows", a_row_names_only_its_own_reasons),
     ];
-    Vec::from_iter(
-        checks.map(|(name, check)| trial(format!("evidence-{name}"), move || check(corpus))),
-    )
+    Vec::from_iter(checks.map(|(name, check)| trial(format!("evidence-{name}"), move || check(corpus))))
 }

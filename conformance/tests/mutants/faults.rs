@@ -12,9 +12,7 @@ use lookback_cases::case::fault::Fault;
 use lookback_cases::case::{Case, load};
 use lookback_cases::corpus::Corpus;
 use lookback_cases::program::Program;
-use lookback_cases::run::{
-    CaseResult, Options, Shared, UnsupportedCapabilities, Verdict, judge_program,
-};
+use lookback_cases::run::{CaseResult, Options, Shared, UnsupportedCapabilities, Verdict, judge_program};
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings;
@@ -28,14 +26,8 @@ use service::Defect;
 
 use crate::trial;
 
-const ALL_FAULTS: [Fault; 6] = [
-    Fault::CleanStop,
-    Fault::Kill,
-    Fault::LostResponse,
-    Fault::Disconnect,
-    Fault::Duplicate,
-    Fault::LostRequest,
-];
+const ALL_FAULTS: [Fault; 6] =
+    [Fault::CleanStop, Fault::Kill, Fault::LostResponse, Fault::Disconnect, Fault::Duplicate, Fault::LostRequest];
 
 /// The server wants one, and does not verify it.
 const SIGNATURE: &str = "Authorization: AWS4-HMAC-SHA256 Credential=111122223333/20260101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, Signature=0";
@@ -51,10 +43,7 @@ fn with(mut step: Value, fault: &str) -> Value {
 fn rows() -> Vec<Row> {
     let call = |operation: &str, input: Value| json!({ "call": operation, "in": input });
     let restart = |input: Value| with(call("$restart", input), "kill");
-    let (key, table) = (
-        json!({ "pk": { "S": "a" } }),
-        json!({ "TableName": "${t}" }),
-    );
+    let (key, table) = (json!({ "pk": { "S": "a" } }), json!({ "TableName": "${t}" }));
     let update = json!({ "TableName": "${t}", "Key": key, "UpdateExpression": "ADD n :n", "ExpressionAttributeValues": { ":n": { "N": "1" } } });
     let add = call(
         "TransactWriteItems",
@@ -68,22 +57,17 @@ fn rows() -> Vec<Row> {
         json!({ "TableName": "${case}-new", "KeySchema": keys, "AttributeDefinitions": attributes, "BillingMode": "PAY_PER_REQUEST" }),
     );
     let active = json!({ "table": "${case}-new", "becomes": "ACTIVE" });
-    let mut backup = call(
-        "CreateBackup",
-        json!({ "TableName": "${t}", "BackupName": "${case}-b" }),
-    );
+    let mut backup = call("CreateBackup", json!({ "TableName": "${t}", "BackupName": "${case}-b" }));
     backup["bind"] = json!({ "arn": "/BackupDetails/BackupArn" });
     let (arn, settle) = (json!({ "BackupArn": "${arn}" }), json!({ "wait_s": 3600 }));
     let expiry = json!({ "TableName": "${t}", "TimeToLiveSpecification": { "AttributeName": "at", "Enabled": true } });
-    let recovery = json!({ "TableName": "${t}", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+    let recovery =
+        json!({ "TableName": "${t}", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
     let export = call(
         "ExportTableToPointInTime",
         json!({ "TableArn": "${t.arn}", "S3Bucket": "${files}", "ClientToken": "${case}-2" }),
     );
-    let restore = call(
-        "RestoreTableFromBackup",
-        json!({ "BackupArn": "${arn}", "TargetTableName": "${case}-new" }),
-    );
+    let restore = call("RestoreTableFromBackup", json!({ "BackupArn": "${arn}", "TargetTableName": "${case}-new" }));
     let put = call("PutItem", json!({ "TableName": "${t}", "Item": key }));
     let copied = json!({ "items": "${case}-new", "are": [key] });
     let row = |name, defect, steps: &[&Value], title| Row(name, defect, json!(steps), title);
@@ -97,22 +81,13 @@ fn rows() -> Vec<Row> {
         row(
             "second-job",
             Defect::IgnoresTokens,
-            &[
-                &call("UpdateContinuousBackups", recovery),
-                &settle,
-                &with(export, "lost-response"),
-            ],
+            &[&call("UpdateContinuousBackups", recovery), &settle, &with(export, "lost-response")],
             "ExportTableToPointInTime runs twice despite its token after a lost response",
         ),
         row(
             "disconnect",
             Defect::StrandsTables,
-            &[
-                &with(backup.clone(), "lost-request"),
-                &settle,
-                &with(restore.clone(), "disconnect"),
-                &active,
-            ],
+            &[&with(backup.clone(), "lost-request"), &settle, &with(restore.clone(), "disconnect"), &active],
             "a table stays CREATING after a disconnect during RestoreTableFromBackup",
         ),
         row(
@@ -136,15 +111,7 @@ fn rows() -> Vec<Row> {
         row(
             "interrupted",
             Defect::Forgets("PutItem"),
-            &[
-                &put,
-                &settle,
-                &with(backup.clone(), "kill"),
-                &settle,
-                &restore,
-                &active,
-                &copied,
-            ],
+            &[&put, &settle, &with(backup.clone(), "kill"), &settle, &restore, &active, &copied],
             "the restore of a backup lacks an item after a clean stop during CreateBackup",
         ),
         row(
@@ -160,9 +127,7 @@ fn rows() -> Vec<Row> {
                 &call("UpdateTimeToLive", expiry),
                 &settle,
                 &settle,
-                &restart(
-                    json!({ "keeps": [{ "DescribeTable": table }, { "DescribeTimeToLive": table }] }),
-                ),
+                &restart(json!({ "keeps": [{ "DescribeTable": table }, { "DescribeTimeToLive": table }] })),
             ],
             "DescribeTimeToLive reports another AttributeName after a clean stop",
         ),
@@ -181,9 +146,7 @@ fn rows() -> Vec<Row> {
         row(
             "write",
             Defect::Forgets("TransactWriteItems"),
-            &[&restart(
-                json!({ "load": { "TransactWriteItems": "${t}" } }),
-            )],
+            &[&restart(json!({ "load": { "TransactWriteItems": "${t}" } }))],
             "an acknowledged write is lost after a clean stop under writes",
         ),
         row(
@@ -201,9 +164,7 @@ fn run<T>(work: impl Future<Output = T>) -> T {
 
 async fn judge(defect: Defect, choices: Choices, case: Program) -> CaseResult {
     let target = service::target(defect, choices);
-    judge_program(&*target, &case, 0, &Options::new())
-        .await
-        .unwrap()
+    judge_program(&*target, &case, 0, &Options::new()).await.unwrap()
 }
 
 impl Row {
@@ -211,7 +172,8 @@ impl Row {
         let index = json!({ "IndexName": "index", "KeySchema": [{ "AttributeName": "g", "KeyType": "HASH" }], "Projection": { "ProjectionType": "ALL" } });
         let attributes = ["pk", "g"].map(|it| json!({ "AttributeName": it, "AttributeType": "S" }));
         let with = json!({ "GlobalSecondaryIndexes": [index], "AttributeDefinitions": attributes });
-        let file = json!({ "title": self.0, "tables": { "t": { "with": with } }, "buckets": ["files"], "steps": self.2 });
+        let file =
+            json!({ "title": self.0, "tables": { "t": { "with": with } }, "buckets": ["files"], "steps": self.2 });
         load::parse(self.0, self.0, &file.to_string()).unwrap()
     }
 
@@ -221,10 +183,7 @@ impl Row {
 
     async fn reproduced(&self, tries_max: u32) -> Reproduction {
         let (case, service) = (self.case(), |case| judge(self.1, Choices::typical(), case));
-        let findings = service(case.program().clone())
-            .await
-            .failure
-            .expect("the case passes");
+        let findings = service(case.program().clone()).await.failure.expect("the case passes");
         let limits = Limits {
             tries_max,
             has_movable_clock: true,
@@ -233,16 +192,13 @@ impl Row {
             progress: &|_, _| {},
         };
         let failure = TrackedFailure::all_of(&findings).remove(0);
-        reproduce(&case, &failure, limits, async |it| Some(service(it).await))
-            .await
-            .unwrap()
+        reproduce(&case, &failure, limits, async |it| Some(service(it).await)).await.unwrap()
     }
 
     async fn check(&self) {
-        for (defect, choices) in [
-            (Defect::None, Choices::adversarial(3)),
-            (Defect::DropsRunningJobs, Choices::typical()),
-        ] {
+        for (defect, choices) in
+            [(Defect::None, Choices::adversarial(3)), (Defect::DropsRunningJobs, Choices::typical())]
+        {
             let result = judge(defect, choices, self.case().program().clone()).await;
             assert_eq!(result.verdict, Verdict::Pass, "{defect:?}: {result:?}");
         }
@@ -250,18 +206,9 @@ impl Row {
         assert_eq!(shrunk.title(), self.3);
         // Two jobs differ only in their ARNs, which have the random name of the run.
         let story = shrunk.story(None).text(None);
-        let lines = story
-            .lines()
-            .map(|it| it.split("dynamodb:us").next().unwrap());
-        insta::assert_snapshot!(
-            format!("story-{}", self.0),
-            Vec::from_iter(lines).join("\n")
-        );
-        assert!(
-            shrunk.call_count() <= 6 && shrunk.deserves_test(),
-            "{}",
-            shrunk.outline()
-        );
+        let lines = story.lines().map(|it| it.split("dynamodb:us").next().unwrap());
+        insta::assert_snapshot!(format!("story-{}", self.0), Vec::from_iter(lines).join("\n"));
+        assert!(shrunk.call_count() <= 6 && shrunk.deserves_test(), "{}", shrunk.outline());
     }
 }
 
@@ -269,26 +216,10 @@ impl Row {
 async fn a_write_that_a_restart_spoils_is_not_blamed_on_the_path_of_its_table() {
     let steps = |name| row(name).2;
     let mut restored = steps("disconnect").as_array().unwrap().clone();
-    restored
-        .iter_mut()
-        .for_each(|it| drop(it.as_object_mut().unwrap().remove("fault")));
-    let retried: Vec<Value> =
-        serde_json::from_str(&steps("token").to_string().replace("${t}", "${case}-new")).unwrap();
-    let case = Row(
-        "copy",
-        Defect::ForgetsTokens,
-        json!([restored, retried].concat()),
-        "",
-    )
-    .case();
-    let findings = judge(
-        Defect::ForgetsTokens,
-        Choices::exact(),
-        case.program().clone(),
-    )
-    .await
-    .failure
-    .unwrap();
+    restored.iter_mut().for_each(|it| drop(it.as_object_mut().unwrap().remove("fault")));
+    let retried: Vec<Value> = serde_json::from_str(&steps("token").to_string().replace("${t}", "${case}-new")).unwrap();
+    let case = Row("copy", Defect::ForgetsTokens, json!([restored, retried].concat()), "").case();
+    let findings = judge(Defect::ForgetsTokens, Choices::exact(), case.program().clone()).await.failure.unwrap();
     let wrong = findings.0.iter().find(|it| it.shows_wrong_items()).unwrap();
     assert_eq!(wrong.recovery_path(), None);
 }
@@ -298,10 +229,7 @@ fn row(name: &str) -> Row {
 }
 
 async fn the_title_of_an_unshrunk_case_names_only_a_fault_that_it_needs() {
-    for (defect, is_needed) in [
-        (Defect::ForgetsTokens, true),
-        (Defect::IgnoresTokens, false),
-    ] {
+    for (defect, is_needed) in [(Defect::ForgetsTokens, true), (Defect::IgnoresTokens, false)] {
         let row = Row("token", defect, row("token").2, "");
         let title = row.reproduced(0).await.title();
         assert_eq!(title.contains("after a kill"), is_needed, "{title}");
@@ -312,10 +240,7 @@ async fn a_story_has_the_restart_during_the_job_of_another_table() {
     let put = |number: u8| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": { "pk": { "S": number.to_string() } } } });
     let puts = Vec::from_iter((0..6).map(put));
     let items = Vec::from_iter(puts.iter().map(|it| it["in"]["Item"].clone()));
-    let others = [
-        row("stuck").2[0].clone(),
-        json!({ "items": "${t}", "are": items }),
-    ];
+    let others = [row("stuck").2[0].clone(), json!({ "items": "${t}", "are": items })];
     let steps = json!([&puts[..], &others].concat());
     let row = Row("other", Defect::Forgets("PutItem"), steps, "");
     let result = judge(row.1, Choices::typical(), row.case().program().clone()).await;
@@ -324,33 +249,21 @@ async fn a_story_has_the_restart_during_the_job_of_another_table() {
 }
 
 /// `PROPTEST_RNG_SEED` gives other programs.
-async fn explore(
-    defect: Defect,
-    choices: fn(u64) -> Choices,
-    faults: &[Fault],
-    lacks: &[&str],
-) -> RecoverySummary {
+async fn explore(defect: Defect, choices: fn(u64) -> Choices, faults: &[Fault], lacks: &[&str]) -> RecoverySummary {
     let (mut settings, mut summary) = (Settings::default(), RecoverySummary::default());
     let seed = std::env::var("PROPTEST_RNG_SEED").map_or(7, |it| it.parse().unwrap());
     let program_count = faults.len() + faults.iter().filter_map(|it| it.shutdown()).count();
-    (settings.seed, settings.steps, settings.faults) =
-        (seed, 60 * program_count as u64, faults.to_vec());
+    (settings.seed, settings.steps, settings.faults) = (seed, 60 * program_count as u64, faults.to_vec());
     (settings.keeps_going, settings.has_small_data) = (true, true);
     let lacks = Vec::from_iter(lacks.iter().map(|it| (*it).to_owned()));
-    settings.shared = Arc::new(Shared::with_unsupported(
-        UnsupportedCapabilities::declare(&lacks, &[]).unwrap(),
-    ));
+    settings.shared = Arc::new(Shared::with_unsupported(UnsupportedCapabilities::declare(&lacks, &[]).unwrap()));
     let target = Arc::new(move || service::target(defect, choices(seed)));
     Explorer::new(target, settings).explore(&mut summary).await;
     summary
 }
 
 fn causes(summary: &RecoverySummary) -> Vec<&str> {
-    summary
-        .findings
-        .iter()
-        .map(|it| it.cause.as_str())
-        .collect()
+    summary.findings.iter().map(|it| it.cause.as_str()).collect()
 }
 
 async fn correct_services_pass() {
@@ -359,15 +272,8 @@ async fn correct_services_pass() {
     let retried = explore(Defect::None, Choices::adversarial, &ALL_FAULTS[2..], &[]).await;
     for summary in [restarted, retried] {
         let counts = json!(summary)["faults"].clone();
-        let has_faults = counts
-            .as_object()
-            .unwrap()
-            .values()
-            .all(|it| it.as_u64() > Some(3));
-        assert!(
-            summary.findings.is_empty() && summary.not_compared.is_empty() && has_faults,
-            "{summary}"
-        );
+        let has_faults = counts.as_object().unwrap().values().all(|it| it.as_u64() > Some(3));
+        assert!(summary.findings.is_empty() && summary.not_compared.is_empty() && has_faults, "{summary}");
     }
 }
 
@@ -376,20 +282,14 @@ async fn a_finding_names_its_fault_only_if_it_needs_one() {
     let lost = explore(Defect::KeepsNothing, exact, &ALL_FAULTS[..2], &recovery).await;
     assert_eq!(causes(&lost), ["after a clean stop: every table is lost"]);
     let forgotten = explore(Defect::ForgetsTokens, exact, &ALL_FAULTS[..1], &recovery).await;
-    assert!(
-        causes(&forgotten).contains(&"after a clean stop: live table: changed items"),
-        "{forgotten}"
-    );
+    assert!(causes(&forgotten).contains(&"after a clean stop: live table: changed items"), "{forgotten}");
     // Another defect with the same symptom must not hide behind that one.
     let (defect, typical) = (Defect::Forgets("BatchWriteItem"), |_| Choices::typical());
     let interrupted = explore(defect, typical, &ALL_FAULTS[..1], &recovery).await;
     let has_job = |it: &&str| it.ends_with("items (a job was interrupted)");
     assert!(causes(&interrupted).iter().any(has_job), "{interrupted}");
     let ignored = explore(Defect::IgnoresTokens, exact, &ALL_FAULTS[..1], &recovery).await;
-    assert!(
-        !ignored.findings.is_empty() && !ignored.to_string().contains("after a"),
-        "{ignored}"
-    );
+    assert!(!ignored.findings.is_empty() && !ignored.to_string().contains("after a"), "{ignored}");
 }
 
 /// Runs the test of each row on its defect, and on a correct service.
@@ -399,38 +299,20 @@ async fn written_tests_are_proven(corpus: &Corpus) {
     std::fs::create_dir_all(&folder).unwrap();
     let python = std::env::var("PYTHON").unwrap_or("python3".to_owned());
     let mut wrong = Vec::new();
-    Folder::of_tests(folder.to_path_buf())
-        .add_helpers()
-        .unwrap();
+    Folder::of_tests(folder.to_path_buf()).add_helpers().unwrap();
     for row in rows() {
-        let (file, shrunk) = (
-            folder.join(format!("test_{}.py", row.0.replace('-', "_"))),
-            row.shrunk().await,
-        );
+        let (file, shrunk) = (folder.join(format!("test_{}.py", row.0.replace('-', "_"))), row.shrunk().await);
         let of_case = || test_of_whole_case(&row.case()).unwrap();
         // Shrinking takes the other faults out of these.
         let is_whole = ["retry", "disconnect"].contains(&row.0);
-        let text = if is_whole {
-            of_case()
-        } else {
-            shrunk.pytest(&shrunk.name(), corpus, "", "a test")
-        };
+        let text = if is_whole { of_case() } else { shrunk.pytest(&shrunk.name(), corpus, "", "a test") };
         std::fs::write(&file, text).unwrap();
         // Over HTTP, this service does not learn that a client has left.
-        let broken =
-            (!["disconnect", "crash"].contains(&row.0)).then_some((row.1, Choices::typical()));
-        let correct = [
-            (Defect::DropsRunningJobs, Choices::typical()),
-            (Defect::None, Choices::adversarial(3)),
-        ];
+        let broken = (!["disconnect", "crash"].contains(&row.0)).then_some((row.1, Choices::typical()));
+        let correct = [(Defect::DropsRunningJobs, Choices::typical()), (Defect::None, Choices::adversarial(3))];
         for (defect, choices) in broken.into_iter().chain(correct) {
-            let config = Config {
-                clock: ClockKind::Manual,
-                ..Config::default()
-            };
-            let server = Server::start_with(config, Box::new(service::backend(defect, choices)))
-                .await
-                .unwrap();
+            let config = Config { clock: ClockKind::Manual, ..Config::default() };
+            let server = Server::start_with(config, Box::new(service::backend(defect, choices))).await.unwrap();
             let restart = format!(
                 "curl -sf --noproxy '*' -H '{SIGNATURE}' -H 'X-Amz-Date: 20260101T000000Z' -H 'Content-Type: application/x-amz-json-1.0' \
                  -H 'X-Amz-Target: DynamoDB_20120810.{}' -d '{{}}' {}",
@@ -438,31 +320,14 @@ async fn written_tests_are_proven(corpus: &Corpus) {
                 server.url()
             );
             let mut pytest = Command::new(&python);
-            pytest
-                .args([
-                    "-m",
-                    "pytest",
-                    "-q",
-                    "-p",
-                    "no:cacheprovider",
-                    "--tb=line",
-                    "-k",
-                    "not ] or [0]",
-                ])
-                .arg(&file);
+            pytest.args(["-m", "pytest", "-q", "-p", "no:cacheprovider", "--tb=line", "-k", "not ] or [0]"]).arg(&file);
             pytest
                 .env("DYNAMODB_ENDPOINT", server.url())
                 .env("DYNAMODB_RESTART", restart)
                 .env("AWS_EC2_METADATA_DISABLED", "true");
-            let output = tokio::task::spawn_blocking(move || pytest.output().unwrap())
-                .await
-                .unwrap();
+            let output = tokio::task::spawn_blocking(move || pytest.output().unwrap()).await.unwrap();
             let text = String::from_utf8_lossy(&output.stdout);
-            let outcome: &[&str] = if defect == row.1 {
-                &["1 failed", "assert"]
-            } else {
-                &["1 passed"]
-            };
+            let outcome: &[&str] = if defect == row.1 { &["1 failed", "assert"] } else { &["1 passed"] };
             let is_right = outcome.iter().all(|it| text.to_lowercase().contains(it))
                 && output.status.success() != (defect == row.1);
             wrong.extend((!is_right).then(|| format!("{} on {defect:?}: {text}", file.display())));
@@ -470,38 +335,24 @@ async fn written_tests_are_proven(corpus: &Corpus) {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    let files = std::fs::read_dir(&folder)
-        .unwrap()
-        .map(|it| std::fs::read_to_string(it.unwrap().path()));
+    let files = std::fs::read_dir(&folder).unwrap().map(|it| std::fs::read_to_string(it.unwrap().path()));
     let written = String::from_iter(files.flatten());
     let helpers = include_str!("../../harness/reproduce/src/pytest/faults.py").lines();
-    let unused =
-        Vec::from_iter(helpers.filter(|it| it.starts_with("def ") && !written.contains(it)));
+    let unused = Vec::from_iter(helpers.filter(|it| it.starts_with("def ") && !written.contains(it)));
     assert!(unused.is_empty(), "no test uses {unused:?}");
-    let lint = Command::new(&python)
-        .args(["-m", "ruff", "check", "--isolated", "--no-cache"])
-        .arg(&folder)
-        .status();
+    let lint = Command::new(&python).args(["-m", "ruff", "check", "--isolated", "--no-cache"]).arg(&folder).status();
     assert!(lint.unwrap().success());
 }
 
 pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
-    let rows = rows()
-        .into_iter()
-        .map(|it| trial(format!("faults-{}", it.0), move || run(it.check())));
+    let rows = rows().into_iter().map(|it| trial(format!("faults-{}", it.0), move || run(it.check())));
     let others = [
-        trial("faults-pass-correct-services", || {
-            run(correct_services_pass())
-        }),
+        trial("faults-pass-correct-services", || run(correct_services_pass())),
         trial("faults-blame-no-path-for-a-write", || {
             run(a_write_that_a_restart_spoils_is_not_blamed_on_the_path_of_its_table())
         }),
-        trial("faults-are-named-where-needed", || {
-            run(a_finding_names_its_fault_only_if_it_needs_one())
-        }),
-        trial("faults-meet-the-middle-of-an-import", || {
-            run(import::a_restart_meets_the_middle_of_an_import())
-        }),
+        trial("faults-are-named-where-needed", || run(a_finding_names_its_fault_only_if_it_needs_one())),
+        trial("faults-meet-the-middle-of-an-import", || run(import::a_restart_meets_the_middle_of_an_import())),
         trial("faults-are-in-a-title-only-where-needed", || {
             run(the_title_of_an_unshrunk_case_names_only_a_fault_that_it_needs())
         }),

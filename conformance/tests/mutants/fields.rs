@@ -30,10 +30,7 @@ fn program() -> Case {
     let call = |operation, input| json!({ "call": operation, "in": input });
     let bound = |operation, input, name: &str, at| json!({ "call": operation, "in": input, "bind": { name: at } });
     let put = |key, value| {
-        call(
-            "PutItem",
-            json!({ "TableName": table, "Item": { "pk": { "S": key }, "v": { "S": value } } }),
-        )
+        call("PutItem", json!({ "TableName": table, "Item": { "pk": { "S": key }, "v": { "S": value } } }))
     };
     let active = |name| json!({ "table": name, "becomes": "ACTIVE" });
     let capacity = |units| json!({ "ReadCapacityUnits": units, "WriteCapacityUnits": units + 1 });
@@ -42,14 +39,8 @@ fn program() -> Case {
     let mut indexed = definition(table);
     indexed["GlobalSecondaryIndexes"] = json!([{ "IndexName": "index", "KeySchema": keys, "Projection": { "ProjectionType": "KEYS_ONLY" }, "ProvisionedThroughput": capacity(2) }]);
     let export = |name, mut input: Value| {
-        (input["TableArn"], input["S3Bucket"], input["S3Prefix"]) =
-            ("${arn}".into(), "${files}".into(), "out".into());
-        bound(
-            "ExportTableToPointInTime",
-            input,
-            name,
-            "/ExportDescription/ExportArn",
-        )
+        (input["TableArn"], input["S3Bucket"], input["S3Prefix"]) = ("${arn}".into(), "${files}".into(), "out".into());
+        bound("ExportTableToPointInTime", input, name, "/ExportDescription/ExportArn")
     };
     let describe_backup = call("DescribeBackup", json!({ "BackupArn": "${backup}" }));
     let line = json!({ "Item": { "pk": { "S": "a" } } });
@@ -70,10 +61,7 @@ fn program() -> Case {
         ),
         gap.clone(),
         describe_backup.clone(),
-        call(
-            "UpdateTable",
-            json!({ "TableName": table, "ProvisionedThroughput": capacity(8) }),
-        ),
+        call("UpdateTable", json!({ "TableName": table, "ProvisionedThroughput": capacity(8) })),
         gap.clone(),
         json!({ "let": { "from": "${now}" } }),
         put("a", "first"),
@@ -84,10 +72,7 @@ fn program() -> Case {
         gap.clone(),
         describe_backup,
         call("DescribeContinuousBackups", json!({ "TableName": table })),
-        call(
-            "RestoreTableFromBackup",
-            json!({ "BackupArn": "${backup}", "TargetTableName": "${case}-copy" }),
-        ),
+        call("RestoreTableFromBackup", json!({ "BackupArn": "${backup}", "TargetTableName": "${case}-copy" })),
         active("${case}-copy"),
         call(
             "RestoreTableToPointInTime",
@@ -102,12 +87,7 @@ fn program() -> Case {
         ),
         json!({ "export": "${changes}" }),
         json!({ "put": "in/items", "bucket": "${files}", "lines": [line, line] }),
-        bound(
-            "ImportTable",
-            import,
-            "import",
-            "/ImportTableDescription/ImportArn",
-        ),
+        bound("ImportTable", import, "import", "/ImportTableDescription/ImportArn"),
         json!({ "call": "DescribeImport", "in": { "ImportArn": "${import}" }, "until": { "body": { "ImportTableDescription": { "ImportStatus": "COMPLETED" } } }, "within_s": 3600 }),
         active("${case}-imported"),
         gap.clone(),
@@ -115,20 +95,12 @@ fn program() -> Case {
         call("ListImports", json!({})),
         call("ListImports", json!({ "TableArn": "${arn}" })),
         json!({ "wait_s": 86_400 }),
-        bound(
-            "CreateBackup",
-            json!({ "TableName": table, "BackupName": "late" }),
-            "late",
-            "/BackupDetails/BackupArn",
-        ),
+        bound("CreateBackup", json!({ "TableName": table, "BackupName": "late" }), "late", "/BackupDetails/BackupArn"),
         gap.clone(),
         call("DescribeBackup", json!({ "BackupArn": "${late}" })),
         call("DeleteTable", json!({ "TableName": table })),
         gap,
-        call(
-            "ListBackups",
-            json!({ "TableName": table, "BackupType": "ALL" }),
-        ),
+        call("ListBackups", json!({ "TableName": table, "BackupType": "ALL" })),
         call("ListBackups", json!({ "TableName": table, "Limit": 1 })),
         call("DeleteBackup", json!({ "BackupArn": "${backup}" })),
         bound(
@@ -140,10 +112,7 @@ fn program() -> Case {
         // The table's recovery period is over, so the SYSTEM backup may be gone.
         json!({ "wait_s": 8 * 86_400 }),
         json!({ "call": "DescribeBackup", "in": { "BackupArn": "${system}" }, "observe": true }),
-        call(
-            "ListBackups",
-            json!({ "TableName": table, "BackupType": "ALL" }),
-        ),
+        call("ListBackups", json!({ "TableName": table, "BackupType": "ALL" })),
     ];
     let file = json!({ "title": "Recoveries", "buckets": ["files"], "steps": Vec::from(steps) });
     load::parse(ID, ID, &file.to_string()).unwrap()
@@ -180,16 +149,14 @@ fn shifts_writes(by_s: i64) -> Mutant {
     mutant("", "").edits_export_files(edit_data_lines(move |line| {
         let mut record: Value = line.parse().unwrap();
         if let Some(time) = record.pointer_mut("/Metadata/WriteTimestampMicros/N") {
-            *time = (time.as_str().unwrap().parse::<i64>().unwrap() + by_s * 1_000_000)
-                .to_string()
-                .into();
+            *time = (time.as_str().unwrap().parse::<i64>().unwrap() + by_s * 1_000_000).to_string().into();
         }
         vec![record.to_string()]
     }))
 }
 
-/// Only the expiry that the service has reported shows this defect. A literal test would fail a service that lawfully reports and
-/// keeps the recovery period, so none is written.
+/// Only the expiry that the service has reported shows this defect. A literal test would fail a service that lawfully
+/// reports and keeps the recovery period, so none is written.
 const ENDS_BEFORE_ITS_EXPIRY: &str = "DescribeBackup rejects an ARN that it has described before";
 
 /// Each defect with the title of its finding.
@@ -200,53 +167,32 @@ fn defects() -> Vec<(Mutant, &'static str)> {
             let source = &mut body["BackupDescription"]["SourceTableDetails"];
             let table = model.describe_table(source["TableName"].clone());
             *source.pointer_mut(field).unwrap() = match live {
-                "" => model
-                    .items(table["TableName"].as_str().unwrap())
-                    .len()
-                    .into(),
+                "" => model.items(table["TableName"].as_str().unwrap()).len().into(),
                 _ => table.pointer(live).unwrap().clone(),
             };
         })
     };
-    let keeps_id =
-        on("RestoreTableToPointInTime DescribeTable").edits_response(|model, call, body| {
-            if call.has("TargetTableName") {
-                body["TableDescription"]["TableId"] =
-                    model.describe_table(call.text("SourceTableName"))["TableId"].clone();
-            }
-        });
+    let keeps_id = on("RestoreTableToPointInTime DescribeTable").edits_response(|model, call, body| {
+        if call.has("TargetTableName") {
+            body["TableDescription"]["TableId"] = model.describe_table(call.text("SourceTableName"))["TableId"].clone();
+        }
+    });
     let units = "/ProvisionedThroughput/ReadCapacityUnits";
-    let keeps_summary =
-        on("RestoreTableFromBackup DescribeTable").edits_response(move |model, call, body| {
-            match body.pointer("/TableDescription/RestoreSummary") {
-                Some(summary) => model.remember(call.text("TargetTableName"), summary.clone()),
-                None if model.recall(call.table_name()).is_object() => {
-                    body["Table"]["RestoreSummary"] = model.recall(call.table_name())
-                }
-                None => {}
-            }
-        });
+    let keeps_summary = on("RestoreTableFromBackup DescribeTable").edits_response(move |model, call, body| match body
+        .pointer("/TableDescription/RestoreSummary")
+    {
+        Some(summary) => model.remember(call.text("TargetTableName"), summary.clone()),
+        None if model.recall(call.table_name()).is_object() => {
+            body["Table"]["RestoreSummary"] = model.recall(call.table_name())
+        }
+        None => {}
+    });
     vec![
-        (
-            on("DescribeBackup DeleteBackup").sets_each("ItemCount", 0),
-            "DescribeBackup has a wrong ItemCount",
-        ),
-        (
-            on("DescribeBackup DeleteBackup").sets_each("ItemCount", 2),
-            "DescribeBackup has a wrong ItemCount",
-        ),
-        (
-            on("ListBackups").ignores("Limit"),
-            "ListBackups has too many BackupSummaries",
-        ),
-        (
-            from_live_table(units, units),
-            "DescribeBackup has a wrong ProvisionedThroughput/ReadCapacityUnits",
-        ),
-        (
-            from_live_table("/ItemCount", ""),
-            "DescribeBackup has a wrong ItemCount",
-        ),
+        (on("DescribeBackup DeleteBackup").sets_each("ItemCount", 0), "DescribeBackup has a wrong ItemCount"),
+        (on("DescribeBackup DeleteBackup").sets_each("ItemCount", 2), "DescribeBackup has a wrong ItemCount"),
+        (on("ListBackups").ignores("Limit"), "ListBackups has too many BackupSummaries"),
+        (from_live_table(units, units), "DescribeBackup has a wrong ProvisionedThroughput/ReadCapacityUnits"),
+        (from_live_table("/ItemCount", ""), "DescribeBackup has a wrong ItemCount"),
         (
             on("DescribeBackup").sets_each("ProjectionType", "ALL"),
             "DescribeBackup has a wrong GlobalSecondaryIndexes/Projection/ProjectionType",
@@ -255,18 +201,9 @@ fn defects() -> Vec<(Mutant, &'static str)> {
             on("DescribeBackup").hides("/BackupDescription/SourceTableFeatureDetails"),
             "DescribeBackup lacks SourceTableFeatureDetails",
         ),
-        (
-            shifts("CreateBackup", "BackupCreationDateTime", -1000.0),
-            "CreateBackup has a wrong BackupCreationDateTime",
-        ),
-        (
-            shifts("DescribeBackup", "TableCreationDateTime", 1000.0),
-            "DescribeBackup has a wrong TableCreationDateTime",
-        ),
-        (
-            on("DeleteBackup").sets_each("BackupStatus", "AVAILABLE"),
-            "DeleteBackup has a wrong BackupStatus",
-        ),
+        (shifts("CreateBackup", "BackupCreationDateTime", -1000.0), "CreateBackup has a wrong BackupCreationDateTime"),
+        (shifts("DescribeBackup", "TableCreationDateTime", 1000.0), "DescribeBackup has a wrong TableCreationDateTime"),
+        (on("DeleteBackup").sets_each("BackupStatus", "AVAILABLE"), "DeleteBackup has a wrong BackupStatus"),
         (
             on("ListBackups").sets_each("BackupStatus", "CREATING"),
             "ListBackups has a wrong BackupSummaries/BackupStatus",
@@ -275,20 +212,13 @@ fn defects() -> Vec<(Mutant, &'static str)> {
             shifts("ListBackups", "BackupExpiryDateTime", -86_400.0),
             "ListBackups has a wrong BackupSummaries/BackupExpiryDateTime",
         ),
-        (
-            on("ListBackups").treats_as("BackupType", "ALL", "SYSTEM"),
-            "ListBackups lacks an entry in BackupSummaries",
-        ),
+        (on("ListBackups").treats_as("BackupType", "ALL", "SYSTEM"), "ListBackups lacks an entry in BackupSummaries"),
         (
             on("DescribeContinuousBackups").sets_each("RecoveryPeriodInDays", 35),
             "DescribeContinuousBackups has a wrong PointInTimeRecoveryDescription/RecoveryPeriodInDays",
         ),
         (
-            shifts(
-                "DescribeContinuousBackups",
-                "EarliestRestorableDateTime",
-                200.0,
-            ),
+            shifts("DescribeContinuousBackups", "EarliestRestorableDateTime", 200.0),
             "DescribeContinuousBackups has a wrong PointInTimeRecoveryDescription/EarliestRestorableDateTime",
         ),
         (
@@ -300,25 +230,14 @@ fn defects() -> Vec<(Mutant, &'static str)> {
             "RestoreTableToPointInTime has a wrong RestoreSummary/RestoreDateTime",
         ),
         (
-            on("RestoreTableFromBackup").sets_each(
-                "SourceTableArn",
-                "arn:aws:dynamodb:us-east-1:111122223333:table/other",
-            ),
+            on("RestoreTableFromBackup")
+                .sets_each("SourceTableArn", "arn:aws:dynamodb:us-east-1:111122223333:table/other"),
             "RestoreTableFromBackup has a wrong RestoreSummary/SourceTableArn",
         ),
         (keeps_id, "RestoreTableToPointInTime has a wrong TableId"),
-        (
-            keeps_summary,
-            "DescribeTable of a restored table has a wrong RestoreSummary/RestoreInProgress",
-        ),
-        (
-            on("DescribeExport").sets_each("ExportFormat", "ION"),
-            "DescribeExport has a wrong ExportFormat",
-        ),
-        (
-            on("DescribeExport").sets_each("ItemCount", 7),
-            "DescribeExport has a wrong ItemCount",
-        ),
+        (keeps_summary, "DescribeTable of a restored table has a wrong RestoreSummary/RestoreInProgress"),
+        (on("DescribeExport").sets_each("ExportFormat", "ION"), "DescribeExport has a wrong ExportFormat"),
+        (on("DescribeExport").sets_each("ItemCount", 7), "DescribeExport has a wrong ItemCount"),
         (
             on("DescribeExport").replaces_in_response("manifest-summary", "manifest-files"),
             "DescribeExport has a wrong ExportManifest",
@@ -327,30 +246,15 @@ fn defects() -> Vec<(Mutant, &'static str)> {
             on("DescribeExport").sets("/ExportDescription/FailureCode", "None"),
             "DescribeExport has an extra FailureCode",
         ),
-        (
-            shifts("DescribeExport", "EndTime", 3600.0),
-            "DescribeExport has a wrong EndTime",
-        ),
+        (shifts("DescribeExport", "EndTime", 3600.0), "DescribeExport has a wrong EndTime"),
         (
             on("ListExports").sets_each("ExportType", "FULL_EXPORT"),
             "ListExports has a wrong ExportSummaries/ExportType",
         ),
-        (
-            on("DescribeImport").sets_each("ImportedItemCount", 1),
-            "DescribeImport has a wrong ImportedItemCount",
-        ),
-        (
-            on("ListImports").ignores("TableArn"),
-            "ListImports has an extra entry in ImportSummaryList",
-        ),
-        (
-            in_summary(|it| it["itemCount"] = 0.into()),
-            "manifest-summary.json has a wrong itemCount",
-        ),
-        (
-            in_summary(|it| it["tableArn"] = it["exportArn"].clone()),
-            "manifest-summary.json has a wrong tableArn",
-        ),
+        (on("DescribeImport").sets_each("ImportedItemCount", 1), "DescribeImport has a wrong ImportedItemCount"),
+        (on("ListImports").ignores("TableArn"), "ListImports has an extra entry in ImportSummaryList"),
+        (in_summary(|it| it["itemCount"] = 0.into()), "manifest-summary.json has a wrong itemCount"),
+        (in_summary(|it| it["tableArn"] = it["exportArn"].clone()), "manifest-summary.json has a wrong tableArn"),
         (
             in_summary(|it| {
                 if it.get("exportTime").is_some() {
@@ -366,19 +270,11 @@ fn defects() -> Vec<(Mutant, &'static str)> {
             "manifest-files.json has a wrong itemCount",
         ),
         // The time of the first write, and the end of the period.
-        (
-            shifts_writes(-1000),
-            "a record of an incremental export has a wrong Metadata/WriteTimestampMicros",
-        ),
-        (
-            shifts_writes(1000),
-            "a record of an incremental export has a wrong Metadata/WriteTimestampMicros",
-        ),
+        (shifts_writes(-1000), "a record of an incremental export has a wrong Metadata/WriteTimestampMicros"),
+        (shifts_writes(1000), "a record of an incremental export has a wrong Metadata/WriteTimestampMicros"),
         // The SYSTEM backup has reported 35 days, and ends with the recovery period.
         (
-            on("DescribeBackup")
-                .when(|_, call| is_of_system_backup(call))
-                .rejects("BackupNotFoundException"),
+            on("DescribeBackup").when(|_, call| is_of_system_backup(call)).rejects("BackupNotFoundException"),
             ENDS_BEFORE_ITS_EXPIRY,
         ),
     ]
@@ -399,35 +295,17 @@ fn target_of(defect: &Mutant) -> Arc<dyn Target> {
 async fn judge(target: Arc<dyn Target>, mut case: Program) -> CaseResult {
     // As in `explore`, the cases that the shrinker tries are not compared.
     case.compares_fields = case.id == ID;
-    let options = Options {
-        policy: Policy {
-            compares_fields: true,
-            ..Policy::default()
-        },
-        ..Options::new()
-    };
-    Box::pin(judge_program(&*target, &case, 0, &options))
-        .await
-        .unwrap()
+    let options = Options { policy: Policy { compares_fields: true, ..Policy::default() }, ..Options::new() };
+    Box::pin(judge_program(&*target, &case, 0, &options)).await.unwrap()
 }
 
 /// The first finding of each wrong field.
 fn wrong_fields(result: &CaseResult) -> Vec<(&str, &Finding)> {
-    assert_eq!(
-        result.verdict,
-        Verdict::Pass,
-        "{:?} {:?}",
-        result.reason,
-        result.failure
-    );
+    assert_eq!(result.verdict, Verdict::Pass, "{:?} {:?}", result.reason, result.failure);
     let mut topics = BTreeSet::new();
     let all = result.trail.further_findings.iter();
-    let first = all
-        .filter_map(|it| Some((it.assertion.as_ref()?, it)))
-        .filter(|it| topics.insert(&it.0.topic));
-    first
-        .map(|(assertion, it)| (&*assertion.title, it))
-        .collect()
+    let first = all.filter_map(|it| Some((it.assertion.as_ref()?, it))).filter(|it| topics.insert(&it.0.topic));
+    first.map(|(assertion, it)| (&*assertion.title, it)).collect()
 }
 
 async fn is_found_and_checked(defect: Mutant, title: &str) {
@@ -436,21 +314,14 @@ async fn is_found_and_checked(defect: Mutant, title: &str) {
     let mut found = wrong_fields(&result);
     // An edit of a file leaves its checksum behind.
     let is_of_files = matches!(defect.layer, Layer::ExportFiles(_));
-    found.retain(|it| {
-        !(is_of_files && (it.0.ends_with("its MD5") || it.0.ends_with("md5Checksum")))
-    });
+    found.retain(|it| !(is_of_files && (it.0.ends_with("its MD5") || it.0.ends_with("md5Checksum"))));
     assert_eq!(Vec::from_iter(found.iter().map(|it| it.0)), [title]);
     let failure = TrackedFailure::all_of(&Findings(vec![found[0].1.clone()])).remove(0);
     let (program, failure) = with_check(case.program(), &failure).unwrap();
     let mut file = program.file();
     file["title"] = title.into();
     let case = load::parse("saved/case", "saved/case", &file.to_string()).unwrap();
-    assert_eq!(
-        judge(target_of(&defect), case.program().clone())
-            .await
-            .verdict,
-        Verdict::Fail
-    );
+    assert_eq!(judge(target_of(&defect), case.program().clone()).await.verdict, Verdict::Fail);
     let limits = Limits {
         tries_max: std::env::var("LOOKBACK_SHRINK").map_or(0, |it| it.parse().unwrap()),
         has_movable_clock: true,
@@ -479,21 +350,12 @@ async fn any_legal_service_passes() {
     }
     let rows = [
         (Choices::exact(), program()),
-        (
-            Choices {
-                keeps_system_backups_35_days: true,
-                ..Choices::exact()
-            },
-            program(),
-        ),
+        (Choices { keeps_system_backups_35_days: true, ..Choices::exact() }, program()),
         (Choices::typical(), drawn.clone()),
         (Choices::adversarial(1), drawn),
     ];
     for (choices, case) in rows {
-        let settings = Settings {
-            choices,
-            ..Settings::default()
-        };
+        let settings = Settings { choices, ..Settings::default() };
         let result = judge(Arc::new(ModelTarget::new(settings)), case.program().clone()).await;
         assert_eq!(wrong_fields(&result), []);
     }
@@ -503,11 +365,7 @@ async fn any_legal_service_passes() {
 async fn an_unusual_service_passes() {
     let unusual = mutant("", "").edits_response(|_, call, body| {
         body.for_each_object(&|it: &mut Value| {
-            let times = it
-                .as_object_mut()
-                .unwrap()
-                .iter_mut()
-                .filter(|it| it.0.ends_with("Time"));
+            let times = it.as_object_mut().unwrap().iter_mut().filter(|it| it.0.ends_with("Time"));
             times.for_each(|(_, it)| *it = it.as_f64().unwrap().floor().into());
         });
         if call.is("CreateBackup") {
@@ -519,42 +377,23 @@ async fn an_unusual_service_passes() {
             features["TimeToLiveDescription"] = json!({ "TimeToLiveStatus": "DISABLED" });
         }
     });
-    assert_eq!(
-        wrong_fields(&judge(target_of(&unusual), program().program().clone()).await),
-        []
-    );
+    assert_eq!(wrong_fields(&judge(target_of(&unusual), program().program().clone()).await), []);
 }
 
-/// No record says how soon a backup has new settings, what invalid CSV counts as, or that a manifest ends with its export.
+/// No record says how soon a backup has new settings, what invalid CSV counts as, or that a manifest ends with its
+/// export.
 async fn what_has_no_evidence_passes() {
     let mut source = program().source;
     let steps = source["steps"].as_array_mut().unwrap();
-    let update = steps
-        .iter()
-        .position(|it| it["call"] == "UpdateTable")
-        .unwrap();
+    let update = steps.iter().position(|it| it["call"] == "UpdateTable").unwrap();
     let backup = json!({ "call": "CreateBackup", "in": { "TableName": "${case}-t", "BackupName": "early" }, "bind": { "early": "/BackupDetails/BackupArn" } });
     let describe = json!({ "call": "DescribeBackup", "in": { "BackupArn": "${early}" } });
-    steps.splice(
-        update + 1..=update,
-        [
-            json!({ "wait_s": 5 }),
-            backup,
-            json!({ "wait_s": 5 }),
-            describe,
-        ],
-    );
-    let text = source
-        .to_string()
-        .replace("DYNAMODB_JSON", "CSV")
-        .replace("COMPLETED", "FAILED");
+    steps.splice(update + 1..=update, [json!({ "wait_s": 5 }), backup, json!({ "wait_s": 5 }), describe]);
+    let text = source.to_string().replace("DYNAMODB_JSON", "CSV").replace("COMPLETED", "FAILED");
     let case = load::parse(ID, ID, &text).unwrap();
     let lagging = mutant("", "").edits_response(|_, _, body| {
         if body["BackupDescription"]["BackupDetails"]["BackupName"] == "early" {
-            body.put(
-                "/BackupDescription/SourceTableDetails/ProvisionedThroughput/ReadCapacityUnits",
-                5,
-            );
+            body.put("/BackupDescription/SourceTableDetails/ProvisionedThroughput/ReadCapacityUnits", 5);
         }
         if body["ImportTableDescription"]["ImportStatus"] == "FAILED" {
             body.put("/ImportTableDescription/ErrorCount", 9);
@@ -568,25 +407,16 @@ async fn what_has_no_evidence_passes() {
 }
 
 pub fn trials() -> Vec<Trial> {
-    let trials = defects()
-        .into_iter()
-        .enumerate()
-        .map(|(number, (defect, title))| {
-            let field = title.rsplit([' ', '/']).next().unwrap();
-            trial(format!("fields-{number:02}-{field}"), move || {
-                runner::runtime().block_on(is_found_and_checked(defect, title))
-            })
-        });
+    let trials = defects().into_iter().enumerate().map(|(number, (defect, title))| {
+        let field = title.rsplit([' ', '/']).next().unwrap();
+        trial(format!("fields-{number:02}-{field}"), move || {
+            runner::runtime().block_on(is_found_and_checked(defect, title))
+        })
+    });
     let passing = [
-        trial("fields-legal", || {
-            runner::runtime().block_on(any_legal_service_passes())
-        }),
-        trial("fields-without-evidence", || {
-            runner::runtime().block_on(what_has_no_evidence_passes())
-        }),
-        trial("fields-unusual", || {
-            runner::runtime().block_on(an_unusual_service_passes())
-        }),
+        trial("fields-legal", || runner::runtime().block_on(any_legal_service_passes())),
+        trial("fields-without-evidence", || runner::runtime().block_on(what_has_no_evidence_passes())),
+        trial("fields-unusual", || runner::runtime().block_on(an_unusual_service_passes())),
     ];
     trials.chain(passing).collect()
 }

@@ -1,5 +1,5 @@
-//! For each kind of goal, a defect that shows only with its input. A program that aims at that goal alone has to find it, and has to
-//! pass on the model.
+//! For each kind of goal, a defect that shows only with its input. A program that aims at that goal alone has to find
+//! it, and has to pass on the model.
 
 mod generated;
 
@@ -19,8 +19,7 @@ use crate::mutant::Layer;
 use crate::prelude::*;
 use crate::{runner, trial};
 
-const LATEST: &str =
-    "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
+const LATEST: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
 
 /// Each defect with its goal, the clause of its first finding, and the title of its shrunk case.
 fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
@@ -30,64 +29,47 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
         .without_members("RestoreDateTime")
         .handles(|model, call| {
             let time = model.now_s() - 1.0;
-            model.forward(
-                &call
-                    .without("UseLatestRestorableTime")
-                    .with("RestoreDateTime", time),
-            )
+            model.forward(&call.without("UseLatestRestorableTime").with("RestoreDateTime", time))
         });
-    let reports_present = mutant("reports-no-lag", "")
-        .on("DescribeContinuousBackups")
-        .handles(|model, call| {
-            let mut reply = model.forward(&call);
-            if let Some(time) = reply.body.pointer_mut(LATEST) {
-                *time = (model.now_s() - 1.0).into();
-            }
-            reply
-        });
-    let keeps_rejected = mutant("rejected-period-disables-recovery", "")
-        .on("UpdateContinuousBackups")
-        .handles(|model, call| {
+    let reports_present = mutant("reports-no-lag", "").on("DescribeContinuousBackups").handles(|model, call| {
+        let mut reply = model.forward(&call);
+        if let Some(time) = reply.body.pointer_mut(LATEST) {
+            *time = (model.now_s() - 1.0).into();
+        }
+        reply
+    });
+    let keeps_rejected =
+        mutant("rejected-period-disables-recovery", "").on("UpdateContinuousBackups").handles(|model, call| {
             let reply = model.forward(&call);
             if reply.is_error("ValidationException") {
                 model.update_pitr(call.table_name(), false);
             }
             reply
         });
-    let clamps = mutant("export-of-the-future-takes-the-present", "")
-        .on("ExportTableToPointInTime")
-        .handles(
-            |model, call| match call.body.number("/ExportTime") > Some(model.now_s()) {
+    let clamps =
+        mutant("export-of-the-future-takes-the-present", "").on("ExportTableToPointInTime").handles(|model, call| {
+            match call.body.number("/ExportTime") > Some(model.now_s()) {
                 true => model.forward(&call.without("ExportTime")),
                 false => model.forward(&call),
-            },
-        );
-    let swaps = mutant("index-update-swaps-capacities", "").on("UpdateTable").edits_request(|body| {
-        if let Some(it) = body.pointer_mut("/GlobalSecondaryIndexUpdates/0/Update/ProvisionedThroughput") {
-            *it = json!({ "ReadCapacityUnits": it["WriteCapacityUnits"], "WriteCapacityUnits": it["ReadCapacityUnits"] });
-        }
-    });
-    let forwards = mutant("index-is-read-forwards", "")
-        .on("Query")
-        .with_members("IndexName")
-        .ignores("ScanIndexForward");
-    let one_page = mutant("exports-have-one-page", "")
-        .on("ListExports")
-        .hides("/NextToken");
-    let compares_text = mutant("batch-compares-numeric-keys-as-text", "")
-        .on("BatchWriteItem")
-        .edits_request(|body| {
-            for list in body["RequestItems"]
-                .as_object_mut()
-                .into_iter()
-                .flat_map(|it| it.values_mut())
-            {
-                let texts = [0, 1].map(|it| list[it].to_string());
-                if texts[0] != texts[1] && texts[0] == texts[1].replace(".0\"", "\"") {
-                    *list = json!([list[1]]);
-                }
             }
         });
+    let swaps = mutant("index-update-swaps-capacities", "").on("UpdateTable").edits_request(|body| {
+        if let Some(it) = body.pointer_mut("/GlobalSecondaryIndexUpdates/0/Update/ProvisionedThroughput") {
+            *it =
+                json!({ "ReadCapacityUnits": it["WriteCapacityUnits"], "WriteCapacityUnits": it["ReadCapacityUnits"] });
+        }
+    });
+    let forwards =
+        mutant("index-is-read-forwards", "").on("Query").with_members("IndexName").ignores("ScanIndexForward");
+    let one_page = mutant("exports-have-one-page", "").on("ListExports").hides("/NextToken");
+    let compares_text = mutant("batch-compares-numeric-keys-as-text", "").on("BatchWriteItem").edits_request(|body| {
+        for list in body["RequestItems"].as_object_mut().into_iter().flat_map(|it| it.values_mut()) {
+            let texts = [0, 1].map(|it| list[it].to_string());
+            if texts[0] != texts[1] && texts[0] == texts[1].replace(".0\"", "\"") {
+                *list = json!([list[1]]);
+            }
+        }
+    });
     vec![
         (
             compares_text,
@@ -125,12 +107,7 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
             "TABLE-005",
             "DescribeTable returns a wrong GlobalSecondaryIndexes after UpdateTable",
         ),
-        (
-            forwards,
-            "a second page of Query",
-            "ITEM-020",
-            "Query with ScanIndexForward of an index returns wrong items",
-        ),
+        (forwards, "a second page of Query", "ITEM-020", "Query with ScanIndexForward of an index returns wrong items"),
         (
             one_page,
             "a second page of ListExports",
@@ -142,49 +119,26 @@ fn rows() -> Vec<(Mutant, &'static str, &'static str, &'static str)> {
 
 async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
     let mut others = Goal::all(&[], |_| true);
-    let goal = others
-        .extract_if(.., |it| it.to_string() == goal)
-        .next()
-        .unwrap();
-    let Layer::Model(behaviour) = &defect.layer else {
-        panic!("no mutant of the model")
-    };
+    let goal = others.extract_if(.., |it| it.to_string() == goal).next().unwrap();
+    let Layer::Model(behaviour) = &defect.layer else { panic!("no mutant of the model") };
     let judge = async |behaviour, program: Program| {
-        judge_program(&*runner::model(behaviour), &program, 0, &Options::new())
-            .await
-            .unwrap()
+        judge_program(&*runner::model(behaviour), &program, 0, &Options::new()).await.unwrap()
     };
     let model = unmodified();
     for seed in 0..20 {
-        let mut plan = ProgramPlan::of_turn(
-            seed,
-            if goal.group() == GoalGroup::Requests {
-                8
-            } else {
-                9
-            },
-            true,
-            &[],
-        );
+        let mut plan = ProgramPlan::of_turn(seed, if goal.group() == GoalGroup::Requests { 8 } else { 9 }, true, &[]);
         plan.length = 4;
         plan.prefer_others(&others);
         let script = plan.script();
         let mut file = script.case_file("A goal", "", "");
         file[FOUND] = json!(Found::new("a goal".to_owned(), Tier::Data));
         let case = load::of_file("recovery/0", file).unwrap();
-        assert_eq!(
-            judge(&model, case.program().clone()).await.verdict,
-            Verdict::Pass
-        );
+        assert_eq!(judge(&model, case.program().clone()).await.verdict, Verdict::Pass);
         let Some(findings) = judge(behaviour, case.program().clone()).await.failure else {
             continue;
         };
-        let failure =
-            TrackedFailure::without_consequences(TrackedFailure::all_of(&findings)).remove(0);
-        assert_eq!(
-            script.origins[failure.finding.step.index.unwrap()].clause,
-            clause
-        );
+        let failure = TrackedFailure::without_consequences(TrackedFailure::all_of(&findings)).remove(0);
+        assert_eq!(script.origins[failure.finding.step.index.unwrap()].clause, clause);
         let limits = Limits {
             tries_max: 200,
             has_movable_clock: true,
@@ -192,24 +146,12 @@ async fn check(defect: &Mutant, goal: &str, clause: &str, title: &str) {
             stops: &|| false,
             progress: &|_, _| {},
         };
-        let shrunk = reproduce(&case, &failure, limits, async |it| {
-            Some(judge(behaviour, it).await)
-        })
-        .await
-        .unwrap();
+        let shrunk = reproduce(&case, &failure, limits, async |it| Some(judge(behaviour, it).await)).await.unwrap();
         // A correct service whose latest restorable time is the present.
-        let choices = Choices {
-            restorable_lag_us: 0,
-            ..Choices::exact()
-        };
-        let correct = Model::new(Settings {
-            choices,
-            ..Settings::default()
-        });
+        let choices = Choices { restorable_lag_us: 0, ..Choices::exact() };
+        let correct = Model::new(Settings { choices, ..Settings::default() });
         let program = shrunk.case().unwrap().program().clone();
-        let result = judge_program(&correct, &program, 0, &Options::new())
-            .await
-            .unwrap();
+        let result = judge_program(&correct, &program, 0, &Options::new()).await.unwrap();
         assert_ne!(result.verdict, Verdict::Fail, "{}", shrunk.outline());
         assert_eq!(
             (shrunk.title().as_str(), shrunk.deserves_test()),
@@ -239,15 +181,8 @@ async fn pass_on_the_model() {
 
 pub fn trials() -> Vec<Trial> {
     let trials = rows().into_iter().map(|(defect, goal, clause, title)| {
-        trial(format!("goals-{}", defect.name), move || {
-            runner::runtime().block_on(check(&defect, goal, clause, title))
-        })
+        trial(format!("goals-{}", defect.name), move || runner::runtime().block_on(check(&defect, goal, clause, title)))
     });
-    let of_model = trial("goals-pass-on-the-model", || {
-        runner::runtime().block_on(pass_on_the_model())
-    });
-    trials
-        .chain([of_model])
-        .chain(generated::trials())
-        .collect()
+    let of_model = trial("goals-pass-on-the-model", || runner::runtime().block_on(pass_on_the_model()));
+    trials.chain([of_model]).chain(generated::trials()).collect()
 }

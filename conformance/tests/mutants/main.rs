@@ -69,8 +69,8 @@ use lookback_cases::run::{CaseResult, Verdict};
 use lookback_cases::stored::Failure;
 use lookback_check::check::SmokeProfile;
 use lookback_mutants::catalogue::{
-    self, backups, content, export_files, item_reads, item_values, item_writes, legacy,
-    list_backups, recovery, restore, restored_settings, transactions,
+    self, backups, content, export_files, item_reads, item_values, item_writes, legacy, list_backups, recovery,
+    restore, restored_settings, transactions,
 };
 use lookback_mutants::mutant::{self, Layer, Mutant};
 use lookback_mutants::{json, prelude};
@@ -85,8 +85,7 @@ fn main() {
     // Cases with generated data are slow, and have mutants of their own.
     let generated_data_cases = whole_corpus.part(|it| it.has_generated_data()).cases;
     // So have those with the ordinary history.
-    let corpus = whole_corpus
-        .part(|case| !case.has_generated_data() && !case.id.contains("/ordinary-history"));
+    let corpus = whole_corpus.part(|case| !case.has_generated_data() && !case.id.contains("/ordinary-history"));
     // Leaked, because the tests need `'static` references.
     let corpus: &'static Corpus = Box::leak(Box::new(corpus));
     let mutants: &'static [Mutant] = catalogue::mutants().leak();
@@ -98,9 +97,7 @@ fn main() {
     }
     let mut trials = vec![
         trial("the-unmodified-model-fails-no-case", || {
-            rejections::assert_messages_stay(|model| {
-                assert_no_case_fails(model, corpus.cases.iter().collect())
-            })
+            rejections::assert_messages_stay(|model| assert_no_case_fails(model, corpus.cases.iter().collect()))
         }),
         // Only the clauses of HTTP mutants need the server; the test above covers the others.
         trial("the-unmodified-server-fails-no-case", || {
@@ -109,9 +106,7 @@ fn main() {
             let cases = clauses.flat_map(|clause| cases_citing(clause, &corpus.cases));
             assert_no_case_fails(&Layer::Http(|_, _| {}), cases.collect())
         }),
-        trial("common-mistakes-have-mutants", move || {
-            assert_common_mistakes_have_mutants(mutants, corpus, &source)
-        }),
+        trial("common-mistakes-have-mutants", move || assert_common_mistakes_have_mutants(mutants, corpus, &source)),
         trial("clauses-are-known", || assert_clauses_are_known(corpus)),
         table::verification(whole_corpus, smoke),
         table::gate_verification(whole_corpus, smoke),
@@ -136,15 +131,9 @@ fn main() {
     trials.extend(shared_prefix::trials(whole_corpus));
     trials.extend(gate::trials(whole_corpus));
     let stored_gate = Box::leak(Box::new(gate::of_release(whole_corpus)));
-    trials.extend(data::trials(
-        generated_data_cases.leak(),
-        smoke,
-        stored_gate,
-    ));
+    trials.extend(data::trials(generated_data_cases.leak(), smoke, stored_gate));
     trials.extend(smoke::trials(mutants, whole_corpus, smoke, folder));
-    let mutant_trial = |mutant: &'static Mutant| {
-        trial(mutant.name, || assert_caught(mutant, &corpus.cases, smoke))
-    };
+    let mutant_trial = |mutant: &'static Mutant| trial(mutant.name, || assert_caught(mutant, &corpus.cases, smoke));
     trials.extend(mutants.iter().map(mutant_trial));
     libtest_mimic::run(&arguments, trials).exit();
 }
@@ -201,16 +190,8 @@ fn assert_no_case_fails(layer: &Layer, mut cases: Vec<&Case>) {
 /// Formats each run's verdict and failure, one per line.
 fn format_verdicts(runs: &[CaseResult]) -> String {
     let lines = runs.iter().map(|run| {
-        let failure_text = run
-            .failure
-            .as_ref()
-            .map(|it| format!(": {:?}", Failure::from(it)));
-        format!(
-            "{} {}{}",
-            run.verdict.word(),
-            run.id,
-            failure_text.unwrap_or_default()
-        )
+        let failure_text = run.failure.as_ref().map(|it| format!(": {:?}", Failure::from(it)));
+        format!("{} {}{}", run.verdict.word(), run.id, failure_text.unwrap_or_default())
     });
     lines.collect::<Vec<_>>().join("\n")
 }
@@ -222,8 +203,7 @@ fn assert_common_mistakes_have_mutants(mutants: &[Mutant], corpus: &Corpus, sour
     for mistake in mistakes["mistakes"].as_array().unwrap() {
         let clause = mistake["clause"].as_str().unwrap();
         assert!(
-            cases_citing(clause, &corpus.cases).is_empty()
-                || mutants.iter().any(|mutant| mutant.clause == clause),
+            cases_citing(clause, &corpus.cases).is_empty() || mutants.iter().any(|mutant| mutant.clause == clause),
             "no mutant breaks {clause}: {}",
             mistake["wrong"]
         );

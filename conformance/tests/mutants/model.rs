@@ -98,17 +98,8 @@ struct HttpEdit(EditResponse);
 impl Hooks for HttpEdit {
     async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         let answer = inner.call(request).await?;
-        let mut reply = HttpReply {
-            status: answer.status,
-            headers: answer.headers,
-            body: answer.body,
-        };
+        let mut reply = HttpReply { status: answer.status, headers: answer.headers, body: answer.body };
         (self.0)(&request.headers, &mut reply);
-        Ok(RawAnswer {
-            status: reply.status,
-            headers: reply.headers,
-            body: reply.body,
-            ..answer
-        })
+        Ok(RawAnswer { status: reply.status, headers: reply.headers, body: reply.body, ..answer })
     }
 }

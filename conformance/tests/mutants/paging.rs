@@ -1,5 +1,5 @@
-//! Each case about pages and positions fails with the defect that its title names. That another case of its clause catches the
-//! defect would not show this.
+//! Each case about pages and positions fails with the defect that its title names. That another case of its clause
+//! catches the defect would not show this.
 
 use libtest_mimic::Trial;
 use lookback_cases::corpus::Corpus;
@@ -12,8 +12,7 @@ use crate::runner;
 const LISTINGS: &str = "ListBackups ListExports ListImports ListTables Query Scan";
 const LIMITS: &str = "Limit MaxResults PageSize";
 const STARTS: &str = "ExclusiveStartBackupArn ExclusiveStartTableName ExclusiveStartKey NextToken";
-const CURSORS: &str =
-    "/LastEvaluatedBackupArn /LastEvaluatedTableName /LastEvaluatedKey /NextToken";
+const CURSORS: &str = "/LastEvaluatedBackupArn /LastEvaluatedTableName /LastEvaluatedKey /NextToken";
 
 fn defect(name: &'static str) -> MutantBuilder {
     mutant(name, "").on(LISTINGS)
@@ -40,8 +39,7 @@ fn skips_a_page() -> Mutant {
             let next = model.forward(&going_on(call, cursor)).body;
             for pointer in split_list(CURSORS) {
                 body.remove_at(pointer);
-                next.pointer(pointer)
-                    .inspect(|it| body.put(pointer, (*it).clone()));
+                next.pointer(pointer).inspect(|it| body.put(pointer, (*it).clone()));
             }
         }
     })
@@ -67,14 +65,10 @@ fn has_no_size_limit() -> Mutant {
         while let Some(cursor) = cursor_of(body).filter(|_| !call.has("Limit")) {
             let mut next = model.forward(&going_on(call, cursor)).body;
             for count in ["Count", "ScannedCount"] {
-                next[count] =
-                    (body[count].as_u64().unwrap() + next[count].as_u64().unwrap()).into();
+                next[count] = (body[count].as_u64().unwrap() + next[count].as_u64().unwrap()).into();
             }
             if body.get("Items").is_some() {
-                next.put(
-                    "/Items",
-                    [body.list("/Items"), next.list("/Items")].concat(),
-                );
+                next.put("/Items", [body.list("/Items"), next.list("/Items")].concat());
             }
             *body = next;
         }
@@ -93,11 +87,9 @@ fn forgets_a_deleted_cursor() -> Mutant {
 fn defects(catalogue: &[Mutant]) -> Vec<(Mutant, &'static str)> {
     let named = |name| catalogue.iter().find(|it| it.name == name).unwrap().clone();
     let accepts_anything =
-        defect("an invalid position or size is ignored").handles(|model, call| {
-            match model.forward(&call) {
-                reply if reply.is_ok() => reply,
-                _ => model.forward(&call.without(STARTS).without(LIMITS)),
-            }
+        defect("an invalid position or size is ignored").handles(|model, call| match model.forward(&call) {
+            reply if reply.is_ok() => reply,
+            _ => model.forward(&call.without(STARTS).without(LIMITS)),
         });
     vec![
         (
@@ -106,10 +98,7 @@ fn defects(catalogue: &[Mutant]) -> Vec<(Mutant, &'static str)> {
              item/pages-hold-1-mb item/query-pages-in-both-directions item/scan-pages-visit-everything-once \
              list-backups/paging-visits-each-backup-once",
         ),
-        (
-            repeats_the_first_page(),
-            "export-api/one-on-a-page import/pages-do-not-overlap",
-        ),
+        (repeats_the_first_page(), "export-api/one-on-a-page import/pages-do-not-overlap"),
         (
             defect("the size of a page is ignored").ignores(LIMITS),
             "export-api/one-on-a-page export-api/pages-of-ten import/one-on-a-page \
@@ -136,26 +125,14 @@ fn defects(catalogue: &[Mutant]) -> Vec<(Mutant, &'static str)> {
             forgets_a_deleted_cursor(),
             "list-backups/deleted-cursor-keeps-its-position list-backups/invented-cursor-is-a-position",
         ),
-        (
-            named("cursor-of-missing-backup-rejected"),
-            "list-backups/deleted-backup-still-works-as-cursor",
-        ),
-        (
-            named("the-cursor-is-the-next-entry"),
-            "list-backups/cursor-is-the-last-entry",
-        ),
-        (
-            named("entry-repeated-after-full-page"),
-            "list-backups/exactly-full-page-may-have-a-cursor",
-        ),
+        (named("cursor-of-missing-backup-rejected"), "list-backups/deleted-backup-still-works-as-cursor"),
+        (named("the-cursor-is-the-next-entry"), "list-backups/cursor-is-the-last-entry"),
+        (named("entry-repeated-after-full-page"), "list-backups/exactly-full-page-may-have-a-cursor"),
         (
             named("pages-overlap"),
             "list-backups/cursor-resumes-after-its-position list-backups/paging-visits-each-backup-once",
         ),
-        (
-            named("limit-after-filter"),
-            "item/limit-counts-before-the-filter",
-        ),
+        (named("limit-after-filter"), "item/limit-counts-before-the-filter"),
         (
             defect("no page has a cursor").hides(CURSORS),
             "item/a-query-ends-where-nothing-can-follow list-backups/limit-caps-the-page members/cursor-of-tables",
@@ -175,20 +152,13 @@ pub fn trial(catalogue: &'static [Mutant], corpus: &'static Corpus) -> Trial {
                 verdict => verdict == Verdict::Fail,
             };
             let runs = runner::run(&defect.layer, &cases).into_iter();
-            missed.extend(
-                runs.filter(|it| !notices(it))
-                    .map(|it| (it.id, defect.name)),
-            );
+            missed.extend(runs.filter(|it| !notices(it)).map(|it| (it.id, defect.name)));
         }
         assert_eq!(missed, []);
         let mut ids = corpus.cases.iter().map(|it| it.id.as_str());
         let is_left_out = |id: &&str| {
-            ["pages", "paging", "a-page", "cursor", "next-token"]
-                .iter()
-                .any(|it| id.contains(it))
-                && !defects
-                    .iter()
-                    .any(|it| it.1.split_whitespace().any(|it| it == *id))
+            ["pages", "paging", "a-page", "cursor", "next-token"].iter().any(|it| id.contains(it))
+                && !defects.iter().any(|it| it.1.split_whitespace().any(|it| it == *id))
         };
         assert_eq!(ids.find(is_left_out), None, "add it to a defect");
     })

@@ -27,10 +27,7 @@ pub fn trials(corpus: &'static Corpus) -> Vec<Trial> {
         }
     }));
     vec![trial("exactly-the-documented-rate-passes", move || {
-        let cases = corpus
-            .cases
-            .iter()
-            .filter(|it| it.id == "rate/full-rate-of-list-backups");
+        let cases = corpus.cases.iter().filter(|it| it.id == "rate/full-rate-of-list-backups");
         let cases = Vec::from_iter(cases);
         let runs = runner::run(&strict, &cases);
         assert_eq!(runs[0].verdict, Verdict::Pass, "{}", format_verdicts(&runs));

@@ -24,9 +24,7 @@ const CLASSIC_MISTAKES: &[(&str, &str)] = &[
 ];
 
 /// The name, the group of cases and the behaviour of each of [`CLASSIC_MISTAKES`].
-fn classic_mutants(
-    mutants: &[Mutant],
-) -> impl Iterator<Item = (&'static str, &'static str, Behaviour)> {
+fn classic_mutants(mutants: &[Mutant]) -> impl Iterator<Item = (&'static str, &'static str, Behaviour)> {
     CLASSIC_MISTAKES.iter().map(|(name, group)| {
         let mutant = mutants.iter().find(|mutant| mutant.name == *name);
         match &mutant.expect(name).layer {
@@ -45,10 +43,7 @@ pub fn trials(mutants: &[Mutant], corpus: &'static Corpus) -> Vec<Trial> {
     });
     let mutant_trials = classic_mutants(mutants).map(|(name, group, behaviour)| {
         trial(format!("the-quick-gate-catches-{name}"), move || {
-            let group_cases = corpus
-                .cases
-                .iter()
-                .filter(|case| case.id.starts_with(group));
+            let group_cases = corpus.cases.iter().filter(|case| case.id.starts_with(group));
             let cases: Vec<_> = group_cases.cloned().collect();
             let failed = runner::failures(&runner::run_quick_profile(&behaviour, &cases));
             assert!(failed.iter().any(|id| id.starts_with(group)), "{failed:?}");
@@ -63,38 +58,20 @@ pub fn run_in_real_time(mutants: &[Mutant]) {
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let folder = tempfile::tempdir().unwrap();
     let expectations_file = folder.path().join("expectations.json");
-    std::fs::write(
-        &expectations_file,
-        r#"{"target": "plain", "lacks": ["movable-clock"]}"#,
-    )
-    .unwrap();
+    std::fs::write(&expectations_file, r#"{"target": "plain", "lacks": ["movable-clock"]}"#).unwrap();
     let check = |behaviour: &Behaviour, extra_args: &[&str]| {
-        let config = Config {
-            clock: ClockKind::Real,
-            ..Config::default()
-        };
+        let config = Config { clock: ClockKind::Real, ..Config::default() };
         let backend = Box::new(mutated_backend(behaviour));
-        let running = runtime
-            .block_on(Server::start_with(config, backend))
-            .unwrap();
+        let running = runtime.block_on(Server::start_with(config, backend)).unwrap();
         let started = Instant::now();
         let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
         command.args(["check", "--profile", "quick", "--endpoint", &running.url()]);
-        command
-            .arg("--expectations")
-            .arg(&expectations_file)
-            .args(extra_args);
+        command.arg("--expectations").arg(&expectations_file).args(extra_args);
         let output = command.output().unwrap();
         runtime.block_on(running.shutdown());
         let text = String::from_utf8(output.stdout).unwrap();
-        let summary = text
-            .split_once("\ntarget ")
-            .map_or(text.as_str(), |(_, end)| end);
-        println!(
-            "status {:?} after {:.0?}: target {summary}",
-            output.status.code(),
-            started.elapsed()
-        );
+        let summary = text.split_once("\ntarget ").map_or(text.as_str(), |(_, end)| end);
+        println!("status {:?} after {:.0?}: target {summary}", output.status.code(), started.elapsed());
     };
     println!("the unmodified model");
     check(&unmodified(), &["--update-expectations"]);

@@ -1,5 +1,5 @@
-//! A snapshot of the model's error messages. Cases match messages loosely, because they vary by region and release, so this test
-//! catches accidental changes.
+//! A snapshot of the model's error messages. Cases match messages loosely, because they vary by region and release, so
+//! this test catches accidental changes.
 //!
 //! After an intended change: `INSTA_UPDATE=always cargo test --features slow --test mutants unmodified-model-fails`.
 
@@ -31,8 +31,7 @@ pub fn assert_messages_stay(run: impl FnOnce(&Layer)) {
         reply
     })));
     // Messages about malformed requests and expressions are tested in lookback-protocol.
-    let tested_elsewhere =
-        Regex::new(r"^Serialization|detected: Value ('|null)|Invalid \w+Expression: ").unwrap();
+    let tested_elsewhere = Regex::new(r"^Serialization|detected: Value ('|null)|Invalid \w+Expression: ").unwrap();
     let volatile = [
         (r"\bmutant-\d+-[\w.-]*", "TABLE"),
         (r"\d{14}-[0-9a-f]{8}", "ID"),
@@ -47,9 +46,7 @@ pub fn assert_messages_stay(run: impl FnOnce(&Layer)) {
         .map(|message| {
             volatile
                 .iter()
-                .fold(message.clone(), |message, (pattern, name)| {
-                    pattern.replace_all(&message, *name).into_owned()
-                })
+                .fold(message.clone(), |message, (pattern, name)| pattern.replace_all(&message, *name).into_owned())
         })
         .collect();
     let messages: Vec<String> = messages.into_iter().collect();

@@ -41,18 +41,11 @@ pub fn run(layer: &Layer, cases: &[&Case]) -> Vec<CaseResult> {
 /// Runs cases as `check --profile quick` does on a service whose clock cannot be advanced. Waits are simulated, but
 /// count towards the time limits.
 pub fn run_quick_profile(behaviour: &Behaviour, cases: &[Case]) -> Vec<CaseResult> {
-    let quick = CheckArgs {
-        profile: Profile::Quick,
-        ..CheckArgs::default()
-    };
+    let quick = CheckArgs { profile: Profile::Quick, ..CheckArgs::default() };
     // `false`: the clock cannot be advanced.
     let fits_profile = |case: &&Case| quick.has_time_for(case, false);
     let cases: Vec<&Case> = cases.iter().filter(fits_profile).collect();
-    let options = Options {
-        wait_s_max: quick.wait_s_max(),
-        poll_s_max: quick.poll_s_max(),
-        ..options()
-    };
+    let options = Options { wait_s_max: quick.wait_s_max(), poll_s_max: quick.poll_s_max(), ..options() };
     let real_clock_target = || {
         modified_target(model(behaviour), |target| {
             target.description.movable_clock = false;
@@ -84,31 +77,14 @@ pub fn judge_at_first_look(mutant: &Mutant, case: &Case) -> CaseResult {
     let Layer::Model(behaviour) = &mutant.layer else {
         panic!("not a mutant of the model");
     };
-    let options = Options {
-        policy: Policy {
-            repeats_unexplained_loss: true,
-            ..Policy::default()
-        },
-        ..options()
-    };
+    let options = Options { policy: Policy { repeats_unexplained_loss: true, ..Policy::default() }, ..options() };
     judge_each(|| model(behaviour), &[case], &options).remove(0)
 }
 
 /// Runs one case as the gate does, under new names, on a model with all these behaviours.
 pub fn judge_beside_baseline(behaviours: &[Behaviour], case: &Case) -> CaseResult {
-    let options = Options {
-        policy: Policy {
-            makes_every_check: true,
-            ..Policy::default()
-        },
-        ..Options::new()
-    };
-    let target = || {
-        Arc::new(ModelTarget::with(Box::new(stacked_backend(
-            &unmodified(),
-            behaviours,
-        )))) as _
-    };
+    let options = Options { policy: Policy { makes_every_check: true, ..Policy::default() }, ..Options::new() };
+    let target = || Arc::new(ModelTarget::with(Box::new(stacked_backend(&unmodified(), behaviours)))) as _;
     judge_each(target, &[case], &options).remove(0)
 }
 
@@ -124,11 +100,7 @@ pub fn failures(runs: &[CaseResult]) -> Vec<String> {
 }
 
 /// Runs the cases one after the other. `target` is called to get the service for each.
-fn judge_each(
-    target: impl Fn() -> Arc<dyn Target>,
-    cases: &[&Case],
-    options: &Options,
-) -> Vec<CaseResult> {
+fn judge_each(target: impl Fn() -> Arc<dyn Target>, cases: &[&Case], options: &Options) -> Vec<CaseResult> {
     let (runtime, mut results) = (runtime(), Vec::new());
     for case in cases.chunks(1) {
         let target = target();
@@ -143,10 +115,7 @@ pub fn model(behaviour: &Behaviour) -> Arc<dyn Target> {
     Arc::new(ModelTarget::with(Box::new(mutated_backend(behaviour))))
 }
 
-fn modified_target(
-    inner: Arc<dyn Target>,
-    change: impl FnOnce(&mut ModifiedTarget),
-) -> Arc<dyn Target> {
+fn modified_target(inner: Arc<dyn Target>, change: impl FnOnce(&mut ModifiedTarget)) -> Arc<dyn Target> {
     let mut target = ModifiedTarget::new(inner);
     change(&mut target);
     Arc::new(target)
@@ -159,8 +128,5 @@ pub fn runtime() -> Runtime {
 }
 
 fn options() -> Options {
-    Options {
-        prefix: "mutant".to_owned(),
-        ..Options::new()
-    }
+    Options { prefix: "mutant".to_owned(), ..Options::new() }
 }

@@ -70,9 +70,7 @@ fn a_neighbour_hides_no_loss(corpus: &Corpus) {
 fn a_misplaced_manifest_is_read(corpus: &Corpus) {
     const MOVED: &str = "/other/manifest-";
     let points_elsewhere = mutant("", "").replaces_in_response("/manifest-", MOVED);
-    let Layer::Model(behaviour) = points_elsewhere.layer else {
-        panic!("no mutant of the model")
-    };
+    let Layer::Model(behaviour) = points_elsewhere.layer else { panic!("no mutant of the model") };
     let case = control::case(corpus, FULL);
     let right = judge(case, &behaviour, |it| rename_keys(it, "/manifest-", MOVED));
     assert_eq!(right.verdict, Verdict::Pass);

@@ -1,7 +1,7 @@
 //! Computes the smoke profile: the stories, and the cheapest cases that catch the data mutants which the stories leave.
 //!
-//! The test of each mutant also checks that the profile catches it, which needs no further run. Only an ignored test checks
-//! that no cheaper cases have turned up.
+//! The test of each mutant also checks that the profile catches it, which needs no further run. Only an ignored test
+//! checks that no cheaper cases have turned up.
 
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,21 +64,18 @@ pub struct Goal {
 }
 
 fn quick() -> CheckArgs {
-    CheckArgs {
-        profile: Profile::Quick,
-        start_cmd: Some(String::new()),
-        ..CheckArgs::default()
-    }
+    CheckArgs { profile: Profile::Quick, start_cmd: Some(String::new()), ..CheckArgs::default() }
 }
 
-/// Whether a case may be in the profile: it is quick, and waits for no real timer, or may end where one would be needed.
+/// Whether a case may be in the profile: it is quick, and waits for no real timer, or may end where one would be
+/// needed.
 fn is_eligible(case: &Case) -> bool {
-    let needs_timer =
-        case.program().waits_for_expiry() && case.dimension() != Some(Dimension::TimeToLive);
+    let needs_timer = case.program().waits_for_expiry() && case.dimension() != Some(Dimension::TimeToLive);
     quick().has_time_for(case, true) && !needs_timer && case.unspecified.is_none()
 }
 
-/// Whether a case is in the profile beside the computed ones. It may be left out or unsupported, so no mutant depends on it.
+/// Whether a case is in the profile beside the computed ones. It may be left out or unsupported, so no mutant depends
+/// on it.
 fn is_further(case: &Case) -> bool {
     case.replaces().next().is_some()
         || case.id == "backup-create/same-name-keeps-both-backups"
@@ -95,32 +92,23 @@ pub fn runs_on_a_real_clock(case: &Case) -> bool {
 pub fn case_for<'p>(profile: &'p SmokeProfile, mutant: &str) -> &'p str {
     let mut cases = profile.cases.iter();
     let found = cases.find(|(_, mutants)| mutants.iter().any(|it| it == mutant));
-    found
-        .unwrap_or_else(|| panic!("the smoke profile lacks {mutant}: {REMEDY}"))
-        .0
+    found.unwrap_or_else(|| panic!("the smoke profile lacks {mutant}: {REMEDY}")).0
 }
 
 /// Whether a case can show that a mutant of this clause loses or changes data on a recovery path.
 fn is_about_data(case: &Case, clause: &str) -> bool {
-    let recovers_items =
-        Tier::of_case(case) == Tier::Data && !RecoveryPath::all_of(case).is_empty();
+    let recovers_items = Tier::of_case(case) == Tier::Data && !RecoveryPath::all_of(case).is_empty();
     case.clauses.iter().any(|it| it == clause)
         && (recovers_items || RETENTION_CLAUSES.contains(&clause))
         && !case.has_generated_data()
 }
 
 fn shows_wrong_data(run: &CaseResult, clause: &str) -> bool {
-    crate::control::returns_wrong_data(run)
-        || (run.failure.is_some() && RETENTION_CLAUSES.contains(&clause))
+    crate::control::returns_wrong_data(run) || (run.failure.is_some() && RETENTION_CLAUSES.contains(&clause))
 }
 
 /// If one of a mutant's `runs` shows wrong data, asserts that the profile's case for that mutant does.
-pub fn assert_catches_if_data_is_wrong(
-    profile: &SmokeProfile,
-    mutant: &Mutant,
-    cases: &[Case],
-    runs: &[CaseResult],
-) {
+pub fn assert_catches_if_data_is_wrong(profile: &SmokeProfile, mutant: &Mutant, cases: &[Case], runs: &[CaseResult]) {
     let counts = |run: &&CaseResult| {
         let case = cases.iter().find(|case| case.id == run.id).unwrap();
         shows_wrong_data(run, mutant.clause)
@@ -132,9 +120,7 @@ pub fn assert_catches_if_data_is_wrong(
     if !ids.is_empty() && !matches!(mutant.layer, Layer::Http(_)) {
         let id = case_for(profile, mutant.name);
         // A story need not cite the mutant's clause, so it may not have run yet.
-        let mut stories = cases
-            .iter()
-            .filter(|case| case.id == id && case.kind().is_fixed());
+        let mut stories = cases.iter().filter(|case| case.id == id && case.kind().is_fixed());
         let is_caught = ids.contains(&id) || stories.any(|story| catches(mutant, story));
         assert!(is_caught, "{id} no longer catches it: {REMEDY}");
     }
@@ -145,16 +131,12 @@ fn catches(mutant: &Mutant, case: &Case) -> bool {
 }
 
 fn goals(mutants: &'static [Mutant], corpus: &'static Corpus) -> Vec<Goal> {
-    let in_process = mutants
-        .iter()
-        .filter(|it| !matches!(it.layer, Layer::Http(_)));
+    let in_process = mutants.iter().filter(|it| !matches!(it.layer, Layer::Http(_)));
     let goals = in_process.map(|mutant| {
         // The paths of a case of the mutant's clause that shows wrong data. Their stories may take that case's place.
         let paths = LazyCell::new(move || {
             let cases = corpus.cases.iter();
-            let mut cases = cases.filter(|it| {
-                is_about_data(it, mutant.clause) && is_eligible(it) && !is_further(it)
-            });
+            let mut cases = cases.filter(|it| is_about_data(it, mutant.clause) && is_eligible(it) && !is_further(it));
             let case = cases.find(|it| catches(mutant, it));
             case.map(RecoveryPath::all_of).unwrap_or_default()
         });
@@ -204,21 +186,17 @@ struct Candidate<'c> {
     is_tried: bool,
 }
 
-/// Takes every story, and then repeatedly the case with the least cost for each mutant that it newly catches. Cases that run on a
-/// real clock come first, so that a mutant needs a movable clock only if there is no other way.
+/// Takes every story, and then repeatedly the case with the least cost for each mutant that it newly catches. Cases
+/// that run on a real clock come first, so that a mutant needs a movable clock only if there is no other way.
 ///
 /// A case runs on the mutants only once it would be the best choice if it caught them all, which saves most runs.
 fn compute(mutants: &'static [Mutant], corpus: &'static Corpus) -> SmokeProfile {
     let goals = goals(mutants, corpus);
     let (mut caught, mut cases) = (BTreeSet::new(), BTreeMap::new());
-    let eligible = corpus
-        .cases
-        .iter()
-        .filter(|case| is_eligible(case) && !is_further(case));
+    let eligible = corpus.cases.iter().filter(|case| is_eligible(case) && !is_further(case));
     let stages: (Vec<&Case>, Vec<&Case>) = eligible.partition(|case| runs_on_a_real_clock(case));
     for stage in <[_; 2]>::from(stages) {
-        let (stories, others): (Vec<&Case>, Vec<&Case>) =
-            stage.into_iter().partition(|case| case.kind().is_fixed());
+        let (stories, others): (Vec<&Case>, Vec<&Case>) = stage.into_iter().partition(|case| case.kind().is_fixed());
         for story in stories {
             let mut names = Vec::new();
             for (index, goal) in goals.iter().enumerate() {
@@ -232,21 +210,13 @@ fn compute(mutants: &'static [Mutant], corpus: &'static Corpus) -> SmokeProfile 
             cases.insert(story.id.clone(), names);
         }
         let candidates = others.into_iter().filter_map(|case| {
-            let is_open =
-                |index: &usize| !caught.contains(index) && (goals[*index].may_catch)(case);
+            let is_open = |index: &usize| !caught.contains(index) && (goals[*index].may_catch)(case);
             let goals: BTreeSet<usize> = (0..goals.len()).filter(is_open).collect();
-            (!goals.is_empty()).then(|| Candidate {
-                case,
-                cost: cost(case),
-                goals,
-                is_tried: false,
-            })
+            (!goals.is_empty()).then(|| Candidate { case, cost: cost(case), goals, is_tried: false })
         });
         let mut candidates: Vec<Candidate<'_>> = candidates.collect();
-        while let Some(best) = candidates
-            .iter_mut()
-            .filter(|it| !it.goals.is_empty())
-            .min_by_key(|it| it.cost / it.goals.len())
+        while let Some(best) =
+            candidates.iter_mut().filter(|it| !it.goals.is_empty()).min_by_key(|it| it.cost / it.goals.len())
         {
             if !std::mem::replace(&mut best.is_tried, true) {
                 let case = best.case;
@@ -287,18 +257,11 @@ pub fn trials(
     });
     let is_well_formed = trial("smoke-has-eligible-cases-and-known-mutants", move || {
         let goals = goals(mutants, corpus);
-        for story in corpus
-            .cases
-            .iter()
-            .filter(|it| it.kind().is_fixed() && is_eligible(it))
-        {
+        for story in corpus.cases.iter().filter(|it| it.kind().is_fixed() && is_eligible(it)) {
             assert!(profile.includes(&story.id), "{}: {REMEDY}", story.id);
         }
         for id in corpus.replacements().keys() {
-            assert!(
-                profile.cases.contains_key(id),
-                "{id} is replaced, but not in the profile"
-            );
+            assert!(profile.cases.contains_key(id), "{id} is replaced, but not in the profile");
         }
         for (id, names) in &profile.cases {
             let case = corpus.cases.iter().find(|case| case.id == *id);
@@ -311,13 +274,8 @@ pub fn trials(
     let is_covered = trial("smoke-loses-no-mutant-by-replacements", move || {
         let (goals, mut missed) = (goals(mutants, corpus), Vec::new());
         for (replaced, ids) in corpus.replacements() {
-            for goal in goals
-                .iter()
-                .filter(|it| profile.cases[&replaced].contains(&it.name))
-            {
-                let mut runs = ids
-                    .iter()
-                    .map(|id| (goal.run)(crate::control::case(corpus, id)));
+            for goal in goals.iter().filter(|it| profile.cases[&replaced].contains(&it.name)) {
+                let mut runs = ids.iter().map(|id| (goal.run)(crate::control::case(corpus, id)));
                 if runs.all(|it| it.has_only_right_items()) {
                     missed.push(&goal.name);
                 }
@@ -342,11 +300,7 @@ pub fn trials(
             assert_eq!(table(&part), table(corpus));
         })
     });
-    let mut trials = vec![
-        is_cheapest.with_ignored_flag(true),
-        is_covered.with_ignored_flag(true),
-        is_well_formed,
-    ];
+    let mut trials = vec![is_cheapest.with_ignored_flag(true), is_covered.with_ignored_flag(true), is_well_formed];
     trials.extend(tables);
     trials
 }

@@ -15,21 +15,18 @@ pub fn trials(corpus: &'static Corpus) -> [Trial; 3] {
     let beside_namesake = mutant("restore-takes-the-keys-of-a-namesake", "")
         .when(|model, call| {
             let source = call.backup_arn().split('/').nth(1).unwrap_or_default();
-            call.is("RestoreTableFromBackup")
-                && model.describe_table(source).list("/KeySchema").len() == 1
+            call.is("RestoreTableFromBackup") && model.describe_table(source).list("/KeySchema").len() == 1
         })
         .handles(fails);
-    let one_for_a_partition = mutant("restore-keeps-one-item-of-a-partition", "")
-        .on("Scan")
-        .handles(|model, call| {
-            let mut reply = model.forward(&call);
-            if let Some(Value::Array(items)) = reply.body.get_mut("Items")
-                && !model.restore_request(call.table_name()).is_null()
-            {
-                items.dedup_by_key(|it| it["pk"].clone());
-            }
-            reply
-        });
+    let one_for_a_partition = mutant("restore-keeps-one-item-of-a-partition", "").on("Scan").handles(|model, call| {
+        let mut reply = model.forward(&call);
+        if let Some(Value::Array(items)) = reply.body.get_mut("Items")
+            && !model.restore_request(call.table_name()).is_null()
+        {
+            items.dedup_by_key(|it| it["pk"].clone());
+        }
+        reply
+    });
     let slips = [
         (of_nothing, "data-export/story-long"),
         (beside_namesake, "data-backup/story-long"),

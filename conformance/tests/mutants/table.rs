@@ -1,10 +1,12 @@
 //! Finds out which source of programs catches which mutant, and writes that into `sources.md`.
 //!
-//! Each program first runs on the correct model, which shows what it calls and what it costs. On a mutant, each source then runs its
-//! likeliest programs, until one fails or a small budget is spent. While fewer than two sources have caught the mutant, the others go
-//! on with all their programs. So the table is exact about what a source alone catches.
+//! Each program first runs on the correct model, which shows what it calls and what it costs. On a mutant, each source
+//! then runs its likeliest programs, until one fails or a small budget is spent. While fewer than two sources have
+//! caught the mutant, the others go on with all their programs. So the table is exact about what a source alone
+//! catches.
 //!
-//! All mutants take a few CPU hours, and `SAMPLE=N` takes only so many. The file is written after each, so a run can be stopped.
+//! All mutants take a few CPU hours, and `SAMPLE=N` takes only so many. The file is written after each, so a run can be
+//! stopped.
 
 mod file;
 mod sources;
@@ -45,11 +47,7 @@ impl Hunt<'_> {
         let mut cost = 0;
         while self.cell == Cell::Open && cost < budget {
             let Some(program) = self.waiting.pop() else {
-                self.cell = if self.has_panicked {
-                    Cell::Inexpressible
-                } else {
-                    Cell::Missed
-                };
+                self.cell = if self.has_panicked { Cell::Inexpressible } else { Cell::Missed };
                 return;
             };
             cost += program.cost;
@@ -83,12 +81,7 @@ impl Search {
     fn hunt<'s>(&self, mutant: &'s Mutant, source: &'s Source) -> Hunt<'s> {
         let mut waiting = Vec::from_iter(source.programs.iter().filter(|it| it.meets(mutant)));
         waiting.sort_by_cached_key(|it| (self.likelihood(mutant, it), Reverse(it.cost)));
-        Hunt {
-            mutant,
-            waiting,
-            has_panicked: false,
-            cell: Cell::Open,
-        }
+        Hunt { mutant, waiting, has_panicked: false, cell: Cell::Open }
     }
 
     fn row(&self, mutant: &Mutant) -> Row {
@@ -112,8 +105,7 @@ impl Search {
         let mutant = lookback_mutants::named(&row.mutant).expect(&row.mutant);
         let mut hunt = self.hunt(mutant, source);
         // A program that has caught the mutant before runs first.
-        let is_recorded =
-            |program: &&Program| row.cells.contains(&Cell::Caught(program.id.clone()));
+        let is_recorded = |program: &&Program| row.cells.contains(&Cell::Caught(program.id.clone()));
         hunt.waiting.sort_by_key(is_recorded);
         hunt.go_on(usize::MAX);
         hunt.cell.is_caught()
@@ -184,8 +176,8 @@ pub fn write(corpus: &'static Corpus, smoke: &SmokeProfile) {
     });
 }
 
-/// The test that each source still catches what the file says. Random programs change with their generators, so their source may make
-/// up for a mutant with another.
+/// The test that each source still catches what the file says. Random programs change with their generators, so their
+/// source may make up for a mutant with another.
 pub fn verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Trial {
     let verify = move || {
         let rows = file::read_rows(&std::fs::read_to_string(PATH).unwrap());
@@ -193,15 +185,10 @@ pub fn verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Tr
         let search = Search::new(sources::all(corpus), smoke);
         let mut losses = Vec::new();
         for (column, source) in search.sources.iter().enumerate() {
-            let (caught, others): (Vec<&Row>, Vec<&Row>) =
-                rows.iter().partition(|row| row.cells[column].is_caught());
-            let lost = caught
-                .into_iter()
-                .filter(|row| !search.catches(source, row));
+            let (caught, others): (Vec<&Row>, Vec<&Row>) = rows.iter().partition(|row| row.cells[column].is_caught());
+            let lost = caught.into_iter().filter(|row| !search.catches(source, row));
             let lost = Vec::from_iter(lost.map(|row| &row.mutant));
-            let missed = others
-                .into_iter()
-                .filter(|row| source.is_random && row.cells[column] == Cell::Missed);
+            let missed = others.into_iter().filter(|row| source.is_random && row.cells[column] == Cell::Missed);
             let gained = missed.filter(|row| search.catches(source, row));
             if gained.take(lost.len()).count() < lost.len() {
                 losses.push(format!("{}: {lost:?}", source.name));
@@ -218,17 +205,12 @@ pub fn verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Tr
 /// The test that `--profile gate` catches each mutant that a case of smoke catches which it leaves out.
 pub fn gate_verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) -> Trial {
     let verify = move || {
-        let (gate, others): (Vec<_>, Vec<_>) =
-            corpus.cases.iter().partition(|it| smoke.gate_includes(it));
+        let (gate, others): (Vec<_>, Vec<_>) = corpus.cases.iter().partition(|it| smoke.gate_includes(it));
         let left_out = others.into_iter().filter(|it| smoke.includes(&it.id));
         let search = Search::new(Vec::new(), smoke);
-        let (gate, left_out) = (
-            sources::of_cases("gate", gate.into_iter()),
-            sources::of_cases("left out", left_out),
-        );
+        let (gate, left_out) = (sources::of_cases("gate", gate.into_iter()), sources::of_cases("left out", left_out));
         let is_lost = |mutant: &&Mutant| {
-            let (mut in_gate, mut elsewhere) =
-                (search.hunt(mutant, &gate), search.hunt(mutant, &left_out));
+            let (mut in_gate, mut elsewhere) = (search.hunt(mutant, &gate), search.hunt(mutant, &left_out));
             in_gate.go_on(BUDGET);
             if !in_gate.cell.is_caught() {
                 elsewhere.go_on(usize::MAX);
@@ -238,10 +220,7 @@ pub fn gate_verification(corpus: &'static Corpus, smoke: &'static SmokeProfile) 
             }
             elsewhere.cell.is_caught() && !in_gate.cell.is_caught()
         };
-        let lost = lookback_mutants::all()
-            .iter()
-            .filter(is_lost)
-            .map(|it| it.name);
+        let lost = lookback_mutants::all().iter().filter(is_lost).map(|it| it.name);
         assert_eq!(Vec::from_iter(lost), [""; 0]);
     };
     crate::trial("gate-catches-what-smoke-catches", verify).with_ignored_flag(true)

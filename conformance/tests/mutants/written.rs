@@ -1,4 +1,5 @@
-//! Proves the pytest files that Lookback writes. This module serves mutants over HTTP, and `clients/written_tests.py` does the rest.
+//! Proves the pytest files that Lookback writes. This module serves mutants over HTTP, and `clients/written_tests.py`
+//! does the rest.
 //!
 //! ```text
 //! conformance/packages/test written_tests                                       # the gate's sample
@@ -84,9 +85,7 @@ struct Facade {
 }
 
 fn response(status: u16, headers: &[(String, String)], body: Vec<u8>) -> Response {
-    let headers = headers
-        .iter()
-        .filter(|it| !["content-length", "transfer-encoding"].contains(&&*it.0));
+    let headers = headers.iter().filter(|it| !["content-length", "transfer-encoding"].contains(&&*it.0));
     let head = headers.fold(Response::builder(), |head, it| head.header(&it.0, &it.1));
     head.status(status).body(Body::from(body)).unwrap()
 }
@@ -97,37 +96,20 @@ async fn respond(State(facade): State<Arc<Facade>>, incoming: Incoming) -> Respo
     let text = |value: &axum::http::HeaderValue| value.to_str().unwrap().to_owned();
     if let Some(target) = head.headers.get("x-amz-target").map(text) {
         let operation = target.rsplit('.').next().unwrap().to_owned();
-        let request = Request {
-            operation,
-            target: Some(target),
-            body,
-            ..Request::default()
-        };
+        let request = Request { operation, target: Some(target), body, ..Request::default() };
         let answer = facade.target.call(&request).await.unwrap();
         return response(answer.status, &answer.headers, answer.body);
     }
-    let headers = head
-        .headers
-        .iter()
-        .map(|(name, it)| (name.to_string(), text(it)));
+    let headers = head.headers.iter().map(|(name, it)| (name.to_string(), text(it)));
     let url = format!("{}{}", facade.server.url(), head.uri);
-    let sent = facade.http.request(
-        head.method.as_str(),
-        &url,
-        headers.collect(),
-        Some(body.clone()),
-    );
+    let sent = facade.http.request(head.method.as_str(), &url, headers.collect(), Some(body.clone()));
     let mut answer = sent.await.unwrap();
     let is_plain = answer.status == 200 && head.uri.query().is_none_or(|it| it.starts_with("x-id"));
-    let object = head.uri.path()[1..]
-        .split_once('/')
-        .filter(|it| is_plain && !it.1.is_empty() && it.0 != "_lookback");
+    let object = head.uri.path()[1..].split_once('/').filter(|it| is_plain && !it.1.is_empty() && it.0 != "_lookback");
     let s3 = facade.target.buckets().unwrap();
     match (head.method.as_str(), object) {
         ("GET", Some((bucket, key))) => {
-            answer
-                .headers
-                .retain(|it| !it.0.starts_with("x-amz-checksum"));
+            answer.headers.retain(|it| !it.0.starts_with("x-amz-checksum"));
             answer.body = s3.get(bucket, key).await.unwrap().bytes;
         }
         ("PUT", Some((bucket, key))) => s3.put(bucket, key, body).await.unwrap(),
@@ -136,35 +118,26 @@ async fn respond(State(facade): State<Arc<Facade>>, incoming: Incoming) -> Respo
     response(answer.status, &answer.headers, answer.body)
 }
 
-/// Starts a mutant, and returns its URL. If it `leaves_files_alone` and edits no HTTP response, the server needs no facade.
+/// Starts a mutant, and returns its URL. If it `leaves_files_alone` and edits no HTTP response, the server needs no
+/// facade.
 async fn serve(layer: &Layer, leaves_files_alone: bool) -> String {
     let mutation = Mutation::of(layer);
-    let config = Config {
-        clock: ClockKind::Manual,
-        ..Config::default()
-    };
-    let server = Server::start_with(config, Box::new(mutation.backend()))
-        .await
-        .unwrap();
+    let config = Config { clock: ClockKind::Manual, ..Config::default() };
+    let server = Server::start_with(config, Box::new(mutation.backend())).await.unwrap();
     let url = server.url();
     if leaves_files_alone {
         // It has to outlive this function.
         std::mem::forget(server);
         return url;
     }
-    let endpoint = Endpoint::connect(&url, "mutant", Identities::default(), None)
-        .await
-        .unwrap();
+    let endpoint = Endpoint::connect(&url, "mutant", Identities::default(), None).await.unwrap();
     let target = mutation.around(Arc::new(endpoint), layer);
-    let facade = Facade {
-        target: Arc::new(target),
-        server,
-        http: HttpClient::default(),
-    };
+    let facade = Facade { target: Arc::new(target), server, http: HttpClient::default() };
     proxy::serve(Router::new().fallback(respond).with_state(Arc::new(facade))).await
 }
 
-/// Cases for what the catalogue lacks: overlapping calls, unknown fields, PartiQL, and requests that reach for the table `orders`.
+/// Cases for what the catalogue lacks: overlapping calls, unknown fields, PartiQL, and requests that reach for the
+/// table `orders`.
 fn own_cases() -> Vec<Case> {
     let item = |key: &str| json!({ "pk": { "S": key } });
     let put = |key| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": item(key) } });
@@ -172,8 +145,7 @@ fn own_cases() -> Vec<Case> {
     let itself = json!({ "items": "${t}", "are": [{ "$itself": true }] });
     let scan = json!({ "TableName": "${t}", "Limit=exit(), None": 1 });
     let pages = json!({ "pages": "Scan", "in": scan, "collect": "/Items", "cursor": "/LastEvaluatedKey", "as_input": "ExclusiveStartKey" });
-    let call =
-        |operation: &str, input: Value| json!({ "call": operation, "in": input, "observe": true });
+    let call = |operation: &str, input: Value| json!({ "call": operation, "in": input, "observe": true });
     let backups = json!({ "call": "ListBackups", "in": { "TableName": "orders" }, "bind": { "arn": "/BackupSummaries/0/BackupArn" } });
     let index = json!([{ "IndexName": "index", "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }], "Projection": { "ProjectionType": "KEYS_ONLY" } }]);
     let cases = [
@@ -181,17 +153,8 @@ fn own_cases() -> Vec<Case> {
             "overlap",
             json!([put("a"), put("b"), put("a"), put("b"), both, itself, { "items": "${t}", "index": "index", "are": itself["are"] }, pages]),
         ),
-        (
-            "skips-statement",
-            json!([call(
-                "ExecuteStatement",
-                json!({ "Statement": "SELECT * FROM \"${t}\"" })
-            )]),
-        ),
-        (
-            "skips-table",
-            json!([call("DeleteTable", json!({ "TableName": "orders" }))]),
-        ),
+        ("skips-statement", json!([call("ExecuteStatement", json!({ "Statement": "SELECT * FROM \"${t}\"" }))])),
+        ("skips-table", json!([call("DeleteTable", json!({ "TableName": "orders" }))])),
         (
             "skips-transaction",
             json!([call(
@@ -199,25 +162,13 @@ fn own_cases() -> Vec<Case> {
                 json!({ "TransactItems": [{ "Put": { "TableName": "orders", "Item": item("a") } }] })
             )]),
         ),
-        (
-            "skips-malformed",
-            json!([call("DeleteTable", json!({ "TableName": ["orders"] }))]),
-        ),
+        ("skips-malformed", json!([call("DeleteTable", json!({ "TableName": ["orders"] }))])),
         (
             "skips-unknown",
             json!([{ "call": "DeleteTable", "raw": { "target": "DynamoDB_20111205.DeleteTable" }, "observe": true }]),
         ),
-        (
-            "skips-backup",
-            json!([
-                backups,
-                call("DeleteBackup", json!({ "BackupArn": "${arn}" }))
-            ]),
-        ),
-        (
-            "skips-bucket",
-            json!([{ "put": "key", "bucket": "orders", "text": "x" }]),
-        ),
+        ("skips-backup", json!([backups, call("DeleteBackup", json!({ "BackupArn": "${arn}" }))])),
+        ("skips-bucket", json!([{ "put": "key", "bucket": "orders", "text": "x" }])),
     ];
     let parsed = cases.map(|(name, steps)| {
         let mut file = json!({ "title": name, "tables": { "t": { "with": { "GlobalSecondaryIndexes": index } } }, "steps": steps });
@@ -238,18 +189,11 @@ fn prove(mutants: &[Mutant], corpus: &Corpus) {
     };
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("written");
     drop(std::fs::remove_dir_all(&folder));
-    Folder::of_tests(folder.join("whole"))
-        .add_helpers()
-        .unwrap();
+    Folder::of_tests(folder.join("whole")).add_helpers().unwrap();
     let is_plain = |it: &&Case| {
         // A pytest file cannot send calls at a set rate.
-        let sends_load = ["$rates", "$burst"]
-            .iter()
-            .any(|call| it.program().has_call(call));
-        ["", "all"].contains(&wanted)
-            && !it.kind().is_fixed()
-            && it.unspecified.is_none()
-            && !sends_load
+        let sends_load = ["$rates", "$burst"].iter().any(|call| it.program().has_call(call));
+        ["", "all"].contains(&wanted) && !it.kind().is_fixed() && it.unspecified.is_none() && !sends_load
     };
     for case in corpus.cases.iter().filter(is_plain).chain(&own_cases()) {
         let name = format!("whole/test_{}.py", case.id.replace(['/', '-'], "_"));
@@ -262,26 +206,15 @@ fn prove(mutants: &[Mutant], corpus: &Corpus) {
     let served = names.into_iter().map(|name| {
         let (case, url) = if let Some((name, case)) = name.split_once(':') {
             let mutant = lookback_mutants::named(name).expect(name);
-            (
-                case.to_owned(),
-                runtime.block_on(serve(&mutant.layer, false)),
-            )
+            (case.to_owned(), runtime.block_on(serve(&mutant.layer, false)))
         } else {
-            let mutant = mutants
-                .iter()
-                .chain([&own])
-                .find(|it| it.name == name)
-                .expect(name);
-            let fails =
-                |case: &&Case| !runner::failures(&runner::run(&mutant.layer, &[case])).is_empty();
+            let mutant = mutants.iter().chain([&own]).find(|it| it.name == name).expect(name);
+            let fails = |case: &&Case| !runner::failures(&runner::run(&mutant.layer, &[case])).is_empty();
             let mut cases = cases_citing(mutant.clause, &corpus.cases);
             cases.sort_by_key(|it| it.steps.len());
             (
                 cases.into_iter().find(fails).expect(name).id.clone(),
-                runtime.block_on(serve(
-                    &mutant.layer,
-                    matches!(mutant.layer, Layer::Model(_)),
-                )),
+                runtime.block_on(serve(&mutant.layer, matches!(mutant.layer, Layer::Model(_)))),
             )
         };
         format!("{},{case},{url}", name.replace([':', '/'], "-"))

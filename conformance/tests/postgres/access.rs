@@ -13,14 +13,8 @@ fn restart_with_tls(server: &Server) -> u16 {
     for name in ["server", "client"] {
         let key = rcgen::KeyPair::generate().unwrap();
         let mut params = rcgen::CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
-        params
-            .distinguished_name
-            .push(rcgen::DnType::CommonName, name);
-        fs::write(
-            server.path(&format!("{name}.crt")),
-            params.self_signed(&key).unwrap().pem(),
-        )
-        .unwrap();
+        params.distinguished_name.push(rcgen::DnType::CommonName, name);
+        fs::write(server.path(&format!("{name}.crt")), params.self_signed(&key).unwrap().pem()).unwrap();
         fs::write(server.path(&format!("{name}.key")), key.serialize_pem()).unwrap();
     }
     server.sh(&format!(r#"psql -c "ALTER ROLE owner PASSWORD '{PASSWORD}'; CREATE USER client SUPERUSER; CREATE USER plain SUPERUSER"
@@ -30,11 +24,7 @@ fn restart_with_tls(server: &Server) -> u16 {
     let mut port = 0;
     // Another process may take the port before the server does.
     wait_until(|| {
-        port = TcpListener::bind("127.0.0.1:0")
-            .unwrap()
-            .local_addr()
-            .unwrap()
-            .port();
+        port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         server.sh(&format!("pg_ctl start -s -w -D data -l log -o '-h 127.0.0.1 -p {port} -c ssl=on -c ssl_ca_file=client.crt' || echo taken")).is_empty()
     });
     port
@@ -46,26 +36,11 @@ fn passwords_and_tls_follow_libpq_and_no_password_appears_in_the_output() {
     let server = Server::start();
     let port = restart_with_tls(&server);
     let url = format!("host=127.0.0.1 port={port}");
-    let soak = |options: &str| {
-        server.soak(
-            &pitr_profile(1, RESTORE_AS_SOURCE),
-            &format!("{url} {options}"),
-        )
-    };
+    let soak = |options: &str| server.soak(&pitr_profile(1, RESTORE_AS_SOURCE), &format!("{url} {options}"));
     server.run_expecting(&mut soak(""), 2, "PGPASSWORD");
-    server.run_expecting(
-        soak("sslmode=require channel_binding=require").env("PGPASSWORD", PASSWORD),
-        0,
-        "",
-    );
-    server.run_expecting(
-        soak("user=plain").env("PGSSLMODE", "require"),
-        2,
-        "pg_hba.conf",
-    );
-    server.sh(&format!(
-        "echo '127.0.0.1:{port}:*:owner:{PASSWORD}' > .pgpass; chmod 644 .pgpass"
-    ));
+    server.run_expecting(soak("sslmode=require channel_binding=require").env("PGPASSWORD", PASSWORD), 0, "");
+    server.run_expecting(soak("user=plain").env("PGSSLMODE", "require"), 2, "pg_hba.conf");
+    server.sh(&format!("echo '127.0.0.1:{port}:*:owner:{PASSWORD}' > .pgpass; chmod 644 .pgpass"));
     server.run_expecting(&mut soak(""), 2, "chmod 600");
     server.sh("chmod 600 .pgpass");
     for (options, status, message) in [
@@ -80,32 +55,15 @@ fn passwords_and_tls_follow_libpq_and_no_password_appears_in_the_output() {
         server.run_expecting(&mut soak(options), status, message);
     }
     // This restore command logs in with the source URL, prints that URL and then fails.
-    let url_printing_profile = pitr_profile(
-        1,
-        r#"psql "$LB_URL" -Atc "SELECT 'logged in'"; echo "$LB_URL"; false"#,
-    );
+    let url_printing_profile = pitr_profile(1, r#"psql "$LB_URL" -Atc "SELECT 'logged in'"; echo "$LB_URL"; false"#);
     for (url, status, message) in [
         (format!("{url} password = '{PASSWORD}'"), 1, "logged in"),
-        (
-            format!("postgresql://owner:{PASSWORD}@127.0.0.1:{port}"),
-            1,
-            "logged in",
-        ),
-        (
-            format!("{url} password='wrong sesame'"),
-            2,
-            "authentication failed",
-        ),
+        (format!("postgresql://owner:{PASSWORD}@127.0.0.1:{port}"), 1, "logged in"),
+        (format!("{url} password='wrong sesame'"), 2, "authentication failed"),
         (format!("{url} password=open sesame"), 2, "single quotes"),
     ] {
         assert!(
-            !server
-                .run_expecting(
-                    &mut server.soak(&url_printing_profile, &url),
-                    status,
-                    message
-                )
-                .contains("sesame"),
+            !server.run_expecting(&mut server.soak(&url_printing_profile, &url), status, message).contains("sesame"),
             "{url}"
         );
     }

@@ -18,28 +18,15 @@ async fn a_delete_of_an_absent_row_waits_for_an_insert_of_its_key() {
     let store = Store::open(vec![url.clone()]).await.unwrap();
     let recorder = Recorder::begin(Time::new(false).into(), Header::default(), None).unwrap();
     let (inserter, deleter) = (connect(&url).await.unwrap(), connect(&url).await.unwrap());
-    let row_id = RowId {
-        table: 0,
-        key: "k".to_owned(),
-    };
-    for delete in [
-        Operation::Delete(row_id.clone()),
-        Operation::Write(vec![(row_id, None)], TransactionOptions::default()),
-    ] {
-        inserter
-            .batch_execute("BEGIN; INSERT INTO lookback_a VALUES ('k', 1, 'w')")
-            .await
-            .unwrap();
+    let row_id = RowId { table: 0, key: "k".to_owned() };
+    for delete in
+        [Operation::Delete(row_id.clone()), Operation::Write(vec![(row_id, None)], TransactionOptions::default())]
+    {
+        inserter.batch_execute("BEGIN; INSERT INTO lookback_a VALUES ('k', 1, 'w')").await.unwrap();
         // `call` executes the delete as client 0, and returns true if its outcome is certain.
-        let mut pending_delete =
-            std::pin::pin!(call(0, &delete, &deleter, &store.names, &recorder));
+        let mut pending_delete = std::pin::pin!(call(0, &delete, &deleter, &store.names, &recorder));
         let wait_until_blocked = async {
-            while inserter
-                .query("SELECT 1 FROM pg_locks WHERE NOT granted", &[])
-                .await
-                .unwrap()
-                .is_empty()
-            {}
+            while inserter.query("SELECT 1 FROM pg_locks WHERE NOT granted", &[]).await.unwrap().is_empty() {}
         };
         tokio::select! {
             _ = &mut pending_delete => panic!("{delete:?} did not wait"),

@@ -25,29 +25,13 @@ fn exit_status_terminal_output_and_reports_agree_on_the_verdict() {
     ] {
         server.run_expecting(&mut soak(&pitr_profile(1, restore)), status, message);
     }
-    server.run_expecting(
-        &mut soak(&pitr_profile(0, RESTORE_AS_SOURCE)),
-        3,
-        "no backup",
-    );
-    server.run_expecting(
-        &mut soak(&(pitr_profile(1, RESTORE_AS_SOURCE) + "drop = 'false'")),
-        0,
-        "drop of",
-    );
-    let slow_profile = pitr_profile(1, &format!("sleep 1; {RESTORE_AS_SOURCE}"))
-        + "[[artefact]]\nkind = 'export'\nrestore = 'false'";
-    server.run_expecting(
-        soak(&slow_profile).args(["--max-wait", "0.9"]),
-        3,
-        "raise --max-wait",
-    );
+    server.run_expecting(&mut soak(&pitr_profile(0, RESTORE_AS_SOURCE)), 3, "no backup");
+    server.run_expecting(&mut soak(&(pitr_profile(1, RESTORE_AS_SOURCE) + "drop = 'false'")), 0, "drop of");
+    let slow_profile =
+        pitr_profile(1, &format!("sleep 1; {RESTORE_AS_SOURCE}")) + "[[artefact]]\nkind = 'export'\nrestore = 'false'";
+    server.run_expecting(soak(&slow_profile).args(["--max-wait", "0.9"]), 3, "raise --max-wait");
     for name in ["postgres", "pgbackrest", "barman"] {
-        server.run_expecting(
-            &mut soak(Profile::shipped(name).unwrap()),
-            2,
-            "leave out --url",
-        );
+        server.run_expecting(&mut soak(Profile::shipped(name).unwrap()), 2, "leave out --url");
     }
 }
 
@@ -58,21 +42,14 @@ fn the_first_interrupt_gives_an_unknown_verdict_and_the_second_exits() {
     // The restore registers a clean-up command and hangs. The `drop` command, which removes the restored copy, blocks
     // while the file `hold` exists. Each step creates a marker file.
     let restore = r#"echo 'touch cleaned' >> "$LB_CLEANUP"; touch restoring; sleep 3600"#;
-    let profile = pitr_profile(1, restore)
-        + "drop = 'touch dropping; while [ -f hold ]; do sleep 0.05; done'";
+    let profile = pitr_profile(1, restore) + "drop = 'touch dropping; while [ -f hold ]; do sleep 0.05; done'";
     let wait_for_file = |name| wait_until(|| server.path(name).exists());
     let start_and_interrupt = || {
         let mut run = Guarded::spawn(server.soak(&profile, &server.url()).process_group(0));
         wait_for_file("restoring");
         // Signal the whole process group, as a terminal does.
         let kill = format!("kill -s INT -- -{}", run.child().id());
-        assert!(
-            Command::new("sh")
-                .args(["-c", &kill])
-                .status()
-                .unwrap()
-                .success()
-        );
+        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
         wait_for_file("dropping");
         run
     };

@@ -42,10 +42,7 @@ impl Server {
     }
 
     pub fn url(&self) -> String {
-        format!(
-            "postgresql:///postgres?host={}&user=owner&port=5432",
-            self.0.path().display()
-        )
+        format!("postgresql:///postgres?host={}&user=owner&port=5432", self.0.path().display())
     }
 
     /// A command that runs in the server's folder, with a clean environment that points at the server.
@@ -64,28 +61,18 @@ impl Server {
     /// Runs a shell script as the owner of the server's folder, asserts success and returns its trimmed output.
     pub fn sh(&self, script: &str) -> String {
         let owner_uid = self.0.path().metadata().unwrap().uid();
-        let output = self
-            .command("sh")
-            .uid(owner_uid)
-            .args(["-euc", script])
-            .output()
-            .unwrap();
+        let output = self.command("sh").uid(owner_uid).args(["-euc", script]).output().unwrap();
         assert!(output.status.success(), "{script}: {output:?}");
         String::from_utf8_lossy(&output.stdout).trim().to_owned()
     }
 
     /// The command for a short soak run with this TOML profile.
     pub fn soak(&self, profile: &str, url: &str) -> Command {
-        let user = if profile.contains("\nuser = ") {
-            ""
-        } else {
-            "user = 'postgres'\n"
-        };
+        let user = if profile.contains("\nuser = ") { "" } else { "user = 'postgres'\n" };
         fs::write(self.path("ours.toml"), format!("{user}{profile}")).unwrap();
         self.sh("rm -f run.*");
         let program = std::env::var("LOOKBACK");
-        let mut command =
-            self.command(program.as_deref().unwrap_or(env!("CARGO_BIN_EXE_lookback")));
+        let mut command = self.command(program.as_deref().unwrap_or(env!("CARGO_BIN_EXE_lookback")));
         command
             .args("soak --sql ours.toml --seed 1 --seconds 0.2 --clients 1".split(' '))
             .args("--json run.json --html run.html --history run.jsonl".split(' '))
@@ -95,29 +82,18 @@ impl Server {
         command
     }
 
-    /// Asserts the exit status and, if that is 0, 1 or 3, that the terminal output and the JSON and HTML reports show the
-    /// matching verdict. Returns the terminal output, both reports and the history file as one text.
+    /// Asserts the exit status and, if that is 0, 1 or 3, that the terminal output and the JSON and HTML reports show
+    /// the matching verdict. Returns the terminal output, both reports and the history file as one text.
     #[track_caller]
     pub fn assert_outcome(&self, output: &Output, status: i32) -> String {
-        let terminal = [&output.stdout, &output.stderr]
-            .map(|it| String::from_utf8_lossy(it))
-            .concat();
+        let terminal = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it)).concat();
         assert_eq!(output.status.code(), Some(status), "{terminal}");
-        let [json, html, history] = ["run.json", "run.html", "run.jsonl"]
-            .map(|it| fs::read_to_string(self.path(it)).unwrap_or_default());
-        if let Some((_, verdict)) = [(0, "pass"), (1, "violation"), (3, "unknown")]
-            .iter()
-            .find(|it| it.0 == status)
-        {
+        let [json, html, history] =
+            ["run.json", "run.html", "run.jsonl"].map(|it| fs::read_to_string(self.path(it)).unwrap_or_default());
+        if let Some((_, verdict)) = [(0, "pass"), (1, "violation"), (3, "unknown")].iter().find(|it| it.0 == status) {
             let label = verdict.replace("unknown", "not judged");
-            assert!(
-                terminal.contains(&format!("verdict   {label}: ")),
-                "{terminal}"
-            );
-            assert_eq!(
-                json.parse::<serde_json::Value>().unwrap()["outcome"],
-                *verdict
-            );
+            assert!(terminal.contains(&format!("verdict   {label}: ")), "{terminal}");
+            assert_eq!(json.parse::<serde_json::Value>().unwrap()["outcome"], *verdict);
             assert!(html.contains(&format!(">{label}: ")));
         }
         [terminal, json, html, history].concat()
@@ -127,10 +103,7 @@ impl Server {
     #[track_caller]
     pub fn run_expecting(&self, command: &mut Command, status: i32, message: &str) -> String {
         let all_output = self.assert_outcome(&command.output().unwrap(), status);
-        assert!(
-            all_output.contains(message),
-            "{message}: {all_output:.2000}"
-        );
+        assert!(all_output.contains(message), "{message}: {all_output:.2000}");
         all_output
     }
 }

@@ -21,10 +21,7 @@ pub fn assert_current(page: &Path, mut commands: Vec<&Command>) {
         return;
     }
     let first_difference = current.lines().zip(text.lines()).find(|(a, b)| a != b);
-    assert!(
-        current == text,
-        "run this test with LOOKBACK_UPDATE_DOCS=1: {first_difference:#?}"
-    );
+    assert!(current == text, "run this test with LOOKBACK_UPDATE_DOCS=1: {first_difference:#?}");
 }
 
 #[derive(Default)]
@@ -40,11 +37,7 @@ impl Reference {
         let about = command.get_long_about().or(command.get_about()).unwrap();
         let usage = command.clone().bin_name(&name).render_usage().to_string();
         let about = prose(about.to_string().trim_end_matches('.'));
-        write!(
-            self.text,
-            "\n## {name}\n\n{about}.\n\n```text\n{usage}\n```\n"
-        )
-        .unwrap();
+        write!(self.text, "\n## {name}\n\n{about}.\n\n```text\n{usage}\n```\n").unwrap();
 
         let options = Vec::from_iter(command.get_arguments().filter(|it| !it.is_hide_set()));
         let mut headings = vec![None];
@@ -59,11 +52,7 @@ impl Reference {
         }
 
         let footer = command.get_after_long_help().or(command.get_after_help());
-        for paragraph in footer
-            .unwrap_or_default()
-            .to_string()
-            .split_terminator("\n\n")
-        {
+        for paragraph in footer.unwrap_or_default().to_string().split_terminator("\n\n") {
             self.add_paragraph(paragraph);
         }
         for subcommand in command.get_subcommands() {
@@ -92,8 +81,7 @@ impl Reference {
 
     /// In help texts, indented lines are laid out by hand.
     fn add_paragraph(&mut self, paragraph: &str) {
-        let (indented, text): (Vec<_>, Vec<_>) =
-            paragraph.lines().partition(|it| it.starts_with("  "));
+        let (indented, text): (Vec<_>, Vec<_>) = paragraph.lines().partition(|it| it.starts_with("  "));
         if !text.is_empty() {
             writeln!(self.text, "\n{}", prose(&text.join(" "))).unwrap();
         }
@@ -158,9 +146,7 @@ fn help_line(line: &str) -> String {
 /// Turns the names of pages into links, and options and whatever else Markdown would misread into code.
 fn prose(text: &str) -> String {
     let word = |word: &str| {
-        let bare = word
-            .trim_start_matches('(')
-            .trim_end_matches([')', ',', ';', ':', '.']);
+        let bare = word.trim_start_matches('(').trim_end_matches([')', ',', ';', ':', '.']);
         let marked = match bare.strip_prefix("docs/") {
             Some(page) => format!("[{page}](../{page})"),
             None if bare.starts_with("--") || bare.contains(['*', '<', '_', '~']) => {
@@ -171,12 +157,9 @@ fn prose(text: &str) -> String {
         word.replacen(bare, &marked, 1)
     };
     // Every second part is code already.
-    let parts = text
-        .split('`')
-        .enumerate()
-        .map(|(index, part)| match index % 2 {
-            0 => Vec::from_iter(part.split(' ').map(word)).join(" "),
-            _ => part.to_owned(),
-        });
+    let parts = text.split('`').enumerate().map(|(index, part)| match index % 2 {
+        0 => Vec::from_iter(part.split(' ').map(word)).join(" "),
+        _ => part.to_owned(),
+    });
     Vec::from_iter(parts).join("`")
 }

@@ -21,11 +21,8 @@ impl<T: Target> OrdersFixture<T> {
         let ten_s = Duration::from_secs(10);
         orders.target.wait(ten_s).await.unwrap();
         let specification = json!({ "PointInTimeRecoveryEnabled": true });
-        let enable_recovery =
-            json!({ "TableName": "orders", "PointInTimeRecoverySpecification": specification });
-        orders
-            .call_ok("UpdateContinuousBackups", enable_recovery)
-            .await;
+        let enable_recovery = json!({ "TableName": "orders", "PointInTimeRecoverySpecification": specification });
+        orders.call_ok("UpdateContinuousBackups", enable_recovery).await;
         for number in 0..3 {
             let item = json!({ "pk": { "S": format!("o-{number}") } });
             let put = json!({ "TableName": "orders", "Item": item });

@@ -21,8 +21,8 @@ pub fn lookback(args: &[&str]) -> CommandOutput {
     run_to_end(program().args(args))
 }
 
-/// A `lookback` command with dummy credentials, a region, no AWS profile, and an unreachable default endpoint. It runs outside the checkout, as
-/// a user's does, and so starts faster with its built-in corpus.
+/// A `lookback` command with dummy credentials, a region, no AWS profile, and an unreachable default endpoint. It runs
+/// outside the checkout, as a user's does, and so starts faster with its built-in corpus.
 pub fn program() -> Command {
     static FOLDER: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().unwrap());
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback"));
@@ -54,10 +54,6 @@ pub fn run_to_end(command: &mut Command) -> CommandOutput {
 impl From<Output> for CommandOutput {
     fn from(output: Output) -> Self {
         let text = |bytes| String::from_utf8(bytes).unwrap();
-        Self {
-            status: output.status.code(),
-            out: text(output.stdout),
-            err: text(output.stderr),
-        }
+        Self { status: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
     }
 }

@@ -37,11 +37,7 @@ pub fn real(model: Model) -> ModifiedTarget {
 
 impl RunningClock {
     fn around(model: Model, is_movable: bool, latency: Duration) -> ModifiedTarget {
-        let clock = Self {
-            is_movable,
-            latency,
-            followed: Instant::now().into(),
-        };
+        let clock = Self { is_movable, latency, followed: Instant::now().into() };
         ModifiedTarget::with_hooks(Arc::new(model), Arc::new(clock))
     }
 }

@@ -7,8 +7,8 @@ use std::process::Command;
 
 use crate::program::{CommandOutput, run_to_end};
 
-/// Makes an executable copy in a child process. If this process wrote it, a fork by another test could inherit the open file,
-/// and running the copy would fail with ETXTBSY.
+/// Makes an executable copy in a child process. If this process wrote it, a fork by another test could inherit the open
+/// file, and running the copy would fail with ETXTBSY.
 fn install(source: &Path, copy: &Path) {
     let output = run_to_end(Command::new("install").args([source, copy]));
     assert_eq!(output.status, Some(0), "{}", output.err);
@@ -19,10 +19,7 @@ fn isolated_copy(name: &str) -> PathBuf {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let _ignored = fs::remove_dir_all(&folder);
     fs::create_dir_all(&folder).unwrap();
-    install(
-        Path::new(env!("CARGO_BIN_EXE_lookback")),
-        &folder.join("lookback"),
-    );
+    install(Path::new(env!("CARGO_BIN_EXE_lookback")), &folder.join("lookback"));
     folder
 }
 
@@ -37,10 +34,7 @@ fn arguments_and_exit_status_are_forwarded() {
     let script = folder.join("script");
     fs::write(&script, "#!/bin/sh\necho \"$@\"\nexit 7\n").unwrap();
     install(&script, &folder.join("lookback-simulate"));
-    for args in [
-        &["simulate", "--seed", "3", "--trace"][..],
-        &["simulate", "merge", "a.json", "--json", "b c.json"],
-    ] {
+    for args in [&["simulate", "--seed", "3", "--trace"][..], &["simulate", "merge", "a.json", "--json", "b c.json"]] {
         let output = run(&folder, args);
         assert_eq!(output.status, Some(7));
         assert_eq!(output.out.trim(), args.join(" "));

@@ -1,7 +1,7 @@
 //! Mutants that nobody picks: each kind of write, type of value and kind of index is lost or kept wrongly on each path.
 //!
-//! Such a mutant is two models that get the same calls. One gets them as they are, and is the live service. The other gets them
-//! damaged, and is the source of the copies of one path.
+//! Such a mutant is two models that get the same calls. One gets them as they are, and is the live service. The other
+//! gets them damaged, and is the source of the copies of one path.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -92,13 +92,14 @@ pub fn all() -> Vec<Generated> {
 }
 
 impl Damage {
-    /// An export has no indexes and is no table to write to, and nothing is written after the deletion that makes a SYSTEM backup.
+    /// An export has no indexes and is no table to write to, and nothing is written after the deletion that makes a
+    /// SYSTEM backup.
     fn applies_to(self, row: usize) -> bool {
         match self {
             Self::LaterWriteIsKept(..) => ![SYSTEM_BACKUP, EXPORTS].contains(&row),
-            Self::IndexIsLost(_)
-            | Self::IndexHasAnotherProjection(_)
-            | Self::IndexHasAnotherSortKey(_) => row != EXPORTS,
+            Self::IndexIsLost(_) | Self::IndexHasAnotherProjection(_) | Self::IndexHasAnotherSortKey(_) => {
+                row != EXPORTS
+            }
             _ => true,
         }
     }
@@ -153,8 +154,7 @@ fn select_writes(call: &Call, is_kept: impl Fn(&Value) -> bool) -> Option<Call> 
         }
         body.retain("/RequestItems", |it| *it != json!([]));
     });
-    let is_empty =
-        call.body["TransactItems"] == json!([]) || call.body["RequestItems"] == json!({});
+    let is_empty = call.body["TransactItems"] == json!([]) || call.body["RequestItems"] == json!({});
     (!is_empty).then_some(call)
 }
 
@@ -196,27 +196,16 @@ fn changed(kind: &str, value: &Value) -> Value {
 fn with_used_attributes(call: &Call) -> Call {
     let keys = call.without("AttributeDefinitions").body.to_string();
     call.edited(|body| {
-        body.retain("/AttributeDefinitions", |it| {
-            keys.contains(&it["AttributeName"].to_string())
-        });
+        body.retain("/AttributeDefinitions", |it| keys.contains(&it["AttributeName"].to_string()));
     })
 }
 
 impl Subject for Generated {
     fn start(&self) -> ModifiedTarget {
         let model = || Arc::new(ModelTarget::new(Settings::default()));
-        let pair = Pair {
-            mutant: self.clone(),
-            live: model(),
-            damaged: model(),
-            state: Mutex::default(),
-        };
+        let pair = Pair { mutant: self.clone(), live: model(), damaged: model(), state: Mutex::default() };
         // The files of exports are read from the inner target.
-        let inner = if self.row == EXPORTS {
-            &pair.damaged
-        } else {
-            &pair.live
-        };
+        let inner = if self.row == EXPORTS { &pair.damaged } else { &pair.live };
         ModifiedTarget::with_hooks(inner.clone(), Arc::new(pair))
     }
 }
@@ -282,22 +271,11 @@ impl State {
         let copy = restore.text("TargetTableName");
         self.copies.insert(copy.to_owned());
         let arn = [restore.backup_arn(), restore.text("SourceTableArn")].concat();
-        let source = arn
-            .split('/')
-            .nth(1)
-            .unwrap_or(restore.text("SourceTableName"));
-        let backup_ms = arn
-            .split('/')
-            .nth(3)
-            .and_then(|it| it.split('-').next()?.parse::<f64>().ok());
-        let point_s = restore.body["RestoreDateTime"]
-            .as_f64()
-            .or(backup_ms.map(|it| it / 1000.0));
+        let source = arn.split('/').nth(1).unwrap_or(restore.text("SourceTableName"));
+        let backup_ms = arn.split('/').nth(3).and_then(|it| it.split('-').next()?.parse::<f64>().ok());
+        let point_s = restore.body["RestoreDateTime"].as_f64().or(backup_ms.map(|it| it / 1000.0));
         let [source, copy_name] = [source, copy].map(|it| format!("\"{it}\""));
-        let later = self
-            .later_writes
-            .iter()
-            .filter(|it| it.0 > point_s.unwrap_or(now_s));
+        let later = self.later_writes.iter().filter(|it| it.0 > point_s.unwrap_or(now_s));
         let later = later.filter(|it| it.1.body.to_string().contains(&source));
         let writes = later.map(|it| it.1.rewritten(|text| text.replace(&source, &copy_name)));
         self.leaks.push((copy.to_owned(), writes.collect()));
@@ -306,10 +284,7 @@ impl State {
     /// The writes that reach a copy before it is first read.
     fn take_leak(&mut self, call: &Call) -> Vec<Call> {
         let is_due = |it: &mut (String, _)| call.is("Scan") && it.0 == call.table_name();
-        self.leaks
-            .extract_if(.., is_due)
-            .flat_map(|it| it.1)
-            .collect()
+        self.leaks.extract_if(.., is_due).flat_map(|it| it.1).collect()
     }
 }
 
@@ -323,21 +298,16 @@ impl Hooks for Pair {
             let is_named = |it: &String| {
                 call.table_name() == it
                     || !call.body["RequestItems"][it].is_null()
-                    || call.body["TransactItems"]
-                        .to_string()
-                        .contains(&format!("\"{it}\""))
+                    || call.body["TransactItems"].to_string().contains(&format!("\"{it}\""))
             };
             (tables.any(is_named), state.take_leak(&call))
         };
         let idle = Request::of("ListTables", &json!({}));
         for write in leak {
-            self.damaged
-                .call(&Request::of(write.operation(), &write.body))
-                .await?;
+            self.damaged.call(&Request::of(write.operation(), &write.body)).await?;
             self.live.call(&idle).await?;
         }
-        let is_of_export =
-            self.mutant.row == EXPORTS && call.is("ExportTableToPointInTime DescribeExport");
+        let is_of_export = self.mutant.row == EXPORTS && call.is("ExportTableToPointInTime DescribeExport");
         let is_answered_wrongly = is_of_copy || is_of_export;
         let damaged = match is_answered_wrongly {
             true => call.clone(),
@@ -354,10 +324,7 @@ impl Hooks for Pair {
         let damaged = self.damaged.call(requests[1]).await?;
         if live.status == 200 {
             let now_s = self.live.now().await?;
-            self.state
-                .lock()
-                .unwrap()
-                .note(&self.mutant, &call, &live, now_s);
+            self.state.lock().unwrap().note(&self.mutant, &call, &live, now_s);
         }
         Ok(if is_answered_wrongly { damaged } else { live })
     }

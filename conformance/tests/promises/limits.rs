@@ -63,12 +63,7 @@ pub struct Limited {
 
 impl Limited {
     pub fn new(algorithm: Algorithm, limits: &[(&'static str, f64)]) -> Self {
-        Self {
-            algorithm,
-            limits: limits.to_vec(),
-            latency: Duration::from_millis(1),
-            is_in_real_time: false,
-        }
+        Self { algorithm, limits: limits.to_vec(), latency: Duration::from_millis(1), is_in_real_time: false }
     }
 
     pub fn in_real_time(mut self) -> Self {
@@ -151,10 +146,7 @@ impl State {
             Algorithm::RecurringWindow(period_s) => {
                 let name = |time_s: f64| time_s.floor() % f64::from(period_s);
                 let newest_first = self.accepted_s.iter().rev();
-                (newest_first
-                    .take_while(|it| name(**it) == name(now_s))
-                    .count() as f64)
-                    < rate
+                (newest_first.take_while(|it| name(**it) == name(now_s)).count() as f64) < rate
             }
             Algorithm::LongWindow(length_s, calls_max) => {
                 has_token && count_since(now_s - f64::from(length_s)) < calls_max as f64
@@ -184,20 +176,13 @@ impl Hooks for Limiter {
         let is_accepted = limit.is_none_or(|(operations, rate)| {
             let mut states = self.states.lock().unwrap();
             let now_s = self.started.elapsed().as_secs_f64();
-            states
-                .entry(operations)
-                .or_default()
-                .accepts(self.settings.algorithm, *rate, now_s)
+            states.entry(operations).or_default().accepts(self.settings.algorithm, *rate, now_s)
         });
         if is_accepted {
             return inner.call(request).await;
         }
         let reply = Reply::error("ThrottlingException", "Rate exceeded");
-        Ok(RawAnswer {
-            status: reply.status,
-            body: reply.body.to_string().into_bytes(),
-            ..RawAnswer::default()
-        })
+        Ok(RawAnswer { status: reply.status, body: reply.body.to_string().into_bytes(), ..RawAnswer::default() })
     }
 
     async fn wait(&self, inner: &dyn Target, time: Duration) -> Result<(), Unreachable> {

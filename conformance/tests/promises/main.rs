@@ -1,12 +1,9 @@
-//! "Kept" is earned: a defect on any side of a promise turns its row of `--profile promises` to "broken", and nothing else does.
+//! "Kept" is earned: a defect on any side of a promise turns its row of `--profile promises` to "broken", and nothing
+//! else does.
 //!
 //! These are a few of them. `conformance/tests/mutants/kept.rs` has all.
 #![cfg(test)]
-#![allow(
-    dead_code,
-    unused_imports,
-    reason = "the slow tier uses the rest of its modules"
-)]
+#![allow(dead_code, unused_imports, reason = "the slow tier uses the rest of its modules")]
 
 mod consumer;
 mod generated;
@@ -31,15 +28,11 @@ use profile::*;
 /// The cases of a row that come before the ordinary history.
 fn short_cases(index: usize) -> Vec<&'static str> {
     let ids = sample([index]).into_iter();
-    ids.take_while(|it| !it.contains("/ordinary-history"))
-        .collect()
+    ids.take_while(|it| !it.contains("/ordinary-history")).collect()
 }
 
 fn generated_cell(name: &str, clock: Clock) -> String {
-    let mutant = generated::all()
-        .into_iter()
-        .find(|it| it.name == name)
-        .unwrap();
+    let mutant = generated::all().into_iter().find(|it| it.name == name).unwrap();
     cell(&row(&mutant, mutant.row, clock))
 }
 
@@ -66,10 +59,7 @@ fn the_row_of_the_rates_says_what_it_saw() {
     for (limits, expected) in [
         (&[][..], "kept: has no limits"),
         (&DOCUMENTED, "kept: enforces the limits"),
-        (
-            &[("CreateBackup", 30.0)],
-            "broken: CreateBackup is throttled below 50 calls a second",
-        ),
+        (&[("CreateBackup", 30.0)], "broken: CreateBackup is throttled below 50 calls a second"),
     ] {
         let service = Limited::new(Algorithm::Bucket, limits);
         assert_eq!(cell(&row(&service, RATES, Clock::Real)), expected);
@@ -78,10 +68,7 @@ fn the_row_of_the_rates_says_what_it_saw() {
 
 #[test]
 fn a_strict_run_demands_the_limits() {
-    for (limits, expected) in [
-        (&[][..], "broken: has no limits"),
-        (&DOCUMENTED, "kept: enforces the limits"),
-    ] {
+    for (limits, expected) in [(&[][..], "broken: has no limits"), (&DOCUMENTED, "kept: enforces the limits")] {
         let service = Limited::new(Algorithm::Bucket, limits);
         let runs = run(&service, &sample([RATES]), Clock::Real);
         let mut rows = rows(&runs);
@@ -96,10 +83,7 @@ fn a_service_that_refuses_the_second_of_two_calls_in_a_row_breaks_the_rates() {
         let service = Limited::new(Algorithm::Spacing, &[(operation, rate)]);
         let cell = cell(&row(&service, RATES, Clock::Real));
         let reason = format!("{operation} is throttled below {rate} calls a second");
-        assert!(
-            cell.starts_with("broken") && cell.ends_with(&reason),
-            "{cell}"
-        );
+        assert!(cell.starts_with("broken") && cell.ends_with(&reason), "{cell}");
     }
 }
 
@@ -120,10 +104,7 @@ fn throttles_of_a_service_that_others_may_use_neither_break_nor_keep_the_rates()
 
 #[test]
 fn the_paths_without_a_promise_catch_a_lost_item() {
-    for (defect, id) in defects::of_other_paths()
-        .iter()
-        .zip([INCREMENTAL_CASE, IMPORT_CASE])
-    {
+    for (defect, id) in defects::of_other_paths().iter().zip([INCREMENTAL_CASE, IMPORT_CASE]) {
         let failure = run(defect, &[id], Clock::Movable).remove(0).failure;
         assert!(failure.is_some_and(|it| it.has_wrong_items()), "{id}");
     }
@@ -137,31 +118,15 @@ fn a_mutant_of_each_path_gets_a_short_story() {
         (RECOVERY, "restore-takes-the-present"),
         (EXPORTS, "export-of-an-earlier-time-is-over-a-minute-early"),
     ];
-    let of_promises = of_promises.map(|(index, name)| {
-        (
-            lookback_mutants::named(name).unwrap().clone(),
-            short_cases(index),
-        )
-    });
-    let others = defects::of_other_paths()
-        .into_iter()
-        .zip([vec![INCREMENTAL_CASE], vec![IMPORT_CASE]]);
+    let of_promises =
+        of_promises.map(|(index, name)| (lookback_mutants::named(name).unwrap().clone(), short_cases(index)));
+    let others = defects::of_other_paths().into_iter().zip([vec![INCREMENTAL_CASE], vec![IMPORT_CASE]]);
     let stories = of_promises.into_iter().chain(others).map(|(defect, ids)| {
         let mut runs = run(&defect, &ids, Clock::Movable);
         runs.retain(|it| it.failure.is_some());
         let (report, layout) = (report(&runs[..1]), Default::default());
-        let text = terminal::of_run(
-            &report,
-            layout,
-            &Outcome::of(&report),
-            false,
-            false,
-            &CORPUS,
-        );
-        let story = text
-            .split("\n\n")
-            .find(|it| it.starts_with("FAIL"))
-            .unwrap();
+        let text = terminal::of_run(&report, layout, &Outcome::of(&report), false, false, &CORPUS);
+        let story = text.split("\n\n").find(|it| it.starts_with("FAIL")).unwrap();
         assert!(story.lines().count() <= 15, "{story}");
         format!("{}:\n{story}\n\n", defect.name)
     });

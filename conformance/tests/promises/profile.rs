@@ -30,8 +30,7 @@ pub const INCREMENTAL_CASE: &str = "export-incr/update";
 pub const IMPORT_CASE: &str = "import/last-line-without-a-line-feed";
 
 pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
-    let is_used =
-        |id: &str| Promise::is_sampled(id) || [INCREMENTAL_CASE, IMPORT_CASE].contains(&id);
+    let is_used = |id: &str| Promise::is_sampled(id) || [INCREMENTAL_CASE, IMPORT_CASE].contains(&id);
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../corpus");
     Corpus::load_selected(&Source::Folder(folder.into()), &is_used).unwrap()
 });
@@ -61,23 +60,14 @@ impl<F: Fn() -> ModifiedTarget> Subject for F {
 }
 
 pub fn options() -> Options {
-    Options {
-        prefix: "mutant".to_owned(),
-        wait_s_max: 200.0,
-        ..Options::new()
-    }
+    Options { prefix: "mutant".to_owned(), wait_s_max: 200.0, ..Options::new() }
 }
 
 pub fn run(subject: &dyn Subject, ids: &[&str], clock: Clock) -> Vec<CaseResult> {
     run_with(subject, ids, clock, &options())
 }
 
-pub fn run_with(
-    subject: &dyn Subject,
-    ids: &[&str],
-    clock: Clock,
-    options: &Options,
-) -> Vec<CaseResult> {
+pub fn run_with(subject: &dyn Subject, ids: &[&str], clock: Clock, options: &Options) -> Vec<CaseResult> {
     let target = || {
         let mut target = subject.start();
         if clock == Clock::Real {
@@ -102,12 +92,7 @@ pub fn run_with(
 
 pub fn report(runs: &[CaseResult]) -> Report {
     let info = RunInfo {
-        target: TargetReport {
-            name: "mutant".to_owned(),
-            url: None,
-            versions: Vec::new(),
-            movable_clock: true,
-        },
+        target: TargetReport { name: "mutant".to_owned(), url: None, versions: Vec::new(), movable_clock: true },
         profile: "promises".to_owned(),
         took_s: 0.0,
         repeat: "lookback check".to_owned(),

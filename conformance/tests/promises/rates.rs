@@ -65,10 +65,7 @@ fn reason(subject: &dyn Subject, program: &Program, clock: Clock) -> String {
     };
     match &finding.insight {
         Some(Insight::Generated(reason)) => reason.clone(),
-        _ => program.steps[finding.step.index.unwrap()]
-            .note()
-            .unwrap()
-            .to_owned(),
+        _ => program.steps[finding.step.index.unwrap()].note().unwrap().to_owned(),
     }
 }
 
@@ -79,27 +76,13 @@ fn assert_is_kept(service: &Limited, seed: u64, clock: Clock) {
 
 #[test]
 fn a_seed_gives_the_same_programs_and_a_real_clock_has_time_for_them() {
-    let steps = |seed| {
-        Vec::from_iter(
-            programs(seed, Clock::Movable)
-                .into_iter()
-                .map(|it| it.steps),
-        )
-    };
+    let steps = |seed| Vec::from_iter(programs(seed, Clock::Movable).into_iter().map(|it| it.steps));
     assert!(steps(1) == steps(1) && steps(1) != steps(2));
     for program in (0..20).flat_map(|seed| programs(seed, Clock::Real)) {
-        assert!(
-            program.waits_s() <= REAL_WAIT_S_MAX as f64,
-            "{}",
-            program.id
-        );
+        assert!(program.waits_s() <= REAL_WAIT_S_MAX as f64, "{}", program.id);
     }
     let without_features = |kind| rate_program(kind, 1, &BTreeSet::new(), None);
-    assert!(
-        RateKind::ALL
-            .into_iter()
-            .all(|it| without_features(it).is_none())
-    );
+    assert!(RateKind::ALL.into_iter().all(|it| without_features(it).is_none()));
 }
 
 #[test]
@@ -138,10 +121,7 @@ fn no_lawful_limiter_is_accused() {
     for throttling in [Throttling::Documented, Throttling::Observed] {
         let choices = Choices::typical();
         for program in programs(1, Clock::Movable) {
-            let settings = Settings {
-                choices: choices.clone(),
-                throttling,
-            };
+            let settings = Settings { choices: choices.clone(), throttling };
             let result = run_on(|| Arc::new(ModelTarget::new(settings)), &program);
             assert_eq!(result.verdict, Verdict::Pass, "{throttling:?}: {result:?}");
         }
@@ -171,10 +151,7 @@ fn each_kind_of_broken_limiter_is_shown() {
         let program = program(PATTERNS, seed, Clock::Movable);
         let reason = reason(&Limited::new(algorithm, &[limit]), &program, Clock::Movable);
         println!("{algorithm:?}: {reason}");
-        assert!(
-            reason.starts_with(limit.0) && reason.contains(trigger),
-            "{algorithm:?}: {reason}"
-        );
+        assert!(reason.starts_with(limit.0) && reason.contains(trigger), "{algorithm:?}: {reason}");
     }
 }
 
@@ -209,21 +186,9 @@ fn each_kind_of_lost_slot_is_shown() {
     let to_time = "RestoreTableToPointInTime";
     let export = "ExportTableToPointInTime";
     for (service, id, job) in [
-        (
-            leaking(to_time, 50, Reply::is_ok),
-            RESTORES,
-            "restore in a row",
-        ),
-        (
-            leaking(to_time, 50, |it| !it.is_ok()),
-            RESTORES,
-            "although none is running",
-        ),
-        (
-            leaking(export, 300, Reply::is_ok),
-            EXPORTS,
-            "the 301st export in a row",
-        ),
+        (leaking(to_time, 50, Reply::is_ok), RESTORES, "restore in a row"),
+        (leaking(to_time, 50, |it| !it.is_ok()), RESTORES, "although none is running"),
+        (leaking(export, 300, Reply::is_ok), EXPORTS, "the 301st export in a row"),
     ] {
         assert_is_refused(&service, id, Clock::Movable, job);
     }

@@ -44,12 +44,7 @@ fn no_case_that_runs_on_a_real_clock_waits_much_longer_than_one_window() {
 fn a_case_without_time_for_the_lag_ends_before_its_long_waits() {
     let stopwatch = Arc::new(Stopwatch::default());
     let service = || ModifiedTarget::with_hooks(Arc::new(correct().start()), stopwatch.clone());
-    let result = run(
-        &service,
-        &["export-full/a-minute-on-both-sides"],
-        Clock::Real,
-    )
-    .remove(0);
+    let result = run(&service, &["export-full/a-minute-on-both-sides"], Clock::Real).remove(0);
     assert_eq!(result.verdict, Verdict::Unsupported);
     let waited = *stopwatch.0.lock().unwrap();
     assert!(waited.as_secs_f64() < BAND_S, "{waited:?}");
@@ -65,10 +60,7 @@ fn a_stale_export_is_found_although_the_service_lags() {
 #[test]
 fn a_row_says_how_far_a_real_clock_has_shown_it_to_be_kept() {
     let row = row(&correct(), SYSTEM_BACKUP, Clock::Real);
-    assert_eq!(
-        cell(&row),
-        "kept for the first minutes; 35 days need a movable clock"
-    );
+    assert_eq!(cell(&row), "kept for the first minutes; 35 days need a movable clock");
     assert_eq!(row.answer, Answer::NotJudged);
     assert!(!row.left_out.is_empty());
 }

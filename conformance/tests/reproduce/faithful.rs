@@ -6,10 +6,7 @@ use lookback_reproduce::files::Folder;
 use super::*;
 
 fn items(keys: &[&str]) -> Vec<Value> {
-    Vec::from_iter(
-        keys.iter()
-            .map(|it| json!({ "pk": { "S": it }, "v": { "N": "7" } })),
-    )
+    Vec::from_iter(keys.iter().map(|it| json!({ "pk": { "S": it }, "v": { "N": "7" } })))
 }
 
 const LOSES_ZEBRA: Defect = |_, _, _, body| retain_items(body, |it| it["pk"]["S"] != "zebra");
@@ -19,20 +16,12 @@ const LOSES_ONLY_ITEM: Defect = |_, _, _, body| {
 };
 
 async fn failure(case: &Case, defect: Defect) -> TrackedFailure {
-    let findings = run(case.program().clone(), defect)
-        .await
-        .unwrap()
-        .failure
-        .unwrap();
+    let findings = run(case.program().clone(), defect).await.unwrap().failure.unwrap();
     TrackedFailure::all_of(&findings).remove(0)
 }
 
 async fn fails(shrunk: &Reproduction, defect: Defect) -> bool {
-    run(shrunk.case().unwrap().program().clone(), defect)
-        .await
-        .unwrap()
-        .verdict
-        == Verdict::Fail
+    run(shrunk.case().unwrap().program().clone(), defect).await.unwrap().verdict == Verdict::Fail
 }
 
 #[tokio::test]
@@ -46,40 +35,24 @@ async fn beside_a_second_defect_the_reported_item_is_followed_and_the_other_is_k
     let case = round_trip(&items(&["ant", "bee", "zebra", "cat"]));
     let beside = shrunk(&case, both).await.unwrap();
     assert!(fails(&beside, LOSES_ZEBRA).await && !fails(&beside, LOSES_ONLY_ITEM).await);
-    let [other] = &beside.others[..] else {
-        panic!("{:?}", beside.others)
-    };
+    let [other] = &beside.others[..] else { panic!("{:?}", beside.others) };
     assert!(fails(other, LOSES_ONLY_ITEM).await && !fails(other, LOSES_ZEBRA).await);
 
     let alone = shrunk(&case, LOSES_ZEBRA).await.unwrap();
-    assert_eq!(
-        (alone.call_count(), alone.others.len(), alone.runs),
-        (3, 0, 1)
-    );
+    assert_eq!((alone.call_count(), alone.others.len(), alone.runs), (3, 0, 1));
     assert_ne!(alone.defect(), other.defect());
 }
 
 #[tokio::test]
 async fn the_reported_attribute_is_followed() {
     let drops_both: Defect = |_, _, _, body| {
-        for item in body
-            .get_mut("Items")
-            .and_then(Value::as_array_mut)
-            .into_iter()
-            .flatten()
-        {
-            item.as_object_mut()
-                .unwrap()
-                .retain(|_, it| it.get("BOOL").or(it.get("NULL")).is_none());
+        for item in body.get_mut("Items").and_then(Value::as_array_mut).into_iter().flatten() {
+            item.as_object_mut().unwrap().retain(|_, it| it.get("BOOL").or(it.get("NULL")).is_none());
         }
     };
     for [first, second] in [["BOOL", "NULL"], ["NULL", "BOOL"]] {
         let item = json!({ "pk": { "S": "a" }, "x": { first: true }, "y": { second: true } });
-        let calls = shrunk(&round_trip(&[item]), drops_both)
-            .await
-            .unwrap()
-            .calls()
-            .to_string();
+        let calls = shrunk(&round_trip(&[item]), drops_both).await.unwrap().calls().to_string();
         assert!(calls.contains(first) && !calls.contains(second), "{calls}");
     }
 }
@@ -95,27 +68,16 @@ async fn a_rare_bug_gets_a_test_that_repeats_often_enough() {
             0 => run(case, LOSES_ZEBRA),
             _ => run(case, |_, _, _, _| {}),
         };
-        let limits = Limits {
-            tries_max: 1500,
-            ..LIMITS
-        };
-        let shrunk = Box::pin(reproduce(&case, &failure, limits, service))
-            .await
-            .unwrap();
-        assert_eq!(
-            (shrunk.call_count(), shrunk.runs, shrunk.deserves_test()),
-            (3, 100, true)
-        );
+        let limits = Limits { tries_max: 1500, ..LIMITS };
+        let shrunk = Box::pin(reproduce(&case, &failure, limits, service)).await.unwrap();
+        assert_eq!((shrunk.call_count(), shrunk.runs, shrunk.deserves_test()), (3, 100, true));
     }
 }
 
 #[tokio::test]
 async fn a_call_that_only_meets_what_a_restore_has_lost_is_not_blamed() {
     let loses_all: Defect = |operation, input, _, body| {
-        if input["TableName"]
-            .as_str()
-            .is_some_and(|it| !it.ends_with("-t") && !it.ends_with("table"))
-        {
+        if input["TableName"].as_str().is_some_and(|it| !it.ends_with("-t") && !it.ends_with("table")) {
             retain_items(body, |_| false);
             if operation == "DeleteItem" && input.get("ConditionExpression").is_some() {
                 *body = json!({ "__type": "x#ConditionalCheckFailedException" });
@@ -146,13 +108,8 @@ async fn a_clause_about_another_operation_is_not_cited() {
     };
     for (field, cited) in [("TableStatus", "API-013"), ("TableId", "TABLE-018")] {
         let expect = json!({ "body": { "TableDescription": { field: { "$any": true } } } });
-        let case = own(vec![
-            json!({ "call": "DeleteTable", "in": { "TableName": "${t}" }, "expect": expect }),
-        ]);
-        assert_eq!(
-            clause(&shrunk(&case, defect).await.unwrap(), "LIST-BACKUPS-007"),
-            cited
-        );
+        let case = own(vec![json!({ "call": "DeleteTable", "in": { "TableName": "${t}" }, "expect": expect })]);
+        assert_eq!(clause(&shrunk(&case, defect).await.unwrap(), "LIST-BACKUPS-007"), cited);
     }
 }
 
@@ -168,21 +125,10 @@ async fn a_case_that_was_stopped_gets_no_test_and_one_without_tries_does() {
     let stops = &|| runs.load(Ordering::Relaxed) > 4;
     for (limits, ending) in [
         (Limits { stops, ..LIMITS }, ShrinkEnding::Stopped),
-        (
-            Limits {
-                tries_max: 0,
-                ..LIMITS
-            },
-            ShrinkEnding::AsFound,
-        ),
+        (Limits { tries_max: 0, ..LIMITS }, ShrinkEnding::AsFound),
     ] {
-        let shrunk = Box::pin(reproduce(&case, &failure, limits, service))
-            .await
-            .unwrap();
-        assert_eq!(
-            (shrunk.ending, shrunk.deserves_test(), shrunk.runs),
-            (ending, ending == ShrinkEnding::AsFound, 1)
-        );
+        let shrunk = Box::pin(reproduce(&case, &failure, limits, service)).await.unwrap();
+        assert_eq!((shrunk.ending, shrunk.deserves_test(), shrunk.runs), (ending, ending == ShrinkEnding::AsFound, 1));
     }
 }
 
@@ -190,10 +136,7 @@ async fn a_case_that_was_stopped_gets_no_test_and_one_without_tries_does() {
 async fn a_file_and_its_function_have_one_unique_name() {
     let corpus = Corpus::load_selected(&Source::BuiltIn, &|_| false).unwrap();
     let (path, case) = (tempfile::tempdir().unwrap(), round_trip(&items(&["zebra"])));
-    let (tests, traces) = (
-        Folder::of_tests(path.path().into()),
-        Folder::of_traces(path.path().into()),
-    );
+    let (tests, traces) = (Folder::of_tests(path.path().into()), Folder::of_traces(path.path().into()));
     for (folder, defect, name) in [
         (&tests, LOSES_ZEBRA, "test_scan_lacks_item"),
         (&tests, LOSES_ONLY_ITEM, "test_scan_lacks_item_2"),
@@ -201,14 +144,9 @@ async fn a_file_and_its_function_have_one_unique_name() {
         (&traces, LOSES_ZEBRA, "trace_scan_lacks_item"),
     ] {
         let shrunk = shrunk(&case, defect).await.unwrap();
-        let (file, text) = folder
-            .add_test(&shrunk, |it| shrunk.pytest(it, &corpus, "", "a test"))
-            .unwrap();
+        let (file, text) = folder.add_test(&shrunk, |it| shrunk.pytest(it, &corpus, "", "a test")).unwrap();
         assert_eq!(file, path.path().join(format!("{name}.py")));
-        assert!(
-            text.contains(&format!("def {}(", name.replace("trace", "test"))),
-            "{text}"
-        );
+        assert!(text.contains(&format!("def {}(", name.replace("trace", "test"))), "{text}");
     }
 }
 
@@ -229,15 +167,12 @@ async fn an_edit_that_makes_a_race_rare_is_not_kept() {
     let service = |case: Program| {
         let (file, mut earlier) = (case.file().to_string(), earlier.lock().unwrap());
         let run_count = earlier.iter().filter(|it| **it == file).count();
-        let is_lost =
-            file.contains("together") && (file.contains("ALL_NEW") || run_count.is_multiple_of(5));
+        let is_lost = file.contains("together") && (file.contains("ALL_NEW") || run_count.is_multiple_of(5));
         earlier.push(file);
         let defect: Defect = if is_lost { ADDS_ITEM } else { |_, _, _, _| {} };
         run(case, defect)
     };
-    let shrunk = Box::pin(reproduce(&case, &failure, LIMITS, service))
-        .await
-        .unwrap();
+    let shrunk = Box::pin(reproduce(&case, &failure, LIMITS, service)).await.unwrap();
     let calls = shrunk.calls().to_string();
     assert!(calls.contains("ALL_NEW"), "{calls}");
 }
@@ -252,42 +187,27 @@ async fn a_race_repeats_and_keeps_only_writes_whose_order_does_not_matter() {
     file["together"] = json!({ "0": 1 });
     let case = load::parse("file/own", "own.json", &file.to_string()).unwrap();
     let failure = failure(&case, ADDS_ITEM).await;
-    let service = |case: Program| match case
-        .file()
-        .get("together")
-        .filter(|_| case.file().to_string().contains("ADD"))
+    let service = |case: Program| match case.file().get("together").filter(|_| case.file().to_string().contains("ADD"))
     {
         Some(_) => run(case, |_, _, _, body| {
             let items = body.get_mut("Items").and_then(Value::as_array_mut);
-            items
-                .into_iter()
-                .for_each(|it| it.push(json!({ "pk": { "S": "extra" } })));
+            items.into_iter().for_each(|it| it.push(json!({ "pk": { "S": "extra" } })));
         }),
         None => run(case, |_, _, _, _| {}),
     };
-    let shrunk = Box::pin(reproduce(&case, &failure, LIMITS, service))
-        .await
-        .unwrap();
+    let shrunk = Box::pin(reproduce(&case, &failure, LIMITS, service)).await.unwrap();
     let mut reversed = shrunk.case_file(None, "a test");
     let steps = reversed["steps"].as_array_mut().unwrap();
     let count = steps.len();
     steps.swap(count - 3, count - 2);
     let reversed = load::parse("file/own", "own.json", &reversed.to_string()).unwrap();
-    assert_eq!(
-        (on_model(&reversed).await.unwrap().verdict, shrunk.runs),
-        (Verdict::Pass, 20)
-    );
+    assert_eq!((on_model(&reversed).await.unwrap().verdict, shrunk.runs), (Verdict::Pass, 20));
 }
 
 #[tokio::test]
 async fn a_field_that_two_responses_lack_is_one_defect_and_another_field_another() {
     let defect: Defect = |_, _, _, body| {
-        for table in body
-            .as_object_mut()
-            .into_iter()
-            .flat_map(|it| it.values_mut())
-            .filter_map(Value::as_object_mut)
-        {
+        for table in body.as_object_mut().into_iter().flat_map(|it| it.values_mut()).filter_map(Value::as_object_mut) {
             table.retain(|name, _| name != "ItemCount" && name != "TableSizeBytes");
         }
     };
@@ -304,16 +224,6 @@ async fn a_field_that_two_responses_lack_is_one_defect_and_another_field_another
     };
     let created = lacking("CreateTable", "TableDescription", "ItemCount").await;
     assert_eq!(created.name(), "create_table_returns_no_item_count");
-    assert_eq!(
-        created.defect(),
-        lacking("DescribeTable", "Table", "ItemCount")
-            .await
-            .defect()
-    );
-    assert_ne!(
-        created.defect(),
-        lacking("DescribeTable", "Table", "TableSizeBytes")
-            .await
-            .defect()
-    );
+    assert_eq!(created.defect(), lacking("DescribeTable", "Table", "ItemCount").await.defect());
+    assert_ne!(created.defect(), lacking("DescribeTable", "Table", "TableSizeBytes").await.defect());
 }

@@ -21,18 +21,8 @@ async fn a_rejected_write_is_named_by_its_value_and_read_back() {
         }
     });
     let shrunk = shrunk.await.unwrap();
-    assert_eq!(
-        shrunk.name(),
-        "put_item_rejects_valid_request_with_quote_in_string"
-    );
-    assert!(
-        shrunk
-            .outline()
-            .lines()
-            .last()
-            .unwrap()
-            .contains("assert scan(ddb, table) == [{")
-    );
+    assert_eq!(shrunk.name(), "put_item_rejects_valid_request_with_quote_in_string");
+    assert!(shrunk.outline().lines().last().unwrap().contains("assert scan(ddb, table) == [{"));
 }
 
 #[tokio::test]
@@ -52,8 +42,7 @@ async fn an_insert_keeps_only_its_key() {
 #[tokio::test]
 async fn a_table_keeps_only_the_key_and_the_settings_that_the_defect_needs() {
     let key = |name, kind| json!({ "AttributeName": name, "KeyType": kind });
-    let attributes =
-        ["pk", "sk", "g"].map(|it| json!({ "AttributeName": it, "AttributeType": "S" }));
+    let attributes = ["pk", "sk", "g"].map(|it| json!({ "AttributeName": it, "AttributeType": "S" }));
     let units = json!({ "ReadCapacityUnits": 5, "WriteCapacityUnits": 5 });
     let index = json!({ "IndexName": "index", "KeySchema": [key("g", "HASH")], "Projection": { "ProjectionType": "ALL" }, "ProvisionedThroughput": units });
     let table = "${case}-u";
@@ -84,19 +73,12 @@ async fn a_failed_import_fails_its_test_at_the_status() {
         }
     });
     let body = shrunk.await.unwrap().outline();
-    assert!(
-        body.contains("== \"COMPLETED\"")
-            && !body.contains("FAILED")
-            && !body.contains("ClientToken")
-    );
+    assert!(body.contains("== \"COMPLETED\"") && !body.contains("FAILED") && !body.contains("ClientToken"));
 }
 
 /// An incremental export of one new item.
 fn period() -> Case {
-    let (item, on) = (
-        json!({ "pk": { "S": "a" } }),
-        json!({ "PointInTimeRecoveryEnabled": true }),
-    );
+    let (item, on) = (json!({ "pk": { "S": "a" } }), json!({ "PointInTimeRecoveryEnabled": true }));
     let period = json!({ "ExportFromTime": "${from}", "ExportToTime": "${to}" });
     let input = json!({ "TableArn": "${t.arn}", "S3Bucket": "${files}", "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period });
     let file = json!({ "title": "t", "tables": { "t": {} }, "buckets": ["files"], "steps": [
@@ -114,35 +96,22 @@ fn period() -> Case {
     load::parse("file/own", "own.json", &file.to_string()).unwrap()
 }
 
-/// Shrinks [`period`] on a service that makes full exports in place of incremental ones, if their period is long enough.
+/// Shrinks [`period`] on a service that makes full exports in place of incremental ones, if their period is long
+/// enough.
 async fn shrunk_period(period_s_min: f64) -> String {
     let service = |program: Program| {
         let mut file = program.file();
         file["title"] = json!("t");
         let steps = file["steps"].as_array_mut().unwrap();
         let waits_s: f64 = steps.iter().filter_map(|it| it["wait_s"].as_f64()).sum();
-        for input in steps
-            .iter_mut()
-            .filter_map(|it| it.get_mut("in")?.as_object_mut())
-        {
+        for input in steps.iter_mut().filter_map(|it| it.get_mut("in")?.as_object_mut()) {
             input.retain(|name, _| {
-                waits_s < period_s_min
-                    || !["ExportType", "IncrementalExportSpecification"].contains(&&**name)
+                waits_s < period_s_min || !["ExportType", "IncrementalExportSpecification"].contains(&&**name)
             });
         }
-        run(
-            load::parse("file/own", "own.json", &file.to_string())
-                .unwrap()
-                .program()
-                .clone(),
-            |_, _, _, _| {},
-        )
+        run(load::parse("file/own", "own.json", &file.to_string()).unwrap().program().clone(), |_, _, _, _| {})
     };
-    let findings = service(period().program().clone())
-        .await
-        .unwrap()
-        .failure
-        .unwrap();
+    let findings = service(period().program().clone()).await.unwrap().failure.unwrap();
     let failure = TrackedFailure::all_of(&findings).remove(0);
     let shrunk = Box::pin(reproduce(&period(), &failure, LIMITS, service)).await;
     text(&shrunk.unwrap(), "CONSISTENCY-007")
@@ -152,14 +121,8 @@ async fn shrunk_period(period_s_min: f64) -> String {
 async fn an_incremental_export_gets_a_short_period_if_the_service_accepts_that() {
     let [lenient, strict] = [shrunk_period(0.0).await, shrunk_period(900.0).await];
     let skips = "\"\"\"\n    if not has_full_waits():";
-    assert!(
-        lenient.contains("= export_period(") && !lenient.contains(skips),
-        "{lenient}"
-    );
-    assert!(
-        !strict.contains("export_period") && strict.contains(skips),
-        "{strict}"
-    );
+    assert!(lenient.contains("= export_period(") && !lenient.contains(skips), "{lenient}");
+    assert!(!strict.contains("export_period") && strict.contains(skips), "{strict}");
 }
 
 #[tokio::test]
@@ -167,31 +130,15 @@ async fn a_test_that_would_always_be_skipped_is_not_written() {
     let case = of_catalogue("pitr-cfg/earliest-is-35-days-ago-by-default");
     let stays: Defect = |_, _, _, body| {
         let earliest = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime";
-        body.pointer_mut(earliest)
-            .into_iter()
-            .for_each(|it| *it = json!(1));
+        body.pointer_mut(earliest).into_iter().for_each(|it| *it = json!(1));
     };
-    let findings = run(case.program().clone(), stays)
-        .await
-        .unwrap()
-        .failure
-        .unwrap();
+    let findings = run(case.program().clone(), stays).await.unwrap().failure.unwrap();
     let mut failures = TrackedFailure::all_of(&findings).into_iter();
-    let failure = failures
-        .find(|it| it.finding.step.index == Some(6))
-        .unwrap();
+    let failure = failures.find(|it| it.finding.step.index == Some(6)).unwrap();
     for has_forced_clock in [false, true] {
-        let limits = Limits {
-            has_forced_clock,
-            ..LIMITS
-        };
-        let shrunk = Box::pin(reproduce(&case, &failure, limits, |it| run(it, stays)))
-            .await
-            .unwrap();
-        assert_eq!(
-            shrunk.title(),
-            "DescribeContinuousBackups returns a wrong EarliestRestorableDateTime"
-        );
+        let limits = Limits { has_forced_clock, ..LIMITS };
+        let shrunk = Box::pin(reproduce(&case, &failure, limits, |it| run(it, stays))).await.unwrap();
+        assert_eq!(shrunk.title(), "DescribeContinuousBackups returns a wrong EarliestRestorableDateTime");
         assert_eq!(shrunk.deserves_test(), !has_forced_clock);
     }
 }
@@ -205,8 +152,5 @@ async fn a_filter_that_a_response_lacks_has_to_leave_out_an_item() {
         }
     });
     let test = text(&shrunk.await.unwrap(), "EXPORT-FULL-023");
-    assert!(
-        test.contains("ddb.put_item(") && test.contains("in export_lines(s3, export)] == []"),
-        "{test}"
-    );
+    assert!(test.contains("ddb.put_item(") && test.contains("in export_lines(s3, export)] == []"), "{test}");
 }

@@ -8,10 +8,7 @@ const EMPTY_RESTORE: Defect = |_, _, restores, body| retain_items(body, |_| rest
 
 #[tokio::test]
 async fn a_restore_waits_until_its_instant_is_restorable_unless_the_window_is_stuck() {
-    let (item, on) = (
-        json!({ "pk": { "S": "a" } }),
-        json!({ "PointInTimeRecoveryEnabled": true }),
-    );
+    let (item, on) = (json!({ "pk": { "S": "a" } }), json!({ "PointInTimeRecoveryEnabled": true }));
     let restore = json!({ "SourceTableName": "${t}", "TargetTableName": "${case}-copy", "RestoreDateTime": "${then}" });
     let case = own(vec![
         json!({ "call": "UpdateContinuousBackups", "in": { "TableName": "${t}", "PointInTimeRecoverySpecification": on } }),
@@ -24,19 +21,12 @@ async fn a_restore_waits_until_its_instant_is_restorable_unless_the_window_is_st
         json!({ "items": "${case}-copy", "are": [item] }),
     ]);
     let moving = shrunk(&case, EMPTY_RESTORE).await.unwrap();
-    assert!(
-        moving
-            .outline()
-            .contains("wait_until_restorable(ddb, table)\n    ddb.restore_table")
-    );
+    assert!(moving.outline().contains("wait_until_restorable(ddb, table)\n    ddb.restore_table"));
     assert!(moving.calls().to_string().contains(r#"{"wait_s":"lag"}"#));
     let stuck = shrunk(&case, |operation, input, restores, body| {
         EMPTY_RESTORE(operation, input, restores, body);
-        let latest =
-            "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
-        body.pointer_mut(latest)
-            .into_iter()
-            .for_each(|it| *it = json!(0));
+        let latest = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
+        body.pointer_mut(latest).into_iter().for_each(|it| *it = json!(0));
     });
     let body = stuck.await.unwrap().outline();
     assert!(body.contains("margin(660)") && !body.contains("wait_until_restorable"));
@@ -59,9 +49,7 @@ async fn a_wait_that_the_defect_needs_is_not_cut_and_skips_the_test_at_once() {
         }
     };
     let body = shrunk(&case, forgets_old_backups).await.unwrap().outline();
-    assert!(
-        body.starts_with("    if not has_full_waits():\n        pytest.skip(\"needs 11 minutes")
-    );
+    assert!(body.starts_with("    if not has_full_waits():\n        pytest.skip(\"needs 11 minutes"));
     assert!(body.contains("wait(660)"));
 }
 
@@ -72,12 +60,6 @@ async fn a_rejected_import_has_to_keep_the_option_that_was_rejected() {
             *body = json!({ "__type": "x#ValidationException", "message": "no" });
         }
     };
-    let shrunk = shrunk(&of_catalogue("import/compressed-with-zstd"), rejects_zstd)
-        .await
-        .unwrap();
-    assert!(
-        shrunk
-            .outline()
-            .contains(r#".get("InputCompressionType") == "ZSTD""#)
-    );
+    let shrunk = shrunk(&of_catalogue("import/compressed-with-zstd"), rejects_zstd).await.unwrap();
+    assert!(shrunk.outline().contains(r#".get("InputCompressionType") == "ZSTD""#));
 }

@@ -18,14 +18,10 @@ fn main() -> Result<(), String> {
         "torn-transaction" => samples::torn_transaction(),
         "resurrected-item" => samples::resurrected_item(),
         other => {
-            return Err(format!(
-                "no sample {other}: lost-write, torn-transaction or resurrected-item"
-            ));
+            return Err(format!("no sample {other}: lost-write, torn-transaction or resurrected-item"));
         }
     };
-    let columns = columns
-        .parse()
-        .map_err(|error| format!("columns {columns}: {error}"))?;
+    let columns = columns.parse().map_err(|error| format!("columns {columns}: {error}"))?;
     let meta = Meta {
         title: format!("Sample: {sample}"),
         target: Some("a sample, not a run".into()),

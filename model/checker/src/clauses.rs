@@ -24,7 +24,5 @@ pub(crate) fn grade(clause: &str) -> Grade {
 
 /// Whether the evidence for a clause is a single source, an inference or ambiguous.
 pub(crate) fn is_weak(clause: &str) -> bool {
-    UNDOCUMENTED
-        .iter()
-        .any(|it| it.0 == clause && it.1 != "observed")
+    UNDOCUMENTED.iter().any(|it| it.0 == clause && it.1 != "observed")
 }

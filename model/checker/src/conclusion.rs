@@ -31,9 +31,7 @@ impl Conclusion {
         let (violation_count, unknown_count) = (verdict.violations.len(), verdict.unknowns.len());
         if violation_count > 0 {
             let evidence_levels = verdict.violations.iter().map(|violation| violation.grade);
-            let documented_count = evidence_levels
-                .filter(|grade| *grade == Grade::Documented)
-                .count();
+            let documented_count = evidence_levels.filter(|grade| *grade == Grade::Documented).count();
             let inferred_count = violation_count - documented_count;
             let phrase = match inferred_count {
                 0 => format!("{violation_count} found"),
@@ -44,13 +42,9 @@ impl Conclusion {
             conclusion.violated.push(phrase);
         }
         if unknown_count > 0 {
-            conclusion
-                .unjudged
-                .push(format!("{unknown_count} could not be judged"));
+            conclusion.unjudged.push(format!("{unknown_count} could not be judged"));
         } else if verdict.rules.is_empty() {
-            conclusion
-                .unjudged
-                .push("the history holds nothing to judge".to_owned());
+            conclusion.unjudged.push("the history holds nothing to judge".to_owned());
         }
         if offers_recovery && verdict.decided.is_nothing() {
             conclusion.unjudged.push(
@@ -61,9 +55,7 @@ impl Conclusion {
         // Such a remark is about a global index that differs from its table, but may still have been catching up.
         let mut remarks = verdict.remarks.iter();
         if remarks.any(|remark| remark.rule == Rule::IndexEntries) {
-            conclusion
-                .unjudged
-                .push("a global index differs from its table and had not settled".to_owned());
+            conclusion.unjudged.push("a global index differs from its table and had not settled".to_owned());
         }
         conclusion
     }

@@ -3,9 +3,9 @@
 //! For each kind, a [`Contract`] defines the anchor, the band, and which items must be read at the same instant.
 //! Several contracts are built in; a custom one is a JSON file (`lookback schema contract`).
 //!
-//! The built-in kinds of artefact are `on-demand-backup`, `system-backup`, `point-in-time-restore`, `export`, `export-at` for
-//! an export of a given time, and `incremental-export`. A store may have kinds of its own, but a name that is nearly a built-in
-//! one is rejected as misspelt.
+//! The built-in kinds of artefact are `on-demand-backup`, `system-backup`, `point-in-time-restore`, `export`,
+//! `export-at` for an export of a given time, and `incremental-export`. A store may have kinds of its own, but a name
+//! that is nearly a built-in one is rejected as misspelt.
 
 mod builtin;
 
@@ -29,7 +29,8 @@ pub struct Contract {
     /// A description: which service gives these guarantees, and where they are documented.
     #[serde(default)]
     pub about: String,
-    /// The maximum skew between the service's clocks, in microseconds. It widens every permitted interval on both sides.
+    /// The maximum skew between the service's clocks, in microseconds. It widens every permitted interval on both
+    /// sides.
     #[serde(default)]
     pub skew_us: i64,
     /// The maximum clock uncertainty, in microseconds. Beyond it the verdict is unknown.
@@ -66,7 +67,8 @@ pub struct Promise {
     /// reported as a remark, not as a violation. None: the same as `band_us`.
     #[serde(default)]
     pub sure_us: Option<TimeMargins>,
-    /// The resolution of the times that the service reports, in microseconds: the true time may be up to that much later.
+    /// The resolution of the times that the service reports, in microseconds: the true time may be up to that much
+    /// later.
     #[serde(default = "one")]
     pub resolution_us: i64,
     /// Which items must be read at the same instant.
@@ -122,10 +124,7 @@ pub struct TimeMargins {
 impl TimeMargins {
     /// The same duration on both sides.
     pub const fn both(us: i64) -> Self {
-        Self {
-            before: us,
-            after: us,
-        }
+        Self { before: us, after: us }
     }
 }
 
@@ -169,7 +168,8 @@ pub enum Grade {
 #[serde(rename_all = "lowercase")]
 pub enum Joint {
     /// Checked against the writes only, because a commit's timestamp may precede its visibility. Backups, restores and
-    /// exports of one log (of a database or server) must agree on the order of the writes; others are checked separately.
+    /// exports of one log (of a database or server) must agree on the order of the writes; others are checked
+    /// separately.
     No,
     /// Also checked against reads; a contradiction with them breaks an inferred rule.
     #[default]
@@ -183,10 +183,7 @@ impl Promise {
     /// `anchor_us` may have been truncated to its resolution.
     pub fn interval_us(&self, anchor_us: i64) -> (i64, i64) {
         let latest_nominal_us = anchor_us.saturating_add(self.resolution_us - 1);
-        (
-            anchor_us.saturating_sub(self.band_us.before),
-            latest_nominal_us.saturating_add(self.band_us.after),
-        )
+        (anchor_us.saturating_sub(self.band_us.before), latest_nominal_us.saturating_add(self.band_us.after))
     }
 }
 
@@ -198,15 +195,12 @@ impl Contract {
 
     /// The kinds of restores that replace their source table.
     pub fn in_place_kinds(&self) -> BTreeSet<String> {
-        let in_place = self
-            .artefacts
-            .iter()
-            .filter(|(_, guarantee)| guarantee.in_place);
+        let in_place = self.artefacts.iter().filter(|(_, guarantee)| guarantee.in_place);
         in_place.map(|(kind, _)| kind.clone()).collect()
     }
 
-    /// Whether a client outside the history may delete backups. An account of DynamoDB is usually shared, while a contract of
-    /// your own describes a store whose clients you record.
+    /// Whether a client outside the history may delete backups. An account of DynamoDB is usually shared, while a
+    /// contract of your own describes a store whose clients you record.
     pub(crate) fn allows_other_clients(&self) -> bool {
         [Self::dynamodb(), Self::dynamodb_observed()].contains(self)
     }
@@ -243,15 +237,9 @@ impl Contract {
             }
         }
         for (kind, guarantee) in &contract.artefacts {
-            let durations = [
-                Some(guarantee.band_us),
-                guarantee.sure_us,
-                guarantee.margin_us,
-            ];
-            let has_negative_duration = durations
-                .iter()
-                .flatten()
-                .any(|margins| margins.before < 0 || margins.after < 0);
+            let durations = [Some(guarantee.band_us), guarantee.sure_us, guarantee.margin_us];
+            let has_negative_duration =
+                durations.iter().flatten().any(|margins| margins.before < 0 || margins.after < 0);
             if has_negative_duration || guarantee.resolution_us < 1 {
                 return Err(ContractError::Length { kind: kind.clone() });
             }
@@ -277,9 +265,7 @@ pub enum ContractError {
     #[error("not a contract: {0}")]
     Form(#[from] serde_json::Error),
     /// A duration is out of range.
-    #[error(
-        "artefacts.{kind}: lengths of time are 0 or more microseconds, resolution_us is 1 or more"
-    )]
+    #[error("artefacts.{kind}: lengths of time are 0 or more microseconds, resolution_us is 1 or more")]
     Length {
         /// The kind of backup, restore or export with the invalid duration.
         kind: String,

@@ -27,11 +27,7 @@ pub struct Differences {
 
 impl fmt::Display for Differences {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            out,
-            "{} missing, {} extra, {} changed",
-            self.missing, self.extra, self.changed
-        )
+        write!(out, "{} missing, {} extra, {} changed", self.missing, self.extra, self.changed)
     }
 }
 
@@ -92,15 +88,16 @@ mod tests {
     /// The difference counts of a backup with these items. Keys 0 to 6 were put and key 6 was deleted long before the
     /// backup. Key 7 was put within its last minute, so it may be absent.
     fn backup_differences(items: &[(u32, &str)]) -> Option<String> {
-        let item =
-            |key: u32, value: &str| json!({ "pk": { "S": key.to_string() }, "v": { "S": value } });
+        let item = |key: u32, value: &str| json!({ "pk": { "S": key.to_string() }, "v": { "S": value } });
         let mut lines = vec![
             json!({ "history": { "version": 1 } }),
             json!({ "table": { "name": "t", "at_us": 0, "key_schema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
                 "attribute_definitions": [{ "AttributeName": "pk", "AttributeType": "S" }] } }),
         ];
         let mut call = |at_us: u32, op: &str, member: &str, value: Value| {
-            lines.push(json!({ "call": { "id": at_us, "at_us": at_us, "op": op, "in": { "TableName": "t", member: value } } }));
+            lines.push(
+                json!({ "call": { "id": at_us, "at_us": at_us, "op": op, "in": { "TableName": "t", member: value } } }),
+            );
             lines.push(json!({ "return": { "id": at_us, "at_us": at_us + 1, "out": {} } }));
         };
         (0..7).for_each(|key| call(10 + key * 10, "PutItem", "Item", item(key, "a")));
@@ -110,31 +107,14 @@ mod tests {
         lines.push(json!({ "artefact": { "id": 4, "kind": "on-demand-backup", "table": "t", "anchor_us": 99_000_000, "items": items } }));
         lines.push(json!({ "end": { "at_us": 99_000_001 } }));
         let text: String = lines.iter().map(|line| format!("{line}\n")).collect();
-        let verdict = judge(
-            &history::read(text.as_bytes()).unwrap(),
-            &Contract::dynamodb(),
-            &Options::default(),
-        );
+        let verdict = judge(&history::read(text.as_bytes()).unwrap(), &Contract::dynamodb(), &Options::default());
         verdict.differences.get(&4).map(ToString::to_string)
     }
 
     #[test]
     fn every_wrong_item_is_counted_by_kind() {
-        let backup_items = [
-            (0, "a"),
-            (1, "altered"),
-            (7, "altered"),
-            (6, "a"),
-            (8, "a"),
-            (9, "a"),
-        ];
-        assert_eq!(
-            backup_differences(&backup_items).unwrap(),
-            "4 missing, 3 extra, 2 changed"
-        );
-        assert_eq!(
-            backup_differences(&[0, 1, 2, 3, 4, 5].map(|key| (key, "a"))),
-            None
-        );
+        let backup_items = [(0, "a"), (1, "altered"), (7, "altered"), (6, "a"), (8, "a"), (9, "a")];
+        assert_eq!(backup_differences(&backup_items).unwrap(), "4 missing, 3 extra, 2 changed");
+        assert_eq!(backup_differences(&[0, 1, 2, 3, 4, 5].map(|key| (key, "a"))), None);
     }
 }

@@ -46,7 +46,8 @@ pub struct History {
     pub header: Header,
     /// The entries after the header, in the order in which they were recorded.
     pub entries: Vec<Entry>,
-    /// Set if the file ends in the middle of a line, as it does when the recorder is killed. All earlier lines were read.
+    /// Set if the file ends in the middle of a line, as it does when the recorder is killed. All earlier lines were
+    /// read.
     pub truncated: Option<Truncation>,
 }
 
@@ -62,12 +63,13 @@ impl History {
 
 /// One line of a history.
 ///
-/// The header comes first, and the other lines follow in order of time or at most 10 s late. A line may refer only to an
-/// earlier call, and a call returns once. Unknown members are ignored, but unknown kinds are rejected. Half a line at the
-/// end, as a killed recorder leaves it, is ignored with a note.
+/// The header comes first, and the other lines follow in order of time or at most 10 s late. A line may refer only to
+/// an earlier call, and a call returns once. Unknown members are ignored, but unknown kinds are rejected. Half a line
+/// at the end, as a killed recorder leaves it, is ignored with a note.
 ///
-/// A Scan or Query shows that an item was absent only if one client reads all its pages. The segments of a parallel Scan
-/// may each have their own client, but if such Scans overlap, or repeat or omit a segment, the verdict is at best unknown.
+/// A Scan or Query shows that an item was absent only if one client reads all its pages. The segments of a parallel
+/// Scan may each have their own client, but if such Scans overlap, or repeat or omit a segment, the verdict is at best
+/// unknown.
 ///
 /// A restore that has no `artefact` line needs its origin:
 ///
@@ -165,12 +167,7 @@ pub struct Return {
     /// When, in microseconds.
     pub at_us: i64,
     /// The body of the response.
-    #[serde(
-        default,
-        rename = "out",
-        deserialize_with = "present",
-        skip_serializing_if = "Option::is_none"
-    )]
+    #[serde(default, rename = "out", deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     pub output: Option<Box<RawValue>>,
     /// The error's name, such as `ConditionalCheckFailedException`: the call had no effect, unless the error says
     /// otherwise (InternalServerError).
@@ -251,7 +248,8 @@ pub struct Fault {
     /// The kind of fault: `duplicated`, `answer-dropped`, `delayed`, `reset`, `restarted`, ...
     pub kind: String,
     /// The affected call, if any. A *duplicated* call may take effect a second time, at any later time. With
-    /// `restore-interrupted`, it is the `call` that the artefact of a restore would have had, if a restart had not ended it.
+    /// `restore-interrupted`, it is the `call` that the artefact of a restore would have had, if a restart had not
+    /// ended it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<u64>,
     /// A free-text description.

@@ -6,8 +6,8 @@
 //! Other rules need no search (`requested_time`, `one_content`, `availability`, `duplicates`, `surplus`,
 //! `crate::lifecycle`).
 //!
-//! In JSON and in saved verdicts, `time-in-call`, `time-as-requested` and `consistent-snapshot` are called `anchor-in-call`,
-//! `anchor-as-asked` and `common-cut`.
+//! In JSON and in saved verdicts, `time-in-call`, `time-as-requested` and `consistent-snapshot` are called
+//! `anchor-in-call`, `anchor-as-asked` and `common-cut`.
 
 mod applied_twice;
 mod atomicity;
@@ -45,8 +45,8 @@ use crate::verdict::{Reading, Remark, Rule, RuleCount, Unknown, Verdict, Violati
 pub struct Options {
     /// How many threads check items; the verdict does not depend on it.
     pub threads: usize,
-    /// The step limit of one linearizability search. An item is reported as unknown if neither the exhaustive search nor
-    /// the three heuristic ones decide it.
+    /// The step limit of one linearizability search. An item is reported as unknown if neither the exhaustive search
+    /// nor the three heuristic ones decide it.
     pub steps_max: u64,
     /// How many violations with the same cause get a witness, at least one; the others are only counted.
     pub witnesses_max: usize,
@@ -55,11 +55,7 @@ pub struct Options {
 impl Default for Options {
     /// One thread, a million steps per search, three witnesses per cause.
     fn default() -> Self {
-        Self {
-            threads: 1,
-            steps_max: 1_000_000,
-            witnesses_max: 3,
-        }
+        Self { threads: 1, steps_max: 1_000_000, witnesses_max: 3 }
     }
 }
 
@@ -73,8 +69,8 @@ pub fn judge_trace(trace: &Trace, contract: &Contract, options: &Options) -> Ver
     judge_with_minimal_witnesses(trace, contract, options, usize::MAX)
 }
 
-/// Like [`judge_trace`], but only the witnesses of the first `minimal_count` wrong items are minimised with full effort. That
-/// can take far longer than the check itself. The other witnesses are valid too, but may be longer.
+/// Like [`judge_trace`], but only the witnesses of the first `minimal_count` wrong items are minimised with full
+/// effort. That can take far longer than the check itself. The other witnesses are valid too, but may be longer.
 pub fn judge_with_minimal_witnesses(
     trace: &Trace,
     contract: &Contract,
@@ -83,18 +79,9 @@ pub fn judge_with_minimal_witnesses(
 ) -> Verdict {
     let mut findings = Findings::default();
     let read_intervals = bands::compute_all(trace, contract, &mut findings);
-    let context = CheckContext {
-        trace,
-        read_intervals: &read_intervals,
-        options,
-    };
+    let context = CheckContext { trace, read_intervals: &read_intervals, options };
     let results = items::judge(&context);
-    blame::report_violations(
-        &context,
-        &results.non_linearizable,
-        minimal_count,
-        &mut findings,
-    );
+    blame::report_violations(&context, &results.non_linearizable, minimal_count, &mut findings);
     findings.exhausted_searches = results.unknown.len();
     findings.unknowns.extend(results.unknown);
     findings.count_applications(Rule::ItemOrder, trace.items.len() as u64);
@@ -161,11 +148,7 @@ impl Findings {
 
     /// Records that `rule` could not be checked for `subject`, the name of an item, a backup or some calls.
     fn add_unknown(&mut self, rule: Rule, subject: String, reason: String) {
-        self.unknowns.push(Unknown {
-            rule,
-            subject,
-            reason,
-        });
+        self.unknowns.push(Unknown { rule, subject, reason });
     }
 
     /// Adds a note, which is not a violation, for items that were read outside the interval that the service documents
@@ -181,22 +164,22 @@ impl Findings {
                 self.remarks.push(Remark {
                     rule: Rule::ItemOrder,
                     subject: crate::witness::artefact_name(traced_artefact),
-                    text: format!("{item_count} of its items are of another time than the requested one, but within the tolerance"),
+                    text: format!(
+                        "{item_count} of its items are of another time than the requested one, but within the tolerance"
+                    ),
                 });
             }
         }
     }
 
-    /// Drops the violations that a write with unknown effects may explain, applies the remaining rules that need no search,
-    /// and builds the verdict.
+    /// Drops the violations that a write with unknown effects may explain, applies the remaining rules that need no
+    /// search, and builds the verdict.
     fn into_verdict(mut self, trace: &Trace, contract: &Contract) -> Verdict {
-        self.violations
-            .retain(|violation| !trace.unknown_write_may_explain(violation));
+        self.violations.retain(|violation| !trace.unknown_write_may_explain(violation));
         self.violations.extend(availability::judge(trace, contract));
         self.violations.extend(duplicates::judge(trace));
         self.violations.extend(surplus::judge(trace));
-        self.violations
-            .extend(crate::lifecycle::judge(trace, contract));
+        self.violations.extend(crate::lifecycle::judge(trace, contract));
         self.violations.sort_by_key(|violation| violation.grade);
         self.unknowns.extend(trace.unknown_write_entries());
         // Calls that could not be checked make the verdict unknown, except for reads while their table was replaced.
@@ -212,7 +195,8 @@ impl Findings {
                 text: format!("not judged: {reason}"),
             });
         }
-        // Unlike an unread restore, this is not unknown: a failed or filtered export has no content that could be recorded.
+        // Unlike an unread restore, this is not unknown: a failed or filtered export has no content that could be
+        // recorded.
         let ExportCounts { accepted, unread } = trace.export_counts;
         if unread > 0 {
             self.remarks.push(Remark {

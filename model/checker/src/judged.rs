@@ -73,31 +73,18 @@ impl ExpectedVerdict {
         let verdict = judge(history, contract, &Options::default());
         let broken = verdict.violations.iter().map(|violation| violation.rule);
         let undecided = verdict.unknowns.iter().map(|unknown| unknown.rule);
-        let mut rules: Vec<String> = broken
-            .chain(undecided)
-            .map(|rule| rule.name().to_owned())
-            .collect();
+        let mut rules: Vec<String> = broken.chain(undecided).map(|rule| rule.name().to_owned()).collect();
         rules.sort();
         rules.dedup();
         let outcome = ExpectedOutcome::from(verdict.outcome());
-        if outcome == self.outcome
-            && (rules == self.rules || as_stored_before_0_10(&rules) == self.rules)
-        {
+        if outcome == self.outcome && (rules == self.rules || as_stored_before_0_10(&rules) == self.rules) {
             return None;
         }
         let describe = |outcome: ExpectedOutcome, rules: &[String]| {
             let word = format!("{outcome:?}").to_lowercase();
-            if rules.is_empty() {
-                word
-            } else {
-                format!("{word} ({})", rules.join(", "))
-            }
+            if rules.is_empty() { word } else { format!("{word} ({})", rules.join(", ")) }
         };
-        Some(format!(
-            "{}, and was {}",
-            describe(outcome, &rules),
-            describe(self.outcome, &self.rules)
-        ))
+        Some(format!("{}, and was {}", describe(outcome, &rules), describe(self.outcome, &self.rules)))
     }
 }
 

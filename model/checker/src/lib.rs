@@ -1,5 +1,5 @@
-//! Checks that backups, restores and exports (*artefacts*) hold a state that the recorded writes permit. The entry points
-//! are [`history::read`], [`Contract`] and [`judge()`], which returns a [`Verdict`].
+//! Checks that backups, restores and exports (*artefacts*) hold a state that the recorded writes permit. The entry
+//! points are [`history::read`], [`Contract`] and [`judge()`], which returns a [`Verdict`].
 //!
 //! # The idea
 //!
@@ -42,8 +42,8 @@
 //! - A violation means that no legal execution explains the history. *Pass* means that the rules listed in the verdict
 //!   found nothing. If a search reaches its limit, the verdict is *unknown*.
 //! - The same history and contract give the same verdict, whatever the number of threads.
-//! - The crate uses no clock, I/O or randomness. It shares only the protocol with the reference model: values, expressions
-//!   and the effect of one operation on one item.
+//! - The crate uses no clock, I/O or randomness. It shares only the protocol with the reference model: values,
+//!   expressions and the effect of one operation on one item.
 
 mod arn;
 mod clauses;

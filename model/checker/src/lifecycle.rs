@@ -1,40 +1,42 @@
-//! The specification of the control plane. From the history alone it derives which tables, recovery windows, backups and
-//! exports must, may or cannot exist, and checks each response against that. An unanswered call makes a state uncertain.
+//! The specification of the control plane. From the history alone it derives which tables, recovery windows, backups
+//! and exports must, may or cannot exist, and checks each response against that. An unanswered call makes a state
+//! uncertain.
 //!
 //! Another client could change any table, delete any backup or use up a rate limit. Under contracts other than
-//! [`Contract::dynamodb_exclusive`] nothing is therefore known about tables, and only the rules remain that hold whatever
-//! other clients do.
+//! [`Contract::dynamodb_exclusive`] nothing is therefore known about tables, and only the rules remain that hold
+//! whatever other clients do.
 //!
 //! Under every contract of DynamoDB:
 //!
-//! - Recovery. The latest restorable time is at most 10 minutes old. No time lies in the future or more than 36 days back.
-//! - Backups. A deleted backup is gone. A SYSTEM backup cannot be deleted, and is gone 35 days and an hour after it was first
-//!   listed. A listing repeats nothing.
+//! - Recovery. The latest restorable time is at most 10 minutes old. No time lies in the future or more than 36 days
+//!   back.
+//! - Backups. A deleted backup is gone. A SYSTEM backup cannot be deleted, and is gone 35 days and an hour after it was
+//!   first listed. A listing repeats nothing.
 //! - Exports. An export is described for 90 days and no longer.
 //!
 //! Only under `dynamodb-exclusive`:
 //!
-//! - Tables. The operations of backups, recovery and exports find a table that exists, and do not find one that does not. They
-//!   may take 15 minutes to notice its creation or deletion. A restore does not take a name that is in use. A complete
-//!   ListTables shows the tables that exist, and no deleted one.
-//! - Recovery. Status, period and earliest time follow from the calls. A restore or export succeeds inside the window, and
-//!   fails before it or without recovery. An incremental period lasts from 15 minutes to a day.
+//! - Tables. The operations of backups, recovery and exports find a table that exists, and do not find one that does
+//!   not. They may take 15 minutes to notice its creation or deletion. A restore does not take a name that is in use. A
+//!   complete ListTables shows the tables that exist, and no deleted one.
+//! - Recovery. Status, period and earliest time follow from the calls. A restore or export succeeds inside the window,
+//!   and fails before it or without recovery. An incremental period lasts from 15 minutes to a day.
 //! - Backups. A USER backup exists until it is deleted, and a SYSTEM backup until the second that it reports: after 35
-//!   days, or after its table's recovery period. Each has a call that caused it, and one deletion leaves one SYSTEM backup. Each
-//!   is in exactly the complete listings whose filters it matches.
-//! - Exports. It is listed as long as its table exists. For eight hours, a repeated request with the same token starts no
-//!   second export or import.
-//! - Members of responses. Each agrees with its request and with earlier responses, by the relations that cases use too. For
-//!   example, a restored table has the key, indexes and billing of its source or of the overrides, and a COMPLETED export stays
-//!   so. A member that the history leaves out is not judged. A wrong value that the source's description shows too is reported
-//!   under that CreateTable or DescribeTable.
+//!   days, or after its table's recovery period. Each has a call that caused it, and one deletion leaves one SYSTEM
+//!   backup. Each is in exactly the complete listings whose filters it matches.
+//! - Exports. It is listed as long as its table exists. For eight hours, a repeated request with the same token starts
+//!   no second export or import.
+//! - Members of responses. Each agrees with its request and with earlier responses, by the relations that cases use
+//!   too. For example, a restored table has the key, indexes and billing of its source or of the overrides, and a
+//!   COMPLETED export stays so. A member that the history leaves out is not judged. A wrong value that the source's
+//!   description shows too is reported under that CreateTable or DescribeTable.
 //! - Rate limits. No call is throttled below its rate, and a throttled call has no effect.
 //!
-//! While a DeleteBackup is under way, a listing may show the backup or not. The same holds for any calls that overlap, and for
-//! 15 minutes after a call that got no response: every response that fits a possible state passes. Only errors about existence,
-//! disabled recovery and times are judged. Times and listings may be off by a minute, and after a move of its clock the service
-//! has 10 real seconds to update its window. `dynamodb-exclusive` assumes that a table which existed before the history has no
-//! recovery until a call enables it.
+//! While a DeleteBackup is under way, a listing may show the backup or not. The same holds for any calls that overlap,
+//! and for 15 minutes after a call that got no response: every response that fits a possible state passes. Only errors
+//! about existence, disabled recovery and times are judged. Times and listings may be off by a minute, and after a move
+//! of its clock the service has 10 real seconds to update its window. `dynamodb-exclusive` assumes that a table which
+//! existed before the history has no recovery until a call enables it.
 
 mod backups;
 mod call;
@@ -91,9 +93,7 @@ impl Contract {
             clauses: vec!["EXPORT-INCR-024".to_owned()],
             ..Promise::default()
         };
-        contract
-            .artefacts
-            .insert("incremental-export".to_owned(), incremental);
+        contract.artefacts.insert("incremental-export".to_owned(), incremental);
         Self {
             name: EXCLUSIVE_CONTRACT_NAME.to_owned(),
             about: "DynamoDB as documented, with no client but the recorded ones".to_owned(),
@@ -151,19 +151,15 @@ impl Specification<'_> {
         Some(Interval::new(from_us, to_us).widened(self.skew_us, self.skew_us))
     }
 
-    /// What the service may take for the present during a call: its timers may not have noticed the last moves of its clock.
+    /// What the service may take for the present during a call: its timers may not have noticed the last moves of its
+    /// clock.
     fn present(&self, call: &ControlCall) -> Interval {
         let moves_us = &self.calls.moves_us;
         let moved_us = |count: usize| moves_us.get(count.wrapping_sub(1)).map_or(0, |it| it.1);
         let total_us = moved_us(moves_us.partition_point(|it| it.0 <= call.sent_us));
-        let noticed_until_us = call
-            .sent_us
-            .saturating_sub(total_us)
-            .saturating_sub(CATCH_UP_US);
-        let noticed_us =
-            moved_us(moves_us.partition_point(|it| it.0.saturating_sub(it.1) < noticed_until_us));
-        Interval::new(call.sent_us, call.returned_us)
-            .widened(total_us.saturating_sub(noticed_us), 0)
+        let noticed_until_us = call.sent_us.saturating_sub(total_us).saturating_sub(CATCH_UP_US);
+        let noticed_us = moved_us(moves_us.partition_point(|it| it.0.saturating_sub(it.1) < noticed_until_us));
+        Interval::new(call.sent_us, call.returned_us).widened(total_us.saturating_sub(noticed_us), 0)
     }
 }
 
@@ -182,10 +178,7 @@ fn string_member<'a>(object: &'a Value, member: &str) -> Option<&'a str> {
 }
 
 fn violation(clause: &str, summary: String, expected: &str, facts: Vec<Fact>) -> Violation {
-    let witness = Witness {
-        expected: expected.to_owned(),
-        ..Witness::new(summary, facts)
-    };
+    let witness = Witness { expected: expected.to_owned(), ..Witness::new(summary, facts) };
     Violation::of_clause(clause, witness)
 }
 
@@ -193,24 +186,15 @@ fn violation(clause: &str, summary: String, expected: &str, facts: Vec<Fact>) ->
 /// are recognised by citing a `SYSTEM-BACKUP-*` clause for SYSTEM backups.
 pub(crate) fn judge(trace: &Trace, contract: &Contract) -> Vec<Violation> {
     let system_backup_guarantee = contract.promise("system-backup");
-    let mut clauses = system_backup_guarantee
-        .iter()
-        .flat_map(|guarantee| &guarantee.clauses);
+    let mut clauses = system_backup_guarantee.iter().flat_map(|guarantee| &guarantee.clauses);
     if !clauses.any(|clause| clause.starts_with("SYSTEM-BACKUP-")) {
         return Vec::new();
     }
-    let (calls, is_exclusive) = (
-        &trace.control_calls,
-        contract.name == EXCLUSIVE_CONTRACT_NAME,
-    );
+    let (calls, is_exclusive) = (&trace.control_calls, contract.name == EXCLUSIVE_CONTRACT_NAME);
     let spec = Specification {
         calls,
         is_exclusive,
-        tables: if is_exclusive {
-            Tables::new(calls)
-        } else {
-            Tables::default()
-        },
+        tables: if is_exclusive { Tables::new(calls) } else { Tables::default() },
         clock: &trace.clock,
         skew_us: contract.skew_us,
     };

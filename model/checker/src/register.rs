@@ -1,8 +1,8 @@
 //! Checks the linearizability of one item, modelled as a register.
 //!
-//! Unlike in the usual definition, the interval in which an operation takes effect need not be that of its call. A backup
-//! reads within the interval that the service's guarantees permit, an eventually consistent read may return any value since
-//! the table's creation, and the interval of an unanswered write has no end. There are two algorithms:
+//! Unlike in the usual definition, the interval in which an operation takes effect need not be that of its call. A
+//! backup reads within the interval that the service's guarantees permit, an eventually consistent read may return any
+//! value since the table's creation, and the interval of an unanswered write has no end. There are two algorithms:
 //!
 //! - [`zones`]: an O(n log n) comparison of intervals, which applies if each value that was read identifies its write
 //!   (Gibbons and Korach);
@@ -64,8 +64,8 @@ pub trait Changes {
         None
     }
 
-    /// How similar two values are; higher is more similar. The search first tries values that are similar to the one that
-    /// a read requires.
+    /// How similar two values are; higher is more similar. The search first tries values that are similar to the one
+    /// that a read requires.
     fn likeness(&mut self, value: ValueId, other: ValueId) -> u32 {
         u32::from(value == other)
     }
@@ -116,42 +116,23 @@ pub struct Solver {
 impl Solver {
     /// Creates a solver with this step limit.
     pub fn new(steps_max: u64) -> Self {
-        Self {
-            steps_max,
-            steps: 0,
-            zones: zones::Zones::default(),
-        }
+        Self { steps_max, steps: 0, zones: zones::Zones::default() }
     }
 
     /// Whether the operations are linearizable: each takes effect within its interval and each read returns the current
     /// value. `initial` is the value before all of them; `may_expire` says whether time to live applies.
-    pub fn order(
-        &mut self,
-        initial: ValueId,
-        ops: &[Op],
-        changes: &mut dyn Changes,
-        may_expire: bool,
-    ) -> Order {
+    pub fn order(&mut self, initial: ValueId, ops: &[Op], changes: &mut dyn Changes, may_expire: bool) -> Order {
         if !may_expire && let Some(possible) = self.zones.order(initial, ops) {
-            return if possible {
-                Order::Possible
-            } else {
-                Order::Impossible
-            };
+            return if possible { Order::Possible } else { Order::Impossible };
         }
         let result = search::search(initial, ops, changes, self.steps_max);
         self.steps += result.steps;
         result.order
     }
 
-    /// The latest instant that any partial linearization reaches, in microseconds. If the operations are not linearizable,
-    /// reads that begin later are not the cause.
-    pub(crate) fn farthest_us(
-        &mut self,
-        initial: ValueId,
-        ops: &[Op],
-        changes: &mut dyn Changes,
-    ) -> i64 {
+    /// The latest instant that any partial linearization reaches, in microseconds. If the operations are not
+    /// linearizable, reads that begin later are not the cause.
+    pub(crate) fn farthest_us(&mut self, initial: ValueId, ops: &[Op], changes: &mut dyn Changes) -> i64 {
         let result = search::search(initial, ops, changes, self.steps_max);
         self.steps += result.steps;
         result.farthest_us

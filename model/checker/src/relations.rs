@@ -1,9 +1,9 @@
 //! Relations between the members of requests and responses, as `corpus/api/relations.json` states them.
 //!
-//! A *subject* is a table, a backup, an export or an import. The call that creates it gives it *facts*, from the request and
-//! from its source. A *view* is the part of a response that describes it. Each member of a view must agree with its fact, and
-//! the first view fixes the facts that no request gave. The case runner and the specification of the control plane both pass
-//! their calls through [`Relations`].
+//! A *subject* is a table, a backup, an export or an import. The call that creates it gives it *facts*, from the
+//! request and from its source. A *view* is the part of a response that describes it. Each member of a view must agree
+//! with its fact, and the first view fixes the facts that no request gave. The case runner and the specification of the
+//! control plane both pass their calls through [`Relations`].
 
 mod compare;
 mod data;
@@ -109,10 +109,7 @@ pub struct Relations {
 impl Relations {
     /// Relations about the tables whose names contain `prefix`. Listings may show those of other clients, too.
     pub fn of_tables(prefix: &str) -> Self {
-        Self {
-            prefix: prefix.to_owned(),
-            ..Self::default()
-        }
+        Self { prefix: prefix.to_owned(), ..Self::default() }
     }
 
     /// Takes the next call in the order of the requests, and returns what its response breaks.
@@ -132,9 +129,7 @@ impl Relations {
                 }
             }
             _ if call.operation.starts_with("List") => {}
-            shown => {
-                breaches.extend(self.judge_view(call, view, shown.unwrap_or(&Value::Null), pointer))
-            }
+            shown => breaches.extend(self.judge_view(call, view, shown.unwrap_or(&Value::Null), pointer)),
         }
         breaches
     }
@@ -153,8 +148,7 @@ impl Relations {
         match call.operation {
             "UpdateTable" => {
                 let updates = DATA.updates.iter();
-                let updates =
-                    updates.filter(|it| it.with.iter().all(|it| at(call.input, it).is_some()));
+                let updates = updates.filter(|it| it.with.iter().all(|it| at(call.input, it).is_some()));
                 for (_, facts) in self.tables.range_mut(namesakes) {
                     for changed in updates.clone().flat_map(|it| &it.changes) {
                         facts.remove(&**changed);
@@ -181,37 +175,22 @@ impl Relations {
         tables.next().is_none().then(|| key.clone())
     }
 
-    fn judge_view(
-        &mut self,
-        call: &Exchange<'_>,
-        view: &'static View,
-        shown: &Value,
-        pointer: &str,
-    ) -> Vec<Breach> {
+    fn judge_view(&mut self, call: &Exchange<'_>, view: &'static View, shown: &Value, pointer: &str) -> Vec<Breach> {
         let Some(id_member) = &view.id else {
             let (key, mut facts) = match call.operation {
-                "DescribeTable" => match self
-                    .table_key(call)
-                    .and_then(|it| self.tables.remove_entry(&it))
-                {
+                "DescribeTable" => match self.table_key(call).and_then(|it| self.tables.remove_entry(&it)) {
                     Some((key, facts)) => (Some(key), facts),
                     None => return Vec::new(),
                 },
                 _ => {
                     let name = text(call.input, "TargetTableName").or(call.table);
                     let key = name.map(|it| (table_name(it).to_owned(), call.scope));
-                    (
-                        key.filter(|_| call.is_undisturbed),
-                        self.first_facts(call, shown),
-                    )
+                    (key.filter(|_| call.is_undisturbed), self.first_facts(call, shown))
                 }
             };
             let breaches = judge_members(call, view, shown, pointer, &mut facts);
             if let Some(id) = created_by(&facts).filter(|_| !facts.contains_key("IsRestored")) {
-                self.flaws
-                    .entry(id)
-                    .or_default()
-                    .update(call, pointer, &facts);
+                self.flaws.entry(id).or_default().update(call, pointer, &facts);
             }
             let breaches = self.with_repeated_flaws(call, &facts, breaches);
             self.tables.extend(key.map(|key| (key, facts)));
@@ -219,10 +198,7 @@ impl Relations {
         };
         let key = |arn: &str| (&*view.subject, arn.to_owned());
         // A request that names a known subject is about that one, whatever its response says.
-        let requested = id_member
-            .rsplit('/')
-            .next()
-            .and_then(|it| text(call.input, it));
+        let requested = id_member.rsplit('/').next().and_then(|it| text(call.input, it));
         let requested = requested.filter(|it| self.subjects.contains_key(&key(it)));
         let arn = requested.or(text(shown, id_member));
         if call.operation.starts_with("List") && arn.is_some_and(|it| !it.contains(&self.prefix)) {
@@ -237,12 +213,7 @@ impl Relations {
     }
 
     /// Marks the breaches that the description of the subject's table shows too.
-    fn with_repeated_flaws(
-        &self,
-        call: &Exchange<'_>,
-        facts: &Facts,
-        mut breaches: Vec<Breach>,
-    ) -> Vec<Breach> {
+    fn with_repeated_flaws(&self, call: &Exchange<'_>, facts: &Facts, mut breaches: Vec<Breach>) -> Vec<Breach> {
         let flaws = created_by(facts).and_then(|id| self.flaws.get(&id));
         if let Some((flaws, output)) = flaws.zip(call.output) {
             for breach in &mut breaches {
@@ -255,16 +226,11 @@ impl Relations {
     /// The subject from which a new one is made.
     fn source(&self, call: &Exchange<'_>, shown: &Value) -> Option<&Facts> {
         match call.operation {
-            "RestoreTableFromBackup" => self
-                .subjects
-                .get(&("backup", text(call.input, "BackupArn")?.to_owned())),
+            "RestoreTableFromBackup" => self.subjects.get(&("backup", text(call.input, "BackupArn")?.to_owned())),
             // A SYSTEM backup first appears in a listing.
             "ListBackups" => {
                 let id = text(shown, "TableId")?;
-                let mut tables = self
-                    .deleted_tables
-                    .iter()
-                    .filter(|it| has(it, "TableId", id));
+                let mut tables = self.deleted_tables.iter().filter(|it| has(it, "TableId", id));
                 tables.next().filter(|_| tables.next().is_none())
             }
             _ => self.tables.get(&self.table_key(call)?),
@@ -291,19 +257,11 @@ impl Relations {
                 facts.extend(inherited(name).map(|it| (&**name, it)));
             }
             for (name, choices) in &origin.facts {
-                let fact = choices.iter().find_map(|choice| {
-                    match choice.as_str().and_then(|it| it.split_once('/')) {
-                        Some(("source", name)) => inherited(name),
-                        Some((side @ "request", path)) => {
-                            Some(Fact::new(name, at(call.input, path)?, call, side))
-                        }
-                        Some((side, path)) => Some(Fact::new(name, at(shown, path)?, call, side)),
-                        None => Some(Fact {
-                            value: choice.clone(),
-                            basis: None,
-                            known_us: i64::MIN,
-                        }),
-                    }
+                let fact = choices.iter().find_map(|choice| match choice.as_str().and_then(|it| it.split_once('/')) {
+                    Some(("source", name)) => inherited(name),
+                    Some((side @ "request", path)) => Some(Fact::new(name, at(call.input, path)?, call, side)),
+                    Some((side, path)) => Some(Fact::new(name, at(shown, path)?, call, side)),
+                    None => Some(Fact { value: choice.clone(), basis: None, known_us: i64::MIN }),
                 });
                 if let Some(fact) = fact {
                     facts.entry(name).or_insert(fact);
@@ -335,11 +293,7 @@ impl Fact {
         Self {
             value,
             basis: Some((call.id, format!("the {side} of {}", call.operation))),
-            known_us: if side == "request" {
-                i64::MIN
-            } else {
-                call.returned_us
-            },
+            known_us: if side == "request" { i64::MIN } else { call.returned_us },
         }
     }
 }
@@ -367,24 +321,12 @@ fn holds(conditions: &Conditions, object: &Value, facts: &Facts) -> bool {
 }
 
 /// Compares a view with the facts of its subject, and adds the facts that it shows for the first time.
-fn judge_members(
-    call: &Exchange<'_>,
-    view: &View,
-    shown: &Value,
-    pointer: &str,
-    facts: &mut Facts,
-) -> Vec<Breach> {
+fn judge_members(call: &Exchange<'_>, view: &View, shown: &Value, pointer: &str, facts: &mut Facts) -> Vec<Breach> {
     let mut breaches: Vec<Breach> = Vec::new();
     if !holds(&view.when, shown, facts) {
         return breaches;
     }
-    let statuses = [
-        "TableStatus",
-        "BackupStatus",
-        "BackupDetails/BackupStatus",
-        "ExportStatus",
-        "ImportStatus",
-    ];
+    let statuses = ["TableStatus", "BackupStatus", "BackupDetails/BackupStatus", "ExportStatus", "ImportStatus"];
     let status = statuses.iter().find_map(|it| text(shown, it));
     for relation in &DATA.relations {
         let Some(clause) = relation.clauses.get(call.operation) else {
@@ -434,9 +376,7 @@ fn apply(
                 mismatches.retain(|it| it.at != path || !DATA.is_detail_of_indexes(name));
                 found.extend(mismatches.into_iter().map(|it| (it, fact.basis.clone())));
             }
-            (_, None) if presence == Presence::Always => {
-                found.push((Mismatch::new(path, "a value", None), None))
-            }
+            (_, None) if presence == Presence::Always => found.push((Mismatch::new(path, "a value", None), None)),
             // A description may lag behind an update of its table.
             (None, Some(member)) if view.subject != "table" || !DATA.is_updatable(name) => {
                 facts.insert(name, Fact::new(name, member, call, "response"));
@@ -458,10 +398,7 @@ fn apply(
 }
 
 fn overfull_page(call: &Exchange<'_>) -> Option<Breach> {
-    let page = DATA
-        .pages
-        .iter()
-        .find(|it| it.operation == call.operation)?;
+    let page = DATA.pages.iter().find(|it| it.operation == call.operation)?;
     let limit = at(call.input, &page.limit)?.as_u64()?;
     let count = at(call.output?, &page.entries)?.as_array()?.len() as u64;
     (count > limit).then(|| Breach {

@@ -1,7 +1,7 @@
 //! A history prepared for checking: operations grouped by item, with interned values.
 //!
-//! [`Builder`] consumes entries one by one, so the history itself need not fit into memory. [`Builder::finish`] groups the
-//! operations by item. Calls that cannot be checked are counted in [`Trace::unread`].
+//! [`Builder`] consumes entries one by one, so the history itself need not fit into memory. [`Builder::finish`] groups
+//! the operations by item. Calls that cannot be checked are counted in [`Trace::unread`].
 
 /// The backups, restores and exports, and the calls that create and configure tables.
 mod artefacts;
@@ -88,7 +88,8 @@ pub struct Trace {
     /// Injected faults, which reports show as context.
     pub faults: Vec<Fault>,
     pub(crate) clock_moves: Vec<ClockMove>,
-    /// When the history ends; [`crate::register::UNBOUNDED_US`] after a regular end, since no unrecorded write can follow.
+    /// When the history ends; [`crate::register::UNBOUNDED_US`] after a regular end, since no unrecorded write can
+    /// follow.
     pub end_us: i64,
     /// The number of entries that could not be checked, by reason.
     pub unread: BTreeMap<String, u64>,
@@ -109,7 +110,8 @@ pub struct Trace {
     pub(crate) missing_system_backups: Vec<MissingSystemBackup>,
     /// Acknowledged, undeleted backups that the service failed to restore.
     pub(crate) unrestorable_backups: Vec<Backup>,
-    /// When each transaction was sent again with its token, and answered, by its index in `ties`. Those calls have no effect.
+    /// When each transaction was sent again with its token, and answered, by its index in `ties`. Those calls have no
+    /// effect.
     pub(crate) retries: BTreeMap<u32, Vec<(i64, i64)>>,
     /// Writes whose effect is unknown.
     pub(crate) unknown_writes: UnknownWrites,

@@ -47,8 +47,8 @@ pub struct Reading {
     pub is_inexact: bool,
 }
 
-/// How many items of all backups, restores and exports had to be in a certain state, by the writes alone. An item that was
-/// written inside the permitted interval may be in either state, so a comparison of only such items proves nothing.
+/// How many items of all backups, restores and exports had to be in a certain state, by the writes alone. An item that
+/// was written inside the permitted interval may be in either state, so a comparison of only such items proves nothing.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 #[non_exhaustive]
 pub struct Decided {
@@ -152,8 +152,8 @@ pub enum Rule {
     LogPosition,
     /// The indexes of a restored table match its items.
     IndexEntries,
-    /// The responses about tables, backups and exports follow from the calls before them. For example, a backup that nobody has
-    /// deleted is still there.
+    /// The responses about tables, backups and exports follow from the calls before them. For example, a backup that
+    /// nobody has deleted is still there.
     ControlPlane,
 }
 
@@ -189,26 +189,16 @@ impl Rule {
             Self::ItemOrder => {
                 "each item's writes, reads and artefact reads fit into one order, each at an instant of its interval"
             }
-            Self::AnchorInCall => {
-                "the time reported for a backup, restore or export lies in the interval of its call"
-            }
-            Self::AnchorAsAsked => {
-                "the time reported for a backup, restore or export is the requested one"
-            }
+            Self::AnchorInCall => "the time reported for a backup, restore or export lies in the interval of its call",
+            Self::AnchorAsAsked => "the time reported for a backup, restore or export is the requested one",
             Self::CommonCut => "the items of a backup, restore or export were read at one instant",
             Self::TransactionInstant => {
                 "the items that a transaction writes change at one instant, and transactions have one order"
             }
-            Self::ReadInstant => {
-                "the items that one operation reads at once were there at one instant"
-            }
-            Self::LogPosition => {
-                "a backup, restore or export holds exactly the writes up to its log position"
-            }
+            Self::ReadInstant => "the items that one operation reads at once were there at one instant",
+            Self::LogPosition => "a backup, restore or export holds exactly the writes up to its log position",
             Self::IndexEntries => "the indexes of a restored table match its items",
-            Self::ControlPlane => {
-                "the responses about tables, backups and exports follow from the calls before them"
-            }
+            Self::ControlPlane => "the responses about tables, backups and exports follow from the calls before them",
         }
     }
 }
@@ -231,33 +221,23 @@ pub struct Violation {
 impl Violation {
     /// A violation that no other item shares.
     pub(crate) fn new(rule: Rule, grade: Grade, clauses: Vec<String>, witness: Witness) -> Self {
-        Self {
-            rule,
-            grade,
-            clauses,
-            also: 0,
-            witness,
-        }
+        Self { rule, grade, clauses, also: 0, witness }
     }
 
     /// A violation of the clause with this id, which the events of `witness` contradict directly.
     pub(crate) fn of_clause(clause: &str, witness: Witness) -> Self {
         let concerns_items = witness.facts.iter().any(|it| it.item.is_some());
-        let rule = if concerns_items {
-            Rule::ItemOrder
-        } else {
-            Rule::ControlPlane
-        };
+        let rule = if concerns_items { Rule::ItemOrder } else { Rule::ControlPlane };
         let grade = crate::clauses::grade(clause);
         Self::new(rule, grade, vec![clause.to_owned()], witness)
     }
 }
 
-/// A minimal counterexample: a set of events that contradict each other, and no longer do if any one is removed. A removed
-/// write is treated as having happened at any time, or never.
+/// A minimal counterexample: a set of events that contradict each other, and no longer do if any one is removed. A
+/// removed write is treated as having happened at any time, or never.
 ///
-/// If the set is too long to show in full, or the search cannot prove it minimal, the summary does not guess at an anomaly
-/// such as a lost write. Unless a value was never written, it says only that the operations fit into no order.
+/// If the set is too long to show in full, or the search cannot prove it minimal, the summary does not guess at an
+/// anomaly such as a lost write. Unless a value was never written, it says only that the operations fit into no order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Witness {
     /// The first sentence says what is wrong; the rest gives the item, times and values.
@@ -304,8 +284,8 @@ pub struct Fact {
     pub item: Option<String>,
     /// A short label for the operation and its value: `PutItem n=7`, `shows n=5`, `shows no item`.
     pub what: String,
-    /// The call's invocation and response times, in microseconds on the recorder's clock. The response time is `i64::MAX`
-    /// for a call that got no response.
+    /// The call's invocation and response times, in microseconds on the recorder's clock. The response time is
+    /// `i64::MAX` for a call that got no response.
     pub shown_us: (i64, i64),
     /// The intervals in which its linearization point may lie, in microseconds on the recorder's clock: the interval of
     /// a call, or the one that the contract permits for a backup, restore or export.

@@ -13,9 +13,7 @@ use crate::judge::ReadInterval;
 use crate::picture::wording::{TimeFormat, duration};
 pub(crate) use crate::register::search::is_read;
 use crate::register::{Effect, UNBOUNDED_US, ValueId};
-use crate::trace::{
-    ItemAction, ItemChanges, OpSource, Trace, TracedArtefact, TracedCall, TracedItem, TracedOp,
-};
+use crate::trace::{ItemAction, ItemChanges, OpSource, Trace, TracedArtefact, TracedCall, TracedItem, TracedOp};
 use crate::verdict::{Fact, Role, Source, Witness};
 
 /// How many characters of a value a report shows.
@@ -55,12 +53,9 @@ pub(crate) fn artefact_name(artefact: &TracedArtefact) -> String {
 pub(crate) fn call_name(trace: &Trace, source: OpSource) -> String {
     match source {
         OpSource::Call(call) => match trace.calls.get(call as usize) {
-            Some(call) => format!(
-                "{} of {} at {}",
-                call.operation_name(),
-                client_name(call.client),
-                format_time(call.at_us)
-            ),
+            Some(call) => {
+                format!("{} of {} at {}", call.operation_name(), client_name(call.client), format_time(call.at_us))
+            }
             None => "a call".to_owned(),
         },
         OpSource::Artefact(artefact) => match trace.artefacts.get(artefact as usize) {
@@ -87,11 +82,7 @@ pub(crate) fn item_name(trace: &Trace, item: &TracedItem) -> String {
     let Some(table) = trace.table_of(item) else {
         return format!("{:?}", item.key);
     };
-    format!(
-        "{} {}",
-        table.name,
-        shortened_in_the_middle(&key_json(trace, item))
-    )
+    format!("{} {}", table.name, shortened_in_the_middle(&key_json(trace, item)))
 }
 
 /// The key of an item in DynamoDB JSON, or its encoded bytes if no value of the item shows it.
@@ -101,20 +92,14 @@ fn key_json(trace: &Trace, item: &TracedItem) -> String {
         let version = crate::trace::read_text(trace.values.text(value)?)?;
         Some(rules?.key.key_attributes(&version))
     };
-    let values = trace
-        .ops_of(item)
-        .iter()
-        .map(|traced| match traced.op.effect {
-            Effect::Sees(value) | Effect::Writes(value) => value,
-            Effect::Changes(change) => match trace.changes.get(change as usize).map(|it| it.action)
-            {
-                Some(ItemAction::Put(value) | ItemAction::Update(value)) => value,
-                _ => crate::register::ABSENT,
-            },
-        });
-    let key = std::iter::once(item.initial)
-        .chain(values)
-        .find_map(key_of_value);
+    let values = trace.ops_of(item).iter().map(|traced| match traced.op.effect {
+        Effect::Sees(value) | Effect::Writes(value) => value,
+        Effect::Changes(change) => match trace.changes.get(change as usize).map(|it| it.action) {
+            Some(ItemAction::Put(value) | ItemAction::Update(value)) => value,
+            _ => crate::register::ABSENT,
+        },
+    });
+    let key = std::iter::once(item.initial).chain(values).find_map(key_of_value);
     match key {
         Some(key) => to_json(&key),
         None => item.key.as_bytes().escape_ascii().to_string(),
@@ -130,10 +115,7 @@ pub(crate) fn value_name(trace: &Trace, item: &TracedItem, value: ValueId) -> St
     let rules = trace.table_of(item).and_then(|table| table.rules.as_ref());
     let description = match (crate::trace::read_text(item_json), rules) {
         (Some(value), Some(rules)) => {
-            let non_key_attributes: Item = value
-                .into_iter()
-                .filter(|(name, _)| !rules.key.contains(name))
-                .collect();
+            let non_key_attributes: Item = value.into_iter().filter(|(name, _)| !rules.key.contains(name)).collect();
             to_json(&non_key_attributes)
         }
         _ => item_json.to_owned(),
@@ -179,20 +161,14 @@ pub(crate) fn fact(
     let is_read_op = is_read(&changes, &traced.op);
     let mut fact = match traced.source {
         OpSource::Artefact(artefact) => {
-            let read_interval = read_intervals
-                .get(artefact as usize)
-                .and_then(Option::as_ref);
+            let read_interval = read_intervals.get(artefact as usize).and_then(Option::as_ref);
             match trace.artefacts.get(artefact as usize) {
                 Some(artefact) => {
                     let allowed_us = read_interval.map_or((0, 0), |read_interval| {
                         let read = read_interval.apply_to(traced.op);
                         (read.lo_us, read.hi_us)
                     });
-                    artefact_fact(
-                        artefact,
-                        allowed_us,
-                        read_interval.and_then(|read_interval| read_interval.anchor_us),
-                    )
+                    artefact_fact(artefact, allowed_us, read_interval.and_then(|read_interval| read_interval.anchor_us))
                 }
                 None => Fact::of(Role::ArtefactRead, Source::Other),
             }
@@ -216,10 +192,7 @@ pub(crate) fn fact(
     };
     fact.item = Some(item_name(trace, item));
     let operation = match traced.source {
-        OpSource::Call(call) => trace
-            .calls
-            .get(call as usize)
-            .map(TracedCall::operation_name),
+        OpSource::Call(call) => trace.calls.get(call as usize).map(TracedCall::operation_name),
         OpSource::Artefact(_) => None,
     };
     let operation = operation.unwrap_or("it");
@@ -243,11 +216,7 @@ pub(crate) fn fact(
 }
 
 /// Describes a backup, restore or export as an event of a witness, with its call and permitted read interval.
-pub(crate) fn artefact_fact(
-    artefact: &TracedArtefact,
-    allowed_us: (i64, i64),
-    anchor_us: Option<i64>,
-) -> Fact {
+pub(crate) fn artefact_fact(artefact: &TracedArtefact, allowed_us: (i64, i64), anchor_us: Option<i64>) -> Fact {
     Fact {
         lane: artefact_name(artefact),
         shown_us: artefact.call_us.unwrap_or(allowed_us),
@@ -260,21 +229,12 @@ pub(crate) fn artefact_fact(
 impl Witness {
     /// A witness without context.
     pub(crate) fn new(summary: String, facts: Vec<Fact>) -> Self {
-        Self {
-            summary,
-            facts,
-            ..Self::default()
-        }
+        Self { summary, facts, ..Self::default() }
     }
 
     /// A witness whose context is the faults around its events.
     pub(crate) fn amid_faults(trace: &Trace, summary: String, facts: Vec<Fact>) -> Self {
-        Self {
-            summary,
-            context: surrounding_faults(trace, &facts),
-            facts,
-            ..Self::default()
-        }
+        Self { summary, context: surrounding_faults(trace, &facts), facts, ..Self::default() }
     }
 }
 
@@ -282,15 +242,7 @@ impl Witness {
 fn surrounding_faults(trace: &Trace, facts: &[Fact]) -> Vec<Fact> {
     let calls = facts.iter().map(|fact| fact.shown_us);
     let from_us = calls.clone().map(|(from_us, _)| from_us).min();
-    let to_us = calls
-        .map(|(from_us, to_us)| {
-            if to_us == UNBOUNDED_US {
-                from_us
-            } else {
-                to_us
-            }
-        })
-        .max();
+    let to_us = calls.map(|(from_us, to_us)| if to_us == UNBOUNDED_US { from_us } else { to_us }).max();
     let (Some(from_us), Some(to_us)) = (from_us, to_us) else {
         return Vec::new();
     };
@@ -315,10 +267,7 @@ fn clock_moves(trace: &Trace, from_us: i64, to_us: i64) -> Option<Fact> {
     let moves = moves.filter(|it| (from_us..to_us).contains(&it.at_us));
     let first_us = moves.clone().next()?.at_us;
     let total_us = moves.fold(0, |sum: i64, it| sum.saturating_add(it.moved_us));
-    let words = format!(
-        "from here on, the clock was moved by {} in all",
-        format_duration(total_us)
-    );
+    let words = format!("from here on, the clock was moved by {} in all", format_duration(total_us));
     Some(Fact::of(Role::ClockMove, Source::Other).at(first_us, "clock-moved", &words))
 }
 
@@ -335,13 +284,7 @@ impl Fact {
     }
 
     /// Makes this a client's call, with `what` as its operation and outcome. The sentence names the time `told_us`.
-    pub(crate) fn by_client(
-        self,
-        client: u32,
-        what: String,
-        interval_us: (i64, i64),
-        told_us: i64,
-    ) -> Self {
+    pub(crate) fn by_client(self, client: u32, what: String, interval_us: (i64, i64), told_us: i64) -> Self {
         let lane = client_name(client);
         Self {
             words: format!("{lane}: {what} at {}.", format_time(told_us)),

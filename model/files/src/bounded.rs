@@ -34,11 +34,7 @@ pub fn time_s<'de, D: Deserializer<'de>, T: DeserializeOwned>(field: D) -> Resul
 }
 
 /// `scale` converts the field's unit to that of the limit.
-fn within<'de, D: Deserializer<'de>, T: DeserializeOwned>(
-    limit: Limit,
-    scale: f64,
-    field: D,
-) -> Result<T, D::Error> {
+fn within<'de, D: Deserializer<'de>, T: DeserializeOwned>(limit: Limit, scale: f64, field: D) -> Result<T, D::Error> {
     let value = Value::deserialize(field)?;
     let amount = (magnitude(&value) * scale) as usize;
     limit.check(amount).map_err(Error::custom)?;

@@ -1,6 +1,7 @@
 //! Characters that must be escaped when untrusted text is displayed.
 
-/// Whether a character is a control character, is invisible, changes the direction of the text, or is not allowed in XML.
+/// Whether a character is a control character, is invisible, changes the direction of the text, or is not allowed in
+/// XML.
 pub fn is_hidden(character: char) -> bool {
     character.is_control()
         || matches!(character, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}'

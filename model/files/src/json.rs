@@ -13,7 +13,8 @@ pub fn parse<'t, T: Deserialize<'t>>(json: &'t [u8]) -> Result<T, serde_json::Er
     serde_json::from_slice(json).map_err(|error| naming_the_limit(json, error))
 }
 
-/// The parser does not say which limit a text exceeds. The text is searched only after an error, which keeps good files fast.
+/// The parser does not say which limit a text exceeds. The text is searched only after an error, which keeps good files
+/// fast.
 pub(crate) fn naming_the_limit(json: &[u8], error: serde_json::Error) -> serde_json::Error {
     let Some(before) = too_deep_at(json).and_then(|offset| json.get(..offset)) else {
         return error;

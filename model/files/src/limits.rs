@@ -38,7 +38,8 @@ macro_rules! limits {
 }
 
 limits! {
-    /// Reports, expectations, state files and whatever else is parsed at once. A manifest of this size lists a million files.
+    /// Reports, expectations, state files and whatever else is parsed at once. A manifest of this size lists a million
+    /// files.
     FILE = 256 * MIB, Unit::Bytes, "a file that is read whole";
     /// What serde_json parses. An item of DynamoDB's 32 levels takes 64 of them.
     NESTING = 127, Unit::Of("levels"), "nested lists and objects";

@@ -22,8 +22,8 @@ pub fn read<T: DeserializeOwned>(text: &str, newest: u32) -> Result<T, serde_jso
         check_version(version, newest)?;
     }
     let mut deserializer = serde_json::Deserializer::from_str(text);
-    let value = T::deserialize(VersionedFile(&mut deserializer))
-        .map_err(|error| naming_the_limit(text.as_bytes(), error))?;
+    let value =
+        T::deserialize(VersionedFile(&mut deserializer)).map_err(|error| naming_the_limit(text.as_bytes(), error))?;
     deserializer.end()?;
     Ok(value)
 }
@@ -84,8 +84,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for VersionedFile<D> {
         if members.contains(&VERSION_MEMBER) {
             self.0.deserialize_struct(name, members, visitor)
         } else {
-            self.0
-                .deserialize_struct(name, members, SkipVersion(visitor))
+            self.0.deserialize_struct(name, members, SkipVersion(visitor))
         }
     }
 
@@ -113,10 +112,7 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for SkipVersion<V> {
 impl<'de, A: MapAccess<'de>> MapAccess<'de> for SkipVersion<A> {
     type Error = A::Error;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(
-        &mut self,
-        seed: K,
-    ) -> Result<Option<K::Value>, A::Error> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
         while let Some(member) = self.0.next_key::<String>()? {
             if member != VERSION_MEMBER {
                 return seed.deserialize(StrDeserializer::new(&member)).map(Some);
@@ -149,43 +145,25 @@ mod tests {
 
     #[test]
     fn the_version_is_optional() {
-        let sample = Sample {
-            name: "a".to_owned(),
-            size: 3,
-        };
-        assert_eq!(
-            read::<Sample>(r#"{"name": "a", "size": 3}"#, 2).unwrap(),
-            sample
-        );
-        assert_eq!(
-            read::<Sample>(r#"{"version": 2, "name": "a", "size": 3}"#, 2).unwrap(),
-            sample
-        );
+        let sample = Sample { name: "a".to_owned(), size: 3 };
+        assert_eq!(read::<Sample>(r#"{"name": "a", "size": 3}"#, 2).unwrap(), sample);
+        assert_eq!(read::<Sample>(r#"{"version": 2, "name": "a", "size": 3}"#, 2).unwrap(), sample);
     }
 
     #[test]
     fn a_newer_version_is_reported_before_unknown_members() {
         let message = error(r#"{"name": "a", "colour": "red", "version": 3}"#);
-        assert!(
-            message.contains("version 3") && message.contains("newer release"),
-            "{message}"
-        );
+        assert!(message.contains("version 3") && message.contains("newer release"), "{message}");
         for wrong in ["0", "-1", "1.5", "\"1\"", "null"] {
             let message = error(&format!(r#"{{"name": "a", "version": {wrong}}}"#));
-            assert!(
-                message.contains("from 1 to 2") && message.contains(wrong),
-                "{message}"
-            );
+            assert!(message.contains("from 1 to 2") && message.contains(wrong), "{message}");
         }
     }
 
     #[test]
     fn an_unknown_member_is_reported_with_its_position() {
         let message = error("{\"version\": 1, \"name\": \"a\",\n \"colour\": \"red\"}");
-        assert!(
-            message.contains("`colour`") && message.contains("line 2 column 9"),
-            "{message}"
-        );
+        assert!(message.contains("`colour`") && message.contains("line 2 column 9"), "{message}");
         assert!(error("{\"name\": \"a\"} {").contains("trailing"));
     }
 
@@ -195,9 +173,6 @@ mod tests {
         struct Versioned {
             version: u32,
         }
-        assert_eq!(
-            read::<Versioned>(r#"{"version": 2}"#, 2).unwrap().version,
-            2
-        );
+        assert_eq!(read::<Versioned>(r#"{"version": 2}"#, 2).unwrap().version, 2);
     }
 }

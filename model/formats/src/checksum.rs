@@ -54,10 +54,7 @@ pub struct Md5Writer<W> {
 impl<W> Md5Writer<W> {
     /// Wraps `inner`.
     pub fn new(inner: W) -> Self {
-        Self {
-            inner,
-            digest: md5::Md5::new(),
-        }
+        Self { inner, digest: md5::Md5::new() }
     }
 
     /// Returns the inner writer and the digest.
@@ -85,9 +82,7 @@ mod tests {
     /// An empty data file recorded from AWS, with the checksums from its manifest.
     #[test]
     fn known_digests() {
-        let empty = [
-            0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0,
-        ];
+        let empty = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 0xff, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0];
         let md5 = Md5::of(empty);
         assert_eq!(md5.to_base64(), "FjvgqIxwymKf1RbbqtrZag==");
         assert_eq!(part_etag(md5), "7deb4078f238dd87d6af0538152c04e9-1");

@@ -14,9 +14,7 @@ use crate::format::{Format, write_records};
 const UNKNOWN_OS: u8 = 255;
 
 /// The header, an empty block, and the checksum and length of no bytes.
-const EMPTY_FILE: [u8; 20] = [
-    0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, UNKNOWN_OS, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0,
-];
+const EMPTY_FILE: [u8; 20] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, UNKNOWN_OS, 3, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
 /// Writes a data file and returns its record count.
 pub(crate) fn write_data_file(
@@ -26,7 +24,8 @@ pub(crate) fn write_data_file(
     out: &mut dyn Write,
 ) -> io::Result<u64> {
     let mut records = records.peekable();
-    // Most files of a small export are empty, and a compressor takes longer to set up than a few items take to compress.
+    // Most files of a small export are empty, and a compressor takes longer to set up than a few items take to
+    // compress.
     if records.peek().is_none() {
         out.write_all(&EMPTY_FILE)?;
         return out.flush().map(|()| 0);
@@ -40,10 +39,7 @@ fn compress(
     records: impl Iterator<Item = ExportRecord>,
     out: &mut dyn Write,
 ) -> io::Result<u64> {
-    let mut gzip = GzBuilder::new()
-        .mtime(0)
-        .operating_system(UNKNOWN_OS)
-        .write(out, Compression::default());
+    let mut gzip = GzBuilder::new().mtime(0).operating_system(UNKNOWN_OS).write(out, Compression::default());
     let count = write_records(format, is_indented, records, &mut gzip)?;
     gzip.finish()?.flush()?;
     Ok(count)
@@ -77,10 +73,7 @@ impl<R: BufRead> RecordReader<R> {
             return Ok(None);
         }
         self.line_number += 1;
-        let line_error = |reason: String| FormatError::Line {
-            line: self.line_number,
-            what: reason,
-        };
+        let line_error = |reason: String| FormatError::Line { line: self.line_number, what: reason };
         if limited.limit() == 0 {
             return Err(line_error(Exceeded::Limit(EXPORT_LINE).to_string()));
         }

@@ -28,11 +28,7 @@ pub trait Sink {
     ///
     /// # Errors
     /// The object cannot be stored, or `write` fails.
-    fn put(
-        &mut self,
-        key: &str,
-        write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
-    ) -> io::Result<()>;
+    fn put(&mut self, key: &str, write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()>;
 }
 
 /// The objects of one export.
@@ -48,14 +44,12 @@ pub struct ExportPlan {
 }
 
 impl ExportPlan {
-    /// Plans the objects of a completed export. Their names are derived from the export's ARN, so they are reproducible.
+    /// Plans the objects of a completed export. Their names are derived from the export's ARN, so they are
+    /// reproducible.
     ///
     /// # Errors
     /// [`FormatError::Whole`]: the description lacks members of a completed export.
-    pub fn new(
-        description: &ExportDescription,
-        key_schema: &KeySchema,
-    ) -> Result<Self, FormatError> {
+    pub fn new(description: &ExportDescription, key_schema: &KeySchema) -> Result<Self, FormatError> {
         let missing = |member: &str| FormatError::Whole(format!("the export has no {member}"));
         let arn = description.export_arn.as_deref();
         let arn = arn.ok_or_else(|| missing("ExportArn"))?;
@@ -63,9 +57,7 @@ impl ExportPlan {
         let incremental = description.incremental_export_specification.is_some();
         let layout = ExportLayout::new(description.s3_prefix.as_deref(), id, incremental);
         let format = description.export_format.as_deref();
-        let format = format
-            .and_then(Format::from_name)
-            .ok_or_else(|| missing("supported ExportFormat"))?;
+        let format = format.and_then(Format::from_name).ok_or_else(|| missing("supported ExportFormat"))?;
         let data_file = |number| {
             let name = data_file_name(arn, number);
             layout.data_file(&format!("{name}{}", format.suffix()))
@@ -83,10 +75,7 @@ impl ExportPlan {
     /// Says whether most lines of Ion begin with a space, as DynamoDB's do (record 4.26).
     #[must_use]
     pub fn indenting_ion(self, indents_ion: bool) -> Self {
-        Self {
-            is_indented: indents_ion && self.format == Format::Ion,
-            ..self
-        }
+        Self { is_indented: indents_ion && self.format == Format::Ion, ..self }
     }
 
     /// The S3 key of `_started`, the empty object that is written first (EXPORT-FORMAT-004).
@@ -107,9 +96,7 @@ impl ExportPlan {
         let mut next_range = |number: usize| {
             let mut end = (number + 1) * count / file_count.max(1);
             if end < count && end > start {
-                let mut partition_keys = records
-                    .within(end - 1..count)
-                    .map(|record| self.partition_key(&record));
+                let mut partition_keys = records.within(end - 1..count).map(|record| self.partition_key(&record));
                 let last_key = partition_keys.next().flatten();
                 end += partition_keys.take_while(|key| *key == last_key).count();
             }
@@ -132,37 +119,24 @@ impl ExportPlan {
     ///
     /// # Errors
     /// Writing to `out` fails.
-    pub fn write_data_file(
-        &self,
-        records: impl Iterator<Item = ExportRecord>,
-        out: &mut dyn Write,
-    ) -> io::Result<u64> {
+    pub fn write_data_file(&self, records: impl Iterator<Item = ExportRecord>, out: &mut dyn Write) -> io::Result<u64> {
         write_data_file(self.format, self.is_indented, records, out)
     }
 
-    /// The manifest entry of the data file with the zero-based index `number`. `md5` is the digest of the compressed bytes.
+    /// The manifest entry of the data file with the zero-based index `number`. `md5` is the digest of the compressed
+    /// bytes.
     ///
     /// # Errors
     /// [`FormatError::Whole`]: there is no such file.
-    pub fn entry(
-        &self,
-        number: usize,
-        item_count: u64,
-        md5: Md5,
-    ) -> Result<FileEntry, FormatError> {
+    pub fn entry(&self, number: usize, item_count: u64, md5: Md5) -> Result<FileEntry, FormatError> {
         let key = self.data_files.get(number);
-        let key =
-            key.ok_or_else(|| FormatError::Whole("the export has no such data file".to_owned()))?;
-        Ok(FileEntry {
-            item_count,
-            md5_checksum: md5.to_base64(),
-            etag: part_etag(md5),
-            data_file_s3_key: key.clone(),
-        })
+        let key = key.ok_or_else(|| FormatError::Whole("the export has no such data file".to_owned()))?;
+        Ok(FileEntry { item_count, md5_checksum: md5.to_base64(), etag: part_etag(md5), data_file_s3_key: key.clone() })
     }
 
-    /// The keys and contents of the manifests and their checksum files, in write order. The summary is last because it marks
-    /// the export as complete (EXPORT-FORMAT-026). `entries` come from [`ExportPlan::entry`]; callers may replace their ETags.
+    /// The keys and contents of the manifests and their checksum files, in write order. The summary is last because it
+    /// marks the export as complete (EXPORT-FORMAT-026). `entries` come from [`ExportPlan::entry`]; callers may replace
+    /// their ETags.
     ///
     /// # Errors
     /// [`FormatError::Whole`]: the entries' item counts do not add up to the export's.
@@ -222,11 +196,7 @@ fn data_file_name(arn: &str, number: usize) -> String {
     let letter = |position: usize| {
         // Five bits per letter, most significant first. The last letter gets the remaining three.
         let shift = 128_i32 - 5 * (position as i32 + 1);
-        let shifted = if shift >= 0 {
-            bits >> shift
-        } else {
-            bits << -shift
-        };
+        let shifted = if shift >= 0 { bits >> shift } else { bits << -shift };
         let index = (shifted & 31) as usize;
         BASE32.get(index).map_or('a', |letter| char::from(*letter))
     };

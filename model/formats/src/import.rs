@@ -1,8 +1,8 @@
 //! Parses import sources: DynamoDB JSON, Ion or CSV, optionally compressed (IMPORT-017..035).
 //!
-//! [`ImportSource::of`] takes the format from an import's description, and [`ImportSource::read`] parses one S3 object. A
-//! syntax error stops the parsing of that object, and so does a number that is no number; another invalid attribute value
-//! skips only its item. Items are not checked against the table's schema here.
+//! [`ImportSource::of`] takes the format from an import's description, and [`ImportSource::read`] parses one S3 object.
+//! A syntax error stops the parsing of that object, and so does a number that is no number; another invalid attribute
+//! value skips only its item. Items are not checked against the table's schema here.
 
 mod advice;
 mod compression;
@@ -83,10 +83,7 @@ impl ImportSource {
     pub fn read<'r>(&self, object: impl BufRead + Send + 'r) -> SourceItems<'r> {
         let bytes = Arc::new(AtomicU64::new(0));
         let text = self.compression.decompressed(object).and_then(|input| {
-            let mut input = BufReader::new(CountingReader {
-                inner: input,
-                bytes: Arc::clone(&bytes),
-            });
+            let mut input = BufReader::new(CountingReader { inner: input, bytes: Arc::clone(&bytes) });
             let mut first_bytes = Vec::new();
             input.by_ref().take(4).read_to_end(&mut first_bytes)?;
             // DynamoDB takes only UTF-8. The parsers would report the wide encodings as a confusing syntax error.
@@ -100,24 +97,15 @@ impl ImportSource {
             }
             Ok(Cursor::new(first_bytes).chain(input))
         });
-        let parsed_items: Box<dyn Iterator<Item = ParsedItem> + Send + 'r> =
-            match (text, &self.format) {
-                (Err(error), _) => Box::new(std::iter::once(Err(unreadable_object_error(&error)))),
-                (Ok(input), SourceFormat::DynamoDbJson) => Box::new(values::parsed_items(
-                    input,
-                    Syntax::Json,
-                    json_items::read_items,
-                )),
-                (Ok(input), SourceFormat::Ion) => {
-                    Box::new(values::parsed_items(input, Syntax::Ion, ion::read_items))
-                }
-                (Ok(input), SourceFormat::Csv(csv)) => Box::new(csv.parsed_items(input)),
-            };
-        SourceItems {
-            parsed_items,
-            bytes,
-            ended: false,
-        }
+        let parsed_items: Box<dyn Iterator<Item = ParsedItem> + Send + 'r> = match (text, &self.format) {
+            (Err(error), _) => Box::new(std::iter::once(Err(unreadable_object_error(&error)))),
+            (Ok(input), SourceFormat::DynamoDbJson) => {
+                Box::new(values::parsed_items(input, Syntax::Json, json_items::read_items))
+            }
+            (Ok(input), SourceFormat::Ion) => Box::new(values::parsed_items(input, Syntax::Ion, ion::read_items)),
+            (Ok(input), SourceFormat::Csv(csv)) => Box::new(csv.parsed_items(input)),
+        };
+        SourceItems { parsed_items, bytes, ended: false }
     }
 }
 
@@ -165,14 +153,12 @@ impl Iterator for SourceItems<'_> {
 
 impl std::fmt::Debug for SourceItems<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("SourceItems")
-            .field("bytes", &self.bytes())
-            .field("ended", &self.ended)
-            .finish_non_exhaustive()
+        f.debug_struct("SourceItems").field("bytes", &self.bytes()).field("ended", &self.ended).finish_non_exhaustive()
     }
 }
 
-/// Rejects text that is no number, which is a syntax error. A number out of range is only an invalid value (IMPORT-058).
+/// Rejects text that is no number, which is a syntax error. A number out of range is only an invalid value
+/// (IMPORT-058).
 fn read_numeral(text: &mut String) -> Result<(), ServiceError> {
     // The importer reads full-width digits as digits (AWS record 19.15 in `corpus/records`).
     if !text.is_ascii() {
@@ -184,9 +170,9 @@ fn read_numeral(text: &mut String) -> Result<(), ServiceError> {
         Err(error @ (NumberError::Empty | NumberError::NotNumeric(_))) => Err(error.into()),
         // The importer reads an exponent, and its negation, as 32-bit integers.
         Err(_)
-            if text.split_once(['e', 'E']).is_some_and(|(_, exponent)| {
-                !matches!(exponent.parse(), Ok(-0x7fff_ffff..=i32::MAX))
-            }) =>
+            if text
+                .split_once(['e', 'E'])
+                .is_some_and(|(_, exponent)| !matches!(exponent.parse(), Ok(-0x7fff_ffff..=i32::MAX))) =>
         {
             Err(NumberError::NotNumeric(text.clone()).into())
         }

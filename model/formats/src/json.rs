@@ -32,8 +32,7 @@ pub(crate) fn write_record(record: &ExportRecord, line: &mut Vec<u8>) {
     line.extend_from_slice(b"}\n");
 }
 
-const ONE_RECORD_A_LINE: &str =
-    "an export has one whole record on each line, not indented and not in a list";
+const ONE_RECORD_A_LINE: &str = "an export has one whole record on each line, not indented and not in a list";
 
 /// An unvalidated record.
 #[derive(Deserialize)]
@@ -54,33 +53,22 @@ pub(crate) fn read_record(line: &[u8]) -> Result<ExportRecord, String> {
     let line: Line = serde_json::from_slice(line).map_err(|error| match error.is_eof() {
         true => format!("the record does not end on its line; {ONE_RECORD_A_LINE}"),
         // The caller knows the line, which the parser takes for the first.
-        false => error
-            .to_string()
-            .replace(" at line 1 column ", " at column "),
+        false => error.to_string().replace(" at line 1 column ", " at column "),
     })?;
     let item = |wire: WireItem| item_from_wire(wire).map_err(|error| error.to_string());
-    let image =
-        |wire: Option<WireItem>| wire.map(item).transpose().map(|image| image.map(Arc::new));
+    let image = |wire: Option<WireItem>| wire.map(item).transpose().map(|image| image.map(Arc::new));
     match line {
-        Line {
-            item: Some(wire),
-            metadata: None,
-            keys: None,
-            old_image: None,
-            new_image: None,
-        } => Ok(ExportRecord::Item(Arc::new(item(wire)?))),
-        Line {
-            item: None,
-            metadata: Some(metadata),
-            keys: Some(keys),
-            old_image,
-            new_image,
-        } => Ok(ExportRecord::Change(Change {
-            write_timestamp_us: write_timestamp_us(&item(metadata)?)?,
-            keys: item(keys)?,
-            old_image: image(old_image)?,
-            new_image: image(new_image)?,
-        })),
+        Line { item: Some(wire), metadata: None, keys: None, old_image: None, new_image: None } => {
+            Ok(ExportRecord::Item(Arc::new(item(wire)?)))
+        }
+        Line { item: None, metadata: Some(metadata), keys: Some(keys), old_image, new_image } => {
+            Ok(ExportRecord::Change(Change {
+                write_timestamp_us: write_timestamp_us(&item(metadata)?)?,
+                keys: item(keys)?,
+                old_image: image(old_image)?,
+                new_image: image(new_image)?,
+            }))
+        }
         _ => Err(unknown_record_shape().to_owned()),
     }
 }
@@ -93,9 +81,9 @@ pub(crate) fn unknown_record_shape() -> &'static str {
 /// Extracts WriteTimestampMicros, which must be an integer (EXPORT-INCR-017).
 pub(crate) fn write_timestamp_us(metadata: &Item) -> Result<i64, String> {
     match metadata.get("WriteTimestampMicros") {
-        Some(AttributeValue::N(number)) => number
-            .to_i64()
-            .ok_or_else(|| format!("WriteTimestampMicros is not an integer: {number}")),
+        Some(AttributeValue::N(number)) => {
+            number.to_i64().ok_or_else(|| format!("WriteTimestampMicros is not an integer: {number}"))
+        }
         _ => Err("Metadata has no numeric WriteTimestampMicros".to_owned()),
     }
 }

@@ -97,9 +97,6 @@ pub struct Difference<K, V> {
 
 /// Attaches a key to its mismatches.
 fn with_key<K: Clone, V>(key: &K, mismatches: Vec<Mismatch<V>>) -> Vec<Difference<K, V>> {
-    let difference = |mismatch| Difference {
-        key: key.clone(),
-        departure: mismatch,
-    };
+    let difference = |mismatch| Difference { key: key.clone(), departure: mismatch };
     mismatches.into_iter().map(difference).collect()
 }

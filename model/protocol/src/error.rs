@@ -195,10 +195,7 @@ impl ServiceError {
 
     /// Creates an error that has only its type.
     pub fn without_message(code: ErrorCode) -> Self {
-        Self {
-            message: None,
-            ..Self::new(code, "")
-        }
+        Self { message: None, ..Self::new(code, "") }
     }
 
     /// Puts a text before the message.
@@ -219,10 +216,7 @@ impl ServiceError {
     /// Names the clause by which the request is rejected. A report cites it if a service accepts that request.
     #[must_use]
     pub fn citing(self, clause: &'static str) -> Self {
-        Self {
-            clause: Some(clause),
-            ..self
-        }
+        Self { clause: Some(clause), ..self }
     }
 
     /// A ValidationException with this message.
@@ -232,9 +226,7 @@ impl ServiceError {
 
     /// A ValidationException that starts with "One or more parameter values were invalid: ".
     pub fn invalid_parameter(message: impl fmt::Display) -> Self {
-        Self::validation(format!(
-            "One or more parameter values were invalid: {message}"
-        ))
+        Self::validation(format!("One or more parameter values were invalid: {message}"))
     }
 
     /// Prefixes the message with "1 validation error detected: ", as single-item writes do for errors in the request
@@ -267,12 +259,7 @@ impl ServiceError {
 
 impl fmt::Display for ServiceError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "{}: {}",
-            self.code.name(),
-            self.message.as_deref().unwrap_or_default()
-        )
+        write!(f, "{}: {}", self.code.name(), self.message.as_deref().unwrap_or_default())
     }
 }
 

@@ -15,9 +15,7 @@ pub(crate) fn bucket_count(entry_count: usize, initial_count: usize) -> usize {
 
 /// The bucket of a text: its `String.hashCode`, with the high bits mixed into the low ones as `HashMap` does.
 pub(crate) fn bucket(text: &str, bucket_count: usize) -> usize {
-    let hash = text.encode_utf16().fold(0_u32, |hash, unit| {
-        hash.wrapping_mul(31).wrapping_add(unit.into())
-    });
+    let hash = text.encode_utf16().fold(0_u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()));
     (hash ^ (hash >> 16)) as usize % bucket_count
 }
 

@@ -14,9 +14,7 @@ use std::borrow::Borrow;
 use std::fmt;
 use std::sync::Arc;
 
-pub use attributes::{
-    INDEX_KEY_ATTRIBUTES_MAX, IndexKeySchema, KeyAttributes, empty_index_key, empty_key_value,
-};
+pub use attributes::{INDEX_KEY_ATTRIBUTES_MAX, IndexKeySchema, KeyAttributes, empty_index_key, empty_key_value};
 pub(crate) use attributes::{check_hash_size, check_range_size};
 pub(crate) use range::type_mismatch;
 pub use range::{KeyRange, RangeCondition};

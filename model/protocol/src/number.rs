@@ -43,14 +43,10 @@ pub enum NumberError {
     #[error("Attempting to store more than 38 significant digits in a Number")]
     TooManyDigits,
     /// 1E+126 or more, or -1E+126 or less.
-    #[error(
-        "Number overflow. Attempting to store a number with magnitude larger than supported range"
-    )]
+    #[error("Number overflow. Attempting to store a number with magnitude larger than supported range")]
     Overflow,
     /// Nearer to zero than 1E-130.
-    #[error(
-        "Number underflow. Attempting to store a number with magnitude smaller than supported range"
-    )]
+    #[error("Number underflow. Attempting to store a number with magnitude smaller than supported range")]
     Underflow,
 }
 
@@ -69,11 +65,7 @@ impl From<NumberError> for ServiceError {
 
 impl Number {
     /// Zero.
-    pub const ZERO: Number = Number {
-        coefficient: [0, 0],
-        exponent: 0,
-        negative: false,
-    };
+    pub const ZERO: Number = Number { coefficient: [0, 0], exponent: 0, negative: false };
 
     /// Reads a decimal number: optional sign, digits with an optional point, optional exponent.
     ///
@@ -94,11 +86,7 @@ impl Number {
         if other.is_zero() {
             return Ok(*self);
         }
-        let (high, low) = if self.exponent >= other.exponent {
-            (self, other)
-        } else {
-            (other, self)
-        };
+        let (high, low) = if self.exponent >= other.exponent { (self, other) } else { (other, self) };
         let shift = u32::from(high.exponent.abs_diff(low.exponent));
         // The operand with the lower exponent ends in a non-zero digit. So if scaling the other one overflows u128,
         // the sum has more than 38 significant digits.
@@ -108,28 +96,17 @@ impl Number {
             .ok_or(NumberError::Overflow)?;
         let low_coefficient = low.coefficient();
         let (coefficient, negative) = if high.negative == low.negative {
-            (
-                high_coefficient
-                    .checked_add(low_coefficient)
-                    .ok_or(NumberError::Overflow)?,
-                high.negative,
-            )
+            (high_coefficient.checked_add(low_coefficient).ok_or(NumberError::Overflow)?, high.negative)
         } else {
             (
                 high_coefficient.abs_diff(low_coefficient),
-                if high_coefficient >= low_coefficient {
-                    high.negative
-                } else {
-                    low.negative
-                },
+                if high_coefficient >= low_coefficient { high.negative } else { low.negative },
             )
         };
-        Self::normalised(negative, coefficient, i64::from(low.exponent)).map_err(
-            |error| match error {
-                NumberError::TooManyDigits => NumberError::Overflow,
-                other => other,
-            },
-        )
+        Self::normalised(negative, coefficient, i64::from(low.exponent)).map_err(|error| match error {
+            NumberError::TooManyDigits => NumberError::Overflow,
+            other => other,
+        })
     }
 
     /// The difference, exact.
@@ -142,10 +119,7 @@ impl Number {
 
     /// The number with the other sign; zero stays zero.
     pub fn negate(&self) -> Number {
-        Number {
-            negative: !self.negative && !self.is_zero(),
-            ..*self
-        }
+        Number { negative: !self.negative && !self.is_zero(), ..*self }
     }
 
     /// The bytes this number counts towards an item's size: one per pair of digits, plus one, plus another if it is
@@ -186,22 +160,16 @@ impl Number {
     fn digit_count(&self) -> u32 {
         let coefficient = self.coefficient();
         // The logarithm of 128 bits takes long divisions, and most numbers are small.
-        let power = u64::try_from(coefficient)
-            .map_or_else(|_| coefficient.checked_ilog10(), u64::checked_ilog10);
+        let power = u64::try_from(coefficient).map_or_else(|_| coefficient.checked_ilog10(), u64::checked_ilog10);
         power.map_or(0, |power| power + 1)
     }
 
     /// The power of ten of the first digit.
     fn magnitude(&self) -> i16 {
-        self.exponent
-            .saturating_add(i16::try_from(self.digit_count()).unwrap_or_default() - 1)
+        self.exponent.saturating_add(i16::try_from(self.digit_count()).unwrap_or_default() - 1)
     }
 
-    fn normalised(
-        negative: bool,
-        mut coefficient: u128,
-        mut exponent: i64,
-    ) -> Result<Number, NumberError> {
+    fn normalised(negative: bool, mut coefficient: u128, mut exponent: i64) -> Result<Number, NumberError> {
         if coefficient == 0 {
             return Ok(Self::ZERO);
         }
@@ -223,11 +191,7 @@ impl Number {
         let exponent = i16::try_from(exponent).map_err(|_| NumberError::Overflow)?;
         // The casts deliberately truncate, to split the u128.
         let halves = [(coefficient >> 64) as u64, coefficient as u64];
-        Ok(Number {
-            coefficient: halves,
-            exponent,
-            negative,
-        })
+        Ok(Number { coefficient: halves, exponent, negative })
     }
 
     /// Converts a sign and an absolute value. A `u64` has at most 20 digits, so it is always in range.
@@ -282,16 +246,14 @@ impl Number {
     }
 
     fn cmp_magnitude(&self, other: &Self) -> Ordering {
-        self.magnitude().cmp(&other.magnitude()).then_with(|| {
-            self.left_aligned_coefficient()
-                .cmp(&other.left_aligned_coefficient())
-        })
+        self.magnitude()
+            .cmp(&other.magnitude())
+            .then_with(|| self.left_aligned_coefficient().cmp(&other.left_aligned_coefficient()))
     }
 
     /// The coefficient, padded on the right with zeros to 38 digits.
     fn left_aligned_coefficient(&self) -> u128 {
-        self.coefficient()
-            .saturating_mul(10u128.pow(SIGNIFICANT_DIGITS_MAX.saturating_sub(self.digit_count())))
+        self.coefficient().saturating_mul(10u128.pow(SIGNIFICANT_DIGITS_MAX.saturating_sub(self.digit_count())))
     }
 }
 
@@ -311,11 +273,7 @@ impl fmt::Display for Number {
             f.write_str(digits)?;
             return f.write_str(zeros(shift));
         }
-        match digits
-            .len()
-            .checked_sub(shift)
-            .filter(|&integer_digits| integer_digits > 0)
-        {
+        match digits.len().checked_sub(shift).filter(|&integer_digits| integer_digits > 0) {
             Some(integer_digits) => {
                 let (integer, fraction) = digits.split_at(integer_digits);
                 f.write_str(integer)?;
@@ -362,10 +320,7 @@ impl Number {
             }
         }
         let start = buffer.len().saturating_sub(self.digit_count() as usize);
-        buffer
-            .get(start..)
-            .and_then(|digits| std::str::from_utf8(digits).ok())
-            .unwrap_or_default()
+        buffer.get(start..).and_then(|digits| std::str::from_utf8(digits).ok()).unwrap_or_default()
     }
 }
 

@@ -7,8 +7,8 @@
 //! An invalid body gives one of two errors:
 //!
 //! - a SerializationException for malformed JSON or the first value of a wrong type (`shape::mismatch`);
-//! - otherwise one ValidationException. The item operations report a few violations at a time (`shape::staged`), unless a
-//!   required member is missing. Then they list all of them, as the other operations always do (`shape::listed`).
+//! - otherwise one ValidationException. The item operations report a few violations at a time (`shape::staged`), unless
+//!   a required member is missing. Then they list all of them, as the other operations always do (`shape::listed`).
 
 mod access;
 mod check;
@@ -38,10 +38,7 @@ pub fn api() -> Result<&'static Api, ServiceError> {
         LazyLock::new(|| Api::parse(include_str!("../../../corpus/api/shapes.json")));
     match &*API {
         Ok(api) => Ok(api),
-        Err(text) => Err(ServiceError::new(
-            ErrorCode::InternalServerError,
-            text.clone(),
-        )),
+        Err(text) => Err(ServiceError::new(ErrorCode::InternalServerError, text.clone())),
     }
 }
 
@@ -65,11 +62,7 @@ pub fn parse<T: DeserializeOwned>(shape: &'static Shape, body: &[u8]) -> Result<
 }
 
 /// `body` is parsed again to quote the values, which the first pass does not keep.
-fn validation_error(
-    shape: &'static Shape,
-    violations: Vec<violation::Violation>,
-    body: &[u8],
-) -> ServiceError {
+fn validation_error(shape: &'static Shape, violations: Vec<violation::Violation>, body: &[u8]) -> ServiceError {
     let request = serde_json::from_slice(body).unwrap_or_default();
     let is_complete = !violations.iter().any(violation::Violation::is_missing);
     let error = if staged::applies_to(shape) && is_complete {

@@ -18,8 +18,8 @@ pub type Attributes = LiteMap<String, AttributeValue>;
 /// An item of a table or of an index.
 pub type Item = Attributes;
 
-/// One value of one of DynamoDB's ten types (ITEM-001). A clone shares the content, so the versions of an item share each value
-/// that an update does not change.
+/// One value of one of DynamoDB's ten types (ITEM-001). A clone shares the content, so the versions of an item share
+/// each value that an update does not change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum AttributeValue {
     /// A string, UTF-8.
@@ -84,12 +84,7 @@ impl AttributeValue {
             Self::Ns(set) => set.iter().map(Number::size_bytes).sum(),
             Self::Bs(set) => set.iter().map(Vec::len).sum(),
             Self::M(map) => 3 + item_size_bytes(map) + map.len(),
-            Self::L(list) => {
-                3 + list
-                    .iter()
-                    .map(|value| 1 + value.size_bytes())
-                    .sum::<usize>()
-            }
+            Self::L(list) => 3 + list.iter().map(|value| 1 + value.size_bytes()).sum::<usize>(),
             Self::Bool(_) | Self::Null => 1,
         }
     }
@@ -97,20 +92,14 @@ impl AttributeValue {
 
 /// The bytes of an item as DynamoDB counts them: names and values (ITEM-006).
 pub fn item_size_bytes(item: &Attributes) -> usize {
-    item.iter()
-        .map(|(name, value)| name.len() + value.size_bytes())
-        .sum()
+    item.iter().map(|(name, value)| name.len() + value.size_bytes()).sum()
 }
 
-/// The names of the attributes in which two items differ: first those that `expected` has, then those that only `found` has.
-pub fn differing_names<'a>(
-    expected: &'a Item,
-    found: &'a Item,
-) -> impl Iterator<Item = &'a String> {
+/// The names of the attributes in which two items differ: first those that `expected` has, then those that only `found`
+/// has.
+pub fn differing_names<'a>(expected: &'a Item, found: &'a Item) -> impl Iterator<Item = &'a String> {
     let extra = found.keys().filter(|name| !expected.contains_key(*name));
-    let changed = expected
-        .keys()
-        .filter(|name| expected.get(*name) != found.get(*name));
+    let changed = expected.keys().filter(|name| expected.get(*name) != found.get(*name));
     changed.chain(extra)
 }
 

@@ -22,9 +22,7 @@ pub use answer_value::write_item;
 pub use error_body::error_body;
 pub(crate) use from_wire::{check_name, check_name_length};
 pub use from_wire::{item_from_wire, update_values_from_wire, values_from_wire};
-pub use operation::{
-    NoMembers, Operation, OperationInput, Request, Response, is_known_operation_name,
-};
+pub use operation::{NoMembers, Operation, OperationInput, Request, Response, is_known_operation_name};
 pub use timestamp::Timestamp;
 pub use types::OPERATION_NAMES;
 pub use value::{WireItem, WireValue};
@@ -32,18 +30,17 @@ pub use value::{WireItem, WireValue};
 /// On-demand backups: CreateBackup, DescribeBackup, ListBackups, DeleteBackup.
 pub mod backup {
     pub use super::types::{
-        BackupDescription, BackupDetails, BackupSummary, CreateBackupInput, CreateBackupOutput,
-        DeleteBackupInput, DeleteBackupOutput, DescribeBackupInput, DescribeBackupOutput,
-        GlobalSecondaryIndexInfo, ListBackupsInput, ListBackupsOutput, LocalSecondaryIndexInfo,
-        SourceTableDetails, SourceTableFeatureDetails, VectorIndexInfo,
+        BackupDescription, BackupDetails, BackupSummary, CreateBackupInput, CreateBackupOutput, DeleteBackupInput,
+        DeleteBackupOutput, DescribeBackupInput, DescribeBackupOutput, GlobalSecondaryIndexInfo, ListBackupsInput,
+        ListBackupsOutput, LocalSecondaryIndexInfo, SourceTableDetails, SourceTableFeatureDetails, VectorIndexInfo,
     };
 }
 
 /// Batches: BatchWriteItem, BatchGetItem.
 pub mod batch {
     pub use super::types::{
-        BatchGetItemInput, BatchGetItemOutput, BatchWriteItemInput, BatchWriteItemOutput,
-        DeleteRequest, KeysAndAttributes, PutRequest, WriteRequest,
+        BatchGetItemInput, BatchGetItemOutput, BatchWriteItemInput, BatchWriteItemOutput, DeleteRequest,
+        KeysAndAttributes, PutRequest, WriteRequest,
     };
 }
 
@@ -55,9 +52,8 @@ pub mod capacity {
 /// Point-in-time recovery settings: DescribeContinuousBackups, UpdateContinuousBackups.
 pub mod continuous_backups {
     pub use super::types::{
-        ContinuousBackupsDescription, DescribeContinuousBackupsInput,
-        DescribeContinuousBackupsOutput, PointInTimeRecoveryDescription,
-        PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
+        ContinuousBackupsDescription, DescribeContinuousBackupsInput, DescribeContinuousBackupsOutput,
+        PointInTimeRecoveryDescription, PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
         UpdateContinuousBackupsOutput,
     };
 }
@@ -70,18 +66,18 @@ pub mod endpoint {
 /// Exports to S3: ExportTableToPointInTime, DescribeExport, ListExports.
 pub mod export {
     pub use super::types::{
-        DescribeExportInput, DescribeExportOutput, ExportDescription, ExportSummary,
-        ExportTableToPointInTimeInput, ExportTableToPointInTimeOutput, FilterSpecification,
-        IncrementalExportSpecification, ListExportsInput, ListExportsOutput,
+        DescribeExportInput, DescribeExportOutput, ExportDescription, ExportSummary, ExportTableToPointInTimeInput,
+        ExportTableToPointInTimeOutput, FilterSpecification, IncrementalExportSpecification, ListExportsInput,
+        ListExportsOutput,
     };
 }
 
 /// Imports from S3: ImportTable, DescribeImport, ListImports.
 pub mod import {
     pub use super::types::{
-        CsvOptions, DescribeImportInput, DescribeImportOutput, ImportSummary,
-        ImportTableDescription, ImportTableInput, ImportTableOutput, InputFormatOptions,
-        ListImportsInput, ListImportsOutput, S3BucketSource, TableCreationParameters,
+        CsvOptions, DescribeImportInput, DescribeImportOutput, ImportSummary, ImportTableDescription, ImportTableInput,
+        ImportTableOutput, InputFormatOptions, ListImportsInput, ListImportsOutput, S3BucketSource,
+        TableCreationParameters,
     };
 }
 
@@ -97,9 +93,8 @@ pub mod index {
 /// Contributor insights: UpdateContributorInsights, DescribeContributorInsights, ListContributorInsights.
 pub mod insights {
     pub use super::types::{
-        ContributorInsightsSummary, DescribeContributorInsightsInput,
-        DescribeContributorInsightsOutput, FailureException, ListContributorInsightsInput,
-        ListContributorInsightsOutput, UpdateContributorInsightsInput,
+        ContributorInsightsSummary, DescribeContributorInsightsInput, DescribeContributorInsightsOutput,
+        FailureException, ListContributorInsightsInput, ListContributorInsightsOutput, UpdateContributorInsightsInput,
         UpdateContributorInsightsOutput,
     };
 }
@@ -107,8 +102,8 @@ pub mod insights {
 /// Single items: PutItem, GetItem, UpdateItem, DeleteItem.
 pub mod item {
     pub use super::types::{
-        DeleteItemInput, DeleteItemOutput, GetItemInput, GetItemOutput, PutItemInput,
-        PutItemOutput, UpdateItemInput, UpdateItemOutput,
+        DeleteItemInput, DeleteItemOutput, GetItemInput, GetItemOutput, PutItemInput, PutItemOutput, UpdateItemInput,
+        UpdateItemOutput,
     };
 }
 
@@ -117,9 +112,9 @@ pub mod kinesis {
     pub use super::types::{
         DescribeKinesisStreamingDestinationInput, DescribeKinesisStreamingDestinationOutput,
         DisableKinesisStreamingDestinationInput, EnableKinesisStreamingConfiguration,
-        EnableKinesisStreamingDestinationInput, KinesisDataStreamDestination,
-        KinesisStreamingDestinationOutput, UpdateKinesisStreamingConfiguration,
-        UpdateKinesisStreamingDestinationInput, UpdateKinesisStreamingDestinationOutput,
+        EnableKinesisStreamingDestinationInput, KinesisDataStreamDestination, KinesisStreamingDestinationOutput,
+        UpdateKinesisStreamingConfiguration, UpdateKinesisStreamingDestinationInput,
+        UpdateKinesisStreamingDestinationOutput,
     };
 }
 
@@ -136,8 +131,8 @@ pub mod limits {
 /// Resource policies: PutResourcePolicy, GetResourcePolicy, DeleteResourcePolicy.
 pub mod policy {
     pub use super::types::{
-        DeleteResourcePolicyInput, DeleteResourcePolicyOutput, GetResourcePolicyInput,
-        GetResourcePolicyOutput, PutResourcePolicyInput, PutResourcePolicyOutput,
+        DeleteResourcePolicyInput, DeleteResourcePolicyOutput, GetResourcePolicyInput, GetResourcePolicyOutput,
+        PutResourcePolicyInput, PutResourcePolicyOutput,
     };
 }
 
@@ -151,70 +146,66 @@ pub mod replica {
     pub use super::types::{
         CreateGlobalTableWitnessGroupMemberAction, CreateReplicationGroupMemberAction,
         DeleteGlobalTableWitnessGroupMemberAction, DeleteReplicationGroupMemberAction,
-        DisassociateReplicationGroupMemberAction, GlobalTableWitnessDescription,
-        GlobalTableWitnessGroupUpdate, ReplicaDescription, ReplicaGlobalSecondaryIndex,
-        ReplicaGlobalSecondaryIndexDescription, ReplicationGroupUpdate,
-        UpdateReplicationGroupMemberAction,
+        DisassociateReplicationGroupMemberAction, GlobalTableWitnessDescription, GlobalTableWitnessGroupUpdate,
+        ReplicaDescription, ReplicaGlobalSecondaryIndex, ReplicaGlobalSecondaryIndexDescription,
+        ReplicationGroupUpdate, UpdateReplicationGroupMemberAction,
     };
 }
 
 /// Restores: RestoreTableFromBackup, RestoreTableToPointInTime.
 pub mod restore {
     pub use super::types::{
-        RestoreSummary, RestoreTableFromBackupInput, RestoreTableFromBackupOutput,
-        RestoreTableToPointInTimeInput, RestoreTableToPointInTimeOutput,
+        RestoreSummary, RestoreTableFromBackupInput, RestoreTableFromBackupOutput, RestoreTableToPointInTimeInput,
+        RestoreTableToPointInTimeOutput,
     };
 }
 
 /// Tables: CreateTable, DescribeTable, UpdateTable, DeleteTable, ListTables.
 pub mod table {
     pub use super::types::{
-        ArchivalSummary, AttributeDefinition, BillingModeSummary, CreateTableInput,
-        CreateTableOutput, DeleteTableInput, DeleteTableOutput, DescribeTableInput,
-        DescribeTableOutput, KeySchemaElement, ListTablesInput, ListTablesOutput, SSEDescription,
-        SSESpecification, StreamSpecification, TableClassSummary, TableDescription,
-        TableThroughputModeSummary, UpdateTableInput, UpdateTableOutput,
+        ArchivalSummary, AttributeDefinition, BillingModeSummary, CreateTableInput, CreateTableOutput,
+        DeleteTableInput, DeleteTableOutput, DescribeTableInput, DescribeTableOutput, KeySchemaElement,
+        ListTablesInput, ListTablesOutput, SSEDescription, SSESpecification, StreamSpecification, TableClassSummary,
+        TableDescription, TableThroughputModeSummary, UpdateTableInput, UpdateTableOutput,
     };
 }
 
 /// Tags: TagResource, UntagResource, ListTagsOfResource.
 pub mod tag {
     pub use super::types::{
-        ListTagsOfResourceInput, ListTagsOfResourceOutput, Tag, TagResourceInput,
-        UntagResourceInput,
+        ListTagsOfResourceInput, ListTagsOfResourceOutput, Tag, TagResourceInput, UntagResourceInput,
     };
 }
 
 /// Throughput of tables and indexes: provisioned, on-demand and warm.
 pub mod throughput {
     pub use super::types::{
-        GlobalSecondaryIndexWarmThroughputDescription, OnDemandThroughput,
-        OnDemandThroughputOverride, ProvisionedThroughput, ProvisionedThroughputDescription,
-        ProvisionedThroughputOverride, TableWarmThroughputDescription, WarmThroughput,
+        GlobalSecondaryIndexWarmThroughputDescription, OnDemandThroughput, OnDemandThroughputOverride,
+        ProvisionedThroughput, ProvisionedThroughputDescription, ProvisionedThroughputOverride,
+        TableWarmThroughputDescription, WarmThroughput,
     };
 }
 
 /// Transactions: TransactWriteItems, TransactGetItems.
 pub mod transaction {
     pub use super::types::{
-        ConditionCheck, Delete, Get, ItemResponse, Put, TransactGetItem, TransactGetItemsInput,
-        TransactGetItemsOutput, TransactWriteItem, TransactWriteItemsInput,
-        TransactWriteItemsOutput, Update,
+        ConditionCheck, Delete, Get, ItemResponse, Put, TransactGetItem, TransactGetItemsInput, TransactGetItemsOutput,
+        TransactWriteItem, TransactWriteItemsInput, TransactWriteItemsOutput, Update,
     };
 }
 
 /// Time to live: UpdateTimeToLive, DescribeTimeToLive.
 pub mod ttl {
     pub use super::types::{
-        DescribeTimeToLiveInput, DescribeTimeToLiveOutput, TimeToLiveDescription,
-        TimeToLiveSpecification, UpdateTimeToLiveInput, UpdateTimeToLiveOutput,
+        DescribeTimeToLiveInput, DescribeTimeToLiveOutput, TimeToLiveDescription, TimeToLiveSpecification,
+        UpdateTimeToLiveInput, UpdateTimeToLiveOutput,
     };
 }
 
 /// Vector indexes of tables, and what UpdateTable does to them.
 pub mod vector_index {
     pub use super::types::{
-        CreateVectorIndexAction, DeleteVectorIndexAction, SearchSchemaElement,
-        VectorAttributeDefinition, VectorIndex, VectorIndexDescription, VectorIndexUpdate,
+        CreateVectorIndexAction, DeleteVectorIndexAction, SearchSchemaElement, VectorAttributeDefinition, VectorIndex,
+        VectorIndexDescription, VectorIndexUpdate,
     };
 }

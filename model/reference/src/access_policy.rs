@@ -1,9 +1,9 @@
 //! The policy of a table, a vault or a bucket (rules 46 and 65 of `corpus/aws-backup.md`).
 //!
-//! The only condition that is evaluated is `aws:SecureTransport`: every call counts as sent over TLS, as an SDK sends it to AWS.
-//! Other conditions are not, and a call has an account but no user. A `Deny` that depends on either is refused when it is
-//! set ([`AccessPolicy::check_denials`]), so every stored one is enforced. An `Allow` that does is taken to apply, so that no
-//! correct program is blocked.
+//! The only condition that is evaluated is `aws:SecureTransport`: every call counts as sent over TLS, as an SDK sends
+//! it to AWS. Other conditions are not, and a call has an account but no user. A `Deny` that depends on either is
+//! refused when it is set ([`AccessPolicy::check_denials`]), so every stored one is enforced. An `Allow` that does is
+//! taken to apply, so that no correct program is blocked.
 
 use serde_json::Value;
 use wildmatch::WildMatch;
@@ -12,17 +12,8 @@ use crate::arn::partition;
 use crate::caller::Caller;
 
 /// The members of a statement, in the order in which DynamoDB returns them.
-pub const STATEMENT_MEMBERS: [&str; 9] = [
-    "Sid",
-    "Effect",
-    "Principal",
-    "NotPrincipal",
-    "Action",
-    "NotAction",
-    "Resource",
-    "NotResource",
-    "Condition",
-];
+pub const STATEMENT_MEMBERS: [&str; 9] =
+    ["Sid", "Effect", "Principal", "NotPrincipal", "Action", "NotAction", "Resource", "NotResource", "Condition"];
 
 #[derive(Clone, Debug)]
 pub struct AccessPolicy {
@@ -55,10 +46,7 @@ fn element<'a>(statement: &'a Value, name: &str) -> (Vec<&'a str>, bool) {
     let negated = statement.get(format!("Not{name}"));
     let value = negated.or(statement.get(name));
     let values = listed(value.map(|it| it.get("AWS").unwrap_or(it)));
-    (
-        values.iter().filter_map(Value::as_str).collect(),
-        negated.is_some(),
-    )
+    (values.iter().filter_map(Value::as_str).collect(), negated.is_some())
 }
 
 /// Whether a text fits a pattern in which `*` stands for anything, and `?` for one character.
@@ -77,15 +65,11 @@ fn is_conditional(statement: &Value) -> bool {
     condition.is_some_and(|it| !it.is_empty()) || resources.iter().any(|it| it.contains("${"))
 }
 
-/// Whether its condition holds only for a call without TLS. All parts of a condition have to hold, so the others do not matter.
+/// Whether its condition holds only for a call without TLS. All parts of a condition have to hold, so the others do not
+/// matter.
 fn is_for_plain_http(statement: &Value) -> bool {
     let tests = ["Bool", "BoolIfExists"].map(|it| statement.get("Condition")?.get(it)?.as_object());
-    let is_false = |it: &Value| {
-        *it == false
-            || it
-                .as_str()
-                .is_some_and(|it| it.eq_ignore_ascii_case("false"))
-    };
+    let is_false = |it: &Value| *it == false || it.as_str().is_some_and(|it| it.eq_ignore_ascii_case("false"));
     tests.into_iter().flatten().flatten().any(|(key, values)| {
         key.eq_ignore_ascii_case("aws:SecureTransport") && listed(Some(values)).iter().all(is_false)
     })
@@ -107,10 +91,7 @@ fn is_account(principal: &str) -> bool {
 /// What keeps a statement from being evaluated for every request.
 fn obstacle(statement: &Value) -> Option<String> {
     let members = statement.as_object()?;
-    if let Some(name) = members
-        .keys()
-        .find(|it| !STATEMENT_MEMBERS.contains(&it.as_str()))
-    {
+    if let Some(name) = members.keys().find(|it| !STATEMENT_MEMBERS.contains(&it.as_str())) {
         return Some(format!("has the unknown member {name:?}"));
     }
     let is_empty = |it: &Value| it.as_object().is_some_and(|it| it.is_empty());
@@ -124,11 +105,7 @@ fn obstacle(statement: &Value) -> Option<String> {
         return Some("has a NotPrincipal, which spares single users".to_owned());
     }
     let kinds = members.get("Principal").and_then(Value::as_object);
-    if let Some(kind) = kinds
-        .into_iter()
-        .flat_map(|it| it.keys())
-        .find(|it| *it != "AWS")
-    {
+    if let Some(kind) = kinds.into_iter().flat_map(|it| it.keys()).find(|it| *it != "AWS") {
         return Some(format!("names a principal of the kind {kind:?}"));
     }
     let (actions, spares_actions) = element(statement, "Action");
@@ -149,11 +126,7 @@ fn fits_action(pattern: &str, action: &str) -> bool {
 
 /// The message with which AWS rejects a call that a policy denies (rule 65).
 pub(crate) fn denial_message(caller: &Caller, action: &str, resource: &str) -> String {
-    let user = format!(
-        "arn:{}:iam::{}:root",
-        partition(&caller.region),
-        caller.account
-    );
+    let user = format!("arn:{}:iam::{}:root", partition(&caller.region), caller.account);
     format!(
         "User: {user} is not authorized to perform: {action} on resource: {resource} with an explicit deny in a resource-based policy"
     )
@@ -164,9 +137,7 @@ impl Access<'_> {
     fn falls_under(&self, statement: &Value, in_doubt: bool) -> bool {
         let (principals, spares_principals) = element(statement, "Principal");
         let is_caller = |it: &str| match it.split(':').nth(4).unwrap_or(it) == self.account {
-            true if is_user_or_role(it) => self
-                .role
-                .map_or(in_doubt != spares_principals, |role| role == it),
+            true if is_user_or_role(it) => self.role.map_or(in_doubt != spares_principals, |role| role == it),
             is_of_account => is_of_account || it == "*",
         };
         let (actions, spares_actions) = element(statement, "Action");
@@ -186,17 +157,13 @@ impl AccessPolicy {
         let document: Value = serde_json::from_str(text).ok()?;
         let statements = listed(document.get("Statement"));
         let is_valid = |it| has_effect(it, "Allow") || has_effect(it, "Deny");
-        (!statements.is_empty() && statements.iter().all(is_valid)).then(|| Self {
-            text: text.to_owned(),
-            statements: statements.to_vec(),
-        })
+        (!statements.is_empty() && statements.iter().all(is_valid))
+            .then(|| Self { text: text.to_owned(), statements: statements.to_vec() })
     }
 
     /// The statements that may deny a call, each with its number, counted from 1.
     fn denials(&self) -> impl Iterator<Item = (usize, &Value)> {
-        (1..)
-            .zip(&self.statements)
-            .filter(|(_, it)| has_effect(it, "Deny") && !is_for_plain_http(it))
+        (1..).zip(&self.statements).filter(|(_, it)| has_effect(it, "Deny") && !is_for_plain_http(it))
     }
 
     pub(crate) fn has_denials(&self) -> bool {
@@ -208,10 +175,7 @@ impl AccessPolicy {
     /// # Errors
     /// The message with which to refuse the policy.
     pub fn check_denials(&self) -> Result<(), String> {
-        match self
-            .denials()
-            .find_map(|(number, it)| Some((number, obstacle(it)?)))
-        {
+        match self.denials().find_map(|(number, it)| Some((number, obstacle(it)?))) {
             Some((number, obstacle)) => Err(format!(
                 "Lookback cannot enforce the Deny of statement {number}, because it {obstacle}. Leave the statement out in \
                  tests, or deny \"*\" or a whole account without a condition"
@@ -223,9 +187,7 @@ impl AccessPolicy {
     /// The first `Action` of a `Deny` that fits none of these, with the number of its statement.
     pub(crate) fn denied_action_outside(&self, known: &[String]) -> Option<(usize, &str)> {
         self.denials().find_map(|(number, statement)| {
-            let mut actions = listed(statement.get("Action"))
-                .iter()
-                .filter_map(Value::as_str);
+            let mut actions = listed(statement.get("Action")).iter().filter_map(Value::as_str);
             let unknown = actions.find(|it| !known.iter().any(|action| fits_action(it, action)))?;
             Some((number, unknown))
         })
@@ -238,18 +200,12 @@ impl AccessPolicy {
 
     /// Whether a statement may allow the access. A denial overrides that.
     pub fn allows(&self, access: &Access<'_>) -> bool {
-        self.statements
-            .iter()
-            .any(|it| has_effect(it, "Allow") && access.falls_under(it, true))
+        self.statements.iter().any(|it| has_effect(it, "Allow") && access.falls_under(it, true))
     }
 
     /// Why AWS may treat the policy differently.
     pub fn unenforced(&self) -> Option<&'static str> {
-        if self
-            .statements
-            .iter()
-            .any(|it| has_effect(it, "Allow") && is_conditional(it))
-        {
+        if self.statements.iter().any(|it| has_effect(it, "Allow") && is_conditional(it)) {
             return Some("an Allow applies whatever its conditions are");
         }
         let lacks_resource = |it| element(it, "Resource").0.is_empty();

@@ -25,12 +25,7 @@ impl<'a> Arn<'a> {
         if fields.next()? != "arn" {
             return None;
         }
-        let (partition, service, region, account) = (
-            fields.next()?,
-            fields.next()?,
-            fields.next()?,
-            fields.next()?,
-        );
+        let (partition, service, region, account) = (fields.next()?, fields.next()?, fields.next()?, fields.next()?);
         let mut path = fields.next()?.splitn(4, '/');
         if path.next()? != "table" {
             return None;
@@ -41,14 +36,7 @@ impl<'a> Arn<'a> {
             (None, None) => None,
             _ => return None,
         };
-        Some(Self {
-            partition,
-            service,
-            region,
-            account,
-            table,
-            child,
-        })
+        Some(Self { partition, service, region, account, table, child })
     }
 }
 
@@ -80,9 +68,7 @@ pub(crate) fn partition(region: &str) -> &'static str {
 
 /// Whether this looks like the name of a region: `us-east-1`, `ap-southeast-2`, `us-gov-west-1`.
 fn is_region(text: &str) -> bool {
-    const AREAS: [&str; 11] = [
-        "us", "eu", "ap", "sa", "ca", "me", "af", "il", "mx", "cn", "us-gov",
-    ];
+    const AREAS: [&str; 11] = ["us", "eu", "ap", "sa", "ca", "me", "af", "il", "mx", "cn", "us-gov"];
     let Some((prefix, number)) = text.rsplit_once('-') else {
         return false;
     };
@@ -91,31 +77,14 @@ fn is_region(text: &str) -> bool {
     };
     AREAS.contains(&area)
         && number.len() == 1
-        && number
-            .bytes()
-            .all(|byte| byte.is_ascii_digit() && byte != b'0')
-        && [
-            "north",
-            "south",
-            "east",
-            "west",
-            "central",
-            "northeast",
-            "northwest",
-            "southeast",
-            "southwest",
-        ]
-        .contains(&direction)
+        && number.bytes().all(|byte| byte.is_ascii_digit() && byte != b'0')
+        && ["north", "south", "east", "west", "central", "northeast", "northwest", "southeast", "southwest"]
+            .contains(&direction)
 }
 
 /// The ARN of a table (TABLE-018).
 pub(crate) fn table_arn(caller: &Caller, table: &str) -> String {
-    format!(
-        "arn:{}:dynamodb:{}:{}:table/{table}",
-        partition(&caller.region),
-        caller.region,
-        caller.account
-    )
+    format!("arn:{}:dynamodb:{}:{}:table/{table}", partition(&caller.region), caller.region, caller.account)
 }
 
 pub(crate) const INVALID_RESOURCE_TYPE: &str = "Invalid resource type";
@@ -126,9 +95,7 @@ pub(crate) fn table_arn_violation(text: &str) -> &'static str {
     let has_all_fields = fields.len() == 6 && fields.iter().all(|field| !field.is_empty());
     let resource = fields.last().and_then(|resource| resource.split_once('/'));
     match resource {
-        Some((kind, name)) if has_all_fields && kind != "table" && is_resource_name(name) => {
-            INVALID_RESOURCE_TYPE
-        }
+        Some((kind, name)) if has_all_fields && kind != "table" && is_resource_name(name) => INVALID_RESOURCE_TYPE,
         _ => {
             "Valid ARN format is 'arn:<awsPartition>:<vendor>:<region>:<subscriber>:resourceType/resourceName', \
              where Resource name must have length less than or equal to 255, Resource name must have length greater \
@@ -140,9 +107,7 @@ pub(crate) fn table_arn_violation(text: &str) -> &'static str {
 /// Whether a text is a legal table, index or backup name: `[a-zA-Z0-9_.-]+`, 3 to 255 characters (VALIDATION-003).
 pub(crate) fn is_resource_name(text: &str) -> bool {
     (3..=NAME_CHARS_MAX).contains(&text.len())
-        && text
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-'))
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'.' | b'-'))
 }
 
 /// Whether a text is the id of a backup, export or import: 14 digits, a dash, 8 lower-case hex digits (VALIDATION-006).
@@ -153,9 +118,7 @@ pub(crate) fn is_resource_id(text: &str) -> bool {
     digits.len() == 14
         && digits.bytes().all(|byte| byte.is_ascii_digit())
         && suffix.len() == 8
-        && suffix
-            .bytes()
-            .all(|byte| byte.is_ascii_digit() || (b'a'..=b'f').contains(&byte))
+        && suffix.bytes().all(|byte| byte.is_ascii_digit() || (b'a'..=b'f').contains(&byte))
 }
 
 #[cfg(test)]
@@ -164,46 +127,24 @@ mod tests {
 
     #[test]
     fn parses_a_backup_arn() {
-        let arn = Arn::parse(
-            "arn:aws:dynamodb:us-east-1:111122223333:table/Music/backup/01489173575360-b308cd7d",
-        )
-        .unwrap();
-        assert_eq!(
-            (arn.region, arn.account, arn.table),
-            ("us-east-1", "111122223333", "Music")
-        );
+        let arn =
+            Arn::parse("arn:aws:dynamodb:us-east-1:111122223333:table/Music/backup/01489173575360-b308cd7d").unwrap();
+        assert_eq!((arn.region, arn.account, arn.table), ("us-east-1", "111122223333", "Music"));
         assert_eq!(arn.child, Some(("backup", "01489173575360-b308cd7d")));
     }
 
     #[test]
     fn only_table_resources_parse() {
-        for text in [
-            "",
-            "Music",
-            "arn:aws:dynamodb:us-east-1:1:index/x",
-            "arn:aws:dynamodb:us-east-1:1:table/x/backup",
-        ] {
+        for text in ["", "Music", "arn:aws:dynamodb:us-east-1:1:index/x", "arn:aws:dynamodb:us-east-1:1:table/x/backup"]
+        {
             assert_eq!(Arn::parse(text), None, "{text}");
         }
     }
 
     #[test]
     fn recognises_region_names() {
-        assert!(
-            [
-                "us-east-1",
-                "ap-southeast-2",
-                "us-gov-west-1",
-                "eu-central-1"
-            ]
-            .iter()
-            .all(|r| is_region(r))
-        );
-        assert!(
-            ["", "us-east", "xx-east-1", "us-nowhere-1", "us-east-0"]
-                .iter()
-                .all(|r| !is_region(r))
-        );
+        assert!(["us-east-1", "ap-southeast-2", "us-gov-west-1", "eu-central-1"].iter().all(|r| is_region(r)));
+        assert!(["", "us-east", "xx-east-1", "us-nowhere-1", "us-east-0"].iter().all(|r| !is_region(r)));
     }
 
     #[test]
@@ -215,18 +156,9 @@ mod tests {
         let local = "arn:aws:dynamodb:local:1:table/Music";
         assert!(is_valid_for(local, "local"));
         assert!(!is_valid_for(local, "us-east-1"));
-        assert!(is_valid_for(
-            "arn:aws:dynamodb:us-east-1:1:table/Music",
-            "local"
-        ));
-        assert!(!is_valid_for(
-            "arn:aws-cn:dynamodb:us-east-1:1:table/Music",
-            "us-east-1"
-        ));
-        assert!(!is_valid_for(
-            "arn:aws:s3:us-east-1:1:table/Music",
-            "us-east-1"
-        ));
+        assert!(is_valid_for("arn:aws:dynamodb:us-east-1:1:table/Music", "local"));
+        assert!(!is_valid_for("arn:aws-cn:dynamodb:us-east-1:1:table/Music", "us-east-1"));
+        assert!(!is_valid_for("arn:aws:s3:us-east-1:1:table/Music", "us-east-1"));
     }
 
     #[test]

@@ -1,4 +1,5 @@
-//! AWS Backup for tables: vaults, recovery points, the jobs that create, copy and restore them, and the plans that start jobs.
+//! AWS Backup for tables: vaults, recovery points, the jobs that create, copy and restore them, and the plans that
+//! start jobs.
 //!
 //! A recovery point pins a snapshot of its table's items, as a backup of DynamoDB does, and a copy pins the same one. A
 //! job gets its times when it is accepted, and its status follows from them. What it does at those times is an `event`,
@@ -111,10 +112,7 @@ const OPERATIONS: [(&str, Handler); 48] = [
     ("ListBackupPlanVersions", plan_versions::list),
     ("DescribeProtectedResource", protected::describe),
     ("ListProtectedResources", protected::list),
-    (
-        "ListProtectedResourcesByBackupVault",
-        protected::list_by_vault,
-    ),
+    ("ListProtectedResourcesByBackupVault", protected::list_by_vault),
     ("DescribeGlobalSettings", global_settings::describe),
     ("UpdateGlobalSettings", global_settings::update),
 ];
@@ -186,11 +184,7 @@ impl AwsBackup {
                 contents.extend(&run.content);
             }
             for point in holdings.points.values() {
-                ensure!(
-                    holdings.vaults.contains(&point.vault),
-                    "{} has outlived its vault",
-                    point.arn
-                );
+                ensure!(holdings.vaults.contains(&point.vault), "{} has outlived its vault", point.arn);
                 contents.extend(&point.content);
             }
             for content in contents {
@@ -204,13 +198,7 @@ impl AwsBackup {
 
 impl Service {
     /// Responds to a request for AWS Backup.
-    pub(crate) fn answer_aws_backup(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        operation: &str,
-        body: &[u8],
-    ) -> Answer {
+    pub(crate) fn answer_aws_backup(&mut self, now_us: i64, caller: &Caller, operation: &str, body: &[u8]) -> Answer {
         let mut respond = || {
             let found = OPERATIONS.into_iter().find(|(name, _)| *name == operation);
             let (name, handler) = found.ok_or_else(|| Error::not_served(operation))?;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use lookback_protocol::wire::Timestamp;
 use lookback_protocol::wire::backup::{
-    BackupDescription, BackupDetails, BackupSummary, GlobalSecondaryIndexInfo,
-    LocalSecondaryIndexInfo, SourceTableDetails, SourceTableFeatureDetails,
+    BackupDescription, BackupDetails, BackupSummary, GlobalSecondaryIndexInfo, LocalSecondaryIndexInfo,
+    SourceTableDetails, SourceTableFeatureDetails,
 };
 use lookback_protocol::wire::ttl::TimeToLiveDescription;
 
@@ -126,11 +126,7 @@ impl Backup {
 
     /// CREATING, then AVAILABLE. Only the DeleteBackup response reports DELETED (LIFECYCLE-001, -004).
     pub fn status(&self, now_us: i64) -> &'static str {
-        if now_us < self.available_us {
-            "CREATING"
-        } else {
-            "AVAILABLE"
-        }
+        if now_us < self.available_us { "CREATING" } else { "AVAILABLE" }
     }
 
     /// BackupSizeBytes: for the first six hours the table's last statistic, which may lag (BACKUP-DESCRIBE-008).
@@ -227,11 +223,9 @@ impl SourceTable {
             local_secondary_indexes: (!local.is_empty()).then_some(local),
             global_secondary_indexes: (!global.is_empty()).then_some(global),
             stream_description: definition.stream.clone(),
-            time_to_live_description: self.ttl_attribute.as_ref().map(|attribute| {
-                TimeToLiveDescription {
-                    time_to_live_status: Some("ENABLED".to_owned()),
-                    attribute_name: Some(attribute.clone()),
-                }
+            time_to_live_description: self.ttl_attribute.as_ref().map(|attribute| TimeToLiveDescription {
+                time_to_live_status: Some("ENABLED".to_owned()),
+                attribute_name: Some(attribute.clone()),
             }),
             sse_description: definition.encryption.as_ref().map(Encryption::describe),
             vector_indexes: None,

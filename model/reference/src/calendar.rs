@@ -14,8 +14,8 @@ pub(crate) fn iso_8601_shortest(instant_us: i64) -> String {
     iso_8601_shortest_ns(i128::from(instant_us) * 1_000)
 }
 
-/// Like [`iso_8601_shortest`], with nanoseconds: `2026-09-18T15:07:55.095044918Z`. A year beyond 9999 has a plus (record
-/// 19.16).
+/// Like [`iso_8601_shortest`], with nanoseconds: `2026-09-18T15:07:55.095044918Z`. A year beyond 9999 has a plus
+/// (record 19.16).
 pub(crate) fn iso_8601_shortest_ns(instant_ns: i128) -> String {
     // The calendar repeats every 400 years, which is how a year beyond jiff's range is found.
     const CYCLE_NS: i128 = 146_097 * DAY_US as i128 * 1_000;
@@ -49,11 +49,7 @@ pub(crate) fn truncate_to_seconds(instant_us: i64) -> i64 {
 
 /// Converts to a calendar timestamp, clamped to the supported range.
 fn to_timestamp(instant_us: i64) -> Timestamp {
-    let limit = if instant_us < 0 {
-        Timestamp::MIN
-    } else {
-        Timestamp::MAX
-    };
+    let limit = if instant_us < 0 { Timestamp::MIN } else { Timestamp::MAX };
     Timestamp::from_microsecond(instant_us).unwrap_or(limit)
 }
 
@@ -64,33 +60,15 @@ mod tests {
     #[test]
     fn known_instants_print_as_dates() {
         assert_eq!(iso_8601_millis(0), "1970-01-01T00:00:00.000Z");
-        assert_eq!(
-            iso_8601_millis(951_782_400_123_456),
-            "2000-02-29T00:00:00.123Z"
-        );
-        assert_eq!(
-            with_weekday(1_789_722_110_528_000),
-            "Fri Sep 18 09:01:50 UTC 2026"
-        );
+        assert_eq!(iso_8601_millis(951_782_400_123_456), "2000-02-29T00:00:00.123Z");
+        assert_eq!(with_weekday(1_789_722_110_528_000), "Fri Sep 18 09:01:50 UTC 2026");
     }
 
     #[test]
     fn a_whole_second_prints_without_a_fraction() {
-        assert_eq!(
-            iso_8601_shortest(1_789_744_048_000_000),
-            "2026-09-18T15:07:28Z"
-        );
-        assert_eq!(
-            iso_8601_shortest(1_789_744_048_100_000),
-            "2026-09-18T15:07:28.100Z"
-        );
-        assert_eq!(
-            iso_8601_shortest_ns(1_789_744_075_095_044_918),
-            "2026-09-18T15:07:55.095044918Z"
-        );
-        assert_eq!(
-            iso_8601_shortest_ns(1_789_744_048_000_000_000),
-            "2026-09-18T15:07:28Z"
-        );
+        assert_eq!(iso_8601_shortest(1_789_744_048_000_000), "2026-09-18T15:07:28Z");
+        assert_eq!(iso_8601_shortest(1_789_744_048_100_000), "2026-09-18T15:07:28.100Z");
+        assert_eq!(iso_8601_shortest_ns(1_789_744_075_095_044_918), "2026-09-18T15:07:55.095044918Z");
+        assert_eq!(iso_8601_shortest_ns(1_789_744_048_000_000_000), "2026-09-18T15:07:28Z");
     }
 }

@@ -12,9 +12,6 @@ pub struct Caller {
 impl Caller {
     /// A caller of this account at the endpoint of this region.
     pub fn new(account: impl Into<String>, region: impl Into<String>) -> Self {
-        Self {
-            account: account.into(),
-            region: region.into(),
-        }
+        Self { account: account.into(), region: region.into() }
     }
 }

@@ -9,15 +9,12 @@ use crate::service::Service;
 
 impl Service {
     /// Applies everything that has become due in one account and region (a tenant): SYSTEM backups, table deletions,
-    /// and the expiry of transaction tokens, imports, exports and SYSTEM backups. TTL deletes what is due in any tenant.
+    /// and the expiry of transaction tokens, imports, exports and SYSTEM backups. TTL deletes what is due in any
+    /// tenant.
     pub(crate) fn apply_due_changes(&mut self, caller: &Caller) {
         let now = self.commit_position();
         let now_us = now.instant_us;
-        while self
-            .status_changes_us
-            .first()
-            .is_some_and(|due_us| *due_us < now_us)
-        {
+        while self.status_changes_us.first().is_some_and(|due_us| *due_us < now_us) {
             self.status_changes_us.pop_first();
         }
         let Some(tenant) = self.tenants.get_mut(caller) else {
@@ -26,8 +23,7 @@ impl Service {
         let storage = &mut self.storage;
         tenant.transaction_tokens.remove_expired(now_us);
         for import in tenant.imports.take_expired(now_us) {
-            self.imports_waiting
-                .remove(&(import.appears_us, import.arn));
+            self.imports_waiting.remove(&(import.appears_us, import.arn));
         }
         for export in tenant.exports.take_expired(now_us) {
             // An export that was never written still protects (pins) its items from garbage collection.
@@ -36,13 +32,7 @@ impl Service {
             }
             self.exports_running.remove(&(export.due_us, export.arn));
         }
-        system_backup::take_due_system_backups(
-            tenant,
-            storage,
-            &mut self.status_changes_us,
-            &self.choices,
-            now_us,
-        );
+        system_backup::take_due_system_backups(tenant, storage, &mut self.status_changes_us, &self.choices, now_us);
         while let Some(name) = pop_due(&mut tenant.deletions, now_us) {
             survival::remove_table(tenant, storage, &name, now);
         }

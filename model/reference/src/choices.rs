@@ -97,30 +97,18 @@ impl Choices {
 
     /// The behaviour recorded from real DynamoDB: restores of small tables take about 200 s (record S8).
     pub fn typical() -> Self {
-        Self {
-            mode: Mode::Typical,
-            ..Self::exact()
-        }
+        Self { mode: Mode::Typical, ..Self::exact() }
     }
 
     /// The worst behaviour that the documentation permits, with delays and read times derived from `seed`. Odd
     /// seeds keep SYSTEM backups for 35 days, so that a few seeds show both lifetimes.
     pub fn adversarial(seed: u64) -> Self {
-        Self {
-            mode: Mode::Adversarial,
-            seed,
-            keeps_system_backups_35_days: seed % 2 == 1,
-            ..Self::exact()
-        }
+        Self { mode: Mode::Adversarial, seed, keeps_system_backups_35_days: seed % 2 == 1, ..Self::exact() }
     }
 
     /// The mode that governs this aspect of behaviour.
     pub(crate) fn mode_of(&self, kind: ChoiceKind) -> Mode {
-        if self.applies_to.contains(kind) {
-            self.mode
-        } else {
-            Mode::Exact
-        }
+        if self.applies_to.contains(kind) { self.mode } else { Mode::Exact }
     }
 
     /// Returns `exact`, `typical` or a seeded value from the inclusive `permitted` range, depending on the mode.
@@ -135,14 +123,10 @@ impl Choices {
     ) -> i64 {
         let kind = ChoiceKind::from_choice_name(choice_name);
         match self.mode_of(kind) {
-            Mode::Exact if self.is_instant && kind.is_duration() && choice_name != "ttl" => {
-                exact.min(100)
-            }
+            Mode::Exact if self.is_instant && kind.is_duration() && choice_name != "ttl" => exact.min(100),
             Mode::Exact => exact,
             Mode::Typical => typical,
-            Mode::Adversarial if self.takes_longest && kind != ChoiceKind::PartialBatches => {
-                permitted.1
-            }
+            Mode::Adversarial if self.takes_longest && kind != ChoiceKind::PartialBatches => permitted.1,
             Mode::Adversarial => {
                 let mut hash_input = choice_name.as_bytes().to_vec();
                 hash_input.extend_from_slice(&serial.to_le_bytes());
@@ -152,7 +136,8 @@ impl Choices {
     }
 
     /// Whether ExportTime may be later than the latest restorable time. AWS accepts it, but one recorded rejection may
-    /// say otherwise, so adversarial mode gives both responses (EXPORT-FULL-008; C8 in `corpus/records/conflicts.json`).
+    /// say otherwise, so adversarial mode gives both responses (EXPORT-FULL-008; C8 in
+    /// `corpus/records/conflicts.json`).
     pub(crate) fn allows_recent_export_time(&self, serial: u64) -> bool {
         self.choose("recent export", serial, 1, 1, (0, 1)) == 1
     }
@@ -163,8 +148,8 @@ impl Choices {
         self.choose("rewrites", serial, 1, 1, (0, 1)) == 1
     }
 
-    /// Whether a restored table and its indexes report a throughput decrease, because extra capacity is provisioned during the restore
-    /// and removed when it ends (record S5).
+    /// Whether a restored table and its indexes report a throughput decrease, because extra capacity is provisioned
+    /// during the restore and removed when it ends (record S5).
     pub(crate) fn restore_lowers_capacity(&self) -> bool {
         self.mode_of(ChoiceKind::RestoreTime) == Mode::Typical
     }
@@ -211,14 +196,10 @@ impl Choices {
         if self.mode_of(ChoiceKind::Statistics) != Mode::Adversarial {
             return RefreshSchedule::default();
         }
-        let choose_up_to =
-            |choice_name, maximum| self.choose(choice_name, serial, 0, 0, (0, maximum));
+        let choose_up_to = |choice_name, maximum| self.choose(choice_name, serial, 0, 0, (0, maximum));
         let is_always_current = choose_up_to("refresh", 3) == 0;
         if is_always_current {
-            return RefreshSchedule {
-                first_us: 0,
-                period_us: 1,
-            };
+            return RefreshSchedule { first_us: 0, period_us: 1 };
         }
         RefreshSchedule {
             first_us: choose_up_to("first refresh", RefreshSchedule::PERIOD_US),
@@ -256,11 +237,7 @@ impl Choices {
             Mode::Adversarial if self.takes_longest => (2 * DAY_US, 2 * DAY_US),
             Mode::Adversarial => (0, 2 * DAY_US),
         };
-        Lag {
-            min_us,
-            max_us,
-            seed: seeded_hash(self.seed, &serial.to_le_bytes()),
-        }
+        Lag { min_us, max_us, seed: seeded_hash(self.seed, &serial.to_le_bytes()) }
     }
 
     /// The delay until a write appears in a global index, which the documentation does not bound (ITEM-013).
@@ -272,11 +249,7 @@ impl Choices {
         };
         let mut hash_input = b"global index".to_vec();
         hash_input.extend_from_slice(&serial.to_le_bytes());
-        Lag {
-            min_us: if self.takes_longest { max_us } else { 0 },
-            max_us,
-            seed: seeded_hash(self.seed, &hash_input),
-        }
+        Lag { min_us: if self.takes_longest { max_us } else { 0 }, max_us, seed: seeded_hash(self.seed, &hash_input) }
     }
 
     /// How many requests of a batch are processed. DynamoDB may return some as unprocessed, but never all (ITEM-016,
@@ -286,13 +259,7 @@ impl Choices {
         let is_partial = self.choose("batch", serial, 0, 0, (0, 3)) == 3;
         let maximum = i64::try_from(request_count).unwrap_or(i64::MAX);
         if is_partial && maximum > 1 {
-            let processed = self.choose(
-                "part of a batch",
-                serial,
-                maximum,
-                maximum,
-                (1, maximum - 1),
-            );
+            let processed = self.choose("part of a batch", serial, maximum, maximum, (1, maximum - 1));
             usize::try_from(processed).unwrap_or(request_count)
         } else {
             request_count
@@ -311,10 +278,7 @@ mod tests {
         assert_eq!(choices.backup_creation_us(1), 50_000);
         assert_eq!(choices.restore_us(1, 3), 1_000_000);
         assert_eq!(choices.restore_us(1, 5_000_000), 5_000_000);
-        let instant_restores = Choices {
-            exact_restore_us: 0,
-            ..choices
-        };
+        let instant_restores = Choices { exact_restore_us: 0, ..choices };
         assert_eq!(instant_restores.restore_us(1, 5_000_000), 0);
         assert_eq!(choices.backup_read_tolerance_us(), 0);
     }
@@ -322,10 +286,7 @@ mod tests {
     #[test]
     fn restores_reach_an_hour_only_on_request() {
         let longest_minutes = |has_long_restores| {
-            let choices = Choices {
-                has_long_restores,
-                ..Choices::adversarial(1)
-            };
+            let choices = Choices { has_long_restores, ..Choices::adversarial(1) };
             let minutes = (0..500).map(|serial| choices.restore_us(serial, 0) / (60 * SECOND_US));
             minutes.max()
         };
@@ -344,17 +305,12 @@ mod tests {
     fn only_adversarial_batches_are_partial_and_they_always_make_progress() {
         let processed = |choices: Choices| -> Vec<usize> {
             let serials = 0..200;
-            serials
-                .map(|serial| choices.batch_processed_count(serial, 25))
-                .collect()
+            serials.map(|serial| choices.batch_processed_count(serial, 25)).collect()
         };
         assert_eq!(processed(Choices::exact()), [25; 200]);
         assert_eq!(processed(Choices::typical()), [25; 200]);
         let samples = processed(Choices::adversarial(1));
-        assert!(
-            samples.iter().all(|count| (1..=25).contains(count)),
-            "{samples:?}"
-        );
+        assert!(samples.iter().all(|count| (1..=25).contains(count)), "{samples:?}");
         let partial_count = samples.iter().filter(|count| **count < 25).count();
         assert!((20..100).contains(&partial_count), "{partial_count} of 200");
         assert_eq!(Choices::adversarial(1).batch_processed_count(3, 1), 1);
@@ -369,14 +325,8 @@ mod tests {
                 && (1..=RefreshSchedule::PERIOD_US).contains(&refresh.period_us)
         };
         assert!(samples.iter().all(is_permitted), "{samples:?}");
-        let always_current_count = samples
-            .iter()
-            .filter(|refresh| refresh.period_us == 1)
-            .count();
-        assert!(
-            (20..100).contains(&always_current_count),
-            "{always_current_count} of 200"
-        );
+        let always_current_count = samples.iter().filter(|refresh| refresh.period_us == 1).count();
+        assert!((20..100).contains(&always_current_count), "{always_current_count} of 200");
     }
 
     #[test]

@@ -46,11 +46,7 @@ impl<R: PartialEq, O: Clone, const LIFETIME_S: i64> ClientTokens<R, O, LIFETIME_
     pub fn remember(&mut self, now_us: i64, token: String, request: R, outcome: O) {
         let expires_us = now_us + LIFETIME_S * SECOND_US;
         self.expiries.push_back((expires_us, token.clone()));
-        let entry = TokenEntry {
-            request,
-            outcome,
-            expires_us,
-        };
+        let entry = TokenEntry { request, outcome, expires_us };
         self.entries.insert(token, entry);
     }
 
@@ -61,11 +57,7 @@ impl<R: PartialEq, O: Clone, const LIFETIME_S: i64> ClientTokens<R, O, LIFETIME_
             && let Some((_, token)) = self.expiries.pop_front()
         {
             // A token that was stored again has a later expiry.
-            if self
-                .entries
-                .get(&token)
-                .is_some_and(|entry| entry.expires_us <= now_us)
-            {
+            if self.entries.get(&token).is_some_and(|entry| entry.expires_us <= now_us) {
                 self.entries.remove(&token);
             }
         }
@@ -84,10 +76,7 @@ mod tests {
         let mut tokens = Tokens::default();
         assert_eq!(tokens.look_up(0, "t", &"a"), TokenLookup::New);
         tokens.remember(0, "t".to_owned(), "a", 7);
-        assert_eq!(
-            tokens.look_up(LIFETIME_US - 1, "t", &"a"),
-            TokenLookup::Same(7)
-        );
+        assert_eq!(tokens.look_up(LIFETIME_US - 1, "t", &"a"), TokenLookup::Same(7));
         assert_eq!(tokens.look_up(1, "t", &"b"), TokenLookup::Different);
         assert_eq!(tokens.look_up(LIFETIME_US, "t", &"a"), TokenLookup::New);
     }

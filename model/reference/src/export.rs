@@ -157,8 +157,7 @@ impl Export {
     /// The initial description: the request's parameters with defaults filled in.
     fn describe_start(&self) -> ExportDescription {
         let request = self.request.clone();
-        let or_default =
-            |value: Option<String>, default: &str| value.or_else(|| Some(default.to_owned()));
+        let or_default = |value: Option<String>, default: &str| value.or_else(|| Some(default.to_owned()));
         let (export_time, period) = match &self.content {
             ExportContent::Full(_) => (Some(Timestamp(self.export_time_us)), None),
             ExportContent::Changes(changes) => (None, Some(changes.specification())),
@@ -189,11 +188,7 @@ impl Export {
 impl Changes {
     /// The period with defaults filled in (EXPORT-INCR-020).
     fn specification(&self) -> IncrementalExportSpecification {
-        let view = if self.includes_old_images {
-            "NEW_AND_OLD_IMAGES"
-        } else {
-            "NEW_IMAGE"
-        };
+        let view = if self.includes_old_images { "NEW_AND_OLD_IMAGES" } else { "NEW_IMAGE" };
         IncrementalExportSpecification {
             export_from_time: Some(Timestamp(self.from_us)),
             export_to_time: Some(Timestamp(self.to_us)),

@@ -12,17 +12,11 @@ pub struct Failure {
 impl Failure {
     /// Creates a failure.
     pub fn new(code: impl Into<String>, message: impl Into<String>) -> Self {
-        Self {
-            code: code.into(),
-            message: message.into(),
-        }
+        Self { code: code.into(), message: message.into() }
     }
 
     /// The failure for want of a permission on the bucket (record 4.25).
     pub fn access_denied() -> Self {
-        Self::new(
-            "S3AccessDenied",
-            "Access Denied (Service: Amazon S3; Status Code: 403; Error Code: AccessDenied)",
-        )
+        Self::new("S3AccessDenied", "Access Denied (Service: Amazon S3; Status Code: 403; Error Code: AccessDenied)")
     }
 }

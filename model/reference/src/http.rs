@@ -37,11 +37,7 @@ pub struct Answer {
 impl Answer {
     /// A response that cites no clause.
     pub fn new(status: u16, body: Vec<u8>) -> Self {
-        Self {
-            status,
-            body,
-            clause: None,
-        }
+        Self { status, body, clause: None }
     }
 
     /// Builds an error response.
@@ -63,13 +59,7 @@ impl Service {
     ///
     /// A target such as `AWSBackup.StartBackupJob` selects AWS Backup. The body then also has the members that the real
     /// service takes from the URL.
-    pub fn answer(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        target: Option<&str>,
-        body: &[u8],
-    ) -> Answer {
+    pub fn answer(&mut self, now_us: i64, caller: &Caller, target: Option<&str>, body: &[u8]) -> Answer {
         if let Some(operation) = target.and_then(|it| it.strip_prefix(aws_backup::TARGET_PREFIX)) {
             return self.answer_aws_backup(now_us, caller, operation, body);
         }
@@ -82,13 +72,7 @@ impl Service {
     /// Like [`Service::answer`], but does only a part of the work, as DynamoDB may. A batch returns its second half as
     /// unprocessed, a page ends after one entry, an export or import is accepted and later denied access to its bucket,
     /// and a job of AWS Backup is accepted and fails.
-    pub fn answer_in_part(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        target: Option<&str>,
-        body: &[u8],
-    ) -> Answer {
+    pub fn answer_in_part(&mut self, now_us: i64, caller: &Caller, target: Option<&str>, body: &[u8]) -> Answer {
         self.answers_in_part = true;
         let answer = self.answer(now_us, caller, target, body);
         self.answers_in_part = false;
@@ -96,13 +80,7 @@ impl Service {
     }
 
     /// Like [`Service::answer`], but an eventually consistent read of a table misses the writes of the last second.
-    pub fn answer_stale(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        target: Option<&str>,
-        body: &[u8],
-    ) -> Answer {
+    pub fn answer_stale(&mut self, now_us: i64, caller: &Caller, target: Option<&str>, body: &[u8]) -> Answer {
         self.answers_stale = true;
         let answer = self.answer(now_us, caller, target, body);
         self.answers_stale = false;
@@ -123,10 +101,7 @@ impl Service {
     ) -> Result<Vec<u8>, ServiceError> {
         if body.len() > BODY_BYTES_MAX {
             let code = ErrorCode::RequestEntityTooLargeException;
-            return Err(ServiceError::new(
-                code,
-                "Request body is too large: at most 16 MB",
-            ));
+            return Err(ServiceError::new(code, "Request body is too large: at most 16 MB"));
         }
         let operation = target
             .and_then(|target| target.strip_prefix(TARGET_PREFIX))

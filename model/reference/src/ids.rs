@@ -11,10 +11,7 @@ pub(crate) fn table_id(seed: u64, serial: u64) -> String {
 pub(crate) fn uuid(seed: u64, purpose: &str, serial: u64) -> String {
     let serial_bytes = serial.to_le_bytes();
     let (high, low) = (
-        seeded_hash(
-            seed,
-            &[purpose.as_bytes(), b"-high", &serial_bytes].concat(),
-        ),
+        seeded_hash(seed, &[purpose.as_bytes(), b"-high", &serial_bytes].concat()),
         seeded_hash(seed, &[purpose.as_bytes(), b"-low", &serial_bytes].concat()),
     );
     format!(
@@ -40,13 +37,9 @@ impl ResourceIds {
     /// The next id for a resource created at this instant.
     pub fn next(&mut self, seed: u64, serial: u64, created_us: i64) -> String {
         let created_ms = created_us / 1_000;
-        let random = seeded_hash(
-            seed,
-            &[b"backup".as_slice(), &serial.to_le_bytes()].concat(),
-        );
+        let random = seeded_hash(seed, &[b"backup".as_slice(), &serial.to_le_bytes()].concat());
         self.last_suffix = if created_ms == self.last_ms {
-            self.last_suffix
-                .saturating_add(1 + (random % 0xffff) as u32)
+            self.last_suffix.saturating_add(1 + (random % 0xffff) as u32)
         } else {
             1 + (random % 0x7fff_ffff) as u32
         };
@@ -64,19 +57,14 @@ mod tests {
         let id = table_id(1, 2);
         let groups: Vec<usize> = id.split('-').map(str::len).collect();
         assert_eq!(groups, [8, 4, 4, 4, 12]);
-        assert!(
-            id.bytes()
-                .all(|b| b == b'-' || b.is_ascii_digit() || (b'a'..=b'f').contains(&b))
-        );
+        assert!(id.bytes().all(|b| b == b'-' || b.is_ascii_digit() || (b'a'..=b'f').contains(&b)));
         assert_ne!(id, table_id(1, 3));
     }
 
     #[test]
     fn ids_of_one_millisecond_are_in_creation_order() {
         let mut ids = ResourceIds::default();
-        let generated: Vec<String> = (0..50)
-            .map(|serial| ids.next(7, serial, 1_700_000_000_123_456))
-            .collect();
+        let generated: Vec<String> = (0..50).map(|serial| ids.next(7, serial, 1_700_000_000_123_456)).collect();
         assert!(generated.is_sorted());
         assert!(generated.iter().all(|id| id.starts_with("01700000000123-")));
     }

@@ -76,9 +76,7 @@ impl Import {
     /// The result, or `None` while the import is running.
     fn outcome(&self, now_us: i64) -> Option<(Counts, Option<&Failure>)> {
         match &self.stage {
-            ImportStage::Ended(counts, failure) if now_us >= self.ends_us => {
-                Some((*counts, failure.as_ref()))
-            }
+            ImportStage::Ended(counts, failure) if now_us >= self.ends_us => Some((*counts, failure.as_ref())),
             _ => None,
         }
     }

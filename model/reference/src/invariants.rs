@@ -46,8 +46,7 @@ impl Service {
             collect_references(tenant, &mut references);
         }
         let now_us = self.commit_position().instant_us;
-        self.aws_backup
-            .collect_references(now_us, &mut references)?;
+        self.aws_backup.collect_references(now_us, &mut references)?;
         self.storage.check_invariants(references)?;
         (self.tenants.values()).try_for_each(|tenant| check_tables(tenant, &self.storage))
     }
@@ -63,10 +62,7 @@ fn check_tables(tenant: &Tenant, storage: &Storage) -> Result<(), InvariantViola
         "the deletion queue {:?} differs from the DELETING tables",
         tenant.deletions
     );
-    ensure!(
-        tenant.imports.is_consistent(),
-        "the ListImports index differs from the imports"
-    );
+    ensure!(tenant.imports.is_consistent(), "the ListImports index differs from the imports");
     let with_insights = &tenant.tables_with_insights;
     ensure!(
         (with_insights.iter()).all(|name| tenant.tables.contains_key(name))
@@ -90,21 +86,12 @@ fn check_backups(tenant: &Tenant) -> Result<(), InvariantViolation> {
         listing.insert(backup.kind, key);
         let lifetimes_us = DAY_US..=system_backup::LIFETIME_DAYS_MAX * DAY_US;
         let has_lawful_expiry = match (backup.kind, backup.expires_us) {
-            (BackupKind::System, Some(expires_us)) => {
-                lifetimes_us.contains(&(expires_us - backup.created_us))
-            }
+            (BackupKind::System, Some(expires_us)) => lifetimes_us.contains(&(expires_us - backup.created_us)),
             (kind, expires_us) => kind != BackupKind::System && expires_us.is_none(),
         };
-        ensure!(
-            has_lawful_expiry,
-            "{} has the wrong expiry time",
-            backup.arn()
-        );
+        ensure!(has_lawful_expiry, "{} has the wrong expiry time", backup.arn());
     }
-    ensure!(
-        listing == tenant.listing,
-        "the ListBackups index differs from the backups"
-    );
+    ensure!(listing == tenant.listing, "the ListBackups index differs from the backups");
     Ok(())
 }
 
@@ -112,29 +99,13 @@ fn collect_references(tenant: &Tenant, references: &mut BTreeMap<StoreId, StoreR
     for table in tenant.tables.values() {
         let store = references.entry(table.store).or_default();
         store.tables += 1;
-        let pending = table
-            .deletion
-            .filter(|deletion| !deletion.system_backup_handled);
-        store
-            .pins
-            .extend(pending.map(|deletion| Pin::Snapshot(deletion.snapshot())));
+        let pending = table.deletion.filter(|deletion| !deletion.system_backup_handled);
+        store.pins.extend(pending.map(|deletion| Pin::Snapshot(deletion.snapshot())));
     }
     for backup in tenant.backups.values() {
-        references
-            .entry(backup.store)
-            .or_default()
-            .pins
-            .push(Pin::Snapshot(backup.snapshot));
+        references.entry(backup.store).or_default().pins.push(Pin::Snapshot(backup.snapshot));
     }
-    for export in tenant
-        .exports
-        .iter_descending(None, None)
-        .filter(|export| export.is_content_pinned())
-    {
-        references
-            .entry(export.store)
-            .or_default()
-            .pins
-            .push(export.content.pin());
+    for export in tenant.exports.iter_descending(None, None).filter(|export| export.is_content_pinned()) {
+        references.entry(export.store).or_default().pins.push(export.content.pin());
     }
 }

@@ -49,10 +49,7 @@ impl Listing {
     }
 
     /// The matching keys in creation order.
-    pub fn keys<'a>(
-        &'a self,
-        backup_filter: &BackupFilter<'_>,
-    ) -> impl Iterator<Item = &'a BackupKey> + use<'a> {
+    pub fn keys<'a>(&'a self, backup_filter: &BackupFilter<'_>) -> impl Iterator<Item = &'a BackupKey> + use<'a> {
         let [user, system] = KINDS.map(|kind| self.keys_of_kind(kind, backup_filter));
         merge_by(user, system, |user, system| user < system)
     }
@@ -73,22 +70,16 @@ impl Listing {
     ) -> impl DoubleEndedIterator<Item = &'a BackupKey> + use<'a> {
         let group = (kind, backup_filter.table.map(str::to_owned));
         let keys = self.keys.get(&group);
-        let can_match = backup_filter.kinds.contains(&kind)
-            && !is_empty(&backup_filter.from, &backup_filter.to);
+        let can_match = backup_filter.kinds.contains(&kind) && !is_empty(&backup_filter.from, &backup_filter.to);
         let range = (backup_filter.from.clone(), backup_filter.to.clone());
-        keys.filter(|_| can_match)
-            .into_iter()
-            .flat_map(move |keys| keys.range(range.clone()))
+        keys.filter(|_| can_match).into_iter().flat_map(move |keys| keys.range(range.clone()))
     }
 }
 
 /// Whether nothing lies between two bounds.
 fn is_empty(from: &Bound<BackupKey>, to: &Bound<BackupKey>) -> bool {
     match (from, to) {
-        (
-            Bound::Included(from) | Bound::Excluded(from),
-            Bound::Included(to) | Bound::Excluded(to),
-        ) => from >= to,
+        (Bound::Included(from) | Bound::Excluded(from), Bound::Included(to) | Bound::Excluded(to)) => from >= to,
         _ => false,
     }
 }
@@ -98,23 +89,12 @@ mod tests {
     use super::*;
 
     fn key(id: &str, table: &str) -> BackupKey {
-        BackupKey {
-            id: id.to_owned(),
-            table: table.to_owned(),
-        }
+        BackupKey { id: id.to_owned(), table: table.to_owned() }
     }
 
     fn ids(listing: &Listing, kinds: &[BackupKind], table: Option<&str>) -> Vec<String> {
-        let backup_filter = BackupFilter {
-            kinds,
-            table,
-            from: Bound::Unbounded,
-            to: Bound::Unbounded,
-        };
-        listing
-            .keys(&backup_filter)
-            .map(|key| key.id.clone())
-            .collect()
+        let backup_filter = BackupFilter { kinds, table, from: Bound::Unbounded, to: Bound::Unbounded };
+        listing.keys(&backup_filter).map(|key| key.id.clone()).collect()
     }
 
     fn sample_listing() -> Listing {

@@ -9,7 +9,6 @@ pub(crate) fn merge_by<T>(
     let (mut left, mut right) = (left.peekable(), right.peekable());
     std::iter::from_fn(move || {
         let next_right = right.peek();
-        left.next_if(|it| next_right.is_none_or(|other| precedes(it, other)))
-            .or_else(|| right.next())
+        left.next_if(|it| next_right.is_none_or(|other| precedes(it, other))).or_else(|| right.next())
     })
 }

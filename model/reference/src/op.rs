@@ -151,12 +151,7 @@ fn run_json<I: OperationInput>(
         Ok(input) => input,
         Err(error) => {
             service.throttle_invalid_request(call, I::OPERATION)?;
-            return Err(resource_first::first_error(
-                I::OPERATION,
-                body,
-                call.caller,
-                error,
-            ));
+            return Err(resource_first::first_error(I::OPERATION, body, call.caller, error));
         }
     };
     let call = service.begin_call(call.now_us, call.caller, I::OPERATION)?;
@@ -170,9 +165,7 @@ fn run_json<I: OperationInput>(
 }
 
 /// Adapts a handler that only borrows its input.
-fn by_ref<I, R>(
-    handler: fn(&mut Service, &Call<'_>, &I) -> R,
-) -> impl Fn(&mut Service, &Call<'_>, I) -> R {
+fn by_ref<I, R>(handler: fn(&mut Service, &Call<'_>, &I) -> R) -> impl Fn(&mut Service, &Call<'_>, I) -> R {
     move |service, call, input| handler(service, call, &input)
 }
 

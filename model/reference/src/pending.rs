@@ -57,10 +57,7 @@ impl Service {
     pub fn pending_transfers(&self) -> impl Iterator<Item = PendingTransfer<'_>> {
         use crate::import::ImportStage;
         self.tenants.iter().flat_map(|(owner, tenant)| {
-            let exports = tenant
-                .exports
-                .iter_descending(None, None)
-                .filter(|export| export.is_running());
+            let exports = tenant.exports.iter_descending(None, None).filter(|export| export.is_running());
             let exports = exports.map(move |export| PendingTransfer {
                 owner,
                 table: export.table_arn.rsplit('/').next().unwrap_or_default(),
@@ -69,10 +66,8 @@ impl Service {
                 is_import: false,
                 will_create_table: false,
             });
-            let imports = tenant
-                .imports
-                .iter_descending(None)
-                .filter(|import| !matches!(import.stage, ImportStage::Ended(..)));
+            let imports =
+                tenant.imports.iter_descending(None).filter(|import| !matches!(import.stage, ImportStage::Ended(..)));
             exports.chain(imports.map(move |import| PendingTransfer {
                 owner,
                 table: import.table_name(),

@@ -1,5 +1,5 @@
-//! Account and table quotas. Those on changes of capacity and of the table class always apply, and [`Throttling`] selects
-//! the others.
+//! Account and table quotas. Those on changes of capacity and of the table class always apply, and [`Throttling`]
+//! selects the others.
 //!
 //! These documented quotas are never enforced, because a reference server does not reach them: 50 TB of concurrent
 //! restores and 100 TB of concurrent exports (RATE-007, RATE-008), 15 TB and 5,000 objects of imports (RATE-009,
@@ -74,9 +74,7 @@ pub(crate) fn check_table_quotas(
         tables.filter(|table| predicate(table)).count()
     };
     if operation != TableOperation::Change && tenant.tables.len() >= TABLES_MAX {
-        return Err(limit_exceeded(format_args!(
-            "There is a limit of {TABLES_MAX} tables per account and region"
-        )));
+        return Err(limit_exceeded(format_args!("There is a limit of {TABLES_MAX} tables per account and region")));
     }
     if count(&|table| table.status(call.now_us) != Status::Active) >= TABLE_OPERATIONS_MAX {
         return Err(limit_exceeded(format_args!(
@@ -107,9 +105,7 @@ pub(crate) fn check_export_quota(service: &Service, call: &Call<'_>) -> Result<(
     if tenant.is_none_or(|tenant| tenant.exports.running_count() < EXPORTS_MAX) {
         return Ok(());
     }
-    Err(limit_exceeded(format_args!(
-        "Only {EXPORTS_MAX} exports can be done simultaneously"
-    )))
+    Err(limit_exceeded(format_args!("Only {EXPORTS_MAX} exports can be done simultaneously")))
 }
 
 /// Checks that one more import may begin (RATE-009).
@@ -121,23 +117,16 @@ pub(crate) fn check_import_quota(service: &Service, call: &Call<'_>) -> Result<(
     if tenant.is_none_or(|tenant| tenant.imports.running_count(call.now_us) < IMPORTS_MAX) {
         return Ok(());
     }
-    Err(limit_exceeded(format_args!(
-        "Only {IMPORTS_MAX} imports can be done simultaneously"
-    )))
+    Err(limit_exceeded(format_args!("Only {IMPORTS_MAX} imports can be done simultaneously")))
 }
 
 /// Checks that the capacity of a table or index with this history may be lowered now (TABLE-022).
 ///
 /// # Errors
 /// LimitExceededException.
-pub(crate) fn check_decrease_quota(
-    changes: ThroughputChanges,
-    now_us: i64,
-) -> Result<(), ServiceError> {
+pub(crate) fn check_decrease_quota(changes: ThroughputChanges, now_us: i64) -> Result<(), ServiceError> {
     let decreases_today = changes.decreases_today(now_us);
-    let has_waited = changes
-        .decreased_us
-        .is_none_or(|last_us| now_us >= last_us + DECREASE_INTERVAL_US);
+    let has_waited = changes.decreased_us.is_none_or(|last_us| now_us >= last_us + DECREASE_INTERVAL_US);
     if decreases_today < DECREASES_WITHOUT_WAIT || decreases_today < DECREASES_MAX && has_waited {
         return Ok(());
     }
@@ -153,8 +142,7 @@ pub(crate) fn check_decrease_quota(
 pub(crate) fn check_on_demand_switch_quota(table: &Table, now_us: i64) -> Result<(), ServiceError> {
     match table.became_on_demand_us[..] {
         [first_us, .., last_us]
-            if table.became_on_demand_us.len() >= ON_DEMAND_SWITCHES_MAX
-                && now_us < first_us + DAY_US =>
+            if table.became_on_demand_us.len() >= ON_DEMAND_SWITCHES_MAX && now_us < first_us + DAY_US =>
         {
             Err(limit_exceeded(format_args!(
                 "Update to PayPerRequest mode are limited to {ON_DEMAND_SWITCHES_MAX} in 1 day(s). Last update at {}. \
@@ -177,9 +165,7 @@ pub(crate) fn check_class_change_quota(table: &Table, now_us: i64) -> Result<(),
     if changes < CLASS_CHANGES_MAX {
         return Ok(());
     }
-    Err(limit_exceeded(format_args!(
-        "Only {CLASS_CHANGES_MAX} updates of the TableClass are allowed within 30 days"
-    )))
+    Err(limit_exceeded(format_args!("Only {CLASS_CHANGES_MAX} updates of the TableClass are allowed within 30 days")))
 }
 
 /// Checks that the deletion protection of a table may be changed now (TABLE-015).
@@ -191,9 +177,7 @@ pub(crate) fn check_protection_change_interval(
     table: &Table,
     now_us: i64,
 ) -> Result<(), ServiceError> {
-    let until_us = table.protection_changed_us.map_or(now_us, |changed_us| {
-        changed_us + PROTECTION_CHANGE_INTERVAL_US
-    });
+    let until_us = table.protection_changed_us.map_or(now_us, |changed_us| changed_us + PROTECTION_CHANGE_INTERVAL_US);
     if throttling != Throttling::Observed || now_us >= until_us {
         return Ok(());
     }
@@ -206,8 +190,5 @@ pub(crate) fn check_protection_change_interval(
 
 /// LimitExceededException (ERRORS-016).
 fn limit_exceeded(detail: std::fmt::Arguments<'_>) -> ServiceError {
-    ServiceError::new(
-        ErrorCode::LimitExceededException,
-        format!("Subscriber limit exceeded: {detail}"),
-    )
+    ServiceError::new(ErrorCode::LimitExceededException, format!("Subscriber limit exceeded: {detail}"))
 }

@@ -46,9 +46,7 @@ mod tests {
 
     #[test]
     fn bounded_numbers_cover_exactly_the_inclusive_range() {
-        let samples: Vec<i64> = (0..200_u64)
-            .map(|seed| seeded_in_range(seed, b"x", -2, 2))
-            .collect();
+        let samples: Vec<i64> = (0..200_u64).map(|seed| seeded_in_range(seed, b"x", -2, 2)).collect();
         assert!(samples.iter().all(|n| (-2..=2).contains(n)));
         assert!((-2..=2).all(|n| samples.contains(&n)));
     }

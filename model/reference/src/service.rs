@@ -123,11 +123,7 @@ pub(crate) struct Call<'a> {
 impl Service {
     /// A service without tables.
     pub fn new(settings: Settings) -> Self {
-        Self {
-            choices: settings.choices,
-            throttle: Throttle::new(settings.throttling),
-            ..Self::default()
-        }
+        Self { choices: settings.choices, throttle: Throttle::new(settings.throttling), ..Self::default() }
     }
 
     /// Selects how buckets are provided. Call this before the first request.
@@ -141,10 +137,7 @@ impl Service {
     #[must_use]
     pub fn with_history_of_at_most(self, history_us: i64) -> Self {
         let history_us_max = Some(history_us.max(0));
-        Self {
-            history_us_max,
-            ..self
-        }
+        Self { history_us_max, ..self }
     }
 
     /// Runs a request at `now_us`, in microseconds since the Unix epoch. If time goes backwards, the latest time seen
@@ -152,12 +145,7 @@ impl Service {
     ///
     /// # Errors
     /// The error that DynamoDB would return. See [`lookback_protocol::error`].
-    pub fn apply(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        request: Request,
-    ) -> Result<Response, ServiceError> {
+    pub fn apply(&mut self, now_us: i64, caller: &Caller, request: Request) -> Result<Response, ServiceError> {
         let call = self.begin_call(now_us, caller, request.operation().name())?;
         if self.has_table_denials {
             let mut body = Vec::new();
@@ -175,9 +163,7 @@ impl Service {
         caller: &'a Caller,
         operation: &'static str,
     ) -> Result<Call<'a>, ServiceError> {
-        if self.buckets == Buckets::Absent
-            && Operation::from_name(operation).is_some_and(needs_buckets)
-        {
+        if self.buckets == Buckets::Absent && Operation::from_name(operation).is_some_and(needs_buckets) {
             return Err(op::unknown_operation(format!(
                 "{operation} needs S3, which this service was started without: use `lookback serve`"
             )));
@@ -206,7 +192,8 @@ impl Service {
         self.throttle.try_acquire(now_us, call.caller, operation)
     }
 
-    /// Advances the clock, never backwards, and returns the current time. It stops at each event of AWS Backup on the way.
+    /// Advances the clock, never backwards, and returns the current time. It stops at each event of AWS Backup on the
+    /// way.
     pub(crate) fn advance_to(&mut self, now_us: i64) -> i64 {
         let now_us = self.now_us.max(now_us);
         while let Some(event) = self.aws_backup.pop_due_event(now_us) {
@@ -231,25 +218,15 @@ impl Service {
     /// Whether the embedding program has export files to write or import files to read at `now_us`.
     pub fn files_due(&self, now_us: i64) -> bool {
         let now_us = self.latest_us(now_us);
-        let earliest_transfers = [
-            self.exports_running.first(),
-            self.exports_paused.first(),
-            self.imports_waiting.first(),
-        ];
-        let has_due_transfer = earliest_transfers
-            .into_iter()
-            .flatten()
-            .any(|(due_us, _)| *due_us <= now_us);
-        (has_due_transfer || !self.exports_awaiting_start_marker.is_empty())
-            && self.buckets == Buckets::Served
+        let earliest_transfers =
+            [self.exports_running.first(), self.exports_paused.first(), self.imports_waiting.first()];
+        let has_due_transfer = earliest_transfers.into_iter().flatten().any(|(due_us, _)| *due_us <= now_us);
+        (has_due_transfer || !self.exports_awaiting_start_marker.is_empty()) && self.buckets == Buckets::Served
     }
 
     /// The first instant after `now_us` at which some status changes by itself; `None` when nothing is pending.
     pub fn next_due(&self, now_us: i64) -> Option<i64> {
-        self.status_changes_us
-            .range(now_us.saturating_add(1)..)
-            .next()
-            .copied()
+        self.status_changes_us.range(now_us.saturating_add(1)..).next().copied()
     }
 
     /// How many entries the current page may have, if the request allows `limit`.
@@ -279,20 +256,8 @@ impl Service {
     }
 
     /// Adds a table in the CREATING state. Returns its description and the time at which it becomes ACTIVE.
-    pub(crate) fn add_table(
-        &mut self,
-        call: &Call<'_>,
-        table: NewTable,
-    ) -> (TableDescription, i64) {
-        let NewTable {
-            name,
-            serial,
-            creation_us,
-            restored,
-            definition,
-            mut store,
-            tags,
-        } = table;
+    pub(crate) fn add_table(&mut self, call: &Call<'_>, table: NewTable) -> (TableDescription, i64) {
+        let NewTable { name, serial, creation_us, restored, definition, mut store, tags } = table;
         if let Some(encryption) = &definition.encryption {
             self.note_key(call.caller, &encryption.key_arn);
         }
@@ -329,9 +294,7 @@ impl Service {
         self.schedule_status_change(active_us);
         self.schedule_status_change(backups_ready_us);
         let description = table.describe(call.now_us, &|_| ItemTotals::default());
-        self.tenant(call.caller)
-            .tables
-            .insert(table.name.clone(), table);
+        self.tenant(call.caller).tables.insert(table.name.clone(), table);
         (description, active_us)
     }
 
@@ -342,10 +305,7 @@ impl Service {
 
     /// Like [`Self::tenant`], but also borrows the item storage.
     pub(crate) fn tenant_and_storage(&mut self, caller: &Caller) -> (&mut Tenant, &mut Storage) {
-        (
-            self.tenants.entry(caller.clone()).or_default(),
-            &mut self.storage,
-        )
+        (self.tenants.entry(caller.clone()).or_default(), &mut self.storage)
     }
 
     /// Allocates the next position (time and sequence number) in the service-wide order of commits.
@@ -358,19 +318,14 @@ impl Service {
     /// Makes a store's items at a recent instant readable, and returns the position that they precede.
     pub(crate) fn recall_items_at(&mut self, store: StoreId, instant_us: i64) -> Position {
         let mut next = self.commit_position();
-        let position = self
-            .storage
-            .repeat_writes_after(store, instant_us, &mut next);
+        let position = self.storage.repeat_writes_after(store, instant_us, &mut next);
         self.sequence = next.sequence;
         position
     }
 
     /// The position that a commit would get now. All commits so far precede it.
     pub(crate) fn commit_position(&self) -> Position {
-        Position {
-            instant_us: self.now_us,
-            sequence: self.sequence,
-        }
+        Position { instant_us: self.now_us, sequence: self.sequence }
     }
 
     /// Allocates a unique serial number, from which the ids and delays of a table, backup or change are derived.

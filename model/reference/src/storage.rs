@@ -20,9 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::invariants::{InvariantViolation, ensure};
 
 pub(crate) use restore::Restore;
-pub(crate) use store::{
-    EntryKey, IndexStore, ItemTotals, Lag, Position, RefreshSchedule, Segment, Snapshot, Store,
-};
+pub(crate) use store::{EntryKey, IndexStore, ItemTotals, Lag, Position, RefreshSchedule, Segment, Snapshot, Store};
 
 /// Identifies a store. Ids are never reused, even when a table name is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,9 +98,7 @@ impl Storage {
     #[expect(clippy::expect_used, reason = "asserts an invariant")]
     #[track_caller]
     pub fn store_mut(&mut self, id: StoreId) -> &mut Store {
-        self.stores
-            .get_mut(&id)
-            .expect("store was freed while in use")
+        self.stores.get_mut(&id).expect("store was freed while in use")
     }
 
     /// Keeps a part of the history readable until the matching [`Self::unpin`].
@@ -140,24 +136,14 @@ impl Storage {
     ) -> Result<(), InvariantViolation> {
         for restore in &self.restoring {
             let target = restore.target;
-            ensure!(
-                self.stores.contains_key(&target),
-                "restore target {target:?} was freed"
-            );
-            references
-                .entry(restore.source)
-                .or_default()
-                .pins
-                .push(Pin::Snapshot(restore.snapshot));
+            ensure!(self.stores.contains_key(&target), "restore target {target:?} was freed");
+            references.entry(restore.source).or_default().pins.push(Pin::Snapshot(restore.snapshot));
         }
         for id in self.stores.keys() {
             ensure!(references.contains_key(id), "{id:?} has leaked");
         }
         for (id, references) in &references {
-            ensure!(
-                self.stores.contains_key(id),
-                "{id:?} was freed while in use"
-            );
+            ensure!(self.stores.contains_key(id), "{id:?} was freed while in use");
             self.store(*id).check_invariants(*id, references)?;
         }
         self.check_expiries()

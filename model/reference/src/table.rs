@@ -25,12 +25,10 @@ use lookback_protocol::item_op::ItemRules;
 use background::BackgroundChanges;
 pub(crate) use background::IndexChange;
 pub(crate) use capacity::{
-    TABLE_UNITS_MAX, changed_on_demand_limits, check_throughput_bounds, check_throughput_limit,
-    index_throughput, new_index_on_demand_limits, on_demand_limits, table_throughput,
+    TABLE_UNITS_MAX, changed_on_demand_limits, check_throughput_bounds, check_throughput_limit, index_throughput,
+    new_index_on_demand_limits, on_demand_limits, table_throughput,
 };
-pub(crate) use create::{
-    GLOBAL_INDEXES_MAX, attribute_types, check_definition_count, index, stream,
-};
+pub(crate) use create::{GLOBAL_INDEXES_MAX, attribute_types, check_definition_count, index, stream};
 pub(crate) use definition::{Billing, Definition, Encryption, GlobalIndex, Index, Throughput};
 pub(crate) use denials::{authorize, authorize_action, check_author_keeps_access};
 pub(crate) use encryption::{MANAGED_KEY, encryption};
@@ -42,8 +40,7 @@ pub(crate) use propagated::Tags;
 pub(crate) use throughput_changes::ThroughputChanges;
 pub(crate) use ttl::Ttl;
 pub(crate) use unsupported::{
-    reject_replica_updates, reject_unsupported_create_parameters,
-    reject_unsupported_update_parameters,
+    reject_replica_updates, reject_unsupported_create_parameters, reject_unsupported_update_parameters,
 };
 pub(crate) use warm::{WarmThroughputState, WarmThroughputTimes};
 
@@ -103,9 +100,7 @@ pub(crate) struct Deletion {
 impl Deletion {
     /// The contents of the SYSTEM backup, which DeleteTable pins.
     pub fn snapshot(&self) -> Snapshot {
-        Snapshot::Before {
-            first_excluded: self.first_excluded,
-        }
+        Snapshot::Before { first_excluded: self.first_excluded }
     }
 }
 
@@ -313,11 +308,7 @@ impl Table {
 
     /// Removes the global indexes whose deletion has finished.
     pub fn remove_deleted_indexes(&mut self, now_us: i64) {
-        let is_gone = |global: &GlobalIndex| {
-            global
-                .removed_us
-                .is_some_and(|removed_us| now_us >= removed_us)
-        };
+        let is_gone = |global: &GlobalIndex| global.removed_us.is_some_and(|removed_us| now_us >= removed_us);
         if self.definition.global_indexes.iter().any(is_gone) {
             let mut definition = (*self.definition).clone();
             definition.global_indexes.retain(|global| !is_gone(global));
@@ -343,10 +334,8 @@ impl Table {
 
     /// Records the current OnDemandThroughput before it changes.
     pub fn record_on_demand_limits(&mut self, now_us: i64) {
-        self.on_demand_history
-            .retain(|(changed_us, _)| *changed_us > now_us - ON_DEMAND_HISTORY_US);
-        self.on_demand_history
-            .push((now_us, self.definition.on_demand.clone()));
+        self.on_demand_history.retain(|(changed_us, _)| *changed_us > now_us - ON_DEMAND_HISTORY_US);
+        self.on_demand_history.push((now_us, self.definition.on_demand.clone()));
     }
 
     /// Clears the OnDemandThroughput history when the billing mode changes.
@@ -358,10 +347,9 @@ impl Table {
     pub fn definition_with_on_demand_limits_at(&self, instant_us: i64) -> Arc<Definition> {
         let mut changes = self.on_demand_history.iter();
         match changes.find(|(changed_us, _)| *changed_us > instant_us) {
-            Some((_, before)) if *before != self.definition.on_demand => Arc::new(Definition {
-                on_demand: before.clone(),
-                ..(*self.definition).clone()
-            }),
+            Some((_, before)) if *before != self.definition.on_demand => {
+                Arc::new(Definition { on_demand: before.clone(), ..(*self.definition).clone() })
+            }
             _ => Arc::clone(&self.definition),
         }
     }

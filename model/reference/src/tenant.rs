@@ -53,17 +53,11 @@ impl Tenant {
 
     /// Finds a table in any state, as DescribeTable does (ERRORS-021).
     pub fn table_in_any_state(&mut self, name: &str) -> Result<&mut Table, ServiceError> {
-        self.tables
-            .get_mut(name)
-            .ok_or_else(|| resource_not_found(name))
+        self.tables.get_mut(name).ok_or_else(|| resource_not_found(name))
     }
 
     /// Finds a table for settings operations, which do not see it during a restore (RESTORE-009).
-    pub fn table_for_settings(
-        &mut self,
-        name: &str,
-        now_us: i64,
-    ) -> Result<&mut Table, ServiceError> {
+    pub fn table_for_settings(&mut self, name: &str, now_us: i64) -> Result<&mut Table, ServiceError> {
         match self.tables.get_mut(name) {
             Some(table) if !table.is_restoring(now_us) => {
                 table.remove_deleted_indexes(now_us);
@@ -74,11 +68,7 @@ impl Tenant {
     }
 
     /// Finds a table for tag operations, which do not see it during a restore or import (RESTORE-009, IMPORT-008).
-    pub fn table_for_tagging(
-        &mut self,
-        name: &str,
-        now_us: i64,
-    ) -> Result<&mut Table, ServiceError> {
+    pub fn table_for_tagging(&mut self, name: &str, now_us: i64) -> Result<&mut Table, ServiceError> {
         let table = self.table_for_settings(name, now_us)?;
         if table.imported && now_us < table.active_us {
             return Err(resource_not_found(name));
@@ -88,11 +78,7 @@ impl Tenant {
 
     /// Finds a table for backup operations. They see a CREATING table only during an import or after the first seconds
     /// of a restore, and a DELETING table only briefly (ERRORS-001, BACKUP-CREATE-011, -013, RESTORE-009, IMPORT-008).
-    pub fn table_for_backup(
-        &mut self,
-        name: &str,
-        now_us: i64,
-    ) -> Result<&mut Table, ServiceError> {
+    pub fn table_for_backup(&mut self, name: &str, now_us: i64) -> Result<&mut Table, ServiceError> {
         let is_visible_to_backups = |table: &Table| match &table.deletion {
             Some(deletion) => now_us < deletion.backups_allowed_until_us,
             None => now_us >= table.active_us.min(table.found_by_backups_us),
@@ -108,18 +94,13 @@ impl Tenant {
 
     /// Finds a backup that is visible and has not expired.
     pub fn backup(&self, key: &BackupKey, now_us: i64) -> Option<&Backup> {
-        self.backups
-            .get(key)
-            .filter(|backup| backup.is_visible(now_us))
+        self.backups.get(key).filter(|backup| backup.is_visible(now_us))
     }
 }
 
 /// The not-found error of item operations (TABLE-026).
 pub(crate) fn item_table_not_found() -> ServiceError {
-    ServiceError::new(
-        ErrorCode::ResourceNotFoundException,
-        "Requested resource not found",
-    )
+    ServiceError::new(ErrorCode::ResourceNotFoundException, "Requested resource not found")
 }
 
 /// `Requested resource not found: Table: <name> not found` (ERRORS-021).
@@ -132,10 +113,7 @@ pub(crate) fn resource_not_found(name: &str) -> ServiceError {
 
 /// The not-found error of backup operations (ERRORS-001).
 pub(crate) fn table_not_found(name: &str) -> ServiceError {
-    ServiceError::new(
-        ErrorCode::TableNotFoundException,
-        format!("Table not found: {name}"),
-    )
+    ServiceError::new(ErrorCode::TableNotFoundException, format!("Table not found: {name}"))
 }
 
 /// The name of the table that a TableName gives, as an operation on tables reads it (VALIDATION-004, -030; AWS record
@@ -144,9 +122,7 @@ pub(crate) fn table_name<'a>(text: &'a str, caller: &Caller) -> Result<&'a str, 
     name_or_violation(text, caller)?.map_err(|constraint| {
         let message = format!("{constraint} in '{text}'");
         let error = match constraint {
-            INVALID_REGION | INVALID_RESOURCE_TYPE => {
-                ServiceError::validation(message).with_error_count()
-            }
+            INVALID_REGION | INVALID_RESOURCE_TYPE => ServiceError::validation(message).with_error_count(),
             _ => ServiceError::violation(Some(text), "tableName", constraint),
         };
         error.citing("VALIDATION-003")
@@ -155,9 +131,8 @@ pub(crate) fn table_name<'a>(text: &'a str, caller: &Caller) -> Result<&'a str, 
 
 /// Like [`table_name`], with the messages of the item operations (record 14.32).
 pub(crate) fn item_table_name<'a>(text: &'a str, caller: &Caller) -> Result<&'a str, ServiceError> {
-    name_or_violation(text, caller)?.map_err(|constraint| {
-        ServiceError::violation(Some(text), "tableName", constraint).citing("VALIDATION-003")
-    })
+    name_or_violation(text, caller)?
+        .map_err(|constraint| ServiceError::violation(Some(text), "tableName", constraint).citing("VALIDATION-003"))
 }
 
 const INVALID_REGION: &str = "Invalid AWS region";
@@ -167,10 +142,7 @@ const INVALID_REGION: &str = "Invalid AWS region";
 ///
 /// # Errors
 /// An ARN of another account is denied access.
-fn name_or_violation<'a>(
-    text: &'a str,
-    caller: &Caller,
-) -> Result<Result<&'a str, &'static str>, ServiceError> {
+fn name_or_violation<'a>(text: &'a str, caller: &Caller) -> Result<Result<&'a str, &'static str>, ServiceError> {
     let arn = Arn::parse(text).filter(|arn| arn.service == "dynamodb" && arn.child.is_none());
     Ok(match arn {
         Some(arn) if arn.account != caller.account => return Err(access_denied()),

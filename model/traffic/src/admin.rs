@@ -91,11 +91,7 @@ impl AdminOperations {
         };
         let table_count = profile.tables.len();
         // Point-in-time recovery must be enabled before the first restore.
-        let enable_recovery = |table| AdminOperation {
-            table,
-            kind: AdminOperationKind::RecoveryOn,
-            draw: 0,
-        };
+        let enable_recovery = |table| AdminOperation { table, kind: AdminOperationKind::RecoveryOn, draw: 0 };
         let initial_operations = if weight_of(AdminOperationKind::RecoveryOn) > 0 {
             (0..table_count).rev().map(enable_recovery).collect()
         } else {
@@ -113,10 +109,7 @@ impl AdminOperations {
     }
 
     fn draw_operation(&mut self) -> Option<AdminOperation> {
-        let weights = self
-            .weighted_kinds
-            .iter()
-            .map(|(_, weight)| u64::from(*weight));
+        let weights = self.weighted_kinds.iter().map(|(_, weight)| u64::from(*weight));
         let index = self.rng.weighted(weights)?;
         let (mut kind, _) = *self.weighted_kinds.get(index)?;
         if std::mem::take(&mut self.needs_first_backup) {

@@ -17,15 +17,11 @@ use lookback_protocol::wire::backup::{CreateBackupInput, DeleteBackupInput, Desc
 use lookback_protocol::wire::export::{
     DescribeExportInput, ExportTableToPointInTimeInput, IncrementalExportSpecification,
 };
-use lookback_protocol::wire::restore::{
-    RestoreTableFromBackupInput, RestoreTableToPointInTimeInput,
-};
+use lookback_protocol::wire::restore::{RestoreTableFromBackupInput, RestoreTableToPointInTimeInput};
 use lookback_protocol::wire::{Request, Timestamp, write_item};
 use serde_json::value::RawValue;
 
-pub use incremental::{
-    apply_incremental_export, broken_rule, has_duplicate_key, items_implied_by_old_images,
-};
+pub use incremental::{apply_incremental_export, broken_rule, has_duplicate_key, items_implied_by_old_images};
 
 /// The maximum number of attempts at one restore, each with a new table name.
 const ATTEMPTS_MAX: u32 = 5;
@@ -76,33 +72,20 @@ pub trait Admin {
     fn fresh_name(&self, purpose: &str) -> String;
 
     /// Waits for the table named `restored`, records its items in `history_entry`, and deletes the table.
-    fn read(
-        &self,
-        restored: &str,
-        history_entry: Artefact,
-    ) -> impl Future<Output = Result<(), Self::Stop>>;
+    fn read(&self, restored: &str, history_entry: Artefact) -> impl Future<Output = Result<(), Self::Stop>>;
 
     /// Deletes a backup.
     fn forget(&self, request: DeleteBackupInput) -> impl Future<Output = Result<(), Self::Stop>>;
 
     /// Reads the records of the export with this summary manifest.
-    fn records(
-        &self,
-        table: &str,
-        manifest: &str,
-    ) -> impl Future<Output = Result<Vec<ExportRecord>, Self::Stop>>;
+    fn records(&self, table: &str, manifest: &str) -> impl Future<Output = Result<Vec<ExportRecord>, Self::Stop>>;
 
     /// Records the items of an export in the history.
     fn show(&self, history_entry: Artefact);
 
     /// Cross-checks the old images of an incremental export against `before`, the items of the preceding full export.
     /// If they disagree, returns the table that the old images imply. By default, nothing is compared.
-    fn doubted(
-        &self,
-        _table: &str,
-        _before: &[Arc<Item>],
-        _changes: &[Change],
-    ) -> Option<Vec<Arc<Item>>> {
+    fn doubted(&self, _table: &str, _before: &[Arc<Item>], _changes: &[Change]) -> Option<Vec<Arc<Item>>> {
         None
     }
 
@@ -130,15 +113,10 @@ pub async fn back_up<A: Admin>(admin: &A, table: &str, times: u32) -> Result<(),
 
 /// Creates a backup, and waits until it can be restored.
 pub async fn create_backup<A: Admin>(admin: &A, table: &str) -> Result<AdminResponse, A::Stop> {
-    let request = CreateBackupInput {
-        table_name: table.to_owned(),
-        backup_name: admin.fresh_name("backup"),
-    };
+    let request = CreateBackupInput { table_name: table.to_owned(), backup_name: admin.fresh_name("backup") };
     let response = admin.done(request.into()).await?;
     let (Some(arn), Some(_)) = (&response.arn, response.at_us) else {
-        return Err(A::Stop::from(
-            "CreateBackup: no ARN or no creation time".to_owned(),
-        ));
+        return Err(A::Stop::from("CreateBackup: no ARN or no creation time".to_owned()));
     };
     until_available(admin, arn).await?;
     Ok(response)
@@ -149,9 +127,7 @@ pub async fn create_backup<A: Admin>(admin: &A, table: &str) -> Result<AdminResp
 /// # Errors
 /// The backup does not become AVAILABLE in time.
 pub async fn until_available<A: Admin>(admin: &A, arn: &str) -> Result<(), A::Stop> {
-    let request = DescribeBackupInput {
-        backup_arn: arn.to_owned(),
-    };
+    let request = DescribeBackupInput { backup_arn: arn.to_owned() };
     let is_available = |response: &AdminResponse| response.status.as_deref() == Some("AVAILABLE");
     admin.until(request.into(), is_available).await.map(drop)
 }
@@ -161,12 +137,7 @@ pub async fn until_available<A: Admin>(admin: &A, arn: &str) -> Result<(), A::St
 ///
 /// # Errors
 /// A call fails or times out.
-pub async fn restore<A: Admin>(
-    admin: &A,
-    kind: &str,
-    table: &str,
-    backup: &AdminResponse,
-) -> Result<(), A::Stop> {
+pub async fn restore<A: Admin>(admin: &A, kind: &str, table: &str, backup: &AdminResponse) -> Result<(), A::Stop> {
     for _ in 0..ATTEMPTS_MAX {
         let target = admin.fresh_name("restored");
         let request = RestoreTableFromBackupInput {
@@ -176,28 +147,20 @@ pub async fn restore<A: Admin>(
         };
         match admin.done(request.into()).await {
             Ok(_) => {
-                return admin
-                    .read(&target, history_entry(kind, table, backup))
-                    .await;
+                return admin.read(&target, history_entry(kind, table, backup)).await;
             }
             Err(error) if admin.tries_again(&error) => {}
             Err(error) => return Err(error),
         }
     }
-    Err(A::Stop::from(
-        "RestoreTableFromBackup: never answered".to_owned(),
-    ))
+    Err(A::Stop::from("RestoreTableFromBackup: never answered".to_owned()))
 }
 
 /// Restores a table to `at_us`, or else to the latest restorable time, and reads the result.
 ///
 /// # Errors
 /// A call fails or times out.
-pub async fn restore_to_point_in_time<A: Admin>(
-    admin: &A,
-    table: &str,
-    at_us: Option<i64>,
-) -> Result<(), A::Stop> {
+pub async fn restore_to_point_in_time<A: Admin>(admin: &A, table: &str, at_us: Option<i64>) -> Result<(), A::Stop> {
     let target = admin.fresh_name("past");
     let request = RestoreTableToPointInTimeInput {
         source_table_name: Some(table.to_owned()),
@@ -227,16 +190,9 @@ pub async fn export<A: Admin>(
     (from_us, to_us): (Option<i64>, Option<i64>),
 ) -> Result<(), A::Stop> {
     let record_export = |kind, response: &AdminResponse, anchor_us, items: &[Arc<Item>]| {
-        admin.show(Artefact {
-            anchor_us,
-            items: raw(items),
-            ..history_entry(kind, table, response)
-        });
+        admin.show(Artefact { anchor_us, items: raw(items), ..history_entry(kind, table, response) });
     };
-    let full = ExportTableToPointInTimeInput {
-        export_time: from_us.map(Timestamp),
-        ..request.clone()
-    };
+    let full = ExportTableToPointInTimeInput { export_time: from_us.map(Timestamp), ..request.clone() };
     let (response, records) = run_export(admin, table, full).await?;
     let as_item = |record| match record {
         ExportRecord::Item(item) => Some(item),
@@ -272,12 +228,7 @@ pub async fn export<A: Admin>(
     if let Some(items_from_old_images) = admin.doubted(table, &before, &changes) {
         // The old images disagree with the full export: either a write happened at exactly `from_us`, or they are
         // wrong. Record them as the state just before `from_us`, and let the checker decide.
-        record_export(
-            "export-at",
-            &response,
-            Some(from_us - 1),
-            &items_from_old_images,
-        );
+        record_export("export-at", &response, Some(from_us - 1), &items_from_old_images);
     }
     // `to_us` itself is not part of the exported period (EXPORT-INCR-003).
     let after = apply_incremental_export(before, changes);
@@ -303,9 +254,7 @@ async fn run_export<A: Admin>(
     let request = DescribeExportInput { export_arn };
     let ended = admin.until(request.into(), has_ended).await?;
     match (ended.status.as_deref(), ended.manifest) {
-        (Some("COMPLETED"), Some(manifest)) => {
-            Ok((response, admin.records(table, &manifest).await?))
-        }
+        (Some("COMPLETED"), Some(manifest)) => Ok((response, admin.records(table, &manifest).await?)),
         _ => {
             let code = ended.failure.unwrap_or_default();
             Err(admin.export_failed(&code))

@@ -78,10 +78,8 @@ impl Client {
     /// A unique value for the current write. `batch_position` distinguishes the writes of a batch or transaction.
     pub(crate) fn unique_write_value(&self, batch_position: Option<usize>) -> String {
         let (number, call) = (self.number, self.calls);
-        batch_position.map_or_else(
-            || format!("c{number}-{call}"),
-            |batch_position| format!("c{number}-{call}.{batch_position}"),
-        )
+        batch_position
+            .map_or_else(|| format!("c{number}-{call}"), |batch_position| format!("c{number}-{call}.{batch_position}"))
     }
 
     /// The last value that this client wrote to an item.
@@ -95,10 +93,7 @@ impl Client {
     }
 
     /// Picks a random table and passes it to `work`.
-    pub(crate) fn with_table<T>(
-        &mut self,
-        work: impl FnOnce(&mut Self, TableRef<'_>) -> T,
-    ) -> Option<T> {
+    pub(crate) fn with_table<T>(&mut self, work: impl FnOnce(&mut Self, TableRef<'_>) -> T) -> Option<T> {
         let index = self.rng.below(self.table_names.len() as u64) as usize;
         // Moved out temporarily, because `work` borrows the client mutably.
         let table_names = std::mem::take(&mut self.table_names);
@@ -108,17 +103,7 @@ impl Client {
         let result = table_names
             .get(index)
             .zip(tables.get(index))
-            .map(|(name, shape)| {
-                work(
-                    self,
-                    TableRef {
-                        index,
-                        name,
-                        shape,
-                        key_values,
-                    },
-                )
-            });
+            .map(|(name, shape)| work(self, TableRef { index, name, shape, key_values }));
         self.table_names = table_names;
         self.profile.tables = tables;
         result

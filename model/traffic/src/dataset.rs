@@ -1,8 +1,8 @@
 //! Edge-case data that storage layers, serialisers and copy loops tend to get wrong.
 //!
-//! A [`Dataset`] is a table definition and a series of rounds of writes. The first round loads the table; each later one
-//! overwrites, deletes and adds items. The dataset records which writes the service acknowledged, so its [`Contents`] can be
-//! computed again at any time from a few bytes of JSON.
+//! A [`Dataset`] is a table definition and a series of rounds of writes. The first round loads the table; each later
+//! one overwrites, deletes and adds items. The dataset records which writes the service acknowledged, so its
+//! [`Contents`] can be computed again at any time from a few bytes of JSON.
 //!
 //! Each write carries the item that it should leave. No expression is evaluated here, so the expected items share no
 //! logic with the reference model of DynamoDB.
@@ -125,8 +125,8 @@ pub enum Activity {
     Plain,
     /// Makes this many changes to a few items.
     Churn(u16),
-    /// Sends a transaction with a client token, overwrites its items, and sends it again. The number tells the tokens of
-    /// one table name apart.
+    /// Sends a transaction with a client token, overwrites its items, and sends it again. The number tells the tokens
+    /// of one table name apart.
     Replay(u32),
     /// Like [`Self::Plain`], in requests that name the table by its ARN (VALIDATION-004).
     ByArn,
@@ -146,29 +146,16 @@ impl Activity {
 
 impl Dataset {
     pub(crate) fn new(kind: Kind, seed: u64) -> Self {
-        Self {
-            kind,
-            seed,
-            count: None,
-            layout: None,
-            flat: false,
-            rounds: Vec::new(),
-        }
+        Self { kind, seed, count: None, layout: None, flat: false, rounds: Vec::new() }
     }
 
     pub(crate) fn with_count(self, count: usize) -> Self {
-        Self {
-            count: Some(count),
-            ..self
-        }
+        Self { count: Some(count), ..self }
     }
 
     /// The same dataset with random keys and indexes from this seed.
     pub(crate) fn with_random_schema(self, layout: u64) -> Self {
-        Self {
-            layout: Some(layout),
-            ..self
-        }
+        Self { layout: Some(layout), ..self }
     }
 
     /// The same dataset, whose first round writes only items that CSV can represent ("flat" items).
@@ -187,14 +174,9 @@ impl Dataset {
         if self.kind != Kind::Mixed && !self.flat {
             simpler.push(Self::new(Kind::Mixed, self.seed).with_count(12));
         }
-        let counts = [0, self.count() / 2]
-            .into_iter()
-            .filter(|count| *count < self.count());
+        let counts = [0, self.count() / 2].into_iter().filter(|count| *count < self.count());
         simpler.extend(counts.map(|count| self.clone().with_count(count)));
-        simpler.push(Self {
-            layout: None,
-            ..self.clone()
-        });
+        simpler.push(Self { layout: None, ..self.clone() });
         simpler.retain(|it| it != self && it.problem().is_none());
         simpler
     }
@@ -206,8 +188,7 @@ impl Dataset {
 
     /// The keys and indexes of its table.
     pub fn schema(&self) -> Schema {
-        self.layout
-            .map_or_else(|| Schema::for_kind(self.kind), Schema::random)
+        self.layout.map_or_else(|| Schema::for_kind(self.kind), Schema::random)
     }
 
     /// The key of an item that a mixed dataset writes in its first round, and never again.
@@ -228,19 +209,14 @@ impl Dataset {
     fn ordinary_key(&self, number: usize) -> Map<String, Value> {
         let schema = self.schema();
         let key = schema.key_item(&schema.ordinary_key(number));
-        let members = key
-            .iter()
-            .map(|(name, value)| (name.clone(), serde_json::json!(value)));
+        let members = key.iter().map(|(name, value)| (name.clone(), serde_json::json!(value)));
         members.collect()
     }
 
     /// The same dataset with its seed incremented.
     #[must_use]
     pub fn with_next_seed(&self) -> Self {
-        Self {
-            seed: self.seed.wrapping_add(1),
-            ..self.clone()
-        }
+        Self { seed: self.seed.wrapping_add(1), ..self.clone() }
     }
 
     /// Why the dataset cannot be generated, or `None` if its parameters are valid.
@@ -278,34 +254,16 @@ impl Dataset {
 
     /// Whether this is `earlier` after zero or more further rounds.
     fn is_continuation_of(&self, earlier: &Self) -> bool {
-        let Self {
-            kind,
-            seed,
-            count,
-            layout,
-            flat,
-            rounds,
-        } = earlier;
-        (self.kind, self.seed, self.count, self.layout, self.flat)
-            == (*kind, *seed, *count, *layout, *flat)
+        let Self { kind, seed, count, layout, flat, rounds } = earlier;
+        (self.kind, self.seed, self.count, self.layout, self.flat) == (*kind, *seed, *count, *layout, *flat)
             && self.rounds.starts_with(rounds)
     }
 
     /// The writes of the next round. `contents` supplies the current items, and is called only if they are needed.
     fn writes_after(&self, contents: impl FnOnce() -> Contents, activity: Activity) -> Vec<Write> {
         // Only the writes of a mixed dataset depend on the current items.
-        let before = if self.kind == Kind::Mixed {
-            contents()
-        } else {
-            Contents::default()
-        };
-        rounds::writes(
-            self,
-            &items::initial_items(self),
-            &before,
-            self.rounds.len(),
-            activity,
-        )
+        let before = if self.kind == Kind::Mixed { contents() } else { Contents::default() };
+        rounds::writes(self, &items::initial_items(self), &before, self.rounds.len(), activity)
     }
 
     /// The dataset after the next round. `deviations` holds indexes into the round's [`Effect`]s, counted across all
@@ -313,10 +271,7 @@ impl Dataset {
     #[must_use]
     pub fn after(&self, activity: Activity, deviations: BTreeSet<usize>) -> Self {
         let mut next = self.clone();
-        next.rounds.push(Round {
-            activity,
-            deviations,
-        });
+        next.rounds.push(Round { activity, deviations });
         next
     }
 
@@ -330,9 +285,7 @@ impl Dataset {
     /// The acknowledged effects of the writes from a round on, in order.
     pub fn effects_since(&self, round: usize) -> Vec<Effect> {
         let mut effects = Vec::new();
-        Contents::default().replay(self, 0, |number, effect| {
-            effects.extend((number >= round).then(|| effect.clone()))
-        });
+        Contents::default().replay(self, 0, |number, effect| effects.extend((number >= round).then(|| effect.clone())));
         effects
     }
 

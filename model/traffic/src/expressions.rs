@@ -1,8 +1,8 @@
 //! Generates the cases of short expressions: valid ones, and those with one [fault](faults).
 //!
-//! A *form* is one production of a grammar, or a pair of nested or neighbouring ones. Each form is sent in every *place* that
-//! takes its kind of expression, and each place is a case. The [spelling](spelling::Spelling) changes from form to form and
-//! from place to place, so every valid form is sent with and without placeholders.
+//! A *form* is one production of a grammar, or a pair of nested or neighbouring ones. Each form is sent in every
+//! *place* that takes its kind of expression, and each place is a case. The [spelling](spelling::Spelling) changes from
+//! form to form and from place to place, so every valid form is sent with and without placeholders.
 //!
 //! A form states its own result. Nothing here evaluates an expression, so these cases also judge the reference model.
 
@@ -62,10 +62,7 @@ fn object<const N: usize>(members: [(&str, Value); N]) -> Value {
 
 /// The members of a case whose only table is `t`.
 fn case(table: Value, steps: impl IntoIterator<Item = Value>) -> Value {
-    object([
-        ("tables", object([("t", table)])),
-        ("steps", Value::from_iter(steps)),
-    ])
+    object([("tables", object([("t", table)])), ("steps", Value::from_iter(steps))])
 }
 
 /// A step that has to succeed.
@@ -75,18 +72,12 @@ fn call(operation: &str, request: Value) -> Value {
 
 /// A step whose response has to match a pattern.
 fn call_for(operation: &str, request: Value, body: Value) -> Value {
-    with(
-        call(operation, request),
-        object([("expect", object([("body", body)]))]),
-    )
+    with(call(operation, request), object([("expect", object([("body", body)]))]))
 }
 
 /// The request of a transaction, with the kind and the members of each action.
 fn transaction<const N: usize>(actions: [(&str, Value); N]) -> Value {
-    object([(
-        "TransactItems",
-        Value::from_iter(actions.map(|it| object([it]))),
-    )])
+    object([("TransactItems", Value::from_iter(actions.map(|it| object([it]))))])
 }
 
 fn number(value: usize) -> Value {

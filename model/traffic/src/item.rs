@@ -36,9 +36,7 @@ pub(crate) fn value(rng: &mut SeededRng, frequencies: Values, unique_value: &str
 
 /// A random value of [`GROUP`].
 pub(crate) fn group(rng: &mut SeededRng, table: TableRef<'_>) -> WireValue {
-    table
-        .key_values
-        .global_index_key(rng.below(GROUP_COUNT) as u32)
+    table.key_values.global_index_key(rng.below(GROUP_COUNT) as u32)
 }
 
 /// A random value of [`ORDER`].
@@ -47,13 +45,7 @@ pub(crate) fn order(rng: &mut SeededRng, table: TableRef<'_>) -> WireValue {
 }
 
 /// A whole item with the key number `key`, `value` in [`VALUE`], and random other attributes.
-pub(crate) fn item(
-    rng: &mut SeededRng,
-    sizes: Sizes,
-    table: TableRef<'_>,
-    key: u32,
-    value: String,
-) -> WireItem {
+pub(crate) fn item(rng: &mut SeededRng, sizes: Sizes, table: TableRef<'_>, key: u32, value: String) -> WireItem {
     let mut item = table.key(key);
     item.insert(VALUE.to_owned(), WireValue::S(value));
     if rng.chance_per_mille(300) {

@@ -28,9 +28,7 @@ impl KeyValues {
     pub fn with_edge_cases(rng: &mut SeededRng, shape: &TableShape) -> Self {
         Self {
             hash: shuffled_edge_cases(rng, shape.hash),
-            range: shape
-                .range
-                .map_or_else(Vec::new, |kind| shuffled_edge_cases(rng, kind)),
+            range: shape.range.map_or_else(Vec::new, |kind| shuffled_edge_cases(rng, kind)),
             group: shuffled_edge_cases(rng, KeyType::S),
             order: shuffled_edge_cases(rng, KeyType::N),
         }
@@ -39,15 +37,9 @@ impl KeyValues {
     /// The primary key of the item with this number.
     pub fn primary_key(&self, shape: &TableShape, number: u32) -> WireItem {
         let per_hash = shape.range.map_or(1, |_| shape.per_hash.max(1));
-        let mut key = WireItem::from([(
-            HASH.to_owned(),
-            nth_key_value(&self.hash, shape.hash, number / per_hash),
-        )]);
+        let mut key = WireItem::from([(HASH.to_owned(), nth_key_value(&self.hash, shape.hash, number / per_hash))]);
         if let Some(kind) = shape.range {
-            key.insert(
-                RANGE.to_owned(),
-                nth_key_value(&self.range, kind, number % per_hash),
-            );
+            key.insert(RANGE.to_owned(), nth_key_value(&self.range, kind, number % per_hash));
         }
         key
     }
@@ -69,11 +61,7 @@ fn nth_key_value(edge_cases: &[WireValue], kind: KeyType, number: u32) -> WireVa
     if let Some(value) = edge_cases.get(number as usize) {
         return value.clone();
     }
-    let number = number.wrapping_add(if edge_cases.is_empty() {
-        0
-    } else {
-        ORDINARY_KEY_OFFSET
-    });
+    let number = number.wrapping_add(if edge_cases.is_empty() { 0 } else { ORDINARY_KEY_OFFSET });
     match kind {
         KeyType::S => WireValue::S(format!("k{number}")),
         KeyType::N => WireValue::N(number.to_string()),
@@ -84,10 +72,7 @@ fn nth_key_value(edge_cases: &[WireValue], kind: KeyType, number: u32) -> WireVa
 fn shuffled_edge_cases(rng: &mut SeededRng, kind: KeyType) -> Vec<WireValue> {
     let mut all: Vec<WireValue> = match kind {
         KeyType::S => values::texts().into_iter().map(WireValue::S).collect(),
-        KeyType::N => values::numbers()
-            .iter()
-            .map(|number| WireValue::N(number.to_string()))
-            .collect(),
+        KeyType::N => values::numbers().iter().map(|number| WireValue::N(number.to_string())).collect(),
         KeyType::B => values::bytes().into_iter().map(WireValue::B).collect(),
     };
     // Varies where the runs are split, so that every pair of neighbours meets under some seed.
@@ -108,18 +93,9 @@ mod tests {
     fn different_numbers_give_different_keys() {
         for hash in [KeyType::S, KeyType::N, KeyType::B] {
             for range in [None, Some(hash)] {
-                let shape = TableShape {
-                    hash,
-                    range,
-                    per_hash: 3,
-                    ..TableShape::hash_only(1_500)
-                };
-                for values in [
-                    KeyValues::default(),
-                    KeyValues::with_edge_cases(&mut SeededRng::new(1, 1), &shape),
-                ] {
-                    let keys = (0..shape.keys)
-                        .map(|number| format!("{:?}", values.primary_key(&shape, number)));
+                let shape = TableShape { hash, range, per_hash: 3, ..TableShape::hash_only(1_500) };
+                for values in [KeyValues::default(), KeyValues::with_edge_cases(&mut SeededRng::new(1, 1), &shape)] {
+                    let keys = (0..shape.keys).map(|number| format!("{:?}", values.primary_key(&shape, number)));
                     assert_eq!(BTreeSet::from_iter(keys).len(), 1_500, "{shape:?}");
                 }
             }
@@ -128,15 +104,10 @@ mod tests {
 
     #[test]
     fn colliding_keys_occur_even_in_a_small_table() {
-        let pair =
-            ["9007199254740992", "9007199254740993"].map(|text| WireValue::N(text.to_owned()));
+        let pair = ["9007199254740992", "9007199254740993"].map(|text| WireValue::N(text.to_owned()));
         assert!((0..200).any(|seed| {
             let keys = shuffled_edge_cases(&mut SeededRng::new(seed, 0), KeyType::N);
-            keys.iter()
-                .take(RUN_LENGTH)
-                .filter(|key| pair.contains(key))
-                .count()
-                == 2
+            keys.iter().take(RUN_LENGTH).filter(|key| pair.contains(key)).count() == 2
         }));
     }
 }

@@ -36,12 +36,7 @@ impl Popularity {
     }
 
     /// Picks up to `wanted` different key numbers in `0..key_count`.
-    pub(crate) fn distinct_keys(
-        self,
-        rng: &mut SeededRng,
-        key_count: u32,
-        wanted: u64,
-    ) -> Vec<u32> {
+    pub(crate) fn distinct_keys(self, rng: &mut SeededRng, key_count: u32, wanted: u64) -> Vec<u32> {
         let mut chosen: Vec<u32> = Vec::new();
         // Bounded, because a hot key may be drawn many times.
         for _ in 0..wanted.saturating_mul(4) {
@@ -73,10 +68,7 @@ mod tests {
     #[test]
     fn uniform_keys_are_equally_frequent() {
         let counts = draw_histogram(Popularity::Uniform);
-        assert!(
-            counts.iter().all(|count| (850..1_150).contains(count)),
-            "{counts:?}"
-        );
+        assert!(counts.iter().all(|count| (850..1_150).contains(count)), "{counts:?}");
     }
 
     #[test]

@@ -4,8 +4,8 @@
 //! - [`artefact`] has the call sequences of backups, restores and exports.
 //! - [`dataset`] generates data that storage layers and serialisers tend to get wrong ("hard" data).
 //! - [`program`] generates sequential programs, for comparing two services step by step.
-//! - [`recovery`] generates sequential programs of writes, backups, restores, exports and imports, for the simulation and for the
-//!   cases about situations.
+//! - [`recovery`] generates sequential programs of writes, backups, restores, exports and imports, for the simulation
+//!   and for the cases about situations.
 //! - [`story`] generates the cases in which each key of a small table stands for one way of writing it.
 //!
 //! [`Profile::drawn`] implements swarm testing: each seed disables some families of operations and boosts others, which
@@ -74,22 +74,13 @@ impl Traffic {
             .enumerate()
             .map(|(number, shape)| format!("{prefix}-{number}-{}", shape.name_suffix()))
             .collect();
-        Self {
-            seed,
-            profile: profile.clone(),
-            table_names,
-            has_edge_case_values: false,
-            key_values: Arc::default(),
-        }
+        Self { seed, profile: profile.clone(), table_names, has_edge_case_values: false, key_values: Arc::default() }
     }
 
     /// The same load, in which some of the items that are put also carry edge-case attributes from the [`dataset`].
     #[must_use]
     pub fn with_hard_values(self) -> Self {
-        Self {
-            has_edge_case_values: true,
-            ..self
-        }
+        Self { has_edge_case_values: true, ..self }
     }
 
     /// The same load with edge-case table and index keys from the [`dataset`]. Only the values of the keys change.
@@ -97,12 +88,7 @@ impl Traffic {
     pub fn with_hard_keys(self) -> Self {
         let mut rng = rng::SeededRng::new(!self.seed, u64::MAX - 1);
         let tables = self.profile.tables.iter();
-        Self {
-            key_values: tables
-                .map(|shape| KeyValues::with_edge_cases(&mut rng, shape))
-                .collect(),
-            ..self
-        }
+        Self { key_values: tables.map(|shape| KeyValues::with_edge_cases(&mut rng, shape)).collect(), ..self }
     }
 
     /// The profile of the load.
@@ -124,9 +110,7 @@ impl Traffic {
     /// The endless stream of one client. Clients are independent, but use the same keys.
     pub fn client(&self, number: u32) -> Client {
         let mut client = Client::new(self.seed, &self.profile, &self.table_names, number);
-        client.edge_case_rng = self
-            .has_edge_case_values
-            .then(|| rng::SeededRng::new(!self.seed, u64::from(number)));
+        client.edge_case_rng = self.has_edge_case_values.then(|| rng::SeededRng::new(!self.seed, u64::from(number)));
         client.key_values = self.key_values.clone();
         client
     }

@@ -64,18 +64,12 @@ impl Family {
 
     /// Whether these requests unconditionally write unique values, which let a read be traced to its write.
     pub fn writes_values(self) -> bool {
-        matches!(
-            self,
-            Self::Put | Self::Set | Self::BatchWrite | Self::TransactWrite
-        )
+        matches!(self, Self::Put | Self::Set | Self::BatchWrite | Self::TransactWrite)
     }
 
     /// Whether these requests are reads that can be strongly consistent for each item.
     pub fn reads(self) -> bool {
-        matches!(
-            self,
-            Self::GetStrong | Self::Query | Self::Scan | Self::BatchGet | Self::TransactGet
-        )
+        matches!(self, Self::GetStrong | Self::Query | Self::Scan | Self::BatchGet | Self::TransactGet)
     }
 }
 
@@ -96,12 +90,7 @@ impl Mix {
             Family::BatchGet | Family::TransactGet | Family::Query => 4,
             Family::Scan => 2,
         };
-        Self(
-            Family::ALL
-                .into_iter()
-                .map(|family| (family, weight(family)))
-                .collect(),
-        )
+        Self(Family::ALL.into_iter().map(|family| (family, weight(family))).collect())
     }
 
     /// The weight of a family.

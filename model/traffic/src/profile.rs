@@ -84,24 +84,14 @@ impl Profile {
             global_index: Some(Projected::All),
             ..TableShape::hash_only(24)
         };
-        let with_global_index = TableShape {
-            hash: KeyType::N,
-            global_index: Some(Projected::KeysOnly),
-            ..TableShape::hash_only(16)
-        };
+        let with_global_index =
+            TableShape { hash: KeyType::N, global_index: Some(Projected::KeysOnly), ..TableShape::hash_only(16) };
         Self {
             tables: vec![TableShape::hash_only(32), with_sort_key, with_global_index],
             popularity: Popularity::Zipf,
-            sizes: Sizes {
-                bytes_min: 0,
-                bytes_max: 200,
-            },
+            sizes: Sizes { bytes_min: 0, bytes_max: 200 },
             mix: Mix::balanced(),
-            values: Values {
-                repeated_per_mille: 50,
-                same_token_per_mille: 100,
-                legacy_per_mille: 100,
-            },
+            values: Values { repeated_per_mille: 50, same_token_per_mille: 100, legacy_per_mille: 100 },
             pace: Pace {
                 pause_us: (1_000, 400_000),
                 burst_per_mille: 30,
@@ -109,10 +99,7 @@ impl Profile {
                 quiet_per_mille: 5,
                 quiet_us_max: 3_000_000,
             },
-            deeds: AdminOperationKind::ALL
-                .into_iter()
-                .map(|kind| (kind, kind.usual_weight()))
-                .collect(),
+            deeds: AdminOperationKind::ALL.into_iter().map(|kind| (kind, kind.usual_weight())).collect(),
             deed_pause_us: (2_000_000, 12_000_000),
         }
     }

@@ -1,10 +1,11 @@
 //! Random programs of item operations, for comparing two services step by step.
 //!
-//! A [`Program`] has one or two tables of its own, so programs can run concurrently. Its steps come from a weighted grammar.
-//! Most are valid; some have a malformed detail, such as an extra operand; some are corrupted as a whole, such as a truncated
-//! body. Each program draws its own weights, and three programs in seven have no malformed details.
+//! A [`Program`] has one or two tables of its own, so programs can run concurrently. Its steps come from a weighted
+//! grammar. Most are valid; some have a malformed detail, such as an extra operand; some are corrupted as a whole, such
+//! as a truncated body. Each program draws its own weights, and three programs in seven have no malformed details.
 //!
-//! [`Programs`] is a proptest strategy. [`ProgramValueTree`] shrinks steps, members of requests, expressions, values and waits.
+//! [`Programs`] is a proptest strategy. [`ProgramValueTree`] shrinks steps, members of requests, expressions, values
+//! and waits.
 
 mod batches;
 mod condition;
@@ -88,12 +89,7 @@ pub enum Reading {
 impl ProgramStep {
     /// A call without a preceding wait.
     pub(crate) fn new(operation: &str, body: Value) -> Self {
-        Self {
-            gap_s: 0,
-            operation: operation.to_owned(),
-            body: Body::Json(body),
-            reading: Reading::Whole,
-        }
+        Self { gap_s: 0, operation: operation.to_owned(), body: Body::Json(body), reading: Reading::Whole }
     }
 
     /// Sets which part of the response is compared.

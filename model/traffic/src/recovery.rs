@@ -1,10 +1,13 @@
-//! Recovery programs over whole [datasets](crate::dataset): writes, backups, restores, exports and imports over weeks of time.
+//! Recovery programs over whole [datasets](crate::dataset): writes, backups, restores, exports and imports over weeks
+//! of time.
 //!
-//! [`Programs`] draws each [`Step`] from a state machine, so that later steps can use the backups, exports and restored tables of earlier
-//! ones. The simulation interprets such a [`Program`] step by step, and shrinks it with [`Program::simplifications`].
+//! [`Programs`] draws each [`Step`] from a state machine, so that later steps can use the backups, exports and restored
+//! tables of earlier ones. The simulation interprets such a [`Program`] step by step, and shrinks it with
+//! [`Program::simplifications`].
 //!
-//! [`Program::crossing`] takes one path through some [situations](situation). The catalogue turns that into a [`Script`]: a test case that
-//! asserts only what the *contract* specifies, which is the set of clauses in `corpus/clauses`.
+//! [`Program::crossing`] takes one path through some [situations](situation). The catalogue turns that into a
+//! [`Script`]: a test case that asserts only what the *contract* specifies, which is the set of clauses in
+//! `corpus/clauses`.
 
 mod definition;
 mod generate;
@@ -36,9 +39,7 @@ impl Program {
     pub fn new(steps: impl IntoIterator<Item = Step>) -> Self {
         let mut state = State::default();
         let valid = steps.into_iter().filter(|step| state.apply(step).is_some());
-        Self {
-            steps: valid.collect(),
-        }
+        Self { steps: valid.collect() }
     }
 
     /// The steps in order.

@@ -9,18 +9,12 @@ pub struct SeededRng(Rand64);
 impl SeededRng {
     /// The sequence of this seed and stream.
     pub fn new(seed: u64, stream: u64) -> Self {
-        Self(Rand64::new(
-            (u128::from(seed) << 64) | u128::from(stream.wrapping_add(1)),
-        ))
+        Self(Rand64::new((u128::from(seed) << 64) | u128::from(stream.wrapping_add(1))))
     }
 
     /// A number in `0..bound`, or 0 if that is empty.
     pub fn below(&mut self, bound: u64) -> u64 {
-        if bound == 0 {
-            0
-        } else {
-            self.0.rand_range(0..bound)
-        }
+        if bound == 0 { 0 } else { self.0.rand_range(0..bound) }
     }
 
     /// A number in `low..=high`, or `low` if that is empty.
@@ -48,9 +42,7 @@ impl SeededRng {
     /// Up to `count` of the elements, in random order.
     pub fn sample<T>(&mut self, mut list: Vec<T>, count: usize) -> Vec<T> {
         let draws = 0..count.min(list.len());
-        draws
-            .map(|_| list.swap_remove(self.below(list.len() as u64) as usize))
-            .collect()
+        draws.map(|_| list.swap_remove(self.below(list.len() as u64) as usize)).collect()
     }
 
     /// An index, chosen in proportion to its weight. `None` if all weights are 0.

@@ -5,18 +5,12 @@
 /// `reproduces` says whether a shorter list still fails, and must itself keep the last one that does. It returns `None`
 /// once its budget of attempts is used up. That ends the search: each candidate copies the list, so continuing would
 /// take quadratic time.
-pub fn remove_chunks<T: Clone>(
-    mut list: Vec<T>,
-    mut reproduces: impl FnMut(Vec<T>) -> Option<bool>,
-) {
+pub fn remove_chunks<T: Clone>(mut list: Vec<T>, mut reproduces: impl FnMut(Vec<T>) -> Option<bool>) {
     let mut chunk_size = list.len();
     while chunk_size > 0 {
         let mut chunk_start = 0;
         while chunk_start < list.len() {
-            let rest = list
-                .iter()
-                .take(chunk_start)
-                .chain(list.iter().skip(chunk_start + chunk_size));
+            let rest = list.iter().take(chunk_start).chain(list.iter().skip(chunk_start + chunk_size));
             let rest: Vec<T> = rest.cloned().collect();
             match reproduces(rest.clone()) {
                 Some(true) => list = rest,
@@ -24,11 +18,7 @@ pub fn remove_chunks<T: Clone>(
                 None => return,
             }
         }
-        chunk_size = if chunk_size == 1 {
-            0
-        } else {
-            chunk_size.min(list.len()).div_ceil(2)
-        };
+        chunk_size = if chunk_size == 1 { 0 } else { chunk_size.min(list.len()).div_ceil(2) };
     }
 }
 

@@ -1,14 +1,10 @@
-//! The writes of stories and recovery programs in PartiQL (ITEM-045), and the way back for a service that does not offer it.
+//! The writes of stories and recovery programs in PartiQL (ITEM-045), and the way back for a service that does not
+//! offer it.
 
 use serde_json::{Value, json};
 
 /// A kind of write: its text before and after the quoted table name, and the attributes that its parameters stand for.
-type Form = (
-    &'static str,
-    &'static str,
-    &'static str,
-    &'static [&'static str],
-);
+type Form = (&'static str, &'static str, &'static str, &'static [&'static str]);
 
 #[rustfmt::skip]
 const FORMS: [Form; 3] = [
@@ -151,8 +147,8 @@ mod tests {
     fn a_statement_with_literals_has_the_effect_of_one_with_parameters() {
         let item = json!({ "pk": { "S": "a/b" }, "sk": { "S": "1" }, "v": { "N": "12" }, "x": { "S": "a" } });
         for kind in ["Put", "Delete"] {
-            let [literal, plain] = [literal_statement, statement]
-                .map(|it| without_statements(&it(kind, "t", &item).unwrap()).unwrap());
+            let [literal, plain] =
+                [literal_statement, statement].map(|it| without_statements(&it(kind, "t", &item).unwrap()).unwrap());
             assert_eq!(literal, plain);
         }
         let update = literal_statement("Update", "t", &item).unwrap();

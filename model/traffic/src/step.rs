@@ -38,8 +38,8 @@ pub enum Pause {
         /// How long before that boundary the wait ends, in microseconds.
         before_us: u64,
     },
-    /// Until just before the end of the time window within which the latest backup may read its items. If there is no recent
-    /// backup, this is the same as `SecondEdge`.
+    /// Until just before the end of the time window within which the latest backup may read its items. If there is no
+    /// recent backup, this is the same as `SecondEdge`.
     BandEdge {
         /// How long before that boundary the wait ends, in microseconds.
         before_us: u64,

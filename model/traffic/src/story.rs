@@ -1,13 +1,14 @@
 //! Stories: small tables in which every key stands for one combination of how it was written, when, and what it holds
 //! (corpus/situations.md). One restore then proves hundreds of facts, and the wrong keys say what the defect is.
 //!
-//! The catalogue runs them as cases. A scenario that random programs should have too belongs into `lookback-machine` instead.
+//! The catalogue runs them as cases. A scenario that random programs should have too belongs into `lookback-machine`
+//! instead.
 //!
 //! - `keys` and `hard_keys` generate the combinations, and `writes` their requests;
 //! - `teller` and `recoveries` turn a plot into the steps of a case, and keep track of what each table holds;
 //! - `plots` and `imports` are the first stories of each path;
-//! - `dimensions`, `hurried`, `removals`, `expiry` and `overlap` are the plots that `crossing` tells on every path, and `refusals`
-//!   those of the paths that make a table;
+//! - `dimensions`, `hurried`, `removals`, `expiry` and `overlap` are the plots that `crossing` tells on every path, and
+//!   `refusals` those of the paths that make a table;
 //! - `survivors` compares all that is left after an event, and `agreement` a copy with itself;
 //! - `explain` finds what wrong items have in common, and `chance` whether that is more than an accident.
 
@@ -96,9 +97,7 @@ const OF_ONE_PATH: [Named<IonLine>; 23] = [
     ("import-keys", |_| dimensions::import_keys()),
     ("import-duplicates", |_| imports::duplicates()),
     ("backup-refusals", |_| refusals::of_restores(Path::Backup)),
-    ("point-in-time-refusals", |_| {
-        refusals::of_restores(Path::PointInTime)
-    }),
+    ("point-in-time-refusals", |_| refusals::of_restores(Path::PointInTime)),
     ("system-backup-refusals", |_| refusals::of_system_backup()),
     ("import-refusals", |_| refusals::of_import()),
 ];

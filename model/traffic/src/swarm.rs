@@ -22,14 +22,8 @@ impl Profile {
         let mut rng = SeededRng::new(seed, RNG_STREAM_ID);
         let rng = &mut rng;
         let tables = (0..rng.between(1, 3)).map(|_| random_table(rng)).collect();
-        let popularity = rng.pick(
-            Popularity::Uniform,
-            &[Popularity::Zipf, Popularity::Hot { per_mille: 400 }],
-        );
-        let sizes = Sizes {
-            bytes_min: 0,
-            bytes_max: rng.pick(0, &[100, 100, 400, 4_000]),
-        };
+        let popularity = rng.pick(Popularity::Uniform, &[Popularity::Zipf, Popularity::Hot { per_mille: 400 }]);
+        let sizes = Sizes { bytes_min: 0, bytes_max: rng.pick(0, &[100, 100, 400, 4_000]) };
         Self {
             tables,
             popularity,
@@ -42,26 +36,16 @@ impl Profile {
             },
             pace: random_pace(rng),
             deeds: admin_weights(rng),
-            deed_pause_us: rng.pick(
-                (2_000_000, 12_000_000),
-                &[(500_000, 5_000_000), (5_000_000, 20_000_000)],
-            ),
+            deed_pause_us: rng.pick((2_000_000, 12_000_000), &[(500_000, 5_000_000), (5_000_000, 20_000_000)]),
         }
     }
 }
 
 fn random_table(rng: &mut SeededRng) -> TableShape {
     let non_string_key_types = [KeyType::N, KeyType::B];
-    let projections = [
-        None,
-        Some(Projected::All),
-        Some(Projected::KeysOnly),
-        Some(Projected::Include),
-    ];
+    let projections = [None, Some(Projected::All), Some(Projected::KeysOnly), Some(Projected::Include)];
     let hash = rng.pick(KeyType::S, &non_string_key_types);
-    let range = rng
-        .chance_per_mille(600)
-        .then(|| rng.pick(KeyType::S, &non_string_key_types));
+    let range = rng.chance_per_mille(600).then(|| rng.pick(KeyType::S, &non_string_key_types));
     TableShape {
         keys: rng.pick(12, &[4, 24, 40]),
         hash,
@@ -73,8 +57,8 @@ fn random_table(rng: &mut SeededRng) -> TableShape {
     }
 }
 
-/// Random operation weights. They always include an operation that writes unique values, and a read that can be strongly
-/// consistent.
+/// Random operation weights. They always include an operation that writes unique values, and a read that can be
+/// strongly consistent.
 fn random_mix(rng: &mut SeededRng) -> Mix {
     let balanced = Mix::balanced();
     let mut mix = Mix::default();
@@ -82,19 +66,14 @@ fn random_mix(rng: &mut SeededRng) -> Mix {
         if rng.chance_per_mille(DISABLE_PER_MILLE) {
             continue;
         }
-        let factor = if rng.chance_per_mille(BOOST_PER_MILLE) {
-            BOOST_FACTOR
-        } else {
-            1
-        };
+        let factor = if rng.chance_per_mille(BOOST_PER_MILLE) { BOOST_FACTOR } else { 1 };
         mix.0.insert(family, balanced.weight(family) * factor);
     }
     if !mix.0.keys().any(|family| family.writes_values()) {
         mix.0.insert(Family::Put, balanced.weight(Family::Put));
     }
     if !mix.0.keys().any(|family| family.reads()) {
-        mix.0
-            .insert(Family::GetStrong, balanced.weight(Family::GetStrong));
+        mix.0.insert(Family::GetStrong, balanced.weight(Family::GetStrong));
     }
     mix
 }
@@ -115,11 +94,7 @@ fn admin_weights(rng: &mut SeededRng) -> Vec<(AdminOperationKind, u32)> {
     let mut admin_weights: Vec<(AdminOperationKind, u32)> = Vec::new();
     for kind in AdminOperationKind::ALL {
         if kind == AdminOperationKind::Backup || !rng.chance_per_mille(DISABLE_PER_MILLE) {
-            let factor = if rng.chance_per_mille(BOOST_PER_MILLE) {
-                BOOST_FACTOR
-            } else {
-                1
-            };
+            let factor = if rng.chance_per_mille(BOOST_PER_MILLE) { BOOST_FACTOR } else { 1 };
             admin_weights.push((kind, kind.usual_weight() * factor));
         }
     }

@@ -57,10 +57,7 @@ impl Projected {
             Self::KeysOnly => ("KEYS_ONLY", None),
             Self::Include => ("INCLUDE", Some(vec![COUNTER.to_owned()])),
         };
-        Projection {
-            projection_type: Some(name.to_owned()),
-            non_key_attributes: attributes,
-        }
+        Projection { projection_type: Some(name.to_owned()), non_key_attributes: attributes }
     }
 }
 
@@ -94,14 +91,7 @@ fn one() -> u32 {
 impl TableShape {
     /// A table with `keys` distinct keys, no range key and no index.
     pub fn hash_only(keys: u32) -> Self {
-        Self {
-            keys,
-            hash: KeyType::S,
-            range: None,
-            per_hash: 1,
-            local_index: None,
-            global_index: None,
-        }
+        Self { keys, hash: KeyType::S, range: None, per_hash: 1, local_index: None, global_index: None }
     }
 
     /// The projection of the local index, if the table has one.
@@ -129,10 +119,7 @@ impl TableShape {
             definitions.push(attribute_definition(ORDER, KeyType::N));
             vec![LocalSecondaryIndex {
                 index_name: LOCAL_INDEX.to_owned(),
-                key_schema: vec![
-                    key_schema_element(HASH, "HASH"),
-                    key_schema_element(ORDER, "RANGE"),
-                ],
+                key_schema: vec![key_schema_element(HASH, "HASH"), key_schema_element(ORDER, "RANGE")],
                 projection: projected.to_wire_projection(),
             }]
         });
@@ -159,17 +146,11 @@ impl TableShape {
 }
 
 fn attribute_definition(name: &str, kind: KeyType) -> AttributeDefinition {
-    AttributeDefinition {
-        attribute_name: name.to_owned(),
-        attribute_type: kind.name().to_owned(),
-    }
+    AttributeDefinition { attribute_name: name.to_owned(), attribute_type: kind.name().to_owned() }
 }
 
 fn key_schema_element(name: &str, kind: &str) -> KeySchemaElement {
-    KeySchemaElement {
-        attribute_name: name.to_owned(),
-        key_type: kind.to_owned(),
-    }
+    KeySchemaElement { attribute_name: name.to_owned(), key_type: kind.to_owned() }
 }
 
 #[cfg(test)]
@@ -178,10 +159,7 @@ mod tests {
 
     #[test]
     fn a_local_index_needs_a_range_key() {
-        let mut shape = TableShape {
-            local_index: Some(Projected::All),
-            ..TableShape::hash_only(1)
-        };
+        let mut shape = TableShape { local_index: Some(Projected::All), ..TableShape::hash_only(1) };
         assert_eq!(shape.local_index(), None);
         shape.range = Some(KeyType::N);
         assert_eq!(shape.local_index(), Some(Projected::All));

@@ -46,9 +46,7 @@ fn seed_and_number_determine_the_program() {
 
 #[test]
 fn different_seeds_or_numbers_give_different_programs() {
-    let texts: BTreeSet<String> = (0..40)
-        .map(|number| format!("{:?}", generate(number % 2, number / 2)))
-        .collect();
+    let texts: BTreeSet<String> = (0..40).map(|number| format!("{:?}", generate(number % 2, number / 2))).collect();
     assert_eq!(texts.len(), 40);
 }
 
@@ -58,22 +56,12 @@ fn every_table_name_is_a_placeholder_or_deliberately_invalid() {
         for body in bodies(&generate(3, number)) {
             let text = body.to_string();
             let name_count = text.matches("\"TableName\":\"").count();
-            let placeholder_count = text.matches("\"TableName\":\"${t}").count()
-                + text.matches("\"TableName\":\"${u}").count();
-            let invalid_names = [
-                "\"TableName\":\"\"",
-                "\"TableName\":\"a",
-                "\"TableName\":\"no such",
-                "\"TableName\":\"x",
-            ];
-            let invalid_name_count: usize = invalid_names
-                .iter()
-                .map(|name| text.matches(name).count())
-                .sum();
-            assert!(
-                placeholder_count + invalid_name_count >= name_count,
-                "{text}"
-            );
+            let placeholder_count =
+                text.matches("\"TableName\":\"${t}").count() + text.matches("\"TableName\":\"${u}").count();
+            let invalid_names =
+                ["\"TableName\":\"\"", "\"TableName\":\"a", "\"TableName\":\"no such", "\"TableName\":\"x"];
+            let invalid_name_count: usize = invalid_names.iter().map(|name| text.matches(name).count()).sum();
+            assert!(placeholder_count + invalid_name_count >= name_count, "{text}");
         }
     }
 }
@@ -82,12 +70,7 @@ fn every_table_name_is_a_placeholder_or_deliberately_invalid() {
 fn all_21_operations_are_generated() {
     let mut operations = BTreeSet::new();
     for number in 0..300 {
-        operations.extend(
-            generate(1, number)
-                .steps
-                .into_iter()
-                .map(|step| step.operation),
-        );
+        operations.extend(generate(1, number).steps.into_iter().map(|step| step.operation));
     }
     assert_eq!(operations.len(), 21, "{operations:?}");
 }
@@ -95,17 +78,8 @@ fn all_21_operations_are_generated() {
 #[test]
 fn waits_are_generated_only_when_enabled() {
     let has_waits = |gaps: bool| {
-        let programs = Programs {
-            gaps,
-            ..Programs::default()
-        };
-        (0..50).any(|number| {
-            program(programs, 1, number)
-                .current()
-                .steps
-                .iter()
-                .any(|step| step.gap_s > 0)
-        })
+        let programs = Programs { gaps, ..Programs::default() };
+        (0..50).any(|number| program(programs, 1, number).current().steps.iter().any(|step| step.gap_s > 0))
     };
     assert!(has_waits(true) && !has_waits(false));
 }
@@ -113,9 +87,7 @@ fn waits_are_generated_only_when_enabled() {
 #[test]
 fn a_failure_in_one_step_shrinks_to_that_step() {
     let is_query = |program: &Program| program.steps.iter().any(|step| step.operation == "Query");
-    let number = (0..)
-        .find(|number| is_query(&generate(5, *number)))
-        .unwrap();
+    let number = (0..).find(|number| is_query(&generate(5, *number))).unwrap();
     let minimal = shrunk(program(Programs::default(), 5, number), is_query);
     assert_eq!(minimal.steps.len(), 1);
     assert_eq!(minimal.steps[0].body, Body::Json(json!({})));
@@ -127,13 +99,10 @@ fn a_shrunk_expression_keeps_the_failing_part_and_its_placeholders() {
     let predicate = |program: &Program| {
         bodies(program).any(|body| {
             let text = body.get("ConditionExpression").and_then(Value::as_str);
-            text.is_some_and(|text| text.contains("BETWEEN"))
-                && body.get("ExpressionAttributeValues").is_some()
+            text.is_some_and(|text| text.contains("BETWEEN")) && body.get("ExpressionAttributeValues").is_some()
         })
     };
-    let number = (0..)
-        .find(|number| predicate(&generate(9, *number)))
-        .unwrap();
+    let number = (0..).find(|number| predicate(&generate(9, *number))).unwrap();
     let minimal = shrunk(program(Programs::default(), 9, number), predicate);
     assert_eq!(minimal.steps.len(), 1);
     let body = bodies(&minimal).next().unwrap();
@@ -144,11 +113,5 @@ fn a_shrunk_expression_keeps_the_failing_part_and_its_placeholders() {
 #[test]
 fn an_irreducible_program_is_unchanged() {
     let original = generate(2, 2);
-    assert_eq!(
-        shrunk(
-            ProgramValueTree::new(original.clone()),
-            |candidate| *candidate == original
-        ),
-        original
-    );
+    assert_eq!(shrunk(ProgramValueTree::new(original.clone()), |candidate| *candidate == original), original);
 }

@@ -108,10 +108,7 @@ fn operation_frequencies_follow_the_weights() {
     for (family, weight) in &profile.mix.0 {
         let expected = f64::from(20_000 * weight) / f64::from(total_weight);
         let found = f64::from(counts[family]);
-        assert!(
-            (found - expected).abs() < expected * 0.15,
-            "{family:?}: {found}, not {expected}"
-        );
+        assert!((found - expected).abs() < expected * 0.15, "{family:?}: {found}, not {expected}");
     }
 }
 
@@ -122,10 +119,7 @@ fn every_operation_family_is_disabled_by_some_seed_and_boosted_by_another() {
     for family in Family::ALL {
         let weights = profiles.iter().map(|profile| profile.mix.weight(family));
         assert!(weights.clone().any(|weight| weight == 0), "{family:?}");
-        assert!(
-            weights.clone().any(|weight| weight > usual.weight(family)),
-            "{family:?}"
-        );
+        assert!(weights.clone().any(|weight| weight > usual.weight(family)), "{family:?}");
     }
 }
 
@@ -139,10 +133,7 @@ fn with_repeats_disabled_every_value_is_unique_and_contains_its_client_id() {
         for request in requests(&traffic, client, 1_000) {
             if let Request::PutItem(input) = &request {
                 let value = format!("{:?}", input.item["v"]);
-                assert!(
-                    writer_by_value.insert(value.clone(), client).is_none(),
-                    "{value} twice"
-                );
+                assert!(writer_by_value.insert(value.clone(), client).is_none(), "{value} twice");
                 assert!(value.contains(&format!("c{client}-")), "{value}");
             }
         }
@@ -160,16 +151,10 @@ fn count_legacy_and_expression_writes(legacy_per_mille: u32) -> (usize, usize) {
         let (is_legacy, is_expression) = match request {
             Request::PutItem(it) => (it.expected.is_some(), it.condition_expression.is_some()),
             Request::DeleteItem(it) => (it.expected.is_some(), it.condition_expression.is_some()),
-            Request::UpdateItem(it) => (
-                it.attribute_updates.is_some(),
-                it.update_expression.is_some(),
-            ),
+            Request::UpdateItem(it) => (it.attribute_updates.is_some(), it.update_expression.is_some()),
             _ => continue,
         };
-        assert!(
-            !(is_legacy && is_expression),
-            "a request has both legacy parameters and an expression"
-        );
+        assert!(!(is_legacy && is_expression), "a request has both legacy parameters and an expression");
         legacy += usize::from(is_legacy);
         expressions += usize::from(is_expression);
     }

@@ -53,33 +53,25 @@ enum Command {
 pub fn main() -> ExitCode {
     let mut parser = with_short_help(Cli::command());
     let parsed = parser.try_get_matches_from_mut(std::env::args_os());
-    let parsed =
-        parsed.and_then(|matches| Cli::from_arg_matches(&matches).map(|cli| (cli, matches)));
+    let parsed = parsed.and_then(|matches| Cli::from_arg_matches(&matches).map(|cli| (cli, matches)));
     let (cli, matches) = match parsed {
         Ok(parsed) => parsed,
         Err(error) => return report_usage_error(&error),
     };
     let begun = lookback_command::begin_run(&parser, &matches);
-    if let Err(error) =
-        begun.and_then(|()| lookback_command::modes::check(modes::MODES, &parser, &matches))
-    {
+    if let Err(error) = begun.and_then(|()| lookback_command::modes::check(modes::MODES, &parser, &matches)) {
         return report_error(&error);
     }
     // Tokio only handles signals here. Simulations run on madsim.
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(1)
-        .enable_all()
-        .build();
-    let result = runtime
-        .map_err(|error| CommandError(format!("cannot start: {error}")))
-        .and_then(|runtime| {
-            let _entered = runtime.enter();
-            let Command::Simulate(simulate) = &cli.command;
-            match &simulate.command {
-                None => run(&simulate.args),
-                Some(ReportCommand::Merge(args)) => merge::run(args),
-            }
-        });
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
+    let result = runtime.map_err(|error| CommandError(format!("cannot start: {error}"))).and_then(|runtime| {
+        let _entered = runtime.enter();
+        let Command::Simulate(simulate) = &cli.command;
+        match &simulate.command {
+            None => run(&simulate.args),
+            Some(ReportCommand::Merge(args)) => merge::run(args),
+        }
+    });
     lookback_command::end_run(match result {
         Ok(status) => ExitCode::from(status),
         Err(error) => report_error(&error),
@@ -118,25 +110,17 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     }
     let config = campaign_config(args)?;
     if args.system.is_none() && system(args) == SystemName::Specimen {
-        let option = if args.profile.is_some() {
-            "--profile"
-        } else {
-            "this --bug"
-        };
+        let option = if args.profile.is_some() { "--profile" } else { "this --bug" };
         eprintln!(
             "note: {option} belongs to the specimen, so this run does not test the reference model; --system specimen says so"
         );
     }
     if args.meta {
-        let seeds = args
-            .seed
-            .map_or_else(|| seeds(args), |seed| Ok(vec![seed]))?;
+        let seeds = args.seed.map_or_else(|| seeds(args), |seed| Ok(vec![seed]))?;
         return determinism::run(args, &seeds, determinism::Replay::Seeds(&config));
     }
     if args.seed.is_none() && (args.trace || args.html.is_some()) {
-        return Err(CommandError(
-            "--trace and --html show one run: give --seed or --plan".to_owned(),
-        ));
+        return Err(CommandError("--trace and --html show one run: give --seed or --plan".to_owned()));
     }
     lookback_command::accept_options();
     let folder = args.regressions.as_deref();
@@ -158,10 +142,7 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
 
 /// The system that the options name or imply.
 fn system(args: &SimulateArgs) -> SystemName {
-    let of_bug = args
-        .bug
-        .as_deref()
-        .and_then(|name| AnyBug::named(name).ok());
+    let of_bug = args.bug.as_deref().and_then(|name| AnyBug::named(name).ok());
     let of_profile = args.profile.as_ref().map(|_| SystemName::Specimen);
     let chosen = args.system.or(of_bug.map(AnyBug::system)).or(of_profile);
     chosen.unwrap_or(SystemName::Reference)
@@ -176,10 +157,7 @@ fn campaign_config(args: &SimulateArgs) -> Result<CampaignConfig, CommandError> 
             "--profile configures the specimen, not the reference model: leave it out".to_owned(),
         ));
     }
-    let without_bug = |profile: &str| CampaignConfig {
-        profile: profile.to_owned(),
-        mutant: None,
-    };
+    let without_bug = |profile: &str| CampaignConfig { profile: profile.to_owned(), mutant: None };
     let mut config = match (bug, system) {
         (Some(bug), _) if system != bug.system() => {
             return Err(CommandError(format!(
@@ -215,14 +193,12 @@ fn seed_count(args: &SimulateArgs) -> u64 {
     args.seeds.unwrap_or(default)
 }
 
-/// The seeds that the options select. A campaign's shard may have none, because the merge of all shards gives the verdict.
-/// `--meta` has no merge, so there that is an error.
+/// The seeds that the options select. A campaign's shard may have none, because the merge of all shards gives the
+/// verdict. `--meta` has no merge, so there that is an error.
 fn seeds(args: &SimulateArgs) -> Result<Vec<u64>, CommandError> {
     let indexes = 0..seed_count(args);
     let in_shard = indexes.filter(|index| args.shard.is_none_or(|shard| shard.contains(*index)));
-    let seeds: Vec<u64> = in_shard
-        .map(|index| args.from.saturating_add(index))
-        .collect();
+    let seeds: Vec<u64> = in_shard.map(|index| args.from.saturating_add(index)).collect();
     if seeds.is_empty() && args.meta {
         return Err(CommandError(
             "this shard has no seed: give at least as many --seeds as there are shards".to_owned(),
@@ -243,9 +219,7 @@ mod tests {
 
     #[test]
     fn the_help_describes_every_profile() {
-        let described = lookback_simulate_options::PROFILES
-            .iter()
-            .map(|(name, _)| *name);
+        let described = lookback_simulate_options::PROFILES.iter().map(|(name, _)| *name);
         assert_eq!(Vec::from_iter(described), lookback_sim::Profile::names());
     }
 
@@ -259,13 +233,8 @@ mod tests {
             ("--bug no-sync --profile busy", "busy", 200),
         ] {
             let line = format!("lookback simulate {options}");
-            let Command::Simulate(Simulate { args, .. }) =
-                Cli::parse_from(line.split_whitespace()).command;
-            assert_eq!(
-                campaign_config(&args).unwrap().profile,
-                profile,
-                "{options}"
-            );
+            let Command::Simulate(Simulate { args, .. }) = Cli::parse_from(line.split_whitespace()).command;
+            assert_eq!(campaign_config(&args).unwrap().profile, profile, "{options}");
             assert_eq!(seed_count(&args), seeds, "{options}");
         }
     }

@@ -18,16 +18,10 @@ fn assert_passes(options: &[&str], row: &str) {
 
 #[test]
 fn the_reference_model_keeps_its_promises() {
-    assert_passes(
-        &["--system", "reference", "--seeds", "4"],
-        "to within a minute",
-    );
+    assert_passes(&["--system", "reference", "--seeds", "4"], "to within a minute");
 }
 
 #[test]
 fn the_raft_store_keeps_its_promises() {
-    assert_passes(
-        &["--system", "specimen", "--seeds", "2"],
-        "each item are linearizable",
-    );
+    assert_passes(&["--system", "specimen", "--seeds", "2"], "each item are linearizable");
 }

@@ -56,20 +56,13 @@ impl KeyValueStore for BufferedStore {
     async fn drop(&self, table: &str) -> Option<()> {
         self.merge();
         match self.bug {
-            Some(Bug::DeletionTakesBackups) if !table.contains("restored") => {
-                self.tables.borrow_mut().clear()
-            }
+            Some(Bug::DeletionTakesBackups) if !table.contains("restored") => self.tables.borrow_mut().clear(),
             _ => drop(self.tables.borrow_mut().remove(table)),
         }
         Some(())
     }
 
-    async fn write(
-        &self,
-        table: &str,
-        key: &str,
-        item: Option<AnswerItem>,
-    ) -> Option<Option<AnswerItem>> {
+    async fn write(&self, table: &str, key: &str, item: Option<AnswerItem>) -> Option<Option<AnswerItem>> {
         let old = self.read(table, key).await?;
         let buffer_key = (table.to_owned(), key.to_owned());
         self.buffer.borrow_mut().insert(buffer_key, item);
@@ -121,10 +114,7 @@ impl System for BufferedSystem {
     }
 
     fn start(&self, _context: &RunContext) -> Rc<dyn Store> {
-        let store = StoreAdapter::new(BufferedStore {
-            bug: self.0,
-            ..BufferedStore::default()
-        });
+        let store = StoreAdapter::new(BufferedStore { bug: self.0, ..BufferedStore::default() });
         let merging = Rc::clone(&store);
         time::spawn(async move {
             loop {
@@ -144,11 +134,7 @@ fn find(bug: Option<Bug>) -> Option<SearchResult> {
 
 /// Prints the finding of each bug.
 pub fn main() {
-    for bug in [
-        Bug::BackupMissesBuffer,
-        Bug::CrashLosesBuffer,
-        Bug::DeletionTakesBackups,
-    ] {
+    for bug in [Bug::BackupMissesBuffer, Bug::CrashLosesBuffer, Bug::DeletionTakesBackups] {
         let report = find(Some(bug)).map(|found| found.to_string());
         print!("{}", report.unwrap_or("nothing was found\n".to_owned()));
     }
@@ -188,11 +174,5 @@ fn faults_that_the_store_ignores_are_reported() {
     let plan = Plan::new(4, profile);
     let report = lookback_sim::run_on(&BufferedSystem(None), &plan, Default::default()).unwrap();
     let subject = format!("{0} of {0} planned faults", plan.faults.len());
-    assert!(
-        report
-            .verdict
-            .remarks
-            .iter()
-            .any(|it| it.subject == subject)
-    );
+    assert!(report.verdict.remarks.iter().any(|it| it.subject == subject));
 }

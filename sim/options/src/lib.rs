@@ -1,5 +1,5 @@
-//! The options of `lookback simulate`. They are apart from the simulation, so that `lookback` prints their help and their errors
-//! without compiling or starting it.
+//! The options of `lookback simulate`. They are apart from the simulation, so that `lookback` prints their help and
+//! their errors without compiling or starting it.
 
 mod profiles;
 
@@ -75,7 +75,8 @@ pub struct SimulateArgs {
     pub system: Option<SystemName>,
     #[arg(long, value_name = "NAME", help_heading = "The specimen", value_parser = profiles::parse, help = profiles::help(), long_help = profiles::long_help())]
     pub profile: Option<String>,
-    /// How many seeds; with --bugs, at most for each bug [default: 8; 200 of the specimen, or with --bug, --bugs or --until-flat]
+    /// How many seeds; with --bugs, at most for each bug [default: 8; 200 of the specimen, or with --bug, --bugs or
+    /// --until-flat]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub seeds: Option<u64>,
     /// Run this seed alone, and report it in full
@@ -118,8 +119,8 @@ pub struct SimulateArgs {
     /// Run each seed, or the plan, in two processes: their event logs must be equal byte for byte
     #[arg(long, conflicts_with_all = ["bugs", "trace", "html"], help_heading = CAMPAIGNS)]
     pub meta: bool,
-    /// Where the plans, histories and verdicts of shrunk findings go. With --seed or --plan, that run is saved there too
-    /// [default: target/simulate, for findings only]
+    /// Where the plans, histories and verdicts of shrunk findings go. With --seed or --plan, that run is saved there
+    /// too [default: target/simulate, for findings only]
     #[arg(long, value_name = "DIR", help_heading = FINDINGS)]
     pub save: Option<PathBuf>,
     /// First run the plans in this folder, which had findings before; the plan of each shrunk finding is added

@@ -2,46 +2,19 @@
 
 /// The name and the description of each profile of `lookback-sim`, in its order.
 pub const PROFILES: &[(&str, &str)] = &[
-    (
-        "quick",
-        "half a minute of load on two or three tables, with crashes of nodes and of leaders",
-    ),
-    (
-        "swarm",
-        "like quick, but the seed sets each kind of fault to off, normal or heavy",
-    ),
-    (
-        "busy",
-        "swarm with frequent snapshots, early splits, many backups and restores, and table deletions",
-    ),
+    ("quick", "half a minute of load on two or three tables, with crashes of nodes and of leaders"),
+    ("swarm", "like quick, but the seed sets each kind of fault to off, normal or heavy"),
+    ("busy", "swarm with frequent snapshots, early splits, many backups and restores, and table deletions"),
     ("skew", "clocks that are up to 25 s off, and jump"),
-    (
-        "storage",
-        "slow disks, an object store that is slow and fails, early snapshots and splits",
-    ),
+    ("storage", "slow disks, an object store that is slow and fails, early snapshots and splits"),
     ("long", "five weeks of virtual time, mostly idle"),
     ("contended", "many transactions on few items"),
-    (
-        "crossing",
-        "slow transactions with hybrid logical clocks, and restores to instants in the middle of them",
-    ),
-    (
-        "expiring",
-        "swarm with a minute of load that includes a table with time to live",
-    ),
-    (
-        "lying",
-        "disks that lose data which they reported as synced, and leader crashes",
-    ),
+    ("crossing", "slow transactions with hybrid logical clocks, and restores to instants in the middle of them"),
+    ("expiring", "swarm with a minute of load that includes a table with time to live"),
+    ("lying", "disks that lose data which they reported as synced, and leader crashes"),
     ("torn", "swarm with truncated uploads to the object store"),
-    (
-        "exporting",
-        "swarm with an export each second, most of them incremental",
-    ),
-    (
-        "deposed",
-        "busy with frequent network partitions, so that replaced leaders still believe that they lead",
-    ),
+    ("exporting", "swarm with an export each second, most of them incremental"),
+    ("deposed", "busy with frequent network partitions, so that replaced leaders still believe that they lead"),
     (
         "splitting",
         "early and frequent splits, many routers and read-heavy clients, so that cached partition maps become stale",
@@ -50,10 +23,7 @@ pub const PROFILES: &[(&str, &str)] = &[
         "stalled",
         "two minutes with a long outage of the object store: backups are built more than a minute after their request",
     ),
-    (
-        "recreated",
-        "three minutes with accurate clocks, in which a table is deleted, created again and backed up",
-    ),
+    ("recreated", "three minutes with accurate clocks, in which a table is deleted, created again and backed up"),
 ];
 
 fn names() -> String {
@@ -69,9 +39,7 @@ pub(crate) fn help() -> String {
 }
 
 pub(crate) fn long_help() -> String {
-    let lines = PROFILES
-        .iter()
-        .map(|(name, about)| format!("- {name}: {about}"));
+    let lines = PROFILES.iter().map(|(name, about)| format!("- {name}: {about}"));
     format!("{}\n\n{}", help(), Vec::from_iter(lines).join("\n"))
 }
 

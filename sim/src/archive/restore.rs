@@ -29,10 +29,7 @@ pub struct RestorePoint {
 
 impl From<i64> for RestorePoint {
     fn from(at_us: i64) -> Self {
-        Self {
-            at_us,
-            keeps_deleted: false,
-        }
+        Self { at_us, keeps_deleted: false }
     }
 }
 
@@ -68,21 +65,13 @@ pub async fn items_at(
         let reader = PartitionReader {
             world,
             meta: ancestor,
-            point: RestorePoint {
-                at_us: i64::MAX,
-                ..point
-            },
+            point: RestorePoint { at_us: i64::MAX, ..point },
             through_record: u64::MAX,
         };
         (items, last_record) = reader.replay(items, last_record).await?;
     }
     let items = planted::inherited_items(world, items);
-    let reader = PartitionReader {
-        world,
-        meta: &partition.meta,
-        point,
-        through_record,
-    };
+    let reader = PartitionReader { world, meta: &partition.meta, point, through_record };
     Ok(reader.replay(items, last_record).await?.0)
 }
 
@@ -113,11 +102,7 @@ struct PartitionReader<'a> {
 
 impl PartitionReader<'_> {
     /// Takes the partition's initial items and record number, and returns both as of the restore point.
-    async fn replay(
-        &self,
-        mut items: Items,
-        mut last_record: u64,
-    ) -> Result<(Items, u64), ReadError> {
+    async fn replay(&self, mut items: Items, mut last_record: u64) -> Result<(Items, u64), ReadError> {
         let (world, meta) = (self.world, self.meta);
         // Storage keys begin with the hash in hexadecimal, and `g` sorts after every hexadecimal digit.
         let (low, high) = (format!("{:08x}", meta.low), format!("{:08x}g", meta.high));
@@ -161,10 +146,7 @@ impl PartitionReader<'_> {
                 }
             }
         }
-        coverage.count_if(
-            from_snapshot && last_record > start_record,
-            Sometimes::SnapshotThenLog,
-        );
+        coverage.count_if(from_snapshot && last_record > start_record, Sometimes::SnapshotThenLog);
         // Of two records close to the restore point, one was restored and the other was not.
         coverage.count_if(nearby.before && nearby.after, Sometimes::OneInOneOut);
         let through_record = planted::required_record(world, self.through_record);
@@ -176,11 +158,7 @@ impl PartitionReader<'_> {
 
     /// The latest snapshot that has no change after the restore point.
     async fn load_snapshot(&self) -> Result<Option<Snapshot>, ReadError> {
-        let names = self
-            .world
-            .object_store
-            .list(&snapshot_prefix(self.meta.group))
-            .await?;
+        let names = self.world.object_store.list(&snapshot_prefix(self.meta.group)).await?;
         let at_us = planted::snapshot_time_max(self.world, self.point.at_us);
         for name in names.iter().rev() {
             let Some(bytes) = self.world.object_store.get(name).await? else {

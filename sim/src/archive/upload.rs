@@ -44,13 +44,13 @@ impl Storage {
         }
     }
 
-    /// Archives the records up to `through_record` (`u64::MAX` for all). Any response but `Done` says why this node cannot.
+    /// Archives the records up to `through_record` (`u64::MAX` for all). Any response but `Done` says why this node
+    /// cannot.
     pub(crate) async fn archive_through(&self, group: GroupId, through_record: u64) -> Answer {
         loop {
             // A split partition gets no more records, so any replica that has applied the split has them all.
             let done = self.inspect_partition(group, |it| {
-                matches!(it.status, PartitionStatus::Split(..))
-                    && it.last_archived_record >= it.last_record
+                matches!(it.status, PartitionStatus::Split(..)) && it.last_archived_record >= it.last_record
             });
             if done == Some(true) {
                 return Answer::Done;
@@ -59,9 +59,8 @@ impl Storage {
             if let Err(refusal) = self.read_barrier(group).await {
                 return refusal;
             }
-            let is_archived = self.inspect_partition(group, |it| {
-                it.last_archived_record >= through_record.min(it.last_record)
-            });
+            let is_archived =
+                self.inspect_partition(group, |it| it.last_archived_record >= through_record.min(it.last_record));
             match is_archived {
                 None => return Answer::NoGroup,
                 Some(true) => return Answer::Done,
@@ -80,9 +79,8 @@ impl Storage {
             return None;
         }
         let world = &self.host.world;
-        let batch = self.inspect_partition(group, |it| {
-            planted::batch(world, it, next_batch(it, &world.plan.profile))
-        })?;
+        let batch =
+            self.inspect_partition(group, |it| planted::batch(world, it, next_batch(it, &world.plan.profile)))?;
         planted::before_upload(world).await;
         let Some(through_record) = batch.records.last().map(|record| record.number) else {
             return Some(false);
@@ -95,11 +93,7 @@ impl Storage {
         let bytes = serde_json::to_vec(&records).unwrap_or_default();
         let last = planted::end_of_segment_name(world, through_record);
         let name = segment_name(group, first, last);
-        world.log.trace(
-            self.node(),
-            "archive",
-            format_args!("group {group} records {first}..={through_record}"),
-        );
+        world.log.trace(self.node(), "archive", format_args!("group {group} records {first}..={through_record}"));
         if world.object_store.put(&name, bytes).await.is_err() {
             return Some(true);
         }
@@ -119,17 +113,11 @@ impl Storage {
             let group_client = crate::calls::GroupClient::new(&self.host);
             let _outcome = group_client.propose_control(&nodes, command).await;
         }
-        self.record_archived(group, through_record, snapshotted)
-            .await
+        self.record_archived(group, through_record, snapshotted).await
     }
 
     /// Records an upload in the partition's Raft log. Returns what [`Self::archive`] does.
-    async fn record_archived(
-        &self,
-        group: GroupId,
-        through_record: u64,
-        snapshotted: Option<u64>,
-    ) -> Option<bool> {
+    async fn record_archived(&self, group: GroupId, through_record: u64, snapshotted: Option<u64>) -> Option<bool> {
         let command = PartitionCommand::Archived(through_record, snapshotted);
         let answer = self.propose(group, Command::Partition(command)).await;
         matches!(answer, Answer::Applied(_)).then_some(false)
@@ -139,10 +127,7 @@ impl Storage {
 /// Collects a partition's unarchived records, and a snapshot if one is due.
 fn next_batch(partition: &Partition, profile: &Profile) -> Batch {
     let is_open = matches!(partition.status, PartitionStatus::Open);
-    let snapshot_due = partition
-        .last_record
-        .saturating_sub(partition.last_snapshot_record)
-        >= profile.snapshot_every;
+    let snapshot_due = partition.last_record.saturating_sub(partition.last_snapshot_record) >= profile.snapshot_every;
     let snapshot = (snapshot_due && is_open).then(|| Snapshot {
         last_record: partition.last_record,
         timestamp_us: partition.timestamp_us,
@@ -152,10 +137,7 @@ fn next_batch(partition: &Partition, profile: &Profile) -> Batch {
             .filter_map(|(storage_key, slot)| Some((storage_key.clone(), slot.item.clone()?)))
             .collect(),
     });
-    let is_oversized = partition
-        .last_record
-        .saturating_sub(partition.parent_last_record)
-        >= profile.split_after;
+    let is_oversized = partition.last_record.saturating_sub(partition.parent_last_record) >= profile.split_after;
     Batch {
         records: partition.records.clone(),
         snapshot,

@@ -1,7 +1,7 @@
 //! The result file of a campaign or of some of its shards.
 //!
-//! Format 2 adds the member `planned`, from which a merge learns that shards are missing. A file that lacks no planned seed
-//! is written in format 1, so a complete merge equals the file of a single run.
+//! Format 2 adds the member `planned`, from which a merge learns that shards are missing. A file that lacks no planned
+//! seed is written in format 1, so a complete merge equals the file of a single run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU64;
@@ -30,11 +30,7 @@ pub struct ShardedSeeds {
 impl ShardedSeeds {
     /// `seeds` seeds that begin with `from`, in `shards` shards.
     pub fn new(from: u64, seeds: u64, shards: NonZeroU64) -> Self {
-        Self {
-            from,
-            seeds,
-            shards,
-        }
+        Self { from, seeds, shards }
     }
 
     /// The number of these seeds that have no result in `campaign`.
@@ -172,10 +168,7 @@ mod tests {
     }
 
     fn file(seeds: &[u64], planned: Option<ShardedSeeds>) -> ResultFile {
-        let mut campaign = Campaign::new(Kind {
-            profile: "quick".to_owned(),
-            mutant: None,
-        });
+        let mut campaign = Campaign::new(Kind { profile: "quick".to_owned(), mutant: None });
         let results = seeds.iter().map(|seed| (*seed, SeedResult::default()));
         campaign.seeds.extend(results);
         ResultFile::new(campaign, planned)

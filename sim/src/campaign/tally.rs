@@ -1,4 +1,5 @@
-//! What a run has shown: how often it checked each promise of `corpus/promises.json`, which it saw broken, and which faults fired.
+//! What a run has shown: how often it checked each promise of `corpus/promises.json`, which it saw broken, and which
+//! faults fired.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,10 +45,7 @@ pub const PROMISES: [Promise; 6] = [
         guarantee: Guarantee::SystemBackup,
         check: "backup",
         needs: "a restore just before and after the expiry",
-        points: &[
-            CoveragePoint::RestoreBeforeExpiry,
-            CoveragePoint::GoneAfterExpiry,
-        ],
+        points: &[CoveragePoint::RestoreBeforeExpiry, CoveragePoint::GoneAfterExpiry],
     },
     Promise {
         name: "rate-limits",
@@ -95,9 +93,10 @@ impl Promise {
             let bursts = report.sometimes.get(CoveragePoint::BurstAtLimit.name());
             return bursts.copied().unwrap_or(0);
         }
-        let readings = report.verdict.readings.iter().filter(|(_, reading)| {
-            reading.must_hold_item && Guarantee::of_reading(reading) == Some(self.guarantee)
-        });
+        let readings =
+            report.verdict.readings.iter().filter(|(_, reading)| {
+                reading.must_hold_item && Guarantee::of_reading(reading) == Some(self.guarantee)
+            });
         let artefacts = readings.map(|(id, reading)| reading.origin.ok_or(id));
         BTreeSet::from_iter(artefacts).len() as u64
     }
@@ -113,12 +112,12 @@ impl SeedResult {
             }
         }
         let mut failed = Guarantee::failed_in(report);
-        // What the checker could not decide may be any check. And it compares no copy of an item whose own history is wrong.
+        // What the checker could not decide may be any check. And it compares no copy of an item whose own history is
+        // wrong.
         if self.unknowns == 0 && !failed.contains(&Guarantee::Items) {
             for promise in PROMISES.iter().filter(|it| !failed.contains(&it.guarantee)) {
                 if let count @ 1.. = promise.checks_in(report) {
-                    self.checks_by_promise
-                        .insert(promise.name.to_owned(), count);
+                    self.checks_by_promise.insert(promise.name.to_owned(), count);
                 }
             }
         }

@@ -2,19 +2,15 @@
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::backup::{
-    BackupDescription, BackupDetails, CreateBackupInput, CreateBackupOutput, DeleteBackupInput,
-    DeleteBackupOutput,
+    BackupDescription, BackupDetails, CreateBackupInput, CreateBackupOutput, DeleteBackupInput, DeleteBackupOutput,
 };
-use lookback_protocol::wire::continuous_backups::{
-    UpdateContinuousBackupsInput, UpdateContinuousBackupsOutput,
-};
+use lookback_protocol::wire::continuous_backups::{UpdateContinuousBackupsInput, UpdateContinuousBackupsOutput};
 use lookback_protocol::wire::restore::{
     RestoreTableFromBackupInput, RestoreTableFromBackupOutput, RestoreTableToPointInTimeInput,
     RestoreTableToPointInTimeOutput,
 };
 use lookback_protocol::wire::table::{
-    AttributeDefinition, CreateTableInput, CreateTableOutput, DeleteTableInput, DeleteTableOutput,
-    KeySchemaElement,
+    AttributeDefinition, CreateTableInput, CreateTableOutput, DeleteTableInput, DeleteTableOutput, KeySchemaElement,
 };
 use lookback_protocol::wire::ttl::{UpdateTimeToLiveInput, UpdateTimeToLiveOutput};
 use lookback_protocol::wire::{Operation, Request, Response, Timestamp};
@@ -55,8 +51,7 @@ impl Control {
     }
 
     fn create_table(&mut self, input: CreateTableInput) -> Result<Response, ServiceError> {
-        let (Some(key_schema), Some(definitions)) = (input.key_schema, input.attribute_definitions)
-        else {
+        let (Some(key_schema), Some(definitions)) = (input.key_schema, input.attribute_definitions) else {
             return Err(ServiceError::validation("a table needs a key"));
         };
         if rules(&key_schema, &definitions).is_none() {
@@ -104,18 +99,13 @@ impl Control {
     }
 
     /// The table of this name and its id; an error unless it is active.
-    fn active_table(
-        &mut self,
-        name: &str,
-        not_found_code: ErrorCode,
-    ) -> Result<(u64, &mut Table), ServiceError> {
+    fn active_table(&mut self, name: &str, not_found_code: ErrorCode) -> Result<(u64, &mut Table), ServiceError> {
         let id = self.names.get(name).copied();
         let found = id.and_then(|id| Some((id, self.tables.get_mut(&id)?)));
         match found {
-            Some((_, table)) if table.state != TableState::Active => Err(ServiceError::new(
-                ErrorCode::ResourceInUseException,
-                format!("Table is in use: {name}"),
-            )),
+            Some((_, table)) if table.state != TableState::Active => {
+                Err(ServiceError::new(ErrorCode::ResourceInUseException, format!("Table is in use: {name}")))
+            }
             Some(found) => Ok(found),
             None => Err(table_not_found(not_found_code, name)),
         }
@@ -138,17 +128,10 @@ impl Control {
             };
             self.backups.insert(backup_arn(&name, timestamp_us), backup);
         }
-        Ok(DeleteTableOutput {
-            table_description: Some(description),
-        }
-        .into())
+        Ok(DeleteTableOutput { table_description: Some(description) }.into())
     }
 
-    fn create_backup(
-        &mut self,
-        input: CreateBackupInput,
-        bug: Option<PlantedBug>,
-    ) -> Result<Response, ServiceError> {
+    fn create_backup(&mut self, input: CreateBackupInput, bug: Option<PlantedBug>) -> Result<Response, ServiceError> {
         let clock_error_us = match bug {
             Some(PlantedBug::MarkerOfAFastClock) => FAST_CLOCK_AHEAD_US,
             _ => 0,
@@ -157,13 +140,7 @@ impl Control {
         let not_found_code = ErrorCode::TableNotFoundException;
         let (table, _) = self.active_table(&input.table_name, not_found_code)?;
         let arn = backup_arn(&input.table_name, at_us);
-        let backup = Backup {
-            name: input.backup_name,
-            table,
-            at_us,
-            system: false,
-            available: false,
-        };
+        let backup = Backup { name: input.backup_name, table, at_us, system: false, available: false };
         let backup_details = Some(backup.details(&arn));
         self.backups.insert(arn, backup);
         Ok(CreateBackupOutput { backup_details }.into())
@@ -174,10 +151,7 @@ impl Control {
         let Some(backup) = backup.filter(|backup| backup.available) else {
             return Err(backup_not_found(&input.backup_arn));
         };
-        let details = BackupDetails {
-            backup_status: "DELETED".to_owned(),
-            ..backup.details(&input.backup_arn)
-        };
+        let details = BackupDetails { backup_status: "DELETED".to_owned(), ..backup.details(&input.backup_arn) };
         self.backups.remove(&input.backup_arn);
         Ok(DeleteBackupOutput {
             backup_description: Some(BackupDescription {
@@ -201,15 +175,9 @@ impl Control {
             table.recovery_since_us = None;
         } else if table.recovery_since_us.is_none() {
             let keeps_old_window = bug == Some(PlantedBug::WindowNotReset);
-            table.recovery_since_us = Some(if keeps_old_window {
-                table.created_us
-            } else {
-                timestamp_us
-            });
+            table.recovery_since_us = Some(if keeps_old_window { table.created_us } else { timestamp_us });
         }
-        table.recovery_days = specification
-            .recovery_period_in_days
-            .unwrap_or(RECOVERY_DAYS);
+        table.recovery_days = specification.recovery_period_in_days.unwrap_or(RECOVERY_DAYS);
         Ok(UpdateContinuousBackupsOutput {
             continuous_backups_description: Some(table.continuous_backups(timestamp_us)),
         }
@@ -223,10 +191,7 @@ impl Control {
         let attribute = specification.attribute_name.clone();
         table.ttl_attribute = specification.enabled.then_some(attribute);
         table.ttl_propagated = false;
-        Ok(UpdateTimeToLiveOutput {
-            time_to_live_specification: Some(specification),
-        }
-        .into())
+        Ok(UpdateTimeToLiveOutput { time_to_live_specification: Some(specification) }.into())
     }
 
     fn restore_backup(
@@ -240,10 +205,7 @@ impl Control {
         let (table, at_us) = (backup.table, backup.at_us);
         let origin = Origin::Backup(input.backup_arn);
         let table = self.restore(table, input.target_table_name, origin, at_us, bug)?;
-        Ok(RestoreTableFromBackupOutput {
-            table_description: Some(table),
-        }
-        .into())
+        Ok(RestoreTableFromBackupOutput { table_description: Some(table) }.into())
     }
 
     fn restore_to_time(
@@ -264,10 +226,7 @@ impl Control {
         }
         let origin = Origin::Table(id);
         let table = self.restore(id, input.target_table_name, origin, at_us, bug)?;
-        Ok(RestoreTableToPointInTimeOutput {
-            table_description: Some(table),
-        }
-        .into())
+        Ok(RestoreTableToPointInTimeOutput { table_description: Some(table) }.into())
     }
 
     /// Creates the target table of a restore, with the schema of the table `source`. A background job loads its items.
@@ -286,8 +245,7 @@ impl Control {
             ));
         }
         let template = self.tables.get(&source).cloned();
-        let template =
-            template.ok_or_else(|| table_not_found(ErrorCode::TableNotFoundException, &name))?;
+        let template = template.ok_or_else(|| table_not_found(ErrorCode::TableNotFoundException, &name))?;
         let id = self.insert_table(name, template.key_schema, template.definitions);
         if let Some(table) = self.tables.get_mut(&id) {
             match bug {
@@ -317,12 +275,7 @@ impl Backup {
         BackupDetails {
             backup_arn: arn.to_owned(),
             backup_name: self.name.clone(),
-            backup_status: if self.available {
-                "AVAILABLE"
-            } else {
-                "CREATING"
-            }
-            .to_owned(),
+            backup_status: if self.available { "AVAILABLE" } else { "CREATING" }.to_owned(),
             backup_type: if self.system { "SYSTEM" } else { "USER" }.to_owned(),
             backup_creation_date_time: Timestamp(self.at_us),
             ..BackupDetails::default()
@@ -340,10 +293,7 @@ pub(super) fn table_not_found(code: ErrorCode, name: &str) -> ServiceError {
 }
 
 pub(super) fn backup_not_found(arn: &str) -> ServiceError {
-    ServiceError::new(
-        ErrorCode::BackupNotFoundException,
-        format!("Backup not found: {arn}"),
-    )
+    ServiceError::new(ErrorCode::BackupNotFoundException, format!("Backup not found: {arn}"))
 }
 
 pub(super) fn unsupported() -> ServiceError {

@@ -2,9 +2,7 @@
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::DAY_US;
-use lookback_protocol::wire::backup::{
-    BackupDescription, BackupSummary, DescribeBackupOutput, ListBackupsOutput,
-};
+use lookback_protocol::wire::backup::{BackupDescription, BackupSummary, DescribeBackupOutput, ListBackupsOutput};
 use lookback_protocol::wire::continuous_backups::{
     ContinuousBackupsDescription, DescribeContinuousBackupsOutput, PointInTimeRecoveryDescription,
 };
@@ -25,10 +23,7 @@ impl Control {
             Request::DescribeTable(input) => {
                 let not_found_code = ErrorCode::ResourceNotFoundException;
                 let table = self.table_by_name(&input.table_name, not_found_code)?;
-                Ok(DescribeTableOutput {
-                    table: Some(table.description()),
-                }
-                .into())
+                Ok(DescribeTableOutput { table: Some(table.description()) }.into())
             }
             Request::DescribeBackup(input) => {
                 let arn = &input.backup_arn;
@@ -60,19 +55,14 @@ impl Control {
                         ..BackupSummary::default()
                     }
                 });
-                Ok(ListBackupsOutput {
-                    backup_summaries: Some(summaries.collect()),
-                    ..ListBackupsOutput::default()
-                }
-                .into())
+                Ok(ListBackupsOutput { backup_summaries: Some(summaries.collect()), ..ListBackupsOutput::default() }
+                    .into())
             }
             Request::DescribeContinuousBackups(input) => {
                 let not_found_code = ErrorCode::TableNotFoundException;
                 let table = self.table_by_name(&input.table_name, not_found_code)?;
                 Ok(DescribeContinuousBackupsOutput {
-                    continuous_backups_description: Some(
-                        table.continuous_backups(self.timestamp_us),
-                    ),
+                    continuous_backups_description: Some(table.continuous_backups(self.timestamp_us)),
                 }
                 .into())
             }
@@ -94,18 +84,15 @@ impl Table {
             TableState::Active => "ACTIVE",
             TableState::Deleting | TableState::Deleted => "DELETING",
         };
-        let restore_summary = self
-            .restored
-            .as_ref()
-            .map(|(origin, at_us)| RestoreSummary {
-                source_backup_arn: match origin {
-                    Origin::Backup(arn) => Some(arn.clone()),
-                    Origin::Table(_) => None,
-                },
-                restore_date_time: Timestamp(*at_us),
-                restore_in_progress: self.state != TableState::Active,
-                ..RestoreSummary::default()
-            });
+        let restore_summary = self.restored.as_ref().map(|(origin, at_us)| RestoreSummary {
+            source_backup_arn: match origin {
+                Origin::Backup(arn) => Some(arn.clone()),
+                Origin::Table(_) => None,
+            },
+            restore_date_time: Timestamp(*at_us),
+            restore_in_progress: self.state != TableState::Active,
+            ..RestoreSummary::default()
+        });
         TableDescription {
             table_name: Some(self.name.clone()),
             table_status: Some(status.to_owned()),
@@ -126,11 +113,7 @@ impl Table {
 
     pub(super) fn continuous_backups(&self, now_us: i64) -> ContinuousBackupsDescription {
         let window = self.recovery_window_us(now_us);
-        let status = if window.is_some() {
-            "ENABLED"
-        } else {
-            "DISABLED"
-        };
+        let status = if window.is_some() { "ENABLED" } else { "DISABLED" };
         ContinuousBackupsDescription {
             continuous_backups_status: "ENABLED".to_owned(),
             point_in_time_recovery_description: Some(PointInTimeRecoveryDescription {

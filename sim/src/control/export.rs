@@ -2,8 +2,8 @@
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::wire::export::{
-    DescribeExportOutput, ExportDescription, ExportTableToPointInTimeInput,
-    ExportTableToPointInTimeOutput, IncrementalExportSpecification,
+    DescribeExportOutput, ExportDescription, ExportTableToPointInTimeInput, ExportTableToPointInTimeOutput,
+    IncrementalExportSpecification,
 };
 use lookback_protocol::wire::{Response, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -41,10 +41,7 @@ impl Span {
 }
 
 impl Control {
-    pub(super) fn create_export(
-        &mut self,
-        input: &ExportTableToPointInTimeInput,
-    ) -> Result<Response, ServiceError> {
+    pub(super) fn create_export(&mut self, input: &ExportTableToPointInTimeInput) -> Result<Response, ServiceError> {
         let timestamp_us = self.timestamp_us;
         let name = input.table_arn.rsplit('/').next().unwrap_or_default();
         let not_found_code = ErrorCode::TableNotFoundException;
@@ -56,9 +53,7 @@ impl Control {
         let (earliest_us, latest_us) = table.required_window_us(timestamp_us)?;
         let span = match &input.incremental_export_specification {
             Some(specification) => {
-                let from_us = specification
-                    .export_from_time
-                    .map_or(earliest_us, |it| it.0);
+                let from_us = specification.export_from_time.map_or(earliest_us, |it| it.0);
                 let to_us = specification.export_to_time.map_or(latest_us, |it| it.0);
                 Span::Changes(from_us, to_us)
             }
@@ -66,9 +61,7 @@ impl Control {
         };
         let is_in_window = match span {
             Span::Full(at_us) => (earliest_us..=latest_us).contains(&at_us),
-            Span::Changes(from_us, to_us) => {
-                earliest_us <= from_us && from_us < to_us && to_us <= latest_us
-            }
+            Span::Changes(from_us, to_us) => earliest_us <= from_us && from_us < to_us && to_us <= latest_us,
         };
         if !is_in_window {
             return Err(ServiceError::new(
@@ -76,11 +69,7 @@ impl Control {
                 format!("{span:?} is not between {earliest_us} and {latest_us}"),
             ));
         }
-        let export = Export {
-            table: id,
-            span,
-            completed: false,
-        };
+        let export = Export { table: id, span, completed: false };
         let arn = format!("{}/export/{timestamp_us:017}-00000000", input.table_arn);
         let export_description = Some(export.description(&arn));
         self.exports.insert(arn, export);
@@ -92,20 +81,13 @@ impl Control {
             let message = format!("Export not found: {arn}");
             ServiceError::new(ErrorCode::ExportNotFoundException, message)
         })?;
-        Ok(DescribeExportOutput {
-            export_description: Some(export.description(arn)),
-        }
-        .into())
+        Ok(DescribeExportOutput { export_description: Some(export.description(arn)) }.into())
     }
 }
 
 impl Export {
     fn description(&self, arn: &str) -> ExportDescription {
-        let status = if self.completed {
-            "COMPLETED"
-        } else {
-            "IN_PROGRESS"
-        };
+        let status = if self.completed { "COMPLETED" } else { "IN_PROGRESS" };
         let (full_export_time, incremental_specification) = match self.span {
             Span::Full(at_us) => (Some(Timestamp(at_us)), None),
             Span::Changes(from_us, to_us) => {

@@ -22,8 +22,7 @@ impl Table {
         let holders = self.partitions.iter().filter(|partition| {
             let created_us = partition.parent.and_then(|parent| self.split_us(parent));
             let split_us = self.split_us(partition.meta.group);
-            created_us.is_none_or(|created_us| created_us <= at_us)
-                && split_us.is_none_or(|split| at_us < split)
+            created_us.is_none_or(|created_us| created_us <= at_us) && split_us.is_none_or(|split| at_us < split)
         });
         holders
             .map(|partition| Source {

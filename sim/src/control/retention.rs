@@ -6,13 +6,10 @@ use super::{Control, Origin, Table, TableState};
 const COLLECTION_THRESHOLD_US: i64 = 8_000_000;
 
 impl Control {
-    /// The earliest time that the table's recovery window or a pending on-demand backup, export or point-in-time restore
-    /// needs. If there is none, the time of the latest command.
+    /// The earliest time that the table's recovery window or a pending on-demand backup, export or point-in-time
+    /// restore needs. If there is none, the time of the latest command.
     pub fn oldest_needed_us(&self, id: u64) -> i64 {
-        let window = self
-            .tables
-            .get(&id)
-            .and_then(|it| it.recovery_window_us(self.timestamp_us));
+        let window = self.tables.get(&id).and_then(|it| it.recovery_window_us(self.timestamp_us));
         // An incremental export from the start of the window reads the items one microsecond earlier.
         let window = window.map(|(earliest_us, _)| earliest_us - 1);
         let backups = self.backups.values();
@@ -41,9 +38,7 @@ impl Control {
         self.tables.values().filter_map(move |table| {
             let is_restoring = matches!(table.state, TableState::Creating | TableState::Loading);
             match &table.restored {
-                Some((Origin::Table(source), at_us)) if is_restoring && *source == id => {
-                    Some(*at_us)
-                }
+                Some((Origin::Table(source), at_us)) if is_restoring && *source == id => Some(*at_us),
                 _ => None,
             }
         })

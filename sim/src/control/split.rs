@@ -37,19 +37,11 @@ impl Control {
         let meta = partition.meta.clone();
         let middle = meta.low + (meta.high - meta.low) / 2 + 1;
         let child = |group, low, high| PartitionInfo {
-            meta: PartitionMeta {
-                group,
-                low,
-                high,
-                ..meta.clone()
-            },
+            meta: PartitionMeta { group, low, high, ..meta.clone() },
             parent: Some(meta.group),
             split: None,
         };
-        let children = [
-            child(left, meta.low, middle - 1),
-            child(right, middle, meta.high),
-        ];
+        let children = [child(left, meta.low, middle - 1), child(right, middle, meta.high)];
         table.partitions.extend(children);
     }
 }

@@ -40,11 +40,7 @@ impl Control {
                 TableState::Deleted if !table.replicas_removed && !self.is_being_read(*id) => {
                     work.push(Work::Retire(*id));
                 }
-                TableState::Deleted
-                    if table.replicas_removed
-                        && !table.archive_deleted
-                        && !self.is_being_read(*id) =>
-                {
+                TableState::Deleted if table.replicas_removed && !table.archive_deleted && !self.is_being_read(*id) => {
                     work.push(Work::Forget(*id));
                 }
                 TableState::Active | TableState::Deleted => {}

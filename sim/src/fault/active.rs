@@ -1,4 +1,5 @@
-//! Tracks overlapping faults: an effect lasts until the last fault that causes it ends, and the strongest one sets its strength.
+//! Tracks overlapping faults: an effect lasts until the last fault that causes it ends, and the strongest one sets its
+//! strength.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

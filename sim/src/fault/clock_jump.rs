@@ -18,23 +18,13 @@ pub(super) static CLOCK_JUMP: FaultKind = FaultKind {
             CLOCK_JUMP.with(draws.node(), draws.rng.between(-by_us_max, by_us_max))
         },
     }),
-    describe: |it| {
-        format!(
-            "the clock of node {} jumps by {} ms",
-            it.target,
-            ms(it.amount)
-        )
-    },
+    describe: |it| format!("the clock of node {} jumps by {} ms", it.target, ms(it.amount)),
     inject: |world, it, _| Box::pin(async move { jump(world, it.node(), it.amount) }),
 };
 
 fn jump(world: &Rc<World>, node: NodeId, by_us: i64) {
     if let Some(clock) = world.clock(node) {
-        record_fault(
-            world,
-            "clock-jump",
-            &format!("{} {by_us} us", node_name(node)),
-        );
+        record_fault(world, "clock-jump", &format!("{} {by_us} us", node_name(node)));
         clock.jump(by_us);
     }
 }

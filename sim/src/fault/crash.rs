@@ -61,10 +61,7 @@ pub(super) async fn crash(world: &Rc<World>, node: NodeId, lasts_us: i64) {
 fn power_off(world: &World, node: NodeId) {
     record_fault(world, "crashed", &node_name(node));
     let groups = world.groups().into_iter();
-    if groups
-        .map(|it| world.leader_of(it))
-        .any(|it| it == Some(node))
-    {
+    if groups.map(|it| world.leader_of(it)).any(|it| it == Some(node)) {
         world.coverage.leader_lost();
     }
     world.crash(node);

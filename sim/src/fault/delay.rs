@@ -19,21 +19,12 @@ pub(super) static DELAY: FaultKind = FaultKind {
         lasts_us_max: 4_000_000,
         draw: |draws| DELAY.with(draws.node(), draws.rng.between(FACTOR_MIN, FACTOR_MAX)),
     }),
-    describe: |it| {
-        format!(
-            "messages of node {} take {} times as long",
-            it.target, it.amount
-        )
-    },
+    describe: |it| format!("messages of node {} take {} times as long", it.target, it.amount),
     inject: |world, it, lasts_us| Box::pin(delay(world, it.node(), it.amount, lasts_us)),
 };
 
 async fn delay(world: &Rc<World>, node: NodeId, factor: i64, lasts_us: i64) {
-    record_fault(
-        world,
-        "slow-links",
-        &format!("{} {factor} times", node_name(node)),
-    );
+    record_fault(world, "slow-links", &format!("{} {factor} times", node_name(node)));
     let set_factor = |factor| {
         world.network.change(|it| {
             it.slow.insert(node, factor);

@@ -17,13 +17,7 @@ pub(super) static DRIFT: FaultKind = FaultKind {
         lasts_us_max: 5_000_000,
         draw: |draws| DRIFT.with(draws.node(), draws.rng.between(-PPM_MAX, PPM_MAX)),
     }),
-    describe: |it| {
-        format!(
-            "the clock of node {} gains {} ms a second",
-            it.target,
-            ms(it.amount)
-        )
-    },
+    describe: |it| format!("the clock of node {} gains {} ms a second", it.target, ms(it.amount)),
     inject: |world, it, lasts_us| Box::pin(drift(world, it.node(), it.amount, lasts_us)),
 };
 
@@ -35,11 +29,7 @@ async fn drift(world: &Rc<World>, node: NodeId, ppm: i64, lasts_us: i64) {
     let Some(clock) = world.clock(node) else {
         return;
     };
-    record_fault(
-        world,
-        "clock-drifts",
-        &format!("{} {ppm} ppm", node_name(node)),
-    );
+    record_fault(world, "clock-drifts", &format!("{} {ppm} ppm", node_name(node)));
     for _ in 0..lasts_us / STEP_US {
         runtime::sleep_us(STEP_US).await;
         clock.jump(STEP_US * ppm / 1_000_000);

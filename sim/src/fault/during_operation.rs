@@ -15,20 +15,9 @@ const PARTITION_SELECTOR_MIN: GroupId = 400;
 /// The amount is the index of the [`Moment`].
 pub(super) static LOSS_AT: FaultKind = FaultKind {
     name: "loss-at",
-    schedule: Some(Schedule {
-        mean_interval_us: |profile| profile.rates.moment_us,
-        lasts_us_max: 1_500_000,
-        draw,
-    }),
+    schedule: Some(Schedule { mean_interval_us: |profile| profile.rates.moment_us, lasts_us_max: 1_500_000, draw }),
     describe,
-    inject: |world, it, lasts_us| {
-        Box::pin(crash_leader_during(
-            world,
-            Moment::of(it),
-            it.target,
-            lasts_us,
-        ))
-    },
+    inject: |world, it, lasts_us| Box::pin(crash_leader_during(world, Moment::of(it), it.target, lasts_us)),
 };
 
 /// The operation during which a leader crashes.
@@ -80,7 +69,8 @@ const POLL_INTERVAL_US: i64 = 3_000;
 /// The fault is skipped after this many polls.
 const POLLS_MAX: i64 = 2_000;
 
-/// Waits for the operation, then crashes the leader of the control plane if `selector` is 0, else that of the group it picks.
+/// Waits for the operation, then crashes the leader of the control plane if `selector` is 0, else that of the group it
+/// picks.
 async fn crash_leader_during(world: &Rc<World>, moment: Moment, selector: GroupId, lasts_us: i64) {
     for _ in 0..POLLS_MAX {
         if world.coverage.is_in_progress(moment) {

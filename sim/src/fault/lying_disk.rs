@@ -1,7 +1,7 @@
 //! A disk acknowledges syncs without making the data durable; then its node loses power.
 //!
-//! The node detects the loss when it restarts, as it would a dirty write cache. Its earlier votes and acknowledgements may be
-//! lost, so it does not vote in a group until a leader has brought it up to date.
+//! The node detects the loss when it restarts, as it would a dirty write cache. Its earlier votes and acknowledgements
+//! may be lost, so it does not vote in a group until a leader has brought it up to date.
 
 use std::rc::Rc;
 
@@ -18,12 +18,7 @@ pub(super) static LYING_DISK: FaultKind = FaultKind {
         lasts_us_max: 3_000_000,
         draw: |draws| LYING_DISK.with(draws.unreliable_node, 0),
     }),
-    describe: |it| {
-        format!(
-            "the disk of node {} acknowledges syncs without writing",
-            it.target
-        )
-    },
+    describe: |it| format!("the disk of node {} acknowledges syncs without writing", it.target),
     inject: |world, it, lasts_us| Box::pin(drop_synced_writes(world, it.node(), lasts_us)),
 };
 

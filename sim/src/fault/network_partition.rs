@@ -40,26 +40,17 @@ async fn isolate_node(world: &Rc<World>, node: NodeId, directions: i64, lasts_us
         (false, true) => "hears nothing",
         _ => "sends and hears nothing",
     };
-    record_fault(
-        world,
-        "cut-off",
-        &format!("{} {description}", node_name(node)),
-    );
+    record_fault(world, "cut-off", &format!("{} {description}", node_name(node)));
     let others = world.storage_nodes().into_iter().chain(world.routers());
     let others = others.filter(|other| *other != node);
-    let outgoing = others
-        .clone()
-        .filter(|_| outgoing)
-        .map(|other| (node, other));
+    let outgoing = others.clone().filter(|_| outgoing).map(|other| (node, other));
     let incoming = others.filter(|_| incoming).map(|other| (other, node));
     let links: Vec<_> = outgoing.chain(incoming).collect();
     world.faults.begin(Effect::CutOff(node));
     for &(from, to) in &links {
         world.faults.begin(Effect::FailedLink(from, to));
     }
-    world
-        .network
-        .change(|it| it.failed.extend(links.iter().copied()));
+    world.network.change(|it| it.failed.extend(links.iter().copied()));
     runtime::sleep_us(lasts_us).await;
     for (from, to) in links {
         if world.faults.end(Effect::FailedLink(from, to)) {

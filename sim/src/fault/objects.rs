@@ -18,12 +18,7 @@ pub(super) static OBJECTS: FaultKind = FaultKind {
         lasts_us_max: 5_000_000,
         draw: |draws| OBJECTS.with(NO_TARGET, draws.rng.between(PER_MILLE_MIN, PER_MILLE_MAX)),
     }),
-    describe: |it| {
-        format!(
-            "{} % of calls to the object store fail",
-            percent(it.count())
-        )
-    },
+    describe: |it| format!("{} % of calls to the object store fail", percent(it.count())),
     inject: |world, it, lasts_us| Box::pin(fail(world, it.count(), lasts_us)),
 };
 
@@ -33,9 +28,7 @@ async fn fail(world: &Rc<World>, per_mille: u32, lasts_us: i64) {
     world.object_store.set_errors_per_mille(strongest);
     runtime::sleep_us(lasts_us).await;
     let remaining = world.faults.end_with(Effect::ObjectErrors, per_mille);
-    world
-        .object_store
-        .set_errors_per_mille(remaining.unwrap_or(0));
+    world.object_store.set_errors_per_mille(remaining.unwrap_or(0));
     if remaining.is_none() {
         record_fault(world, "objects-work", "");
     }

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::network_partition::{INCOMING, OUTGOING};
 use super::{
-    Injection, Moment, NO_TARGET, clock_jump, crash, delay, drift, during_operation, full_disk,
-    lying_disk, network_partition, objects, outage, slow_disk, torn_uploads,
+    Injection, Moment, NO_TARGET, clock_jump, crash, delay, drift, during_operation, full_disk, lying_disk,
+    network_partition, objects, outage, slow_disk, torn_uploads,
 };
 use crate::message::{GroupId, NodeId};
 
@@ -90,9 +90,7 @@ impl Fault {
             Self::RackOutage(rack) => outage::RACK_OUTAGE.with(rack, 0),
             Self::ControlOutage => outage::CONTROL_OUTAGE.with(NO_TARGET, 0),
             Self::Storm(node, times) => outage::STORM.with(node, times),
-            Self::LossAt(moment, selector) => {
-                during_operation::LOSS_AT.with(selector, moment as u8)
-            }
+            Self::LossAt(moment, selector) => during_operation::LOSS_AT.with(selector, moment as u8),
         }
     }
 }

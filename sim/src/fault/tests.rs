@@ -12,9 +12,7 @@ use crate::system::RunContext;
 #[test]
 fn every_kind_is_in_the_manual() {
     let page = include_str!("../../README.md");
-    let rows = page
-        .lines()
-        .skip_while(|it| !it.starts_with("| in a plan |"));
+    let rows = page.lines().skip_while(|it| !it.starts_with("| in a plan |"));
     let rows = rows.take_while(|it| it.starts_with('|'));
     let mut listed = Vec::from_iter(rows.filter_map(|it| it.split('`').nth(1)));
     let mut names = Vec::from_iter(KINDS.iter().map(|kind| kind.name));
@@ -26,20 +24,12 @@ fn every_kind_is_in_the_manual() {
 #[test]
 fn every_kind_is_drawn_and_saved_under_its_name() {
     let (rng, profile) = (&SeededRng::new(1, Stream::Faults), &Profile::quick(1));
-    let draws = Draws {
-        rng,
-        profile,
-        unreliable_node: 1,
-    };
+    let draws = Draws { rng, profile, unreliable_node: 1 };
     let mut unseen = Vec::from_iter(KINDS.iter().map(|kind| kind.name));
     let schedules = KINDS.iter().filter_map(|kind| kind.schedule.as_ref());
     for schedule in schedules.cycle().take(500) {
         let drawn = (schedule.draw)(&draws);
-        let planned = ScheduledFault {
-            at_us: 1,
-            lasts_us: 2,
-            fault: Fault::holding(drawn),
-        };
+        let planned = ScheduledFault { at_us: 1, lasts_us: 2, fault: Fault::holding(drawn) };
         let text = serde_json::to_string(&planned).unwrap();
         assert!(text.contains(&format!("\"{}\"", drawn.kind.name)), "{text}");
         let read: ScheduledFault = serde_json::from_str(&text).unwrap();
@@ -50,12 +40,9 @@ fn every_kind_is_drawn_and_saved_under_its_name() {
     assert!(unseen.is_empty(), "{unseen:?}");
 }
 
-/// Injects each fault from its first to its second number of seconds, and observes the world in the middle of each of the
-/// first four seconds. The network delivers nothing, so the nodes stay idle.
-fn observe<T: Send>(
-    faults: [(i64, i64, Fault); 2],
-    observer: impl AsyncFn(&World) -> T + Send,
-) -> Vec<T> {
+/// Injects each fault from its first to its second number of seconds, and observes the world in the middle of each of
+/// the first four seconds. The network delivers nothing, so the nodes stay idle.
+fn observe<T: Send>(faults: [(i64, i64, Fault); 2], observer: impl AsyncFn(&World) -> T + Send) -> Vec<T> {
     let observed = runtime::run(1, Pace::Exact, move || async move {
         let mut profile = Profile::quick(1);
         profile.sync_us = (100, 100);
@@ -69,11 +56,7 @@ fn observe<T: Send>(
         world.start_all();
         for (from_s, to_s, fault) in faults {
             let world = Rc::clone(&world);
-            let planned = ScheduledFault {
-                at_us: from_s * SECOND_US,
-                lasts_us: (to_s - from_s) * SECOND_US,
-                fault,
-            };
+            let planned = ScheduledFault { at_us: from_s * SECOND_US, lasts_us: (to_s - from_s) * SECOND_US, fault };
             runtime::spawn(async move {
                 runtime::sleep_us(planned.at_us).await;
                 inject(world, planned).await;
@@ -172,10 +155,7 @@ fn a_disk_lies_until_its_last_fault_ends() {
         has_lost
     };
     let faults = [(0, 1, Fault::LyingDisk(1)), (0, 3, Fault::LyingDisk(1))];
-    assert_eq!(
-        observe(faults, has_lost_data_again),
-        [false, true, false, true]
-    );
+    assert_eq!(observe(faults, has_lost_data_again), [false, true, false, true]);
 }
 
 #[test]
@@ -184,10 +164,9 @@ fn a_milder_fault_does_not_end_one_of_the_object_store() {
         let put = world.object_store.put("object", b"content".to_vec());
         runtime::within_us(100_000, put).await == Some(Ok(()))
     };
-    for faults in [
-        nested(Fault::Objects(1_000), Fault::Objects(1)),
-        nested(Fault::TornUploads(1_000), Fault::TornUploads(1)),
-    ] {
+    for faults in
+        [nested(Fault::Objects(1_000), Fault::Objects(1)), nested(Fault::TornUploads(1_000), Fault::TornUploads(1))]
+    {
         assert_eq!(observe(faults, put_succeeds), [false, false, false, true]);
     }
 }

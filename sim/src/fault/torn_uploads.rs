@@ -28,9 +28,7 @@ async fn truncate_uploads(world: &Rc<World>, per_mille: u32, lasts_us: i64) {
     world.object_store.set_torn_per_mille(strongest);
     runtime::sleep_us(lasts_us).await;
     let remaining = world.faults.end_with(Effect::TornUploads, per_mille);
-    world
-        .object_store
-        .set_torn_per_mille(remaining.unwrap_or(0));
+    world.object_store.set_torn_per_mille(remaining.unwrap_or(0));
     if remaining.is_none() {
         record_fault(world, "whole-uploads", "");
     }

@@ -10,13 +10,11 @@ impl Job {
     pub(super) async fn close(&self, id: u64) -> Option<()> {
         let table = self.table(id)?;
         for partition in table.serving_partitions() {
-            match self
-                .propose(&partition.meta, PartitionCommand::Close)
-                .await?
-            {
+            match self.propose(&partition.meta, PartitionCommand::Close).await? {
                 // The partition is closed: its log takes no more records.
                 Outcome::Sealed(_) => {}
-                // The partition was split before the deletion. Record the split, so that the job's retry closes its children.
+                // The partition was split before the deletion. Record the split, so that the job's retry closes its
+                // children.
                 Outcome::Moved => {
                     self.ensure_split(id, partition.meta.group).await?;
                     return None;

@@ -1,6 +1,6 @@
-//! Garbage collection of the archive (the partitions' snapshots and log segments in the object store). It keeps the latest
-//! snapshot before the oldest time still needed, and everything after it.
-//! A deleted table's archive is removed entirely.
+//! Garbage collection of the archive (the partitions' snapshots and log segments in the object store). It keeps the
+//! latest snapshot before the oldest time still needed, and everything after it. A deleted table's archive is removed
+//! entirely.
 
 use super::Job;
 use crate::archive::{self, Snapshot};
@@ -14,11 +14,9 @@ impl Job {
         let table = self.table(id)?;
         let oldest_us = self.inspect(|it| it.oldest_needed_us(id))?;
         for partition in &table.partitions {
-            self.collect_partition_garbage(partition.meta.group, oldest_us)
-                .await?;
+            self.collect_partition_garbage(partition.meta.group, oldest_us).await?;
         }
-        self.record_done(ControlCommand::Collected(id, oldest_us))
-            .await
+        self.record_done(ControlCommand::Collected(id, oldest_us)).await
     }
 
     /// Deletes the archive of a deleted table that no job reads any more.
@@ -67,15 +65,9 @@ impl Job {
         if obsolete.is_empty() {
             return Some(());
         }
-        world.log.event(
-            self.storage.node(),
-            "collect",
-            format_args!("group {group} through {last}"),
-        );
+        world.log.event(self.storage.node(), "collect", format_args!("group {group} through {last}"));
         objects.delete(&obsolete).await.ok()?;
-        world
-            .coverage
-            .count_if(segment_count > 0, Sometimes::SegmentsCollected);
+        world.coverage.count_if(segment_count > 0, Sometimes::SegmentsCollected);
         Some(())
     }
 }

@@ -40,17 +40,11 @@ impl Job {
         let bytes = serde_json::to_vec(&Manifest { files }).unwrap_or_default();
         let name = manifest(export.table, arn);
         world.object_store.put(&name, bytes).await.ok()?;
-        self.record_done(ControlCommand::Exported(arn.to_owned()))
-            .await
+        self.record_done(ControlCommand::Exported(arn.to_owned())).await
     }
 
     /// The data file of one partition.
-    async fn data_file_content(
-        &self,
-        table: &Table,
-        export: &Export,
-        partition: &Source,
-    ) -> Option<Vec<u8>> {
+    async fn data_file_content(&self, table: &Table, export: &Export, partition: &Source) -> Option<Vec<u8>> {
         let mut lines = Vec::new();
         match export.span {
             Span::Full(at_us) => {
@@ -58,10 +52,7 @@ impl Job {
                 let items = self.items_of_partition(partition, at_us.into()).await?;
                 for item in items.into_values() {
                     let item = Some(item);
-                    let line = Change {
-                        item,
-                        ..Change::default()
-                    };
+                    let line = Change { item, ..Change::default() };
                     append_json_line(&mut lines, &line);
                 }
             }
@@ -78,13 +69,7 @@ impl Job {
     }
 
     /// The net change of each key between just before `from_us` and just before `to_us`.
-    async fn changes(
-        &self,
-        table: &Table,
-        partition: &Source,
-        from_us: i64,
-        to_us: i64,
-    ) -> Option<Vec<Change>> {
+    async fn changes(&self, table: &Table, partition: &Source, from_us: i64, to_us: i64) -> Option<Vec<Change>> {
         let world = self.world();
         let mut old = self.items_before(table, partition, from_us).await?;
         let point = planted::new_images_point(self, to_us - 1);

@@ -36,25 +36,18 @@ impl Job {
     }
 
     /// The items to restore, by storage key.
-    async fn items_to_restore(
-        &self,
-        table: &Table,
-    ) -> Option<std::collections::BTreeMap<String, AnswerItem>> {
+    async fn items_to_restore(&self, table: &Table) -> Option<std::collections::BTreeMap<String, AnswerItem>> {
         let (origin, at_us) = table.restored.as_ref()?;
         match origin {
             Origin::Table(source) => {
                 let source = self.table(*source)?;
-                let source =
-                    planted::incarnation(self, PlantedBug::RestoreOfAnotherIncarnation, source)?;
-                self.table_items_at(&source, planted::restore_time(self, *at_us))
-                    .await
+                let source = planted::incarnation(self, PlantedBug::RestoreOfAnotherIncarnation, source)?;
+                self.table_items_at(&source, planted::restore_time(self, *at_us)).await
             }
             Origin::Backup(arn) => {
                 let backup = self.inspect(|it| it.backups.get(arn).cloned())??;
                 if self.world().plan.plants(PlantedBug::RestoreReadsTheSource) {
-                    return self
-                        .table_items_at(&self.table(backup.table)?, i64::MAX)
-                        .await;
+                    return self.table_items_at(&self.table(backup.table)?, i64::MAX).await;
                 }
                 let name = archive::backup_name(backup.table, arn);
                 let bytes = self.world().object_store.get(&name).await.ok()??;

@@ -81,10 +81,7 @@ pub(super) fn export_periods(job: &Job, from_us: i64, to_us: i64) -> Vec<(i64, i
 }
 
 pub(super) fn new_images_point(job: &Job, at_us: i64) -> RestorePoint {
-    RestorePoint {
-        at_us,
-        keeps_deleted: bug(job) == Some(PlantedBug::ChangesKeepWhatWasDeleted),
-    }
+    RestorePoint { at_us, keeps_deleted: bug(job) == Some(PlantedBug::ChangesKeepWhatWasDeleted) }
 }
 
 /// `None` if the archive cannot be read yet.
@@ -96,18 +93,12 @@ pub(super) async fn old_images(
     old: &BTreeMap<String, AnswerItem>,
 ) -> Option<BTreeMap<String, AnswerItem>> {
     match bug(job) {
-        Some(PlantedBug::ChangesWithALaterOldImage) => {
-            job.items_before(table, partition, from_us + SECOND_US)
-                .await
-        }
+        Some(PlantedBug::ChangesWithALaterOldImage) => job.items_before(table, partition, from_us + SECOND_US).await,
         _ => Some(old.clone()),
     }
 }
 
-pub(super) fn deleted_items(
-    job: &Job,
-    items: BTreeMap<String, AnswerItem>,
-) -> BTreeMap<String, AnswerItem> {
+pub(super) fn deleted_items(job: &Job, items: BTreeMap<String, AnswerItem>) -> BTreeMap<String, AnswerItem> {
     match bug(job) {
         Some(PlantedBug::ChangesForgetDeletions) => BTreeMap::new(),
         _ => items,

@@ -20,10 +20,7 @@ impl Job {
         let command = PartitionCommand::Split(left, right);
         match self.propose(&partition.meta, command).await? {
             // For a split, this outcome carries the time at which it happened.
-            Outcome::Prepared(at_us) => {
-                self.record_done(ControlCommand::WasSplit(id, group, at_us))
-                    .await
-            }
+            Outcome::Prepared(at_us) => self.record_done(ControlCommand::WasSplit(id, group, at_us)).await,
             _ => None,
         }
     }

@@ -16,7 +16,6 @@ impl Job {
                 return None;
             }
         }
-        self.record_done(ControlCommand::TtlPropagated(id, attribute))
-            .await
+        self.record_done(ControlCommand::TtlPropagated(id, attribute)).await
     }
 }

@@ -22,8 +22,7 @@ impl Partition {
         let due = self.expired(now_s);
         let mut changes = Vec::new();
         for storage_key in storage_keys {
-            let is_due =
-                due.contains(storage_key) || planted::ignores_renewal(bug, self, storage_key);
+            let is_due = due.contains(storage_key) || planted::ignores_renewal(bug, self, storage_key);
             if is_due && !planted::deletes_unlogged(bug, self, storage_key) {
                 changes.push((storage_key.clone(), None));
             }
@@ -38,17 +37,13 @@ impl Partition {
     /// The unlocked items that have expired by `now_s`.
     pub fn expired(&self, now_s: i64) -> Vec<String> {
         let is_locked = |storage_key: &String| self.locks.contains_key(storage_key);
-        let due = self
-            .expiries()
-            .filter(|(storage_key, at_s)| *at_s < now_s && !is_locked(storage_key));
+        let due = self.expiries().filter(|(storage_key, at_s)| *at_s < now_s && !is_locked(storage_key));
         due.map(|(storage_key, _)| storage_key.clone()).collect()
     }
 
     /// The earliest expiry time of an unlocked item.
     pub fn next_expiry_s(&self) -> Option<i64> {
-        let unlocked = self
-            .expiries()
-            .filter(|(storage_key, _)| !self.locks.contains_key(*storage_key));
+        let unlocked = self.expiries().filter(|(storage_key, _)| !self.locks.contains_key(*storage_key));
         unlocked.map(|(_, at_s)| at_s).min()
     }
 
@@ -65,13 +60,9 @@ impl Partition {
         let attribute = self.meta.ttl_attribute.as_ref();
         let attribute = attribute.filter(|_| matches!(self.status, PartitionStatus::Open));
         attribute.into_iter().flat_map(|attribute| {
-            self.items.iter().filter_map(|(storage_key, slot)| {
-                match slot.item.as_ref()?.get(attribute)? {
-                    AttributeValue::N(number) => {
-                        Some((storage_key, number.to_string().parse().ok()?))
-                    }
-                    _ => None,
-                }
+            self.items.iter().filter_map(|(storage_key, slot)| match slot.item.as_ref()?.get(attribute)? {
+                AttributeValue::N(number) => Some((storage_key, number.to_string().parse().ok()?)),
+                _ => None,
             })
         })
     }

@@ -1,7 +1,7 @@
 //! Storage keys, which order items by hash value and then by primary key.
 //!
-//! A storage key is the hash value as eight hexadecimal digits, followed by the encoded primary key in hexadecimal. The order
-//! does not depend on the partitions, so a scan can resume after a split.
+//! A storage key is the hash value as eight hexadecimal digits, followed by the encoded primary key in hexadecimal. The
+//! order does not depend on the partitions, so a scan can resume after a split.
 
 use lookback_protocol::item_op::ItemRules;
 use lookback_protocol::value::Item;

@@ -24,14 +24,9 @@ pub enum PartitionRead {
 }
 
 impl Partition {
-    /// Serves a read. A strong read is blocked by a lock, because the item's value is undecided. A closed or split partition
-    /// rejects reads unless a planted bug turns `rejects_if_closed_or_split` off.
-    pub fn read(
-        &self,
-        read: &PartitionRead,
-        strong: bool,
-        rejects_if_closed_or_split: bool,
-    ) -> Outcome {
+    /// Serves a read. A strong read is blocked by a lock, because the item's value is undecided. A closed or split
+    /// partition rejects reads unless a planted bug turns `rejects_if_closed_or_split` off.
+    pub fn read(&self, read: &PartitionRead, strong: bool, rejects_if_closed_or_split: bool) -> Outcome {
         match self.status {
             _ if !rejects_if_closed_or_split => {}
             PartitionStatus::Open => {}
@@ -40,12 +35,9 @@ impl Partition {
         }
         match read {
             PartitionRead::Items(storage_keys) => self.items_at(storage_keys, strong),
-            PartitionRead::Range {
-                prefix,
-                after,
-                limit,
-                forward,
-            } => self.range_page(prefix, after.as_ref(), *limit, *forward, strong),
+            PartitionRead::Range { prefix, after, limit, forward } => {
+                self.range_page(prefix, after.as_ref(), *limit, *forward, strong)
+            }
         }
     }
 
@@ -59,38 +51,22 @@ impl Partition {
                 return Outcome::Locked(lock);
             }
             let slot = self.items.get(storage_key);
-            items.push((
-                slot.and_then(|slot| slot.item.clone()),
-                slot.map_or(0, |slot| slot.version),
-            ));
+            items.push((slot.and_then(|slot| slot.item.clone()), slot.map_or(0, |slot| slot.version)));
         }
         Outcome::Items(Rc::new(items))
     }
 
-    fn range_page(
-        &self,
-        prefix: &str,
-        after: Option<&String>,
-        limit: usize,
-        forward: bool,
-        strong: bool,
-    ) -> Outcome {
+    fn range_page(&self, prefix: &str, after: Option<&String>, limit: usize, forward: bool, strong: bool) -> Outcome {
         // `g` sorts after every hexadecimal digit, so this bounds all keys with the prefix.
         let end = format!("{prefix}g");
         let (low, high) = match (after, forward) {
-            (Some(after), true) => (
-                Bound::Excluded(after.as_str()),
-                Bound::Excluded(end.as_str()),
-            ),
+            (Some(after), true) => (Bound::Excluded(after.as_str()), Bound::Excluded(end.as_str())),
             (Some(after), false) => (Bound::Included(prefix), Bound::Excluded(after.as_str())),
             (None, _) => (Bound::Included(prefix), Bound::Excluded(end.as_str())),
         };
         let range = self.items.range::<str, _>((low, high));
-        let range: Box<dyn Iterator<Item = (&String, &Slot)>> = if forward {
-            Box::new(range)
-        } else {
-            Box::new(range.rev())
-        };
+        let range: Box<dyn Iterator<Item = (&String, &Slot)>> =
+            if forward { Box::new(range) } else { Box::new(range.rev()) };
         let mut page: Vec<(String, _)> = Vec::new();
         for (storage_key, slot) in range {
             if let Some(lock) = self.lock_of(storage_key).filter(|_| strong) {
@@ -112,14 +88,8 @@ impl Partition {
             page.push((storage_key.clone(), item.clone()));
         }
         // A transaction that inserts an item locks a key that has no slot yet.
-        let locked_key = self
-            .locks
-            .keys()
-            .find(|storage_key| storage_key.starts_with(prefix));
-        if let Some(lock) = locked_key
-            .and_then(|storage_key| self.lock_of(storage_key))
-            .filter(|_| strong)
-        {
+        let locked_key = self.locks.keys().find(|storage_key| storage_key.starts_with(prefix));
+        if let Some(lock) = locked_key.and_then(|storage_key| self.lock_of(storage_key)).filter(|_| strong) {
             return Outcome::Locked(lock);
         }
         Outcome::Page(Rc::new(page), false)
@@ -144,10 +114,7 @@ mod tests {
             definitions: [].into(),
             ttl_attribute: None,
         };
-        let slot = Slot {
-            item: Some(Default::default()),
-            version: 1,
-        };
+        let slot = Slot { item: Some(Default::default()), version: 1 };
         let prepared = Prepared {
             decider: 1,
             replicas: Vec::new(),
@@ -155,9 +122,7 @@ mod tests {
             changes: Vec::new(),
         };
         Partition {
-            items: ["1", "3", "5", "7"]
-                .map(|it| (it.to_owned(), slot.clone()))
-                .into(),
+            items: ["1", "3", "5", "7"].map(|it| (it.to_owned(), slot.clone())).into(),
             locks: [(storage_key.to_owned(), "t".to_owned())].into(),
             prepared: [("t".to_owned(), prepared)].into(),
             ..Partition::new(meta, 0)
@@ -175,11 +140,7 @@ mod tests {
             ("2", true, false, false),
         ] {
             let outcome = inserting(inserted).range_page("", None, 2, forward, strong);
-            assert_eq!(
-                matches!(outcome, Outcome::Locked(_)),
-                waits,
-                "{inserted}: {outcome:?}"
-            );
+            assert_eq!(matches!(outcome, Outcome::Locked(_)), waits, "{inserted}: {outcome:?}");
         }
     }
 }

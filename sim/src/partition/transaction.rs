@@ -1,7 +1,8 @@
 //! The participant's side of two-phase commit: prepare, decide, finish.
 //!
-//! The first item's partition is the decider: its record alone says whether the transaction commits. So the coordinator may crash
-//! at any time. A request that runs into a lock asks the decider, which aborts the transaction if it is undecided.
+//! The first item's partition is the decider: its record alone says whether the transaction commits. So the coordinator
+//! may crash at any time. A request that runs into a lock asks the decider, which aborts the transaction if it is
+//! undecided.
 
 use std::rc::Rc;
 
@@ -65,16 +66,9 @@ impl Partition {
     /// The lock on an item, if any.
     pub(super) fn lock_of(&self, storage_key: &str) -> Option<Lock> {
         let id = self.locks.get(storage_key)?;
-        debug_assert!(
-            self.prepared.contains_key(id),
-            "{id} holds a lock but is not prepared"
-        );
+        debug_assert!(self.prepared.contains_key(id), "{id} holds a lock but is not prepared");
         let prepared = self.prepared.get(id)?;
-        Some(Lock {
-            transaction: id.clone(),
-            decider: prepared.decider,
-            replicas: prepared.replicas.clone(),
-        })
+        Some(Lock { transaction: id.clone(), decider: prepared.decider, replicas: prepared.replicas.clone() })
     }
 
     pub(super) fn any_lock(&self) -> Option<Lock> {
@@ -82,12 +76,7 @@ impl Partition {
     }
 
     /// The first phase of two-phase commit: evaluates this partition's actions and locks their items.
-    pub(super) fn prepare(
-        &mut self,
-        at_us: i64,
-        prepare: &Prepare,
-        bug: Option<PlantedBug>,
-    ) -> Outcome {
+    pub(super) fn prepare(&mut self, at_us: i64, prepare: &Prepare, bug: Option<PlantedBug>) -> Outcome {
         let is_decider = prepare.decider == self.meta.group;
         if let Some(earlier_id) = prepare.token.as_ref().and_then(|it| self.tokens.get(it)) {
             match self.decisions.get(earlier_id) {
@@ -110,14 +99,9 @@ impl Partition {
         let mut reasons: Vec<Option<CancellationReason>> = Vec::new();
         for action in &prepare.members {
             let item_or_key = item_from_wire(action.write.item_or_key().clone()).ok();
-            let found = item_or_key
-                .and_then(|item_or_key| Some((storage_key_of(&rules, &item_or_key)?, item_or_key)));
+            let found = item_or_key.and_then(|item_or_key| Some((storage_key_of(&rules, &item_or_key)?, item_or_key)));
             let Some((storage_key, item_or_key)) = found else {
-                add_cancellation(
-                    &mut reasons,
-                    action.index,
-                    ServiceError::validation("no key"),
-                );
+                add_cancellation(&mut reasons, action.index, ServiceError::validation("no key"));
                 continue;
             };
             if !self.holds(&storage_key) {
@@ -158,13 +142,10 @@ impl Partition {
         Outcome::Prepared(self.next_timestamp(at_us))
     }
 
-    /// Records the decision to commit at `commit_us` or to abort (`None`), and returns the decision in force: the first one
-    /// wins. An unknown transaction is aborted.
+    /// Records the decision to commit at `commit_us` or to abort (`None`), and returns the decision in force: the first
+    /// one wins. An unknown transaction is aborted.
     pub(super) fn decide(&mut self, id: &str, commit_us: Option<i64>) -> Outcome {
-        let decision = self
-            .decisions
-            .entry(id.to_owned())
-            .or_insert(Decision::Aborted);
+        let decision = self.decisions.entry(id.to_owned()).or_insert(Decision::Aborted);
         if *decision == Decision::Pending {
             *decision = commit_us.map_or(Decision::Aborted, Decision::Committed);
         }
@@ -175,12 +156,7 @@ impl Partition {
     }
 
     /// Releases the locks and, on commit, applies the changes. All partitions record them with the same commit time.
-    pub(super) fn finish(
-        &mut self,
-        id: &str,
-        commit_us: Option<i64>,
-        bug: Option<PlantedBug>,
-    ) -> Outcome {
+    pub(super) fn finish(&mut self, id: &str, commit_us: Option<i64>, bug: Option<PlantedBug>) -> Outcome {
         if commit_us.is_none() && bug == Some(PlantedBug::LockKeptForEver) {
             return Outcome::Done;
         }
@@ -189,10 +165,7 @@ impl Partition {
         };
         for storage_key in &prepared.storage_keys {
             let owner = self.locks.remove(storage_key);
-            debug_assert!(
-                owner.is_none_or(|owner| owner == id),
-                "{id} released another transaction's lock"
-            );
+            debug_assert!(owner.is_none_or(|owner| owner == id), "{id} released another transaction's lock");
         }
         if let Some(commit_us) = commit_us {
             self.timestamp_us = self.timestamp_us.max(commit_us);
@@ -205,11 +178,7 @@ impl Partition {
 }
 
 /// Records why the action at `index` cancels its transaction.
-fn add_cancellation(
-    reasons: &mut Vec<Option<CancellationReason>>,
-    index: usize,
-    error: ServiceError,
-) {
+fn add_cancellation(reasons: &mut Vec<Option<CancellationReason>>, index: usize, error: ServiceError) {
     let code = match error.code {
         ErrorCode::ConditionalCheckFailedException => "ConditionalCheckFailed",
         _ => "ValidationError",

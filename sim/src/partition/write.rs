@@ -8,8 +8,7 @@ use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Upd
 use lookback_protocol::item_op::{Guard, ItemRules, ReturnValues, delete, put, update};
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::item::{
-    DeleteItemInput, DeleteItemOutput, PutItemInput, PutItemOutput, UpdateItemInput,
-    UpdateItemOutput,
+    DeleteItemInput, DeleteItemOutput, PutItemInput, PutItemOutput, UpdateItemInput, UpdateItemOutput,
 };
 use lookback_protocol::wire::{AnswerItem, Response, WireItem, item_from_wire, values_from_wire};
 use serde::{Deserialize, Serialize};
@@ -51,12 +50,7 @@ impl WriteRequest {
 }
 
 impl Partition {
-    pub(super) fn write(
-        &mut self,
-        at_us: i64,
-        request: &WriteRequest,
-        bug: Option<PlantedBug>,
-    ) -> Outcome {
+    pub(super) fn write(&mut self, at_us: i64, request: &WriteRequest, bug: Option<PlantedBug>) -> Outcome {
         let Some(rules) = self.rules() else {
             return Outcome::Gone;
         };
@@ -82,10 +76,7 @@ impl Partition {
             Ok(evaluated) => {
                 let timestamp_us = self.next_timestamp(at_us);
                 if let Some(change) = evaluated.change {
-                    self.record(
-                        timestamp_us,
-                        vec![(storage_key, change.map(AnswerItem::from))],
-                    );
+                    self.record(timestamp_us, vec![(storage_key, change.map(AnswerItem::from))]);
                 }
                 Outcome::Response(Ok(evaluated.response).into())
             }
@@ -93,12 +84,9 @@ impl Partition {
     }
 }
 
-/// Planted bug: evaluates a write against the current item before the write is in the Raft log, and makes it unconditional.
-/// `None` if that is impossible.
-pub fn evaluate_early(
-    partition: &Partition,
-    write: &WriteRequest,
-) -> Option<Result<WriteRequest, ServiceError>> {
+/// Planted bug: evaluates a write against the current item before the write is in the Raft log, and makes it
+/// unconditional. `None` if that is impossible.
+pub fn evaluate_early(partition: &Partition, write: &WriteRequest) -> Option<Result<WriteRequest, ServiceError>> {
     let rules = partition.rules()?;
     let item_or_key = item_from_wire(write.item_or_key().clone()).ok()?;
     let storage_key = storage_key_of(&rules, &item_or_key)?;
@@ -147,38 +135,27 @@ pub fn evaluate(
             let values = values_from_wire(input.expression_attribute_values.clone())?;
             let names = input.expression_attribute_names.as_ref();
             let text = input.condition_expression.as_deref();
-            let condition =
-                parse_condition(text, names, values.as_ref())?.or_else(|| legacy.condition());
+            let condition = parse_condition(text, names, values.as_ref())?.or_else(|| legacy.condition());
             put::admit(rules, &item_or_key)?;
             let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
             let item = put::apply(existing, item_or_key, guard)?;
             let old = ReturnValues::of_request(&input.return_values).of_replaced(existing);
             Ok(Evaluated {
                 change: Some(Some(item)),
-                response: PutItemOutput {
-                    attributes: old.map(AnswerItem::from),
-                    ..PutItemOutput::default()
-                }
-                .into(),
+                response: PutItemOutput { attributes: old.map(AnswerItem::from), ..PutItemOutput::default() }.into(),
             })
         }
         WriteRequest::Delete(input) => {
             let (deleted, old) = delete_item(rules, existing, (input, &legacy), &item_or_key)?;
             Ok(Evaluated {
                 change: deleted.then_some(None),
-                response: DeleteItemOutput {
-                    attributes: old.map(AnswerItem::from),
-                    ..DeleteItemOutput::default()
-                }
-                .into(),
+                response: DeleteItemOutput { attributes: old.map(AnswerItem::from), ..DeleteItemOutput::default() }
+                    .into(),
             })
         }
         WriteRequest::Check(input) => {
             delete_item(rules, existing, (input, &legacy), &item_or_key)?;
-            Ok(Evaluated {
-                change: None,
-                response: DeleteItemOutput::default().into(),
-            })
+            Ok(Evaluated { change: None, response: DeleteItemOutput::default().into() })
         }
         WriteRequest::Update(input) => {
             let values = values_from_wire(input.expression_attribute_values.clone())?;
@@ -215,11 +192,7 @@ pub fn evaluate(
 fn parse_legacy(request: &WriteRequest) -> Result<LegacyWrite, ServiceError> {
     let (updates, expected, operator) = match request {
         WriteRequest::Put(input) => (None, &input.expected, &input.conditional_operator),
-        WriteRequest::Update(input) => (
-            input.attribute_updates.clone(),
-            &input.expected,
-            &input.conditional_operator,
-        ),
+        WriteRequest::Update(input) => (input.attribute_updates.clone(), &input.expected, &input.conditional_operator),
         WriteRequest::Delete(input) | WriteRequest::Check(input) => {
             (None, &input.expected, &input.conditional_operator)
         }
@@ -227,9 +200,7 @@ fn parse_legacy(request: &WriteRequest) -> Result<LegacyWrite, ServiceError> {
     let (update, condition) = match request {
         WriteRequest::Put(input) => (&None, &input.condition_expression),
         WriteRequest::Update(input) => (&input.update_expression, &input.condition_expression),
-        WriteRequest::Delete(input) | WriteRequest::Check(input) => {
-            (&None, &input.condition_expression)
-        }
+        WriteRequest::Delete(input) | WriteRequest::Check(input) => (&None, &input.condition_expression),
     };
     let parameters = WriteParameters {
         attribute_updates: updates,

@@ -131,11 +131,7 @@ impl Profile {
         let mut load = lookback_traffic::Profile::drawn(seed);
         for table in &mut load.tables {
             // The specimen has no secondary indexes.
-            *table = TableShape {
-                local_index: None,
-                global_index: None,
-                ..table.clone()
-            };
+            *table = TableShape { local_index: None, global_index: None, ..table.clone() };
         }
         // The pause between admin operations: backups, restores, exports and table deletions.
         load.deed_pause_us = (300_000, 3_000_000);
@@ -160,11 +156,7 @@ impl Profile {
             object_us: (2_000, 40_000),
             snapshot_every: 60,
             split_after: 150,
-            rates: Rates {
-                crash_us: Some(6 * SECOND_US),
-                leader_loss_us: Some(9 * SECOND_US),
-                ..Rates::default()
-            },
+            rates: Rates { crash_us: Some(6 * SECOND_US), leader_loss_us: Some(9 * SECOND_US), ..Rates::default() },
         }
     }
 
@@ -219,11 +211,6 @@ impl Profile {
 
     /// Sets the maximum clock skew, allows operations more time to finish, and renames the profile to `skew`.
     pub fn skewed(self, skew_us: i64) -> Self {
-        Self {
-            name: "skew".to_owned(),
-            skew_us,
-            settle_us: self.settle_us + 4 * skew_us,
-            ..self
-        }
+        Self { name: "skew".to_owned(), skew_us, settle_us: self.settle_us + 4 * skew_us, ..self }
     }
 }

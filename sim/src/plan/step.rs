@@ -83,9 +83,7 @@ impl TryFrom<String> for Lane {
         }
         let number = text.strip_prefix("client-").and_then(|it| it.parse().ok());
         number.map(Self::Client).ok_or_else(|| {
-            format!(
-                "no actor is called {text:?}; there are client-0, client-1, ..., expiring and deeds"
-            )
+            format!("no actor is called {text:?}; there are client-0, client-1, ..., expiring and deeds")
         })
     }
 }
@@ -103,11 +101,7 @@ pub enum Action {
 /// A request of a step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Call {
-    #[serde(
-        flatten,
-        serialize_with = "write_request",
-        deserialize_with = "read_request"
-    )]
+    #[serde(flatten, serialize_with = "write_request", deserialize_with = "read_request")]
     pub request: Request,
     /// For a put: the item expires this many seconds after the step runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -121,8 +115,8 @@ pub struct AdminStep {
     pub kind: AdminOperationKind,
     /// The name of the table that it works on.
     pub table: String,
-    /// A random number from which the operation's parameters are derived. For a restore, it is the position in the recovery
-    /// window as a fraction of 2^64.
+    /// A random number from which the operation's parameters are derived. For a restore, it is the position in the
+    /// recovery window as a fraction of 2^64.
     pub draw: u64,
 }
 
@@ -148,14 +142,10 @@ fn write_request<S: Serializer>(request: &Request, serializer: S) -> Result<S::O
 fn read_request<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Request, D::Error> {
     let stored = StoredRequest::deserialize(deserializer)?;
     let Some(operation) = Operation::from_name(&stored.op) else {
-        return Err(D::Error::custom(format!(
-            "no operation is called {:?}",
-            stored.op
-        )));
+        return Err(D::Error::custom(format!("no operation is called {:?}", stored.op)));
     };
     let body = stored.input.to_string();
-    Request::parse(operation, body.as_bytes())
-        .map_err(|error| D::Error::custom(format!("{}: {error:?}", stored.op)))
+    Request::parse(operation, body.as_bytes()).map_err(|error| D::Error::custom(format!("{}: {error:?}", stored.op)))
 }
 
 #[cfg(test)]
@@ -168,8 +158,7 @@ mod tests {
         let step: Step = serde_json::from_str(text).unwrap();
         assert_eq!(step.by, Lane::Client(3));
         assert_eq!(serde_json::to_string(&step).unwrap(), text);
-        let text =
-            r#"{"at_us":5,"by":"deeds","do":{"deed":{"kind":"backup","table":"music","draw":7}}}"#;
+        let text = r#"{"at_us":5,"by":"deeds","do":{"deed":{"kind":"backup","table":"music","draw":7}}}"#;
         let step: Step = serde_json::from_str(text).unwrap();
         assert_eq!(serde_json::to_string(&step).unwrap(), text);
     }
@@ -177,13 +166,8 @@ mod tests {
     #[test]
     fn invalid_steps_are_rejected() {
         let error = |text: &str| serde_json::from_str::<Step>(text).unwrap_err().to_string();
-        let actor_error = error(
-            r#"{"at_us":5,"by":"nobody","do":{"deed":{"kind":"backup","table":"t","draw":7}}}"#,
-        );
-        assert!(
-            actor_error.contains("nobody") && actor_error.contains("client-0"),
-            "{actor_error}"
-        );
+        let actor_error = error(r#"{"at_us":5,"by":"nobody","do":{"deed":{"kind":"backup","table":"t","draw":7}}}"#);
+        assert!(actor_error.contains("nobody") && actor_error.contains("client-0"), "{actor_error}");
         let operation = error(r#"{"at_us":5,"by":"deeds","do":{"call":{"op":"Nothing","in":{}}}}"#);
         assert!(operation.contains("Nothing"), "{operation}");
     }

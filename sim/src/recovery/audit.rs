@@ -1,4 +1,5 @@
-//! Looks at what the service has kept. A fault does its damage quietly, and the program may never come back to what it has damaged.
+//! Looks at what the service has kept. A fault does its damage quietly, and the program may never come back to what it
+//! has damaged.
 //!
 //! Most of these calls only go into the history, where the checker judges them.
 
@@ -53,7 +54,8 @@ impl Client {
         self.check_settings(table).await
     }
 
-    /// After a run with faults: reads all tables and exports, and waits for the work that unanswered calls may have started.
+    /// After a run with faults: reads all tables and exports, and waits for the work that unanswered calls may have
+    /// started.
     pub async fn audit_everything(&self) -> Option<()> {
         for (_, table) in self.live_tables() {
             self.audit_table(&table).await;
@@ -75,8 +77,7 @@ impl Client {
             let summaries = page.backup_summaries.iter().flatten();
             for backup in summaries.filter(|it| it.backup_status.as_deref() == Some("CREATING")) {
                 let input = json!({ "BackupArn": backup.backup_arn });
-                self.wait_until_backup_is_built(&input, &[BackupNotFoundException])
-                    .await?;
+                self.wait_until_backup_is_built(&input, &[BackupNotFoundException]).await?;
             }
         }
         Some(())

@@ -36,31 +36,22 @@ pub(super) fn outcome_name(error: Option<ErrorCode>) -> &'static str {
 
 impl Client {
     pub async fn check_bounds(&self) -> Option<()> {
-        let attributes =
-            ["pk", "group"].map(|it| json!({ "AttributeName": it, "AttributeType": "S" }));
+        let attributes = ["pk", "group"].map(|it| json!({ "AttributeName": it, "AttributeType": "S" }));
         let definition = json!({
             "AttributeDefinitions": attributes,
             "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
             "GlobalSecondaryIndexes": [index()],
             "BillingMode": "PAY_PER_REQUEST",
         });
-        let recovery =
-            json!({ "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
-        let ttl =
-            json!({ "TimeToLiveSpecification": { "Enabled": true, "AttributeName": "expires_s" } });
+        let recovery = json!({ "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+        let ttl = json!({ "TimeToLiveSpecification": { "Enabled": true, "AttributeName": "expires_s" } });
         let expiry = json!({ "N": (now_us() / SECOND_US).to_string() });
         for (operation, members) in [
             (Operation::CreateTable, definition),
             (Operation::UpdateContinuousBackups, recovery),
             (Operation::UpdateTimeToLive, ttl),
-            (
-                Operation::PutItem,
-                json!({ "Item": { "pk": { "S": "kept" }, "group": { "S": "a" } } }),
-            ),
-            (
-                Operation::PutItem,
-                json!({ "Item": { "pk": { "S": "expired" }, "expires_s": expiry } }),
-            ),
+            (Operation::PutItem, json!({ "Item": { "pk": { "S": "kept" }, "group": { "S": "a" } } })),
+            (Operation::PutItem, json!({ "Item": { "pk": { "S": "expired" }, "expires_s": expiry } })),
         ] {
             self.accepted(operation, &merged(json!({ "TableName": TABLE }), members))?;
             sleep_us(HOUR_US).await;
@@ -75,11 +66,7 @@ impl Client {
         self.check_lifetimes(&arn).await
     }
 
-    pub(super) fn outcome(
-        &self,
-        operation: Operation,
-        input: &Value,
-    ) -> Option<Result<Value, ErrorCode>> {
+    pub(super) fn outcome(&self, operation: Operation, input: &Value) -> Option<Result<Value, ErrorCode>> {
         match self.call_elsewhere(Place::OtherRegion, self.request(operation, input)?)? {
             Ok(response) => body_of(&response).map(Ok),
             Err(error) => Some(Err(error.code)),
@@ -94,35 +81,19 @@ impl Client {
     /// Returns the table's ARN.
     fn check_background_work(&self) -> Option<String> {
         let input = json!({ "TableName": TABLE });
-        let count = self
-            .accepted(Operation::Scan, &input)?
-            .get("Count")
-            .cloned();
-        let message =
-            "two days after an expiry, a table has other than its unexpired items (TTL-006)";
+        let count = self.accepted(Operation::Scan, &input)?.get("Count").cloned();
+        let message = "two days after an expiry, a table has other than its unexpired items (TTL-006)";
         let got = format!("a Scan with the Count {}", json!(count));
-        self.ensure(
-            count == Some(json!(1)),
-            message,
-            TABLE,
-            ["1 of its 2 items", &got],
-        )?;
+        self.ensure(count == Some(json!(1)), message, TABLE, ["1 of its 2 items", &got])?;
         let body = self.accepted(Operation::DescribeTable, &input)?;
         // The table and its index both hold the two keys of one item.
         let key_bytes = ["pk", "kept", "group", "a"].concat().len() as u64;
-        for (owner, size) in [
-            ("/Table", "TableSizeBytes"),
-            ("/Table/GlobalSecondaryIndexes/0", "IndexSizeBytes"),
-        ] {
+        for (owner, size) in [("/Table", "TableSizeBytes"), ("/Table/GlobalSecondaryIndexes/0", "IndexSizeBytes")] {
             let number = |member| body.pointer(&format!("{owner}/{member}"))?.as_u64();
             let is_right = number("ItemCount") == Some(1) && number(size) >= Some(key_bytes);
             let message = "a count or size is wrong six hours after the last change (TABLE-019)";
             let expected = format!("ItemCount 1, and {size} of at least {key_bytes}");
-            let got = format!(
-                "ItemCount {} and {size} {}",
-                json!(number("ItemCount")),
-                json!(number(size))
-            );
+            let got = format!("ItemCount {} and {size} {}", json!(number("ItemCount")), json!(number(size)));
             self.ensure(is_right, message, TABLE, [&expected, &got])?;
         }
         let arn = string_at(&body, "/Table/TableArn").map(str::to_owned);
@@ -142,20 +113,14 @@ impl Client {
         self.accepted(operation, &input)?;
         let same_index_twice = json!({ "GlobalSecondaryIndexOverride": [index(), index()] });
         for (subject, (operation, input)) in [
-            (
-                "a KMS key without KMS (VALIDATION-021)",
-                export(json!({ "S3SseKmsKeyId": "alias/a" })),
-            ),
+            ("a KMS key without KMS (VALIDATION-021)", export(json!({ "S3SseKmsKeyId": "alias/a" }))),
             (
                 "a malformed KMS key (VALIDATION-021)",
                 export(json!({ "S3SseAlgorithm": "KMS", "S3SseKmsKeyId": "not a key" })),
             ),
             (
                 "a restore with two indexes of one name",
-                (
-                    Operation::RestoreTableToPointInTime,
-                    merged(restore_input("invalid"), same_index_twice),
-                ),
+                (Operation::RestoreTableToPointInTime, merged(restore_input("invalid"), same_index_twice)),
             ),
         ] {
             let error = self.outcome(operation, &input)?.err();
@@ -163,16 +128,14 @@ impl Client {
                 error == Some(ErrorCode::ValidationException),
                 "an invalid request is not rejected as such",
                 TABLE,
-                [
-                    &format!("ValidationException for {subject}"),
-                    outcome_name(error),
-                ],
+                [&format!("ValidationException for {subject}"), outcome_name(error)],
             )?;
         }
         Some(())
     }
 
-    /// Asks for more restores than the quota. Each must be accepted exactly if fewer than that many tables are CREATING.
+    /// Asks for more restores than the quota. Each must be accepted exactly if fewer than that many tables are
+    /// CREATING.
     async fn check_restore_quota(&self) -> Option<()> {
         let is_creating = |target: &String| {
             let body = self.outcome(Operation::DescribeTable, &json!({ "TableName": target }));
@@ -187,9 +150,7 @@ impl Client {
                 }
                 let is_full = running.len() == CONCURRENT_RESTORES_MAX;
                 let input = restore_input(&target);
-                let error = self
-                    .outcome(Operation::RestoreTableToPointInTime, &input)?
-                    .err();
+                let error = self.outcome(Operation::RestoreTableToPointInTime, &input)?.err();
                 let message = match is_full {
                     true => "more than 50 restores run at once (RESTORE-028)",
                     false => "a restore is rejected while fewer than 50 run (RESTORE-028)",
@@ -200,19 +161,11 @@ impl Client {
                     outcome_name(expected),
                     running.len()
                 );
-                self.ensure(
-                    error == expected,
-                    message,
-                    TABLE,
-                    [&wanted, outcome_name(error)],
-                )?;
+                self.ensure(error == expected, message, TABLE, [&wanted, outcome_name(error)])?;
                 if !is_full {
                     break;
                 }
-                let sides = [
-                    "an ACTIVE table within two hours",
-                    "50 tables that are still CREATING",
-                ];
+                let sides = ["an ACTIVE table within two hours", "50 tables that are still CREATING"];
                 self.ensure(now_us() < deadline_us, "no restore ends", TABLE, sides)?;
                 sleep_us(MINUTE_US).await;
             }

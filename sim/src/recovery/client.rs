@@ -59,7 +59,8 @@ pub(super) enum Role {
     Repeating,
     /// It runs the first step of a `Step::Together`, and reports when its job has started.
     Leading(Cell<Option<oneshot::Sender<()>>>),
-    /// It runs the second step. Before its first job, write or interruption, it lets the first step begin, and waits for that report.
+    /// It runs the second step. Before its first job, write or interruption, it lets the first step begin, and waits
+    /// for that report.
     Following(Cell<Option<(oneshot::Sender<()>, oneshot::Receiver<()>)>>),
 }
 
@@ -110,13 +111,8 @@ pub(super) fn body_of(response: &Response) -> Option<Value> {
 /// The history omits status polls. It shows the creation, import or deletion of a table as one entry, retries included:
 /// after an unanswered attempt, the checker could not tell which table a name refers to.
 fn records_each_attempt(operation: Operation) -> bool {
-    use Operation::{
-        CreateTable, DeleteTable, DescribeExport, DescribeImport, DescribeTable, ImportTable,
-    };
-    !matches!(
-        operation,
-        CreateTable | DeleteTable | ImportTable | DescribeTable | DescribeExport | DescribeImport
-    )
+    use Operation::{CreateTable, DeleteTable, DescribeExport, DescribeImport, DescribeTable, ImportTable};
+    !matches!(operation, CreateTable | DeleteTable | ImportTable | DescribeTable | DescribeExport | DescribeImport)
 }
 
 impl Client {
@@ -125,18 +121,9 @@ impl Client {
     }
 
     pub fn with_role(driver: &Rc<Driver>, role: Role) -> Self {
-        let number = driver
-            .next_client_number
-            .replace(driver.next_client_number.get() + 1);
+        let number = driver.next_client_number.replace(driver.next_client_number.get() + 1);
         let rng = SeededRng::numbered(driver.scenario.seed, Stream::Clients, number);
-        Self {
-            driver: Rc::clone(driver),
-            rng,
-            number,
-            role,
-            tested: Cell::new(None),
-            last_job: RefCell::default(),
-        }
+        Self { driver: Rc::clone(driver), rng, number, role, tested: Cell::new(None), last_job: RefCell::default() }
     }
 
     /// A new client whose failures break this guarantee.
@@ -162,12 +149,7 @@ impl Client {
     }
 
     /// Like an SDK, it fills in the idempotency token of an export or a transaction that has none.
-    fn request_with_token(
-        &self,
-        operation: Operation,
-        input: &Value,
-        number: u32,
-    ) -> Option<Request> {
+    fn request_with_token(&self, operation: Operation, input: &Value, number: u32) -> Option<Request> {
         let mut request = match Request::parse(operation, &serde_json::to_vec(input).ok()?) {
             Ok(request) => request,
             Err(error) => {
@@ -186,7 +168,8 @@ impl Client {
         Some(request)
     }
 
-    /// Makes one attempt. `table` is given for item operations, the only requests that may be delivered after their timeout.
+    /// Makes one attempt. `table` is given for item operations, the only requests that may be delivered after their
+    /// timeout.
     pub async fn send(&self, request: Request, table: Option<&str>) -> Attempt {
         let operation = request.operation();
         let starts_job = JOB_OPERATIONS.contains(&operation.name());
@@ -215,16 +198,12 @@ impl Client {
         };
         let is_duplicated = starts_job && matches!(self.role, Role::Repeating);
         let is_recorded = records_each_attempt(operation);
-        let attempt = self
-            .attempt(request, is_recorded, table.is_some(), is_duplicated)
-            .await;
+        let attempt = self.attempt(request, is_recorded, table.is_some(), is_duplicated).await;
         if attempt.is_in_doubt {
             let mut state = self.state();
             // The request may still arrive later, so no new table may reuse this name.
             state.retired_names.extend(table.map(str::to_owned));
-            state
-                .doubtful_tables
-                .extend(restored_table.filter(|_| attempt.result.is_none()));
+            state.doubtful_tables.extend(restored_table.filter(|_| attempt.result.is_none()));
         } else if let (Some(token), None | Some(Err(_))) = (new_export_token, &attempt.result) {
             self.state().export_tokens.remove(&token);
         }
@@ -268,12 +247,7 @@ impl Client {
     }
 
     /// Retries after timeouts and transient errors. Any other error is a violation unless it is in `allowed_errors`.
-    pub async fn call(
-        &self,
-        operation: Operation,
-        input: &Value,
-        allowed_errors: &[ErrorCode],
-    ) -> Option<Reply> {
+    pub async fn call(&self, operation: Operation, input: &Value, allowed_errors: &[ErrorCode]) -> Option<Reply> {
         let request = self.request(operation, input)?;
         self.retry(|| Some(request.clone()), allowed_errors).await
     }
@@ -301,12 +275,7 @@ impl Client {
             let operation = request.operation();
             let attempt = self.send(request, None).await;
             is_repeated |= attempt.is_in_doubt;
-            let reply = |result| Reply {
-                id: attempt.id,
-                result,
-                began_us: patience.started_us,
-                is_repeated,
-            };
+            let reply = |result| Reply { id: attempt.id, result, began_us: patience.started_us, is_repeated };
             let outcome = match attempt.result {
                 Some(Ok(response)) => return Some(reply(Ok(response))),
                 Some(Err(error)) if allowed_errors.contains(&error.code) => {
@@ -322,11 +291,7 @@ impl Client {
             if attempts % SDK_ATTEMPTS > 0 {
                 self.pause_as_sdk(attempts % SDK_ATTEMPTS).await;
             } else if !self.back_off(patience).await {
-                let expected = format!(
-                    "a response to {} within {}",
-                    operation.name(),
-                    format_duration(DEADLINE_US)
-                );
+                let expected = format!("a response to {} within {}", operation.name(), format_duration(DEADLINE_US));
                 let got = format!("{outcome}, in the last of {attempts} attempts");
                 return self.fail("a call never succeeds", operation.name(), [&expected, &got]);
             }
@@ -336,11 +301,7 @@ impl Client {
     /// Reports that a valid request has got this error.
     pub fn reject<T>(&self, operation: Operation, error: &impl std::fmt::Display) -> Option<T> {
         let expected = format!("a success of {}", operation.name());
-        self.fail(
-            "a valid request is rejected",
-            operation.name(),
-            [&expected, &error.to_string()],
-        )
+        self.fail("a valid request is rejected", operation.name(), [&expected, &error.to_string()])
     }
 
     /// Repeats a call until `extract` accepts its body, which is `null` after one of `allowed_errors`.
@@ -353,8 +314,7 @@ impl Client {
         extract: impl Fn(&Value) -> Option<T>,
     ) -> Option<T> {
         let extract = |reply: Reply| extract(&reply.body().unwrap_or_default());
-        self.poll_replies(operation, input, allowed_errors, goal, extract)
-            .await
+        self.poll_replies(operation, input, allowed_errors, goal, extract).await
     }
 
     /// Like [`Self::poll`], without turning each response into JSON.
@@ -383,15 +343,8 @@ impl Client {
                     operation.name(),
                     format_duration(now_us() - patience.started_us)
                 );
-                if matches!(
-                    operation,
-                    Operation::DescribeExport | Operation::DescribeImport
-                ) {
-                    got += &self
-                        .driver
-                        .context
-                        .injector
-                        .describe_s3_calls_since(patience.started_us);
+                if matches!(operation, Operation::DescribeExport | Operation::DescribeImport) {
+                    got += &self.driver.context.injector.describe_s3_calls_since(patience.started_us);
                 }
                 return self.fail(goal.promise, subject, [&expected, &got]);
             }
@@ -406,10 +359,7 @@ impl Client {
         cursor: (&str, &str),
     ) -> Option<Vec<Response>> {
         let mut pages = Vec::new();
-        if let (Some(size), false) = (
-            self.driver.scenario.page_size,
-            operation == Operation::ListExports,
-        ) {
+        if let (Some(size), false) = (self.driver.scenario.page_size, operation == Operation::ListExports) {
             input = merged(input, json!({ "Limit": size.get().min(100) }));
         }
         loop {
@@ -430,10 +380,7 @@ impl Client {
     }
 
     fn patience(&self) -> Patience {
-        Patience {
-            started_us: now_us(),
-            earlier_outages_us: self.driver.context.injector.outages_us.get(),
-        }
+        Patience { started_us: now_us(), earlier_outages_us: self.driver.context.injector.outages_us.get() }
     }
 
     /// Pauses, and returns whether to try again: not after [`DEADLINE_US`].
@@ -470,9 +417,7 @@ pub(super) fn epoch_seconds(at_us: i64) -> f64 {
 
 /// Merges two JSON objects.
 pub(super) fn merged(mut object: Value, extra_members: impl Into<Value>) -> Value {
-    if let (Value::Object(members), Value::Object(extra_members)) =
-        (&mut object, extra_members.into())
-    {
+    if let (Value::Object(members), Value::Object(extra_members)) = (&mut object, extra_members.into()) {
         members.extend(extra_members);
     }
     object

@@ -72,11 +72,7 @@ pub(super) struct State {
 }
 
 /// Executes the scenario's steps in order, waits out the run's minimum duration, and records the final state.
-pub(super) async fn run(
-    context: RunContext,
-    store: Rc<dyn Store>,
-    scenario: &Scenario,
-) -> WorkloadResult {
+pub(super) async fn run(context: RunContext, store: Rc<dyn Store>, scenario: &Scenario) -> WorkloadResult {
     let points = CoveragePoint::ALL.iter().map(|it| it.name());
     let driver = Rc::new(Driver {
         context,
@@ -86,12 +82,7 @@ pub(super) async fn run(
         next_token_number: Cell::new(0),
         state: RefCell::default(),
         admin_stats: RefCell::default(),
-        coverage_counts: RefCell::new(
-            points
-                .chain(Pair::all().map(Pair::name))
-                .map(|it| (it, 0))
-                .collect(),
-        ),
+        coverage_counts: RefCell::new(points.chain(Pair::all().map(Pair::name)).map(|it| (it, 0)).collect()),
         tasks: RefCell::default(),
     });
     let client = Client::new(&driver);
@@ -104,17 +95,12 @@ pub(super) async fn run(
     for (position, step) in scenario.steps.iter().enumerate() {
         if let Step::Crossed { pair, steps, .. } = *step {
             let mut counts = driver.coverage_counts.borrow_mut();
-            *counts.entry(pair.name()).or_default() +=
-                u64::from(completed_in_a_row >= usize::from(steps));
+            *counts.entry(pair.name()).or_default() += u64::from(completed_in_a_row >= usize::from(steps));
             continue;
         }
         injector.begin_step(position);
         if log.is_tracing() {
-            log.trace(
-                "program",
-                &format!("step {position}"),
-                format_args!("{}", name_of(step)),
-            );
+            log.trace("program", &format!("step {position}"), format_args!("{}", name_of(step)));
         }
         let completed = client.execute(step).await.is_some();
         client.last_job.take();
@@ -212,25 +198,18 @@ impl Client {
 
     /// Reports a violation. `subject` says where it occurred, such as a table or an ARN. Returns `None`, which abandons
     /// the step.
-    pub fn fail<T>(
-        &self,
-        promise: &'static str,
-        subject: &str,
-        [expected, got]: [&str; 2],
-    ) -> Option<T> {
+    pub fn fail<T>(&self, promise: &'static str, subject: &str, [expected, got]: [&str; 2]) -> Option<T> {
         let violation = BrokenPromise {
             promise,
             subject: subject.to_owned(),
             expected: expected.to_owned(),
             got: got.to_owned(),
             at_us: runtime::now_us(),
-            origin: self.last_job.borrow().as_ref().map(|(at_us, request)| {
-                (
-                    *at_us,
-                    request.operation().name(),
-                    request.to_raw_json().to_string(),
-                )
-            }),
+            origin: self
+                .last_job
+                .borrow()
+                .as_ref()
+                .map(|(at_us, request)| (*at_us, request.operation().name(), request.to_raw_json().to_string())),
         };
         let (log, actor) = (&self.driver.context.log, format_args!("c{}", self.number));
         log.trace(actor, "FAIL", format_args!("{promise}"));
@@ -248,18 +227,8 @@ impl Client {
     }
 
     /// Like [`Self::fail`], unless `condition` is true.
-    pub fn ensure(
-        &self,
-        condition: bool,
-        promise: &'static str,
-        subject: &str,
-        sides: [&str; 2],
-    ) -> Option<()> {
-        if condition {
-            Some(())
-        } else {
-            self.fail(promise, subject, sides)
-        }
+    pub fn ensure(&self, condition: bool, promise: &'static str, subject: &str, sides: [&str; 2]) -> Option<()> {
+        if condition { Some(()) } else { self.fail(promise, subject, sides) }
     }
 
     /// Returns `value`, which was read from the field `member` of a response. If it is missing, reports a violation, so
@@ -295,16 +264,11 @@ impl Client {
 
     async fn dispatch(&self, step: &Step) -> Option<()> {
         match *step {
-            Step::CreateTable {
-                target,
-                ref data,
-                has_indexes,
-            } => self.create_table(target, data, has_indexes).await,
+            Step::CreateTable { target, ref data, has_indexes } => self.create_table(target, data, has_indexes).await,
             Step::Write { table } => self.write_next_batch(table, Activity::Write).await,
             Step::WriteExpiring { table } => {
                 let now_s = (self.now_us() / SECOND_US).unsigned_abs();
-                self.write_next_batch(table, Activity::PutExpiring(now_s))
-                    .await
+                self.write_next_batch(table, Activity::PutExpiring(now_s)).await
             }
             Step::Read { table } => self.scan(&self.table(table)?.name).await.map(drop),
             Step::Wait { duration_s } => {
@@ -318,11 +282,7 @@ impl Client {
                 let at_ms = self.now_us() / MILLISECOND_US + 1;
                 self.save_time(mark, at_ms * MILLISECOND_US)
             }
-            Step::MarkAfter {
-                mark,
-                since,
-                duration_s,
-            } => {
+            Step::MarkAfter { mark, since, duration_s } => {
                 let duration_us = i64::try_from(duration_s).ok()? * SECOND_US;
                 self.save_time(mark, self.saved_time_us(since)? + duration_us);
                 sleep_us(duration_us).await;
@@ -337,51 +297,23 @@ impl Client {
             Step::SetRecovery { table, period_days } => self.set_recovery(table, period_days).await,
             Step::CreateBackup { table, backup } => self.create_backup(table, backup).await,
             Step::DeleteBackup { backup } => self.delete_backup(backup).await,
-            Step::DeleteTable {
-                table,
-                system_backup,
-            } => self.delete_table(table, system_backup).await,
-            Step::RestoreBackup {
-                backup,
-                target,
-                overrides,
-            } => {
-                let restored_table = self
-                    .restore_backup(&self.backup(backup)?, target.name, overrides)
-                    .await?;
+            Step::DeleteTable { table, system_backup } => self.delete_table(table, system_backup).await,
+            Step::RestoreBackup { backup, target, overrides } => {
+                let restored_table = self.restore_backup(&self.backup(backup)?, target.name, overrides).await?;
                 self.set_table(target.id, restored_table)
             }
-            Step::RestoreToTime {
-                table,
-                mark: saved_time_id,
-                target,
-                overrides,
-            } => {
-                let restored_table = self
-                    .restore_to_time(table, saved_time_id, target.name, overrides)
-                    .await?;
+            Step::RestoreToTime { table, mark: saved_time_id, target, overrides } => {
+                let restored_table = self.restore_to_time(table, saved_time_id, target.name, overrides).await?;
                 self.set_table(target.id, restored_table)
             }
-            Step::Export {
-                table,
-                export,
-                format,
-                scope,
-            } => self.export(table, export, format, scope).await,
+            Step::Export { table, export, format, scope } => self.export(table, export, format, scope).await,
             Step::ReadExport { export } => self.read_export_again(export).await,
             Step::ImportExport { export, target } => self.import_export(export, target).await,
-            Step::ImportFiles {
-                ref data,
-                format,
-                objects,
-                target,
-                ..
-            } => self.import_files(data, format, objects, target).await,
+            Step::ImportFiles { ref data, format, objects, target, .. } => {
+                self.import_files(data, format, objects, target).await
+            }
             Step::Change { table, change } => self.toggle_setting(table, change).await,
-            Step::ListBackups { table } => self
-                .list_backups(Some(&self.table(table)?.name))
-                .await
-                .map(drop),
+            Step::ListBackups { table } => self.list_backups(Some(&self.table(table)?.name)).await.map(drop),
             Step::ListExports { table } => self.list_exports(table).await.map(drop),
             Step::Burst { table, burst } => self.burst(table, burst).await,
             _ => self.unsupported(step),
@@ -424,11 +356,7 @@ impl Client {
     fn save_time(&self, saved_time_id: Id, at_us: i64) -> Option<()> {
         let mut state = self.driver.state.borrow_mut();
         state.saved_times_us.insert(saved_time_id, at_us);
-        if let Some((id, _)) = state
-            .tables
-            .iter()
-            .rfind(|(_, table)| table.has_recovery && !table.is_deleted)
-        {
+        if let Some((id, _)) = state.tables.iter().rfind(|(_, table)| table.has_recovery && !table.is_deleted) {
             self.write_around_instant(*id, at_us);
             self.write_exactly_at(*id, at_us, saved_time_id);
         }

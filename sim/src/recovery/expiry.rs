@@ -1,7 +1,8 @@
-//! Takes time to live through its life, on a table of its own: expiry times are renewed, and it is disabled and enabled again.
+//! Takes time to live through its life, on a table of its own: expiry times are renewed, and it is disabled and enabled
+//! again.
 //!
-//! The checker lets any item vanish whose time has passed, since a history does not show when a service stops deleting. So this
-//! client compares the items itself.
+//! The checker lets any item vanish whose time has passed, since a history does not show when a service stops deleting.
+//! So this client compares the items itself.
 
 use lookback_protocol::error::ErrorCode::{self, ResourceInUseException, ValidationException};
 use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
@@ -30,13 +31,7 @@ impl Client {
             "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
             "BillingMode": "PAY_PER_REQUEST",
         });
-        self.call_recorded_once(
-            Operation::CreateTable,
-            &definition,
-            &[ResourceInUseException],
-            &json!({}),
-        )
-        .await?;
+        self.call_recorded_once(Operation::CreateTable, &definition, &[ResourceInUseException], &json!({})).await?;
         self.wait_until_active(TABLE).await?;
         self.switch_expiry(true).await?;
         for (key, days) in [
@@ -59,14 +54,11 @@ impl Client {
         for (key, days) in [("forward", 1), ("overdue", 300), ("put", 300)] {
             self.put_expiring(key, days).await?;
         }
-        let renewal = json!({ "UpdateExpression": "SET expires_s = :at", "ExpressionAttributeValues": { ":at": in_days(300) } });
-        for (key, update) in [
-            ("removed", json!({ "UpdateExpression": "REMOVE expires_s" })),
-            ("updated", renewal),
-        ] {
+        let renewal =
+            json!({ "UpdateExpression": "SET expires_s = :at", "ExpressionAttributeValues": { ":at": in_days(300) } });
+        for (key, update) in [("removed", json!({ "UpdateExpression": "REMOVE expires_s" })), ("updated", renewal)] {
             let input = merged(json!({ "Key": { "pk": { "S": key } } }), update);
-            self.call_on_table(Operation::UpdateItem, input, &[])
-                .await?;
+            self.call_on_table(Operation::UpdateItem, input, &[]).await?;
         }
         let kept = ["overdue", "put", "removed", "text", "too-old", "updated"];
         let message = "time to live does not delete exactly the items whose latest time is a number of the past five years (TTL-005)";
@@ -75,8 +67,7 @@ impl Client {
         self.put_expiring("while-off", 1).await?;
         self.switch_expiry(false).await?;
         let message = "an item expires while time to live is disabled (TTL-001)";
-        self.expect_after_deletions(&[&kept[..], &["while-off"]].concat(), message)
-            .await?;
+        self.expect_after_deletions(&[&kept[..], &["while-off"]].concat(), message).await?;
 
         self.switch_expiry(true).await?;
         let message = "an expired item stays after time to live was enabled again (TTL-006)";
@@ -85,12 +76,7 @@ impl Client {
         Some(())
     }
 
-    async fn call_on_table(
-        &self,
-        operation: Operation,
-        members: Value,
-        allowed_errors: &[ErrorCode],
-    ) -> Option<()> {
+    async fn call_on_table(&self, operation: Operation, members: Value, allowed_errors: &[ErrorCode]) -> Option<()> {
         let input = merged(json!({ "TableName": TABLE }), members);
         self.call(operation, &input, allowed_errors).await.map(drop)
     }
@@ -98,8 +84,7 @@ impl Client {
     async fn switch_expiry(&self, is_enabled: bool) -> Option<()> {
         let input = json!({ "TimeToLiveSpecification": { "Enabled": is_enabled, "AttributeName": "expires_s" } });
         // A retry after a lost response finds the change already made.
-        self.call_on_table(Operation::UpdateTimeToLive, input, &[ValidationException])
-            .await
+        self.call_on_table(Operation::UpdateTimeToLive, input, &[ValidationException]).await
     }
 
     async fn put_expiring(&self, key: &str, days: i64) -> Option<()> {
@@ -108,11 +93,7 @@ impl Client {
     }
 
     /// Waits until expired items must be gone, and compares the table's keys with these, which are sorted.
-    async fn expect_after_deletions(
-        &self,
-        expected: &[&str],
-        violation_message: &'static str,
-    ) -> Option<()> {
+    async fn expect_after_deletions(&self, expected: &[&str], violation_message: &'static str) -> Option<()> {
         sleep_us(DELETION_US).await;
         let items = self.scan(TABLE).await?;
         let mut keys = Vec::from_iter(items.iter().filter_map(|item| match item.get("pk")? {
@@ -120,13 +101,7 @@ impl Client {
             _ => None,
         }));
         keys.sort_unstable();
-        let sides =
-            [expected, &keys].map(|keys| format!("the items with the keys {}", keys.join(", ")));
-        self.ensure(
-            keys == expected,
-            violation_message,
-            TABLE,
-            sides.each_ref().map(String::as_str),
-        )
+        let sides = [expected, &keys].map(|keys| format!("the items with the keys {}", keys.join(", ")));
+        self.ensure(keys == expected, violation_message, TABLE, sides.each_ref().map(String::as_str))
     }
 }

@@ -17,10 +17,7 @@ const READ_ATTEMPTS: usize = 100;
 type Mismatch = [String; 2];
 
 /// The records of the export whose summary has the key `manifest`.
-pub(super) async fn read(
-    store: &Rc<dyn Store>,
-    manifest: &str,
-) -> Result<Vec<ExportRecord>, Mismatch> {
+pub(super) async fn read(store: &Rc<dyn Store>, manifest: &str) -> Result<Vec<ExportRecord>, Mismatch> {
     let summary = Summary::read(&object(store, manifest).await?).map_err(unreadable(manifest))?;
     let format = Format::from_name(&summary.output_format);
     let format = format.ok_or_else(|| unreadable(manifest)("an unknown outputFormat"))?;
@@ -33,10 +30,7 @@ pub(super) async fn read(
         let checksum = Md5::of(&bytes).to_base64();
         if checksum != file.md5_checksum {
             return Err([
-                format!(
-                    "{key} with the MD5 {}, as the manifest says",
-                    file.md5_checksum
-                ),
+                format!("{key} with the MD5 {}, as the manifest says", file.md5_checksum),
                 format!("{} bytes with the MD5 {checksum}", bytes.len()),
             ]);
         }

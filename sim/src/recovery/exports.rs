@@ -10,9 +10,7 @@ use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::time::{DAY_US, MINUTE_US};
 use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::{Operation, Response};
-use lookback_traffic::artefact::{
-    apply_incremental_export, broken_rule, items_implied_by_old_images, raw,
-};
+use lookback_traffic::artefact::{apply_incremental_export, broken_rule, items_implied_by_old_images, raw};
 use lookback_traffic::recovery::{Format, Id, Scope};
 use serde_json::{Value, json};
 
@@ -63,22 +61,11 @@ impl Client {
     /// Runs a full, filtered or incremental export, and saves the result under `id` for later steps.
     pub async fn export(&self, table: Id, id: Id, format: Format, scope: Scope) -> Option<()> {
         let export = match scope {
-            Scope::Full {
-                mark: saved_time_id,
-            } => {
-                self.export_full(
-                    table,
-                    format,
-                    saved_time_id.and_then(|it| self.saved_time_us(it)),
-                )
-                .await
+            Scope::Full { mark: saved_time_id } => {
+                self.export_full(table, format, saved_time_id.and_then(|it| self.saved_time_us(it))).await
             }
             Scope::Filtered => self.export_filtered(table, format).await,
-            Scope::Incremental {
-                from,
-                to,
-                new_image_only,
-            } => {
+            Scope::Incremental { from, to, new_image_only } => {
                 self.export_incremental(
                     table,
                     format,
@@ -99,26 +86,14 @@ impl Client {
     }
 
     /// Exports the table as of `at_us`, or as of now, and reads the files.
-    async fn run_export(
-        &self,
-        table: Id,
-        format: Format,
-        at_us: Option<i64>,
-        filter: Option<Value>,
-    ) -> Option<Export> {
-        let request_fields =
-            json!({ "ExportTime": at_us.map(epoch_seconds), "FilterSpecification": filter });
+    async fn run_export(&self, table: Id, format: Format, at_us: Option<i64>, filter: Option<Value>) -> Option<Export> {
+        let request_fields = json!({ "ExportTime": at_us.map(epoch_seconds), "FilterSpecification": filter });
         let input = self.export_input(table, format, request_fields)?;
         if at_us.is_none() {
             self.start_writers_and_wait_for_snapshot_time(table).await;
         }
         let reply = self
-            .start_at_point_in_time(
-                Operation::ExportTableToPointInTime,
-                || input.clone(),
-                &self.table(table)?,
-                at_us,
-            )
+            .start_at_point_in_time(Operation::ExportTableToPointInTime, || input.clone(), &self.table(table)?, at_us)
             .await?;
         self.wait_and_read_export(&reply, table, format).await
     }
@@ -134,9 +109,7 @@ impl Client {
     /// The instants of the table's writes at saved times that lie in a period.
     fn exact_writes_us(&self, table: Id, period_us: Range<i64>) -> Vec<i64> {
         let writes = &self.driver.state.borrow().exact_writes;
-        let inside = writes
-            .iter()
-            .filter(|it| it.0 == table && period_us.contains(&it.1));
+        let inside = writes.iter().filter(|it| it.0 == table && period_us.contains(&it.1));
         inside.map(|it| it.1).collect()
     }
 
@@ -144,17 +117,11 @@ impl Client {
     /// checker would take the omitted items for lost ones.
     async fn export_filtered(&self, table: Id, format: Format) -> Option<Export> {
         let filter = json!({ "FilterExpression": "attribute_exists(#a)", "ExpressionAttributeNames": { "#a": FILTER_ATTRIBUTE } });
-        let settled_us = self.exact_writes_us(
-            table,
-            0..now_us() - MINUTE_US - 2 * CLOCK_ERROR_MS_MAX * 1_000,
-        );
+        let settled_us = self.exact_writes_us(table, 0..now_us() - MINUTE_US - 2 * CLOCK_ERROR_MS_MAX * 1_000);
         let export = self.run_export(table, format, None, Some(filter)).await?;
         let is_exported = |at_us: &i64| {
             let value = AttributeValue::S(at_us.to_string().into());
-            export
-                .items()
-                .iter()
-                .any(|it| it.get(FILTER_ATTRIBUTE) == Some(&value))
+            export.items().iter().any(|it| it.get(FILTER_ATTRIBUTE) == Some(&value))
         };
         if let Some(at_us) = settled_us.iter().find(|it| !is_exported(it)) {
             let promise = "an export lacks an item that matches its filter (EXPORT-FULL-023)";
@@ -171,8 +138,8 @@ impl Client {
         Some(export)
     }
 
-    /// Runs an incremental export and applies it to a full export of its start time. The result is recorded as the table
-    /// at its end time, and its old images as the table at its start time, so that the checker verifies both.
+    /// Runs an incremental export and applies it to a full export of its start time. The result is recorded as the
+    /// table at its end time, and its old images as the table at its start time, so that the checker verifies both.
     async fn export_incremental(
         &self,
         table: Id,
@@ -181,32 +148,23 @@ impl Client {
         new_image_only: bool,
     ) -> Option<Export> {
         // The role of this client applies to the incremental export alone.
-        let base = Client::testing(&self.driver, Guarantee::Export)
-            .export_full(table, format, Some(from_us))
-            .await?;
+        let base = Client::testing(&self.driver, Guarantee::Export).export_full(table, format, Some(from_us)).await?;
         let period = json!({
             "ExportFromTime": epoch_seconds(from_us),
             "ExportToTime": epoch_seconds(to_us),
             "ExportViewType": new_image_only.then_some("NEW_IMAGE"),
         });
-        let request_fields =
-            json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period });
+        let request_fields = json!({ "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period });
         let input = self.export_input(table, format, request_fields)?;
         wait_until_restorable(to_us).await;
-        let allowed_errors = [
-            ErrorCode::InvalidExportTimeException,
-            ErrorCode::ValidationException,
-        ];
-        let reply = self
-            .call(Operation::ExportTableToPointInTime, &input, &allowed_errors)
-            .await?;
+        let allowed_errors = [ErrorCode::InvalidExportTimeException, ErrorCode::ValidationException];
+        let reply = self.call(Operation::ExportTableToPointInTime, &input, &allowed_errors).await?;
         // A period of 15 minutes to a day may be rejected only if it starts before the recovery window.
         if let Err(code) = reply.result
             && (15 * MINUTE_US..=DAY_US).contains(&(to_us - from_us))
         {
             let promise = "a valid period is rejected (EXPORT-INCR-006, -007)";
-            self.ensure_before_recovery_window(&self.table(table)?, from_us, promise, code)
-                .await?;
+            self.ensure_before_recovery_window(&self.table(table)?, from_us, promise, code).await?;
         }
         let export = self.wait_and_read_export(&reply, table, format).await?;
         let changes = export.records.iter().filter_map(|record| match record {
@@ -215,32 +173,19 @@ impl Client {
         });
         let changes: Vec<_> = changes.collect();
         if let Some(promise) = broken_rule(&changes, (from_us, to_us)) {
-            let outside = changes
-                .iter()
-                .find_map(|it| outside_of_period(it, from_us..to_us));
-            let expected = "one record for each changed item, with its keys and a WriteTimestampMicros inside the period";
-            let got = outside
-                .unwrap_or_else(|| format!("{} records that break this rule", changes.len()));
+            let outside = changes.iter().find_map(|it| outside_of_period(it, from_us..to_us));
+            let expected =
+                "one record for each changed item, with its keys and a WriteTimestampMicros inside the period";
+            let got = outside.unwrap_or_else(|| format!("{} records that break this rule", changes.len()));
             return self.fail(promise, &export.arn, [expected, &got]);
         }
         let clock_error_us = self.clock_error_us_max();
-        if let Some(got) = changes
-            .iter()
-            .find_map(|it| dated_before_its_write(it, clock_error_us))
-        {
+        if let Some(got) = changes.iter().find_map(|it| dated_before_its_write(it, clock_error_us)) {
             let promise = "a record's time precedes the write of its new image (EXPORT-INCR-017)";
-            return self.fail(
-                promise,
-                &export.arn,
-                ["the time of the item's last write", &got],
-            );
+            return self.fail(promise, &export.arn, ["the time of the item's last write", &got]);
         }
         // A wrong clock moves a write across the end of a period.
-        for at_us in self
-            .exact_writes_us(table, from_us..to_us)
-            .into_iter()
-            .filter(|_| clock_error_us == 0)
-        {
+        for at_us in self.exact_writes_us(table, from_us..to_us).into_iter().filter(|_| clock_error_us == 0) {
             self.ensure(
                 changes.iter().any(|it| it.write_timestamp_us == at_us),
                 "an incremental export lacks a write at an end of its period (EXPORT-INCR-003, -017)",
@@ -269,10 +214,7 @@ impl Client {
             Some(to_us - 1),
             &apply_incremental_export(base.items(), changes),
         )?;
-        self.count_if(
-            !export.records.is_empty(),
-            CoveragePoint::IncrementalExportApplied,
-        );
+        self.count_if(!export.records.is_empty(), CoveragePoint::IncrementalExportApplied);
         Some(export)
     }
 
@@ -303,8 +245,7 @@ impl Client {
         let (arn, listed) = (self.table(table)?.arn, self.list_exports(table).await?);
         let tokens = self.state().export_tokens.clone();
         let requested_count = tokens.values().filter(|it| **it == arn).count();
-        let expected =
-            format!("one export of {arn} for each ClientToken, and so {requested_count} at most");
+        let expected = format!("one export of {arn} for each ClientToken, and so {requested_count} at most");
         self.ensure(
             listed <= requested_count,
             "a repeated request starts a second export (EXPORT-API-001)",
@@ -316,30 +257,15 @@ impl Client {
     }
 
     /// Waits for an export, if it was accepted, and reads its files.
-    async fn wait_and_read_export(
-        &self,
-        start_reply: &Reply,
-        table: Id,
-        format: Format,
-    ) -> Option<Export> {
+    async fn wait_and_read_export(&self, start_reply: &Reply, table: Id, format: Format) -> Option<Export> {
         self.check_export_count(start_reply, table).await?;
         let body = start_reply.body()?;
-        let arn = self.required(
-            string_at(&body, "/ExportDescription/ExportArn"),
-            "ExportArn",
-        )?;
+        let arn = self.required(string_at(&body, "/ExportDescription/ExportArn"), "ExportArn")?;
         let input = json!({ "ExportArn": arn });
         let description = self
-            .wait_until_completed(
-                start_reply,
-                Operation::DescribeExport,
-                &input,
-                "ExportDescription",
-                "/ExportStatus",
-            )
+            .wait_until_completed(start_reply, Operation::DescribeExport, &input, "ExportDescription", "/ExportStatus")
             .await?;
-        let manifest =
-            self.required(string_at(&description, "/ExportManifest"), "ExportManifest")?;
+        let manifest = self.required(string_at(&description, "/ExportManifest"), "ExportManifest")?;
         let records = self.read_records(arn, manifest).await?;
         self.count_if_crashed(start_reply.began_us, CoveragePoint::CrashDuringExport);
         Some(Export {
@@ -355,7 +281,8 @@ impl Client {
     }
 
     /// Polls an export or an import until it ends. If it has read all its input, returns its description, which the
-    /// response holds in `description_field`. `status_pointer` is the JSON pointer of the status within that description.
+    /// response holds in `description_field`. `status_pointer` is the JSON pointer of the status within that
+    /// description.
     pub async fn wait_until_completed(
         &self,
         start_reply: &Reply,
@@ -377,17 +304,11 @@ impl Client {
         };
         let is_import = operation == Operation::DescribeImport;
         let goal = Goal {
-            promise: if is_import {
-                "an import never ends"
-            } else {
-                "an export never ends (EXPORT-FULL-018)"
-            },
+            promise: if is_import { "an import never ends" } else { "an export never ends (EXPORT-FULL-018)" },
             expected: "the status COMPLETED or FAILED",
             pending: "IN_PROGRESS",
         };
-        let description = self
-            .poll_replies(operation, input, &[], goal, if_finished)
-            .await?;
+        let description = self.poll_replies(operation, input, &[], goal, if_finished).await?;
         let status = string_at(&description, status_pointer).unwrap_or_default();
         let code = string_at(&description, "/FailureCode").unwrap_or_default();
         if status == "COMPLETED" || is_import && code == BAD_ITEMS_FAILURE {
@@ -416,8 +337,7 @@ impl Client {
         match export_files::read(&self.driver.store, manifest).await {
             Ok(records) => Some(records),
             Err([expected, got]) => {
-                let promise =
-                    "the files of a completed export are missing or damaged (EXPORT-FORMAT-017)";
+                let promise = "the files of a completed export are missing or damaged (EXPORT-FORMAT-017)";
                 self.fail(promise, arn, [&expected, &got])
             }
         }
@@ -427,13 +347,7 @@ impl Client {
     pub async fn read_export_again(&self, id: Id) -> Option<()> {
         let export = self.completed_export(id)?;
         let input = json!({ "ExportArn": export.arn });
-        let reply = self
-            .call(
-                Operation::DescribeExport,
-                &input,
-                &[ErrorCode::ExportNotFoundException],
-            )
-            .await?;
+        let reply = self.call(Operation::DescribeExport, &input, &[ErrorCode::ExportNotFoundException]).await?;
         let body = reply.body().unwrap_or_default();
         let status = string_at(&body, "/ExportDescription/ExportStatus");
         let is_forgotten_in_time = status.is_none() && now_us() - export.requested_us > 89 * DAY_US;
@@ -441,10 +355,7 @@ impl Client {
             status == Some("COMPLETED") || is_forgotten_in_time,
             "a completed export does not stay so for 90 days (LIFECYCLE-007, EXPORT-API-015)",
             &export.arn,
-            [
-                "the status COMPLETED",
-                status.unwrap_or("ExportNotFoundException"),
-            ],
+            ["the status COMPLETED", status.unwrap_or("ExportNotFoundException")],
         )?;
         let records = self.read_records(&export.arn, &export.manifest).await?;
         let expected = format!("the {} records that were read first", export.records.len());
@@ -452,10 +363,7 @@ impl Client {
             records == export.records,
             "the files of an export have changed (SURVIVAL-011)",
             &export.arn,
-            [
-                &expected,
-                &format!("{} records that differ from them", records.len()),
-            ],
+            [&expected, &format!("{} records that differ from them", records.len())],
         )
     }
 
@@ -463,9 +371,7 @@ impl Client {
     pub async fn list_exports(&self, table: Id) -> Option<usize> {
         let input = json!({ "TableArn": self.table(table)?.arn, "MaxResults": 2 });
         let cursor = ("NextToken", "NextToken");
-        let pages = self
-            .fetch_all_pages(Operation::ListExports, input, cursor)
-            .await?;
+        let pages = self.fetch_all_pages(Operation::ListExports, input, cursor).await?;
         let counts = pages.iter().map(|page| match page {
             Response::ListExports(page) => page.export_summaries.as_ref().map_or(0, Vec::len),
             _ => 0,
@@ -480,11 +386,7 @@ fn name_of_record(change: &Change) -> String {
 }
 
 fn json_of(item: &Arc<Item>) -> String {
-    String::from_iter(
-        raw(std::slice::from_ref(item))
-            .iter()
-            .map(|json| json.get()),
-    )
+    String::from_iter(raw(std::slice::from_ref(item)).iter().map(|json| json.get()))
 }
 
 /// Describes a record whose time is not in the period of its export.

@@ -1,8 +1,9 @@
 //! The faults of a recovery run, as a scenario holds them.
 //!
-//! A fault is tied to a call: one of a client, or one that the service makes to S3. That is where work changes its state, so a fault
-//! that strikes just before the call, between its effect and its response, or shortly afterwards meets work that is half done. This
-//! one crashes the service for four seconds, 120 ms after it has accepted the first export of step 3:
+//! A fault is tied to a call: one of a client, or one that the service makes to S3. That is where work changes its
+//! state, so a fault that strikes just before the call, between its effect and its response, or shortly afterwards
+//! meets work that is half done. This one crashes the service for four seconds, 120 ms after it has accepted the first
+//! export of step 3:
 //!
 //! ```json
 //! { "step": 3, "call": "ExportTableToPointInTime", "skip": 0, "kind": "crash", "size_ms": 4000, "after_ms": 120 }
@@ -93,10 +94,7 @@ impl FaultKind {
 
     /// Whether it strikes the service as a whole, and not only the call that it is tied to.
     pub(crate) fn is_of_service(self) -> bool {
-        matches!(
-            self,
-            Self::Crash | Self::Stall | Self::ClockStep | Self::ClockDrift
-        )
+        matches!(self, Self::Crash | Self::Stall | Self::ClockStep | Self::ClockDrift)
     }
 
     /// Whether it strikes a client, or the network between a client and the service.
@@ -124,7 +122,8 @@ impl FaultKind {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedFault {
-    /// The position of the step during which the call is made, from 0. The number of steps stands for the time after the last one.
+    /// The position of the step during which the call is made, from 0. The number of steps stands for the time after
+    /// the last one.
     pub step: usize,
     /// The call's operation, such as `CreateBackup`, or `PutObject` of S3.
     pub call: String,
@@ -135,8 +134,8 @@ pub struct PlannedFault {
     /// How long a crash, a stall or a delay lasts, or by how much a clock changes.
     #[serde(default)]
     pub size_ms: i64,
-    /// For a fault of the service: how long after the call's effect it strikes. At 0 it precedes the response. Without this field,
-    /// it precedes the effect.
+    /// For a fault of the service: how long after the call's effect it strikes. At 0 it precedes the response. Without
+    /// this field, it precedes the effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_ms: Option<i64>,
 }
@@ -200,14 +199,12 @@ impl PlannedFault {
             return Err(format!("kind: {name} cannot strike at {call}"));
         }
         if !(size_ms_min..=size_ms_max).contains(&self.size_ms) {
-            return Err(format!(
-                "size_ms of {name} lies between {size_ms_min} and {size_ms_max}"
-            ));
+            return Err(format!("size_ms of {name} lies between {size_ms_min} and {size_ms_max}"));
         }
         match self.after_ms {
-            Some(_) if !self.kind.is_of_service() => Err(format!(
-                "after_ms: {name} strikes the call itself, so leave this field out"
-            )),
+            Some(_) if !self.kind.is_of_service() => {
+                Err(format!("after_ms: {name} strikes the call itself, so leave this field out"))
+            }
             Some(after_ms) if !(0..=AFTER_MS_MAX).contains(&after_ms) => {
                 Err(format!("after_ms lies between 0 and {AFTER_MS_MAX}"))
             }

@@ -41,14 +41,7 @@ impl Client {
         let export = self.completed_export(id)?;
         let (folder, _) = export.manifest.rsplit_once('/')?;
         let source = source_fields(&format!("{folder}/data/"), export.format.name(), "GZIP");
-        self.import(
-            source,
-            &self.table(export.table)?.data,
-            &export.items(),
-            0,
-            target,
-        )
-        .await?;
+        self.import(source, &self.table(export.table)?.data, &export.items(), 0, target).await?;
         self.count(CoveragePoint::ExportImported);
         Some(())
     }
@@ -67,11 +60,7 @@ impl Client {
         };
         // The dataset after its first batch of writes; the empty set says that none had an unexpected result.
         let data = data.after(Activity::Write, [].into());
-        let items: Vec<_> = data
-            .contents()
-            .items()
-            .map(|(_, item)| Arc::new(item.clone()))
-            .collect();
+        let items: Vec<_> = data.contents().items().map(|(_, item)| Arc::new(item.clone())).collect();
         let prefix = format!("import-{}/", target.id);
         let items_per_object = items.len().div_ceil(object_count.max(1).into()).max(1);
         let mut bad_count = 0;
@@ -84,33 +73,16 @@ impl Client {
                 }
                 format.write_record(&ExportRecord::Item(Arc::clone(item)), &mut bytes);
             }
-            self.driver
-                .store
-                .put_object(format!("{prefix}{number}"), bytes);
+            self.driver.store.put_object(format!("{prefix}{number}"), bytes);
         }
-        self.import(
-            source_fields(&prefix, format.name(), "NONE"),
-            &data,
-            &items,
-            bad_count,
-            target,
-        )
-        .await
+        self.import(source_fields(&prefix, format.name(), "NONE"), &data, &items, bad_count, target).await
     }
 
     /// An item that can be parsed but not stored (IMPORT-018): it has no keys, or keys of a wrong type.
     fn spoilt(&self, item: &Item) -> Arc<Item> {
         let has_keys = self.rng.chance(WRONG_KEYS_PER_MILLE);
-        let names = item
-            .keys()
-            .filter(|_| has_keys)
-            .cloned()
-            .chain(["stray".to_owned()]);
-        Arc::new(
-            names
-                .map(|name| (name, AttributeValue::Bool(true)))
-                .collect(),
-        )
+        let names = item.keys().filter(|_| has_keys).cloned().chain(["stray".to_owned()]);
+        Arc::new(names.map(|name| (name, AttributeValue::Bool(true))).collect())
     }
 
     /// Imports the files that `source` describes into a new table with the schema of `data`, and scans the table.
@@ -126,42 +98,24 @@ impl Client {
         let name_number = target.name;
         let name = self.reserve_name(name_number);
         // The key schema and the global indexes: an import cannot create local ones.
-        let definition = merged(
-            json!({ "TableName": name }),
-            data.schema().definition(|index| !index.is_local),
-        );
-        let request_fields = json!({ "ClientToken": format!("import-{}", target.id), "TableCreationParameters": definition });
+        let definition = merged(json!({ "TableName": name }), data.schema().definition(|index| !index.is_local));
+        let request_fields =
+            json!({ "ClientToken": format!("import-{}", target.id), "TableCreationParameters": definition });
         // A retry after the import has ended conflicts with its table (IMPORT-037). The step is then abandoned, but
         // the history must still declare the table.
         let allowed_errors = [ErrorCode::ResourceInUseException];
-        let reply = self
-            .call(
-                Operation::ImportTable,
-                &merged(source, request_fields),
-                &allowed_errors,
-            )
-            .await?;
-        self.driver
-            .context
-            .recorder
-            .push(Entry::Table(history::Table {
-                name: name.clone(),
-                at_us: now_us(),
-                key_schema: to_raw_value(definition.get("KeySchema")?).ok()?,
-                attribute_definitions: to_raw_value(definition.get("AttributeDefinitions")?)
-                    .ok()?,
-                items: raw(items),
-            }));
+        let reply = self.call(Operation::ImportTable, &merged(source, request_fields), &allowed_errors).await?;
+        self.driver.context.recorder.push(Entry::Table(history::Table {
+            name: name.clone(),
+            at_us: now_us(),
+            key_schema: to_raw_value(definition.get("KeySchema")?).ok()?,
+            attribute_definitions: to_raw_value(definition.get("AttributeDefinitions")?).ok()?,
+            items: raw(items),
+        }));
         let body = reply.body()?;
         let input = json!({ "ImportArn": string_at(&body, "/ImportTableDescription/ImportArn") });
         let description = self
-            .wait_until_completed(
-                &reply,
-                Operation::DescribeImport,
-                &input,
-                "ImportTableDescription",
-                "/ImportStatus",
-            )
+            .wait_until_completed(&reply, Operation::DescribeImport, &input, "ImportTableDescription", "/ImportStatus")
             .await?;
         let count = |member| description.get(member).and_then(Value::as_u64);
         let shown = |member| description.get(member).unwrap_or(&Value::Null);
@@ -175,11 +129,7 @@ impl Client {
             [
                 &format!(
                     "ImportStatus {}, ImportedItemCount {} and ErrorCount {bad_count}",
-                    if bad_count == 0 {
-                        "COMPLETED"
-                    } else {
-                        "FAILED"
-                    },
+                    if bad_count == 0 { "COMPLETED" } else { "FAILED" },
                     items.len()
                 ),
                 &format!(
@@ -193,8 +143,7 @@ impl Client {
         self.count_if_crashed(reply.began_us, CoveragePoint::CrashDuringImport);
         self.count_if(bad_count > 0, CoveragePoint::BadItemsImported);
         let table = self.wait_for_new_table(name, data).await?;
-        self.check_indexes(&table.name, &self.scan(&table.name).await?)
-            .await?;
+        self.check_indexes(&table.name, &self.scan(&table.name).await?).await?;
         self.set_table(target.id, table)
     }
 }

@@ -1,4 +1,5 @@
-//! What ends by itself: tokens, the pause between changes of time to live, stale sizes, and the records of exports and imports.
+//! What ends by itself: tokens, the pause between changes of time to live, stale sizes, and the records of exports and
+//! imports.
 //!
 //! These checks continue those of [`super::bounds`], on its table.
 
@@ -32,8 +33,7 @@ impl Client {
         let update = json!({
             "TableName": TABLE, "Key": key, "UpdateExpression": "ADD n :one", "ExpressionAttributeValues": { ":one": { "N": "1" } },
         });
-        let write =
-            json!({ "TransactItems": [{ "Update": update }], "ClientRequestToken": "once" });
+        let write = json!({ "TransactItems": [{ "Update": update }], "ClientRequestToken": "once" });
         let read = json!({ "TableName": TABLE, "Key": key, "ConsistentRead": true });
         // The last pause is long enough whether or not a repetition renews the token.
         for (pause_minutes, expected) in [(0, "1"), (9, "1"), (11, "2")] {
@@ -41,50 +41,32 @@ impl Client {
             self.accepted(Operation::TransactWriteItems, &write)?;
             let count = self.accepted_text(Operation::GetItem, &read, "/Item/n/N")?;
             let message = "the token of a transaction does not last ten minutes (ITEM-019)";
-            let wanted =
-                format!("the counter {expected} after a repetition {pause_minutes} minutes later");
-            self.ensure(
-                count == expected,
-                message,
-                TABLE,
-                [&wanted, &format!("the counter {count}")],
-            )?;
+            let wanted = format!("the counter {expected} after a repetition {pause_minutes} minutes later");
+            self.ensure(count == expected, message, TABLE, [&wanted, &format!("the counter {count}")])?;
         }
         Some(())
     }
 
     async fn check_pause_of_expiry(&self) -> Option<()> {
-        for (pause_minutes, is_enabled, is_due) in
-            [(0, false, true), (30, true, false), (31, true, true)]
-        {
+        for (pause_minutes, is_enabled, is_due) in [(0, false, true), (30, true, false), (31, true, true)] {
             sleep_us(pause_minutes * MINUTE_US).await;
             let setting = json!({ "Enabled": is_enabled, "AttributeName": "expires_s" });
             let input = json!({ "TableName": TABLE, "TimeToLiveSpecification": setting });
             let error = self.outcome(Operation::UpdateTimeToLive, &input)?.err();
-            let message =
-                "time to live is not locked for half an hour to an hour after a change (TTL-004)";
+            let message = "time to live is not locked for half an hour to an hour after a change (TTL-004)";
             let expected = match is_due {
                 true => "a success, over an hour after the last change",
                 false => "an error, half an hour after the last change",
             };
-            self.ensure(
-                error.is_none() == is_due,
-                message,
-                TABLE,
-                [expected, outcome_name(error)],
-            )?;
+            self.ensure(error.is_none() == is_due, message, TABLE, [expected, outcome_name(error)])?;
         }
         Some(())
     }
 
     async fn check_sizes_of_copies(&self) -> Option<()> {
         let input = json!({ "TableName": TABLE, "BackupName": "sized" });
-        let arn =
-            self.accepted_text(Operation::CreateBackup, &input, "/BackupDetails/BackupArn")?;
-        self.accepted(
-            Operation::RestoreTableToPointInTime,
-            &restore_input("sized"),
-        )?;
+        let arn = self.accepted_text(Operation::CreateBackup, &input, "/BackupDetails/BackupArn")?;
+        self.accepted(Operation::RestoreTableToPointInTime, &restore_input("sized"))?;
         // The restore, and two periods of the statistics.
         sleep_us(13 * HOUR_US).await;
         let backup = self.accepted(Operation::DescribeBackup, &json!({ "BackupArn": arn }))?;
@@ -95,12 +77,7 @@ impl Client {
         let table = self.accepted(Operation::DescribeTable, &json!({ "TableName": "sized" }))?;
         let count = json!(table.pointer("/Table/ItemCount"));
         let message = "a restored table has a wrong item count after half a day (RESTORE-034)";
-        self.ensure(
-            count == 1,
-            message,
-            "sized",
-            ["ItemCount 1", &format!("ItemCount {count}")],
-        )
+        self.ensure(count == 1, message, "sized", ["ItemCount 1", &format!("ItemCount {count}")])
     }
 
     async fn check_records_of_transfers(&self, table_arn: &str) -> Option<()> {
@@ -127,22 +104,11 @@ impl Client {
             let message = "the token of an export does not last eight hours (EXPORT-API-003)";
             let is_same = export()? == export_arn;
             let side = |is_same| {
-                if is_same {
-                    "the first export"
-                } else {
-                    "a new export"
-                }
+                if is_same { "the first export" } else { "a new export" }
             };
-            let expected = format!(
-                "{}, {pause_hours} hours after the last request with its token",
-                side(is_remembered)
-            );
-            self.ensure(
-                is_same == is_remembered,
-                message,
-                &export_arn,
-                [&expected, side(is_same)],
-            )?;
+            let expected =
+                format!("{}, {pause_hours} hours after the last request with its token", side(is_remembered));
+            self.ensure(is_same == is_remembered, message, &export_arn, [&expected, side(is_same)])?;
         }
         let records = [
             (
@@ -163,17 +129,8 @@ impl Client {
             for (operation, input, not_found, message) in &records {
                 let error = self.outcome(*operation, input)?.err();
                 let expected = is_gone.then_some(*not_found);
-                let wanted = format!(
-                    "{} of {} on the {day} day",
-                    outcome_name(expected),
-                    operation.name()
-                );
-                self.ensure(
-                    error == expected,
-                    message,
-                    TABLE,
-                    [&wanted, outcome_name(error)],
-                )?;
+                let wanted = format!("{} of {} on the {day} day", outcome_name(expected), operation.name());
+                self.ensure(error == expected, message, TABLE, [&wanted, outcome_name(error)])?;
             }
         }
         Some(())

@@ -38,7 +38,8 @@ pub(super) struct Attempt {
 }
 
 impl Client {
-    /// Sends a request once. `is_on_items` allows it to arrive after its timeout: the workload would lose track of other calls.
+    /// Sends a request once. `is_on_items` allows it to arrive after its timeout: the workload would lose track of
+    /// other calls.
     pub(super) async fn attempt(
         &self,
         request: Request,
@@ -53,11 +54,7 @@ impl Client {
             self.count(CoveragePoint::ConnectionRefused);
             let remarks = vec!["the connection is refused".to_owned()];
             context.log.returned(sent, &None, remarks);
-            return Attempt {
-                id: None,
-                result: None,
-                is_in_doubt: false,
-            };
+            return Attempt { id: None, result: None, is_in_doubt: false };
         }
         let id = is_recorded.then(|| context.recorder.call(self.number, &request));
         let faults = match self.role {
@@ -91,11 +88,7 @@ impl Client {
             context.recorder.returned(id, result.as_ref());
         }
         context.log.returned(sent, &result, remarks);
-        Attempt {
-            id,
-            is_in_doubt: result.is_none() || transit.is_duplicated,
-            result,
-        }
+        Attempt { id, is_in_doubt: result.is_none() || transit.is_duplicated, result }
     }
 
     /// Makes a call in another region or account, which no fault strikes and no history records.
@@ -181,12 +174,7 @@ impl Client {
 }
 
 /// Hands a request to the store, at once or after a stall. One that has to wait is handled even if its client gives up.
-async fn deliver(
-    driver: Rc<Driver>,
-    client: u32,
-    request: Request,
-    faults: Vec<PlannedFault>,
-) -> CallResult {
+async fn deliver(driver: Rc<Driver>, client: u32, request: Request, faults: Vec<PlannedFault>) -> CallResult {
     let injector = Rc::clone(&driver.context.injector);
     injector.before_effect(&faults);
     let turn_us = injector.join_backlog();

@@ -44,8 +44,9 @@ pub struct Scenario {
 /// The first id of [`interrupted_export`]. No program has as many steps.
 const INTERRUPTED_ID: Id = 5_000;
 
-/// An export whose table is deleted, or loses the exported time from its recovery window, as soon as the export has been accepted.
-/// The table is like the first one of `program`. Only the model is held to this: no document says what DynamoDB does then.
+/// An export whose table is deleted, or loses the exported time from its recovery window, as soon as the export has
+/// been accepted. The table is like the first one of `program`. Only the model is held to this: no document says what
+/// DynamoDB does then.
 fn interrupted_export(program: &Program, rng: &SeededRng) -> Option<Vec<Step>> {
     let [table, from, to, export] = [0, 1, 2, 3].map(|it| INTERRUPTED_ID + it);
     let mut create = program.steps().first()?.clone();
@@ -54,29 +55,15 @@ fn interrupted_export(program: &Program, rng: &SeededRng) -> Option<Vec<Step>> {
     };
     (target.id, target.name) = (table, table);
     let set_recovery = |period_days| Step::SetRecovery { table, period_days };
-    let delete = Step::DeleteTable {
-        table,
-        system_backup: None,
-    };
+    let delete = Step::DeleteTable { table, system_backup: None };
     let scopes = [
         Scope::Full { mark: None },
         Scope::Full { mark: Some(from) },
-        Scope::Incremental {
-            from,
-            to,
-            new_image_only: false,
-        },
+        Scope::Incremental { from, to, new_image_only: false },
     ];
-    let export = Step::Export {
-        table,
-        export,
-        format: Format::Json,
-        scope: *rng.pick(&scopes)?,
-    };
+    let export = Step::Export { table, export, format: Format::Json, scope: *rng.pick(&scopes)? };
     let interruptions = [delete.clone(), set_recovery(None), set_recovery(Some(1))];
-    let (write, wait) = (Step::Write { table }, |duration_s| Step::Wait {
-        duration_s,
-    });
+    let (write, wait) = (Step::Write { table }, |duration_s| Step::Wait { duration_s });
     Some(vec![
         create,
         set_recovery(Some(35)),
@@ -106,22 +93,13 @@ const BAD_ITEMS_PER_MILLE: u32 = 500;
 /// The generator rarely emits bursts of calls, which are slow on a real service. This appends one to some programs.
 fn with_burst(program: &Program, rng: &SeededRng) -> Vec<Step> {
     let steps = program.steps();
-    let bursts = [
-        Burst::CreateBackup,
-        Burst::ListBackups,
-        Burst::DescribeContinuousBackups,
-    ];
+    let bursts = [Burst::CreateBackup, Burst::ListBackups, Burst::DescribeContinuousBackups];
     let Some(&burst) = rng.pick(&bursts).filter(|_| rng.chance(BURST_PER_MILLE)) else {
         return steps.to_vec();
     };
     // `Program::new` drops the candidates that name no usable table; only the first remaining one is kept.
-    let candidates = (0..)
-        .take(steps.len())
-        .map(|table| Step::Burst { table, burst });
-    Program::new(steps.iter().cloned().chain(candidates))
-        .ending_at(steps.len())
-        .steps()
-        .to_vec()
+    let candidates = (0..).take(steps.len()).map(|table| Step::Burst { table, burst });
+    Program::new(steps.iter().cloned().chain(candidates)).ending_at(steps.len()).steps().to_vec()
 }
 
 impl Scenario {
@@ -134,8 +112,7 @@ impl Scenario {
         // The further states of a situation make a run much longer.
         programs.has_every_state = rng.chance(EVERY_STATE_PER_MILLE);
         let program = programs.draw(seed, 0);
-        let first_steps =
-            interrupted_export(&program, &rng).filter(|_| rng.chance(INTERRUPTED_EXPORT_PER_MILLE));
+        let first_steps = interrupted_export(&program, &rng).filter(|_| rng.chance(INTERRUPTED_EXPORT_PER_MILLE));
         let program = Program::new(first_steps.iter().flatten().chain(program.steps()).cloned());
         Self {
             seed,
@@ -195,12 +172,8 @@ impl Scenario {
     /// A placeholder plan without faults, with a profile of this name. [`crate::RunContext`] and [`crate::Report`]
     /// require a plan.
     pub(super) fn plan(&self, name: &str) -> Plan {
-        let profile = Profile {
-            name: name.to_owned(),
-            clients: 1,
-            rates: Rates::default(),
-            ..Profile::quick(self.seed)
-        };
+        let profile =
+            Profile { name: name.to_owned(), clients: 1, rates: Rates::default(), ..Profile::quick(self.seed) };
         Plan::new(self.seed, profile)
     }
 }

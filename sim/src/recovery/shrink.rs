@@ -34,17 +34,8 @@ const SIMPLIFICATIONS: [fn(&mut Scenario); 8] = [
 ];
 
 /// Shrinks a scenario whose run has this finding.
-pub fn shrink(
-    system: &dyn System,
-    scenario: &Scenario,
-    finding: &Finding,
-    budget: Budget<'_>,
-) -> ShrunkScenario {
-    let Outcome {
-        size: before,
-        struck,
-        ..
-    } = Outcome::of(system, scenario);
+pub fn shrink(system: &dyn System, scenario: &Scenario, finding: &Finding, budget: Budget<'_>) -> ShrunkScenario {
+    let Outcome { size: before, struck, .. } = Outcome::of(system, scenario);
     let best = ShrunkScenario {
         scenario: Scenario {
             faults: struck.map_or_else(|| scenario.faults.clone(), Faults::Listed),
@@ -55,12 +46,7 @@ pub fn shrink(
         runs: 1,
         finished: true,
     };
-    let mut search = Search {
-        system,
-        finding,
-        budget,
-        best,
-    };
+    let mut search = Search { system, finding, budget, best };
     loop {
         let scenario_before_pass = search.best.scenario.clone();
         search.remove_faults();
@@ -114,10 +100,7 @@ impl Scenario {
     fn replace_steps(&mut self, steps: &[Step]) {
         if let (Faults::Listed(faults), true) = (&mut self.faults, steps.len() < self.steps.len()) {
             let mut remaining = steps.iter().enumerate().peekable();
-            let positions = self
-                .steps
-                .iter()
-                .map(|old| Some(remaining.next_if(|(_, new)| *new == old)?.0));
+            let positions = self.steps.iter().map(|old| Some(remaining.next_if(|(_, new)| *new == old)?.0));
             let positions = Vec::from_iter(positions.chain([Some(steps.len())]));
             faults.retain_mut(|fault| {
                 let position = positions.get(fault.step).copied().flatten();
@@ -141,8 +124,7 @@ impl Search<'_, '_> {
         let best = &mut self.best;
         let mut candidate = best.scenario.clone();
         change(&mut candidate);
-        best.finished &=
-            best.runs < self.budget.runs_max && (self.budget.go_on)(best.runs, best.after);
+        best.finished &= best.runs < self.budget.runs_max && (self.budget.go_on)(best.runs, best.after);
         if !best.finished || candidate == best.scenario {
             return false;
         }
@@ -181,9 +163,6 @@ impl Search<'_, '_> {
     /// Adopts the first simpler program that still has the finding. Returns whether there was one.
     fn simplify_program(&mut self) -> bool {
         let programs = self.best.scenario.program().simplifications();
-        programs
-            .iter()
-            .map(Program::steps)
-            .any(|steps| self.try_change(|it| it.replace_steps(steps)))
+        programs.iter().map(Program::steps).any(|steps| self.try_change(|it| it.replace_steps(steps)))
     }
 }

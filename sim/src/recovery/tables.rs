@@ -68,25 +68,18 @@ impl Setting {
     /// Whether a description of the table, or of its time to live, has it.
     fn is_in(self, description: &Value) -> bool {
         match self {
-            Self::Stream => {
-                description.pointer("/StreamSpecification/StreamEnabled") == Some(&json!(true))
-            }
+            Self::Stream => description.pointer("/StreamSpecification/StreamEnabled") == Some(&json!(true)),
             Self::TimeToLive => {
                 let status = string_at(description, "/TimeToLiveDescription/TimeToLiveStatus");
                 matches!(status, Some("ENABLED" | "ENABLING"))
             }
-            Self::Index(name) => global_indexes(description)
-                .any(|index| string_at(index, "/IndexName") == Some(name)),
+            Self::Index(name) => global_indexes(description).any(|index| string_at(index, "/IndexName") == Some(name)),
         }
     }
 }
 
 fn global_indexes(description: &Value) -> impl Iterator<Item = &Value> {
-    description
-        .get("GlobalSecondaryIndexes")
-        .and_then(Value::as_array)
-        .into_iter()
-        .flatten()
+    description.get("GlobalSecondaryIndexes").and_then(Value::as_array).into_iter().flatten()
 }
 
 impl Client {
@@ -105,17 +98,14 @@ impl Client {
         self.state().tables.get_mut(&id).map(change)
     }
 
-    /// Reserves an unused table name: `table-2` for the second number that is used, or `copy` for a table that is only read. A
-    /// suffix, as in `table-2-1`, avoids the names of tables that unanswered calls may have created.
+    /// Reserves an unused table name: `table-2` for the second number that is used, or `copy` for a table that is only
+    /// read. A suffix, as in `table-2-1`, avoids the names of tables that unanswered calls may have created.
     pub fn reserve_name(&self, number: Id) -> String {
         let state = &mut *self.state();
         let count = state.name_numbers.len();
         let stem = match number {
             PROBE_TABLE_NUMBER => "copy".to_owned(),
-            _ => format!(
-                "table-{}",
-                state.name_numbers.entry(number).or_insert(count + 1)
-            ),
+            _ => format!("table-{}", state.name_numbers.entry(number).or_insert(count + 1)),
         };
         let suffix = state.first_free_suffixes.entry(number).or_default();
         loop {
@@ -188,10 +178,7 @@ impl Client {
     ) -> Option<()> {
         let recorder = &self.driver.context.recorder;
         let id = recorder.call(self.number, &self.request(operation, input)?);
-        let result = self
-            .call(operation, input, already_done_errors)
-            .await?
-            .result;
+        let result = self.call(operation, input, already_done_errors).await?.result;
         match result {
             Ok(response) => recorder.returned(id, Some(&Ok(response))),
             Err(_) => recorder.succeeded(id, &json!({ "TableDescription": description })),
@@ -199,48 +186,25 @@ impl Client {
         Some(())
     }
 
-    pub async fn create_table(
-        &self,
-        target: NewTable,
-        data: &Dataset,
-        has_indexes: bool,
-    ) -> Option<()> {
+    pub async fn create_table(&self, target: NewTable, data: &Dataset, has_indexes: bool) -> Option<()> {
         let name_number = target.name;
         let name = self.reserve_name(name_number);
-        let input = merged(
-            json!({ "TableName": name }),
-            data.schema().definition(|_| has_indexes),
-        );
-        self.call_recorded_once(
-            Operation::CreateTable,
-            &input,
-            &[ResourceInUseException],
-            &json!({}),
-        )
-        .await?;
+        let input = merged(json!({ "TableName": name }), data.schema().definition(|_| has_indexes));
+        self.call_recorded_once(Operation::CreateTable, &input, &[ResourceInUseException], &json!({})).await?;
         self.set_table(target.id, self.wait_for_new_table(name, data).await?)
     }
 
     /// Deletes a table while other clients write to it. If it had point-in-time recovery, waits for its SYSTEM backup
     /// and saves that under the id `system_backup`.
     pub async fn delete_table(&self, id: Id, system_backup: Option<Id>) -> Option<()> {
-        let table = Table {
-            is_deleted: true,
-            ..self.table(id)?
-        };
+        let table = Table { is_deleted: true, ..self.table(id)? };
         let description = json!(self.wait_until_active(&table.name).await?);
         self.write_around_instant(id, now_us() + 2 * SECOND_US);
         sleep_us(2 * SECOND_US).await;
         let input = json!({ "TableName": table.name });
         let began_us = now_us();
         let already_done_errors = [ResourceInUseException, ResourceNotFoundException];
-        self.call_recorded_once(
-            Operation::DeleteTable,
-            &input,
-            &already_done_errors,
-            &description,
-        )
-        .await?;
+        self.call_recorded_once(Operation::DeleteTable, &input, &already_done_errors, &description).await?;
         self.poll_replies(
             Operation::DescribeTable,
             &input,
@@ -284,16 +248,8 @@ impl Client {
         let writes = self.state().contents.next_writes(&table.data, activity);
         let before_us = now_us() / 1_000 * 1_000 - 1_000;
         for write in writes {
-            let request = self.request(
-                Operation::from_name(write.operation)?,
-                &write.body(&schema, &table.name),
-            )?;
-            if self
-                .send_as_sdk(request, &table.name)
-                .await
-                .result
-                .is_none()
-            {
+            let request = self.request(Operation::from_name(write.operation)?, &write.body(&schema, &table.name))?;
+            if self.send_as_sdk(request, &table.name).await.result.is_none() {
                 // Otherwise one outage would swallow the rest of the batch, and leave little to compare.
                 self.driver.context.injector.until_available().await;
             }
@@ -315,10 +271,7 @@ impl Client {
             self.driver.context.injector.until_available().await;
             if let Err(error) = self.call_elsewhere(place, request)? {
                 let promise = "a table name is not free in another region or account (TABLE-004)";
-                let sides = [
-                    &format!("a success of {operation} there"),
-                    &error.to_string(),
-                ];
+                let sides = [&format!("a success of {operation} there"), &error.to_string()];
                 return self.fail(promise, &table.name, sides.map(String::as_str));
             }
             // Every change of a table has ended by then.
@@ -331,26 +284,20 @@ impl Client {
     pub async fn check_changed_indexes(&self) -> Option<()> {
         sleep_us(MINUTE_US).await;
         let tables = self.state().tables.clone();
-        for table in tables
-            .values()
-            .filter(|it| it.has_changed_index && !it.is_deleted && !it.has_ttl)
-        {
-            self.check_indexes(&table.name, &self.scan(&table.name).await?)
-                .await?;
+        for table in tables.values().filter(|it| it.has_changed_index && !it.is_deleted && !it.has_ttl) {
+            self.check_indexes(&table.name, &self.scan(&table.name).await?).await?;
         }
         Some(())
     }
 
     pub async fn scan(&self, name: &str) -> Option<Vec<Arc<Item>>> {
-        self.scan_with(json!({ "TableName": name, "ConsistentRead": true }))
-            .await
+        self.scan_with(json!({ "TableName": name, "ConsistentRead": true })).await
     }
 
     /// Records the description of a table for the checker, and compares its indexes with its `items`.
     pub async fn check_indexes(&self, name: &str, items: &[Arc<Item>]) -> Option<()> {
         let input = json!({ "TableName": name });
-        self.call_recorded_once(Operation::DescribeTable, &input, &[], &Value::Null)
-            .await?;
+        self.call_recorded_once(Operation::DescribeTable, &input, &[], &Value::Null).await?;
         let table = self.wait_until_active(name).await?;
         if table.global_secondary_indexes.is_none() && table.local_secondary_indexes.is_none() {
             return Some(());
@@ -361,32 +308,18 @@ impl Client {
         for index in global_indexes(&table).chain(local_indexes.into_iter().flatten()) {
             let input = json!({ "TableName": name, "IndexName": index.get("IndexName") });
             let entries = raw(&self.scan_with(input).await?);
-            if let Some(difference) = TracedIndex::difference_of((&table, &items), (index, entries))
-            {
+            if let Some(difference) = TracedIndex::difference_of((&table, &items), (index, entries)) {
                 let promise = "an index does not match its table (CONSISTENCY-008)";
                 let index = string_at(index, "/IndexName").unwrap_or_default();
-                let expected = format!(
-                    "the entries that the {} items of {name} give its index {index}",
-                    items.len()
-                );
-                return self.fail(
-                    promise,
-                    name,
-                    [&expected, &format!("an index that {difference}")],
-                );
+                let expected = format!("the entries that the {} items of {name} give its index {index}", items.len());
+                return self.fail(promise, name, [&expected, &format!("an index that {difference}")]);
             }
         }
         Some(())
     }
 
     async fn scan_with(&self, input: Value) -> Option<Vec<Arc<Item>>> {
-        let pages = self
-            .fetch_all_pages(
-                Operation::Scan,
-                input,
-                ("LastEvaluatedKey", "ExclusiveStartKey"),
-            )
-            .await?;
+        let pages = self.fetch_all_pages(Operation::Scan, input, ("LastEvaluatedKey", "ExclusiveStartKey")).await?;
         let items = pages.into_iter().filter_map(|page| match page {
             Response::Scan(output) => output.items,
             _ => None,
@@ -396,16 +329,11 @@ impl Client {
 
     /// Enables point-in-time recovery with this retention period, or disables it (`None`).
     pub async fn set_recovery(&self, id: Id, period_days: Option<u8>) -> Option<()> {
-        let mut table = Table {
-            has_recovery: period_days.is_some(),
-            period_days,
-            ..self.table(id)?
-        };
-        let specification = json!({ "PointInTimeRecoveryEnabled": table.has_recovery, "RecoveryPeriodInDays": period_days });
-        let input =
-            json!({ "TableName": table.name, "PointInTimeRecoverySpecification": specification });
-        self.call(Operation::UpdateContinuousBackups, &input, &[])
-            .await?;
+        let mut table = Table { has_recovery: period_days.is_some(), period_days, ..self.table(id)? };
+        let specification =
+            json!({ "PointInTimeRecoveryEnabled": table.has_recovery, "RecoveryPeriodInDays": period_days });
+        let input = json!({ "TableName": table.name, "PointInTimeRecoverySpecification": specification });
+        self.call(Operation::UpdateContinuousBackups, &input, &[]).await?;
         (table.recovery_changed_us, table.changed_us) = (now_us(), now_us());
         table.before_writes_us.clear();
         self.describe_recovery(&table).await;
@@ -421,48 +349,28 @@ impl Client {
                 let enable = !Setting::Stream.is_in(&description);
                 let stream = json!({ "StreamEnabled": enable, "StreamViewType": enable.then_some("KEYS_ONLY") });
                 let fields = json!({ "StreamSpecification": stream });
-                (
-                    Operation::UpdateTable,
-                    fields,
-                    Some((Setting::Stream, enable)),
-                )
+                (Operation::UpdateTable, fields, Some((Setting::Stream, enable)))
             }
             Change::ToggleTimeToLive => {
                 table.has_ttl = !table.has_ttl;
                 let ttl = json!({ "Enabled": table.has_ttl, "AttributeName": "expires_s" });
                 let fields = json!({ "TimeToLiveSpecification": ttl });
-                (
-                    Operation::UpdateTimeToLive,
-                    fields,
-                    Some((Setting::TimeToLive, table.has_ttl)),
-                )
+                (Operation::UpdateTimeToLive, fields, Some((Setting::TimeToLive, table.has_ttl)))
             }
             Change::ToggleIndex(position) => {
                 let name = table.data.schema().indexes.get(position)?.name;
                 let create = !Setting::Index(name).is_in(&description);
                 let fields = index_update(&table.data, name, create)?;
-                (
-                    Operation::UpdateTable,
-                    fields,
-                    Some((Setting::Index(name), create)),
-                )
+                (Operation::UpdateTable, fields, Some((Setting::Index(name), create)))
             }
             Change::Provision => (Operation::UpdateTable, Change::provisioning(), None),
             _ => return self.unsupported(&change),
         };
         // A retry after a lost response finds the change already made.
-        let already_done_errors = [
-            ValidationException,
-            ResourceInUseException,
-            ResourceNotFoundException,
-            ErrorCode::LimitExceededException,
-        ];
+        let already_done_errors =
+            [ValidationException, ResourceInUseException, ResourceNotFoundException, ErrorCode::LimitExceededException];
         let reply = self
-            .call(
-                operation,
-                &merged(json!({ "TableName": table.name }), request_fields),
-                &already_done_errors,
-            )
+            .call(operation, &merged(json!({ "TableName": table.name }), request_fields), &already_done_errors)
             .await?;
         self.wait_until_active(&table.name).await?;
         if table.has_ttl && std::mem::take(&mut table.has_expiring_items) {
@@ -490,27 +398,14 @@ impl Client {
             let is_shown = match setting {
                 Setting::TimeToLive => {
                     let input = json!({ "TableName": table.name });
-                    let reply = self
-                        .call(Operation::DescribeTimeToLive, &input, &[])
-                        .await?;
+                    let reply = self.call(Operation::DescribeTimeToLive, &input, &[]).await?;
                     setting.is_in(&reply.body()?)
                 }
                 _ => setting.is_in(&description),
             };
-            let side = |is_on| {
-                format!(
-                    "{} {} {setting}",
-                    table.name,
-                    if is_on { "with" } else { "without" }
-                )
-            };
+            let side = |is_on| format!("{} {} {setting}", table.name, if is_on { "with" } else { "without" });
             let promise = "an acknowledged change of a table is undone";
-            self.ensure(
-                is_shown == *is_on,
-                promise,
-                &table.name,
-                [&side(*is_on), &side(is_shown)],
-            )?;
+            self.ensure(is_shown == *is_on, promise, &table.name, [&side(*is_on), &side(is_shown)])?;
         }
         Some(())
     }
@@ -520,9 +415,7 @@ impl Client {
 fn index_update(data: &Dataset, name: &str, create: bool) -> Option<Value> {
     let schema = data.schema();
     if !create {
-        return Some(
-            json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": name } }] }),
-        );
+        return Some(json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": name } }] }));
     }
     let definition = schema.definition(|index| index.name == name);
     Some(json!({

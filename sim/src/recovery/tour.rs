@@ -1,8 +1,6 @@
 //! The *tour*: steps at the end of every scenario that test each promise. A random program may omit any of them.
 
-use lookback_traffic::recovery::{
-    Burst, Change, Format, Id, NewTable, Overrides, Program, Scope, Step,
-};
+use lookback_traffic::recovery::{Burst, Change, Format, Id, NewTable, Overrides, Program, Scope, Step};
 
 /// The tour's first id. No program has as many steps.
 const FIRST_ID: Id = 6_000;
@@ -19,21 +17,13 @@ pub(super) fn with_tour(mut steps: Vec<Step>, seed: u64) -> Vec<Step> {
         }
         _ => None,
     });
-    let Some((example, data, global_index)) = creations.max_by_key(|(.., index)| index.is_some())
-    else {
+    let Some((example, data, global_index)) = creations.max_by_key(|(.., index)| index.is_some()) else {
         return steps;
     };
-    let mut tour = Tour {
-        steps: Vec::new(),
-        next_id: FIRST_ID,
-        example,
-    };
-    let create = |target| Step::CreateTable {
-        target,
-        data: data.clone(),
-        has_indexes: false,
-    };
-    // This table stays. The run waits for the next one's SYSTEM backup to expire, and then restores this one to 35 days ago.
+    let mut tour = Tour { steps: Vec::new(), next_id: FIRST_ID, example };
+    let create = |target| Step::CreateTable { target, data: data.clone(), has_indexes: false };
+    // This table stays. The run waits for the next one's SYSTEM backup to expire, and then restores this one to 35 days
+    // ago.
     let table = tour.add_table(create);
     tour.fill(table, 35);
     let table = tour.add_table(create);
@@ -86,27 +76,15 @@ impl Tour {
     }
 
     fn restore(&mut self, backup: Id) {
-        self.add_table(|target| Step::RestoreBackup {
-            backup,
-            target,
-            overrides: Overrides::None,
-        });
+        self.add_table(|target| Step::RestoreBackup { backup, target, overrides: Overrides::None });
     }
 
     fn export(&mut self, table: Id, mark: Option<Id>) {
-        self.add(|export| Step::Export {
-            table,
-            export,
-            format: Format::Json,
-            scope: Scope::Full { mark },
-        });
+        self.add(|export| Step::Export { table, export, format: Format::Json, scope: Scope::Full { mark } });
     }
 
     fn delete(&mut self, table: Id) {
-        self.add(|backup| Step::DeleteTable {
-            table,
-            system_backup: Some(backup),
-        });
+        self.add(|backup| Step::DeleteTable { table, system_backup: Some(backup) });
     }
 
     /// The end of the run restores the remaining backups once more, and each SYSTEM backup is tried around its expiry.
@@ -121,12 +99,7 @@ impl Tour {
         self.steps.push(Step::Write { table });
         self.export(table, None);
         self.export(table, mark);
-        self.add_table(|target| Step::RestoreToTime {
-            table,
-            mark,
-            target,
-            overrides: Overrides::None,
-        });
+        self.add_table(|target| Step::RestoreToTime { table, mark, target, overrides: Overrides::None });
         for burst in [Burst::ListBackups, Burst::DescribeContinuousBackups] {
             self.steps.push(Step::Burst { table, burst });
         }
@@ -137,10 +110,7 @@ impl Tour {
     fn back_up_during_backfill(&mut self, table: Id, global_index: usize) {
         let change = Change::ToggleIndex(global_index);
         let backup = self.add(|backup| {
-            Step::Together(Box::new([
-                Step::Change { table, change },
-                Step::CreateBackup { table, backup },
-            ]))
+            Step::Together(Box::new([Step::Change { table, change }, Step::CreateBackup { table, backup }]))
         });
         self.restore(backup);
         self.steps.push(Step::DeleteBackup { backup });

@@ -13,9 +13,7 @@ use super::tables::Table;
 use crate::runtime::{Sleep, now_us};
 
 /// When the writers make calls, relative to a backup or an export: mostly near the edges of the band.
-const WINDOW_OFFSETS_MS: &[i64] = &[
-    -61_000, -60_010, -59_000, -20_000, 0, 20_000, 59_000, 60_010, 61_000,
-];
+const WINDOW_OFFSETS_MS: &[i64] = &[-61_000, -60_010, -59_000, -20_000, 0, 20_000, 59_000, 60_010, 61_000];
 /// When the writers make calls, relative to a time that is saved for a later restore or export, or to a table deletion.
 const INSTANT_OFFSETS_MS: &[i64] = &[-1_100, -5, 0, 5, 1_100];
 /// The chance that a writer uses one of these offsets.
@@ -23,23 +21,15 @@ const OFFSET_USED_PER_MILLE: u32 = 600;
 /// The key of the item that the writers' transactions increment.
 const COUNTER_KEY: &str = "9000";
 /// What a writer calls, with weights.
-const OPERATIONS: &[(Operation, i64)] = &[
-    (Operation::DeleteItem, 1),
-    (Operation::GetItem, 1),
-    (Operation::PutItem, 8),
-    (Operation::TransactWriteItems, 2),
-];
+const OPERATIONS: &[(Operation, i64)] =
+    &[(Operation::DeleteItem, 1), (Operation::GetItem, 1), (Operation::PutItem, 8), (Operation::TransactWriteItems, 2)];
 
 impl Client {
     /// Starts the writers, and waits until the middle of the band, when the caller is to request the backup or export.
     pub async fn start_writers_and_wait_for_snapshot_time(&self, table: Id) {
         if self.driver.scenario.writers > 0 {
             // Another client is waiting for a leading one.
-            let lead_s = if let Role::Leading(_) = self.role {
-                0
-            } else {
-                62
-            };
+            let lead_s = if let Role::Leading(_) = self.role { 0 } else { 62 };
             let nominal_us = now_us() + lead_s * SECOND_US;
             self.start_writers(table, nominal_us, WINDOW_OFFSETS_MS);
             Sleep::until(nominal_us).await;
@@ -51,7 +41,8 @@ impl Client {
         self.start_writers(table, nominal_us, INSTANT_OFFSETS_MS);
     }
 
-    /// Puts two new items: one in the last microsecond before `at_us`, and one at `at_us`. Their keys come from `number`.
+    /// Puts two new items: one in the last microsecond before `at_us`, and one at `at_us`. Their keys come from
+    /// `number`.
     pub fn write_exactly_at(&self, id: Id, at_us: i64, number: Id) {
         if self.driver.scenario.writers == 0 || at_us <= now_us() {
             return;
@@ -65,11 +56,7 @@ impl Client {
                 let item = merged(json!({ "writer": { "S": at_us.to_string() } }), key);
                 let input = json!({ "TableName": table.name, "Item": item });
                 let request = writer.request(Operation::PutItem, &input)?;
-                writer
-                    .send_as_sdk(request, &table.name)
-                    .await
-                    .result?
-                    .ok()?;
+                writer.send_as_sdk(request, &table.name).await.result?.ok()?;
                 // A stall makes it take effect later.
                 let exact_write = (now_us() == at_us).then_some((id, at_us));
                 writer.state().exact_writes.extend(exact_write);
@@ -82,20 +69,13 @@ impl Client {
         for _ in 0..self.driver.scenario.writers {
             let writer = Client::new(&self.driver);
             self.driver.spawn(async move {
-                for offset_ms in offsets_ms
-                    .iter()
-                    .filter(|_| writer.rng.chance(OFFSET_USED_PER_MILLE))
-                {
+                for offset_ms in offsets_ms.iter().filter(|_| writer.rng.chance(OFFSET_USED_PER_MILLE)) {
                     Sleep::until(nominal_us + offset_ms * MILLISECOND_US).await;
                     let table = writer.table(table).filter(|table| !table.is_deleted)?;
-                    if writer.write_or_read_shared_item(&table).await?
-                        && offsets_ms == WINDOW_OFFSETS_MS
-                    {
+                    if writer.write_or_read_shared_item(&table).await? && offsets_ms == WINDOW_OFFSETS_MS {
                         match (now_us() - nominal_us).div_euclid(SECOND_US) {
                             -63..-60 => writer.count(CoveragePoint::WriteBeforeToleranceWindow),
-                            -60..-57 | 57..60 => {
-                                writer.count(CoveragePoint::WriteInsideToleranceWindow)
-                            }
+                            -60..-57 | 57..60 => writer.count(CoveragePoint::WriteInsideToleranceWindow),
                             60..63 => writer.count(CoveragePoint::WriteAfterToleranceWindow),
                             _ => {}
                         }

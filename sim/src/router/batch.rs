@@ -66,10 +66,6 @@ impl Router {
             // Other writes of the batch may have succeeded, so its outcome is unknown, whatever the error was.
             return Err(super::unknown_outcome());
         }
-        Ok(BatchWriteItemOutput {
-            unprocessed_items: Some(BTreeMap::new()),
-            ..BatchWriteItemOutput::default()
-        }
-        .into())
+        Ok(BatchWriteItemOutput { unprocessed_items: Some(BTreeMap::new()), ..BatchWriteItemOutput::default() }.into())
     }
 }

@@ -22,9 +22,7 @@ impl Router {
                 | Request::DescribeContinuousBackups(_)
         );
         let outcome = if is_read {
-            self.group_client
-                .read_control(ControlRead::Api(request.clone()))
-                .await
+            self.group_client.read_control(ControlRead::Api(request.clone())).await
         } else {
             let mut body = Vec::new();
             request.to_json(&mut body);
@@ -37,23 +35,15 @@ impl Router {
         let Some(Outcome::Response(answer)) = outcome else {
             return Err(unknown_outcome());
         };
-        let waits_for_deletion = !self
-            .host
-            .world
-            .plan
-            .plants(PlantedBug::DeletionAnsweredEarly);
-        if let (true, Request::DeleteTable(input), Ok(_)) = (waits_for_deletion, request, &*answer)
-        {
+        let waits_for_deletion = !self.host.world.plan.plants(PlantedBug::DeletionAnsweredEarly);
+        if let (true, Request::DeleteTable(input), Ok(_)) = (waits_for_deletion, request, &*answer) {
             self.wait_until_deleted(&input.table_name).await?;
         }
         (*answer).clone()
     }
 
     /// DeleteTable returns only when all partitions are closed: a write acknowledged later would be in no backup.
-    async fn wait_until_deleted(
-        &self,
-        name: &str,
-    ) -> Result<(), lookback_protocol::error::ServiceError> {
+    async fn wait_until_deleted(&self, name: &str) -> Result<(), lookback_protocol::error::ServiceError> {
         self.invalidate_map(name);
         loop {
             let exists = ControlRead::TableExists(name.to_owned());

@@ -14,15 +14,8 @@ use crate::partition::{PartitionCommand, PartitionRead, WriteRequest};
 impl Router {
     pub(super) async fn get_item(&self, input: &GetItemInput) -> ApiResult {
         let is_consistent_read = input.consistent_read.unwrap_or(false);
-        let item = self
-            .read(&input.table_name, &input.key, is_consistent_read)
-            .await?
-            .0;
-        Ok(GetItemOutput {
-            item,
-            ..GetItemOutput::default()
-        }
-        .into())
+        let item = self.read(&input.table_name, &input.key, is_consistent_read).await?.0;
+        Ok(GetItemOutput { item, ..GetItemOutput::default() }.into())
     }
 
     /// Reads an item and its version.
@@ -48,12 +41,8 @@ impl Router {
     pub(super) async fn write_item(&self, request: &Request) -> ApiResult {
         let (table, write) = match request {
             Request::PutItem(input) => (&input.table_name, WriteRequest::Put((**input).clone())),
-            Request::UpdateItem(input) => {
-                (&input.table_name, WriteRequest::Update((**input).clone()))
-            }
-            Request::DeleteItem(input) => {
-                (&input.table_name, WriteRequest::Delete((**input).clone()))
-            }
+            Request::UpdateItem(input) => (&input.table_name, WriteRequest::Update((**input).clone())),
+            Request::DeleteItem(input) => (&input.table_name, WriteRequest::Delete((**input).clone())),
             _ => return Err(unknown_outcome()),
         };
         self.write(table, write).await

@@ -1,5 +1,5 @@
-//! Query and Scan, paginated in the order of storage keys: the partition key's hash followed by the primary key, both in
-//! hexadecimal.
+//! Query and Scan, paginated in the order of storage keys: the partition key's hash followed by the primary key, both
+//! in hexadecimal.
 
 use std::rc::Rc;
 
@@ -26,8 +26,7 @@ impl Router {
         }
         let table = input.table_name.as_str();
         let plan = &self.host.world.plan;
-        let is_consistent_read =
-            input.consistent_read.unwrap_or(false) && !plan.plants(PlantedBug::ScanNotStrong);
+        let is_consistent_read = input.consistent_read.unwrap_or(false) && !plan.plants(PlantedBug::ScanNotStrong);
         let limit = page_size(input.limit);
         let route = self.route(table).await?;
         let mut after = start_key(&route, input.exclusive_start_key.as_ref())?;
@@ -53,12 +52,9 @@ impl Router {
                 return Err(unknown_outcome());
             };
             let at_partition_start = after.as_ref() == Some(&scan_position);
-            let skip_count =
-                usize::from(at_partition_start && plan.plants(PlantedBug::ScanSkipsTheFirst));
+            let skip_count = usize::from(at_partition_start && plan.plants(PlantedBug::ScanSkipsTheFirst));
             items.extend(page.iter().skip(skip_count).map(|(_, item)| item.clone()));
-            let meta = route
-                .partition_after(&scan_position)
-                .ok_or_else(unknown_outcome)?;
+            let meta = route.partition_after(&scan_position).ok_or_else(unknown_outcome)?;
             if partition_has_more {
                 has_more = true;
                 break;
@@ -98,12 +94,7 @@ impl Router {
         let (range, partition_key) = parse_key_condition(&route, input)?;
         let prefix = storage_key_prefix(&route, &partition_key)?;
         let after = start_key(&route, input.exclusive_start_key.as_ref())?;
-        let read = Rc::new(PartitionRead::Range {
-            prefix: prefix.clone(),
-            after,
-            limit: usize::MAX,
-            forward,
-        });
+        let read = Rc::new(PartitionRead::Range { prefix: prefix.clone(), after, limit: usize::MAX, forward });
         let address = |route: &TableRoute| {
             let meta = route.partition_of(&prefix).ok_or_else(unknown_outcome)?;
             let rpc = Rpc::Read(meta.group, Rc::clone(&read), is_consistent_read);
@@ -153,20 +144,13 @@ fn start_key(route: &TableRoute, key: Option<&WireItem>) -> Result<Option<String
     Ok(storage_key_of(&route.rules, &key))
 }
 
-fn last_evaluated_key(
-    route: &TableRoute,
-    items: &[AnswerItem],
-    has_more: bool,
-) -> Option<AnswerItem> {
+fn last_evaluated_key(route: &TableRoute, items: &[AnswerItem], has_more: bool) -> Option<AnswerItem> {
     let last = items.last().filter(|_| has_more)?;
     Some(AnswerItem::from(route.rules.key.key_attributes(last)))
 }
 
 /// A query's key range, and an item that holds only its partition key.
-fn parse_key_condition(
-    route: &TableRoute,
-    input: &QueryInput,
-) -> Result<(KeyRange, Item), ServiceError> {
+fn parse_key_condition(route: &TableRoute, input: &QueryInput) -> Result<(KeyRange, Item), ServiceError> {
     let values = values_from_wire(input.expression_attribute_values.clone())?;
     let names = input.expression_attribute_names.as_ref();
     let mut placeholders = Placeholders::new(names, values.as_ref())?;
@@ -184,11 +168,8 @@ fn parse_key_condition(
 /// The common prefix of all storage keys with this partition key.
 fn storage_key_prefix(route: &TableRoute, partition_key: &Item) -> Result<String, ServiceError> {
     let schema = &route.rules.key;
-    let value = partition_key
-        .get(&schema.hash.name)
-        .ok_or_else(unsupported)?;
-    let partition_key_hash =
-        crate::partition::hash_of(&route.rules, partition_key).ok_or_else(unsupported)?;
+    let value = partition_key.get(&schema.hash.name).ok_or_else(unsupported)?;
+    let partition_key_hash = crate::partition::hash_of(&route.rules, partition_key).ok_or_else(unsupported)?;
     let mut prefix = format!("{partition_key_hash:08x}");
     for byte in schema.hash_prefix(value)? {
         prefix.push_str(&format!("{byte:02x}"));

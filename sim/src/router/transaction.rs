@@ -9,13 +9,12 @@ use futures::future::join_all;
 use lookback_protocol::error::{CancellationReason, ErrorCode, ServiceError};
 use lookback_protocol::wire::item::{DeleteItemInput, PutItemInput, UpdateItemInput};
 use lookback_protocol::wire::transaction::{
-    ItemResponse, TransactGetItemsInput, TransactGetItemsOutput, TransactWriteItem,
-    TransactWriteItemsInput, TransactWriteItemsOutput,
+    ItemResponse, TransactGetItemsInput, TransactGetItemsOutput, TransactWriteItem, TransactWriteItemsInput,
+    TransactWriteItemsOutput,
 };
 
 use super::{
-    ApiResult, CONFLICTS_BEFORE_RESOLVING, REQUEST_TIMEOUT_US, RETRY_DELAY_US, Router,
-    resolve_lock, unknown_outcome,
+    ApiResult, CONFLICTS_BEFORE_RESOLVING, REQUEST_TIMEOUT_US, RETRY_DELAY_US, Router, resolve_lock, unknown_outcome,
 };
 use crate::bugs::PlantedBug;
 use crate::message::{GroupId, Outcome};
@@ -49,11 +48,7 @@ impl Router {
     }
 
     /// Runs two-phase commit once. `conflicts` counts the locks that the attempts so far have run into.
-    async fn attempt_transaction(
-        &self,
-        input: &TransactWriteItemsInput,
-        conflicts: &mut u32,
-    ) -> AttemptResult {
+    async fn attempt_transaction(&self, input: &TransactWriteItemsInput, conflicts: &mut u32) -> AttemptResult {
         let (participants, decider) = match self.group_by_partition(input).await {
             Ok(participants) => participants,
             Err(error) => return AttemptResult::Answer(Err(error)),
@@ -79,9 +74,7 @@ impl Router {
             outcomes.push((meta, proposal.await));
         }
         if matches!(outcomes.last(), Some((_, Some(Outcome::Prepared(_))))) {
-            let others = participants
-                .values()
-                .filter(|(meta, _)| meta.group != decider.group);
+            let others = participants.values().filter(|(meta, _)| meta.group != decider.group);
             let others = others.map(|(meta, actions)| {
                 let proposal = self.group_client.propose(meta, prepare(meta, actions));
                 async move { (meta, proposal.await) }
@@ -119,9 +112,7 @@ impl Router {
                 Some(_) => false,
             });
         if all_prepared {
-            return AttemptResult::Answer(
-                self.commit(&id, &decider, &participants, commit_us).await,
-            );
+            return AttemptResult::Answer(self.commit(&id, &decider, &participants, commit_us).await);
         }
         self.abort(&id, &decider, &participants).await;
         if let Some(answer) = final_answer {
@@ -155,9 +146,7 @@ impl Router {
                 let plan = &self.host.world.plan;
                 if plan.plants(PlantedBug::TransactionHalfApplied) {
                     // Aborts the transaction everywhere but at the decider.
-                    let others = participants
-                        .extract_if(.., |group, _| *group != decider.group)
-                        .collect();
+                    let others = participants.extract_if(.., |group, _| *group != decider.group).collect();
                     self.send_outcome(id, None, &others).await;
                 }
                 self.finish(id, commit_us, &participants).await
@@ -214,9 +203,7 @@ impl Router {
         let mut participants = Participants::new();
         let mut decider = None;
         for (index, transact_item) in input.transact_items.iter().enumerate() {
-            let route = self
-                .route(transact_item.table_name().unwrap_or_default())
-                .await?;
+            let route = self.route(transact_item.table_name().unwrap_or_default()).await?;
             let write = to_write_request(transact_item).ok_or_else(unknown_outcome)?;
             let (meta, _) = route.locate(write.item_or_key())?;
             decider.get_or_insert_with(|| meta.clone());
@@ -230,16 +217,15 @@ impl Router {
     pub(super) async fn transact_get(&self, input: &TransactGetItemsInput) -> ApiResult {
         let mut previous_read: Option<Vec<_>> = None;
         for _ in 0..READS_MAX {
-            let reads = input.transact_items.iter().map(|transact_item| {
-                self.read(&transact_item.get.table_name, &transact_item.get.key, true)
-            });
+            let reads = input
+                .transact_items
+                .iter()
+                .map(|transact_item| self.read(&transact_item.get.table_name, &transact_item.get.key, true));
             let read: Result<Vec<_>, ServiceError> = join_all(reads).await.into_iter().collect();
             let read = read?;
             let versions_unchanged = previous_read.as_ref().is_some_and(|previous_read| {
                 let versions = previous_read.iter().zip(&read);
-                versions
-                    .into_iter()
-                    .all(|((_, old_version), (_, new_version))| old_version == new_version)
+                versions.into_iter().all(|((_, old_version), (_, new_version))| old_version == new_version)
             });
             if versions_unchanged {
                 let items = read.into_iter().map(|(item, _)| ItemResponse { item });
@@ -266,8 +252,7 @@ fn to_write_request(transact_item: &TransactWriteItem) -> Option<WriteRequest> {
                 condition_expression: $condition,
                 expression_attribute_names: $transact_item.expression_attribute_names,
                 expression_attribute_values: $transact_item.expression_attribute_values,
-                return_values_on_condition_check_failure: $transact_item
-                    .return_values_on_condition_check_failure,
+                return_values_on_condition_check_failure: $transact_item.return_values_on_condition_check_failure,
                 ..$input::default()
             }
         };
@@ -294,10 +279,7 @@ fn to_write_request(transact_item: &TransactWriteItem) -> Option<WriteRequest> {
     Some(WriteRequest::Check(input))
 }
 
-fn merge_reasons(
-    reasons: &mut Vec<Option<CancellationReason>>,
-    new_reasons: &Rc<Vec<Option<CancellationReason>>>,
-) {
+fn merge_reasons(reasons: &mut Vec<Option<CancellationReason>>, new_reasons: &Rc<Vec<Option<CancellationReason>>>) {
     reasons.resize(reasons.len().max(new_reasons.len()), None);
     for (reason, new_reason) in reasons.iter_mut().zip(new_reasons.iter()) {
         if new_reason.is_some() {
@@ -307,11 +289,7 @@ fn merge_reasons(
 }
 
 fn reason(code: &str) -> CancellationReason {
-    CancellationReason {
-        code: code.to_owned(),
-        message: None,
-        item: None,
-    }
+    CancellationReason { code: code.to_owned(), message: None, item: None }
 }
 
 fn conflict_error() -> ServiceError {
@@ -329,8 +307,5 @@ fn cancellation_error(reasons: Vec<Option<CancellationReason>>) -> ServiceError 
 }
 
 fn in_progress_error() -> ServiceError {
-    ServiceError::new(
-        ErrorCode::TransactionInProgressException,
-        "Transaction is still in progress",
-    )
+    ServiceError::new(ErrorCode::TransactionInProgressException, "Transaction is still in progress")
 }

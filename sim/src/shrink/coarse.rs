@@ -29,14 +29,8 @@ pub(super) fn truncate(search: &mut Search<'_>) {
             return;
         }
     }
-    let last_us = long_enough
-        .checked_sub(1)
-        .and_then(|index| times.get(index));
-    let plan = truncated_plan(
-        &search.plan,
-        search.step_list(),
-        last_us.copied().unwrap_or(0),
-    );
+    let last_us = long_enough.checked_sub(1).and_then(|index| times.get(index));
+    let plan = truncated_plan(&search.plan, search.step_list(), last_us.copied().unwrap_or(0));
     if plan != search.plan {
         search.try_plan(plan);
     }
@@ -46,8 +40,7 @@ pub(super) fn truncate(search: &mut Search<'_>) {
 fn truncated_plan(plan: &Plan, mut step_list: StepList, last_us: i64) -> Plan {
     step_list.steps.retain(|step| step.at_us <= last_us);
     let mut plan = plan.clone();
-    plan.faults
-        .retain(|fault| fault.at_us <= last_us + GRACE_US);
+    plan.faults.retain(|fault| fault.at_us <= last_us + GRACE_US);
     plan.profile.load_us = plan.profile.load_us.min(last_us + GRACE_US);
     plan.with_steps(step_list)
 }
@@ -55,18 +48,12 @@ fn truncated_plan(plan: &Plan, mut step_list: StepList, last_us: i64) -> Plan {
 /// Tries to remove all faults, the final table scans, each client's steps and each table.
 pub(super) fn remove_clients_and_tables(search: &mut Search<'_>) {
     if !search.plan.faults.is_empty() {
-        let plan = Plan {
-            faults: Vec::new(),
-            ..search.plan.clone()
-        };
+        let plan = Plan { faults: Vec::new(), ..search.plan.clone() };
         search.try_plan(plan);
     }
     if search.step_list().read_at_end {
         let step_list = search.step_list();
-        search.try_steps(StepList {
-            read_at_end: false,
-            ..step_list
-        });
+        search.try_steps(StepList { read_at_end: false, ..step_list });
     }
     let actors: BTreeSet<_> = search.step_list().steps.iter().map(|it| it.by).collect();
     for actor in actors {

@@ -17,10 +17,7 @@ const INDIVIDUAL_GAPS_MAX: usize = 12;
 /// Shortens all gaps at once, then the longest gaps individually.
 pub(super) fn shorten(search: &mut Search<'_>) {
     for limit_us in GAP_LIMITS_US {
-        if gaps(&search.plan, &search.step_list())
-            .iter()
-            .all(|(_, length_us)| *length_us <= limit_us)
-        {
+        if gaps(&search.plan, &search.step_list()).iter().all(|(_, length_us)| *length_us <= limit_us) {
             continue;
         }
         let plan = with_resized_gaps(search, &|_, length_us| length_us.min(limit_us));
@@ -36,11 +33,7 @@ pub(super) fn shorten(search: &mut Search<'_>) {
     longest.sort_by_key(|(from_us, _)| -from_us);
     for (from_us, _) in longest {
         let plan = with_resized_gaps(search, &|gap_start_us, length_us| {
-            if gap_start_us == from_us {
-                SHORTENED_GAP_US
-            } else {
-                length_us
-            }
+            if gap_start_us == from_us { SHORTENED_GAP_US } else { length_us }
         });
         search.try_plan(plan);
         if search.exhausted {
@@ -62,9 +55,7 @@ fn gaps(plan: &Plan, step_list: &StepList) -> Vec<(i64, i64)> {
     let event_times_us = event_times_us(plan, step_list);
     let next = event_times_us.iter().skip(1);
     let pairs = event_times_us.iter().zip(next);
-    pairs
-        .map(|(from_us, to_us)| (*from_us, to_us - from_us))
-        .collect()
+    pairs.map(|(from_us, to_us)| (*from_us, to_us - from_us)).collect()
 }
 
 /// The plan with resized gaps. `new_length` maps a gap's start and old length to its new length.
@@ -78,9 +69,7 @@ fn with_resized_gaps(search: &Search<'_>, new_length: &dyn Fn(i64, i64) -> i64) 
     }
     let remap = |us: i64| {
         let index = old_and_new_times.partition_point(|(old_us, _)| *old_us <= us);
-        let previous_event = index
-            .checked_sub(1)
-            .and_then(|index| old_and_new_times.get(index));
+        let previous_event = index.checked_sub(1).and_then(|index| old_and_new_times.get(index));
         previous_event.map_or(us, |(old_us, new_us)| new_us + us - old_us)
     };
     for step in &mut step_list.steps {

@@ -1,4 +1,5 @@
-//! Delta debugging: removes ever smaller chunks from a failing plan's steps and faults, as long as it still fails the same way.
+//! Delta debugging: removes ever smaller chunks from a failing plan's steps and faults, as long as it still fails the
+//! same way.
 
 use lookback_traffic::shrink::remove_chunks;
 
@@ -21,10 +22,7 @@ pub(super) fn remove_faults(search: &mut Search<'_>) {
         return;
     }
     remove_chunks(faults, |faults| {
-        let plan = Plan {
-            faults,
-            ..search.plan.clone()
-        };
+        let plan = Plan { faults, ..search.plan.clone() };
         (!search.exhausted).then(|| search.try_plan(plan))
     });
 }

@@ -16,11 +16,8 @@ fn plan() -> Plan {
             draw: u64::from(number),
         }),
     });
-    let step_list = StepList {
-        tables: vec!["sim-0".to_owned(), "sim-1".to_owned()],
-        steps: steps.collect(),
-        read_at_end: true,
-    };
+    let step_list =
+        StepList { tables: vec!["sim-0".to_owned(), "sim-1".to_owned()], steps: steps.collect(), read_at_end: true };
     let faults = (0..10).map(|number: u32| ScheduledFault {
         at_us: i64::from(number) * 6_000_000,
         lasts_us: 2_000_000,
@@ -28,10 +25,7 @@ fn plan() -> Plan {
     });
     let mut profile = Profile::quick(1);
     profile.load_us = 60_000_000;
-    Plan {
-        faults: faults.collect(),
-        ..Plan::new(1, profile).with_steps(step_list)
-    }
+    Plan { faults: faults.collect(), ..Plan::new(1, profile).with_steps(step_list) }
 }
 
 fn step_numbers(plan: &Plan) -> Vec<u64> {
@@ -52,14 +46,8 @@ fn has_finding(plan: &Plan) -> bool {
     crash && step_numbers.contains(&10) && step_numbers.contains(&22)
 }
 
-fn shrink_test_plan(
-    mut reproduces: impl FnMut(&Plan) -> bool,
-    runs_max: u32,
-) -> Option<ShrinkResult> {
-    let budget = Budget {
-        runs_max,
-        go_on: &mut |_, _| true,
-    };
+fn shrink_test_plan(mut reproduces: impl FnMut(&Plan) -> bool, runs_max: u32) -> Option<ShrinkResult> {
+    let budget = Budget { runs_max, go_on: &mut |_, _| true };
     shrink_by(plan(), &mut reproduces, budget)
 }
 
@@ -74,10 +62,7 @@ fn only_necessary_steps_and_faults_remain() {
     };
     assert_eq!(step_list.tables, ["sim-0"]);
     assert!(!step_list.read_at_end);
-    assert_eq!(
-        (shrunk.plan.profile.nodes, shrunk.plan.profile.routers),
-        (3, 1)
-    );
+    assert_eq!((shrunk.plan.profile.nodes, shrunk.plan.profile.routers), (3, 1));
     assert!(shrunk.after.load_us <= 1_010_000, "{:?}", shrunk.after);
 }
 
@@ -89,9 +74,8 @@ fn gap_needed_for_the_finding_is_not_shortened() {
         };
         let time_of = |step_number| {
             let steps = step_list.steps.iter();
-            let mut found = steps.filter(
-                |it| matches!(&it.doing, Action::Deed(admin_step) if admin_step.draw == step_number),
-            );
+            let mut found =
+                steps.filter(|it| matches!(&it.doing, Action::Deed(admin_step) if admin_step.draw == step_number));
             found.next().map(|it| it.at_us)
         };
         matches!((time_of(10), time_of(22)), (Some(a), Some(b)) if b - a >= 5_000_000)

@@ -1,4 +1,5 @@
-//! Injects two planted bugs, in which a write's condition or update is evaluated before the Raft log has ordered the write.
+//! Injects two planted bugs, in which a write's condition or update is evaluated before the Raft log has ordered the
+//! write.
 
 use std::rc::Rc;
 

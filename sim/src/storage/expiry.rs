@@ -68,9 +68,7 @@ impl Storage {
         let log = &world.log;
         log.trace(self.node(), "expire", format_args!("group {group} {now_s}"));
         let is_restore_reading_log = world.coverage.is_reading(group);
-        world
-            .coverage
-            .count_if(is_restore_reading_log, Sometimes::ExpiryDuringARestore);
+        world.coverage.count_if(is_restore_reading_log, Sometimes::ExpiryDuringARestore);
         let expire = PartitionCommand::Expire(now_s, expiring_keys.unwrap_or_default());
         self.propose(group, Command::Partition(expire)).await;
         true

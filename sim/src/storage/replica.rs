@@ -1,4 +1,5 @@
-//! One replica of a Raft group: the Raft library's state, the commands of its log, and the state that they were applied to.
+//! One replica of a Raft group: the Raft library's state, the commands of its log, and the state that they were applied
+//! to.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -68,12 +69,7 @@ impl Replica {
 
     /// A replica recovered from disk.
     pub fn recovered(group: GroupId, node: NodeId, recovered: Recovered) -> Self {
-        let raft = Node::restart(
-            raft_id(node),
-            Term::new(recovered.term),
-            recovered.vote.map(raft_id),
-            recovered.log,
-        );
+        let raft = Node::restart(raft_id(node), Term::new(recovered.term), recovered.vote.map(raft_id), recovered.log);
         Self {
             group,
             file: Self::file_name(group),
@@ -109,8 +105,8 @@ impl Replica {
         format!("group-{group}")
     }
 
-    /// Appends a payload to the leader's log, and responds when it is applied. A no-op reuses an unsent entry if there is one,
-    /// because that entry too is replicated after this call.
+    /// Appends a payload to the leader's log, and responds when it is applied. A no-op reuses an unsent entry if there
+    /// is one, because that entry too is replicated after this call.
     pub fn propose(&mut self, payload: EntryPayload, reply: oneshot::Sender<Answer>) {
         let reused_position = self.unsent.filter(|_| payload.is_none());
         let position = reused_position.unwrap_or_else(|| self.raft.propose_command());
@@ -131,9 +127,7 @@ impl Replica {
     /// Handles a message from another replica.
     pub fn receive(&mut self, message: &RaftMessage, now_us: i64) {
         match message {
-            RaftMessage::Protocol {
-                message, entries, ..
-            } => {
+            RaftMessage::Protocol { message, entries, .. } => {
                 if let noraft::Message::AppendEntriesCall { entries: sent, .. } = message {
                     self.store_payloads(message.term(), sent, entries);
                     self.leader_contact_us = now_us;
@@ -141,21 +135,13 @@ impl Replica {
                         self.leader_last_position = Some(sent.last_position());
                     }
                 }
-                // The Raft library's only error is an invalid state that an operator would have to repair. It is ignored:
-                // this replica stays unchanged and the others continue.
+                // The Raft library's only error is an invalid state that an operator would have to repair. It is
+                // ignored: this replica stays unchanged and the others continue.
                 let _conflict = self.raft.handle_message(message);
                 self.drop_truncated_commands();
             }
-            RaftMessage::Snapshot {
-                term,
-                position,
-                voters,
-                machine,
-                ..
-            } => {
-                if Term::new(*term) == self.raft.current_term()
-                    && position.index.get() > self.applied
-                {
+            RaftMessage::Snapshot { term, position, voters, machine, .. } => {
+                if Term::new(*term) == self.raft.current_term() && position.index.get() > self.applied {
                     self.install_snapshot(*position, voters, machine);
                     self.leader_contact_us = now_us;
                 }
@@ -163,8 +149,8 @@ impl Replica {
         }
     }
 
-    /// Stores the payloads of entries that the library may accept. If the log has a conflicting entry, the library either
-    /// replaces the log from there or rejects the whole message.
+    /// Stores the payloads of entries that the library may accept. If the log has a conflicting entry, the library
+    /// either replaces the log from there or rejects the whole message.
     fn store_payloads(&mut self, term: Term, sent: &LogEntries, commands: &[(u64, EntryPayload)]) {
         if term < self.raft.current_term() {
             return;
@@ -203,16 +189,8 @@ impl Replica {
     }
 
     /// Replaces the state with a snapshot from the leader.
-    fn install_snapshot(
-        &mut self,
-        position: LogPosition,
-        voters: &[NodeId],
-        machine: &StateMachine,
-    ) {
-        if !self
-            .raft
-            .handle_snapshot_installed(position, config(voters))
-        {
+    fn install_snapshot(&mut self, position: LogPosition, voters: &[NodeId], machine: &StateMachine) {
+        if !self.raft.handle_snapshot_installed(position, config(voters)) {
             return;
         }
         self.coverage_points.push(Sometimes::SnapshotInstalled);
@@ -224,19 +202,16 @@ impl Replica {
 
     /// Whether there is anything to write, send or apply.
     pub fn is_busy(&self) -> bool {
-        self.needs_rewrite
-            || !self.raft.actions().is_empty()
-            || self.applied < self.raft.commit_index().get()
+        self.needs_rewrite || !self.raft.actions().is_empty() || self.applied < self.raft.commit_index().get()
     }
 
-    /// Whether this replica may have lost data and a leader has brought it up to date: it has the last entry that a leader has
-    /// sent since the node started, and an entry of the current term is committed. Its own recovered log is no proof, because
-    /// it may have led that term itself.
+    /// Whether this replica may have lost data and a leader has brought it up to date: it has the last entry that a
+    /// leader has sent since the node started, and an entry of the current term is committed. Its own recovered log is
+    /// no proof, because it may have led that term itself.
     pub fn has_caught_up_after_data_loss(&self) -> bool {
         let log = self.raft.log().entries();
-        let has_leaders_entries = self
-            .leader_last_position
-            .is_some_and(|leader_last_position| log.contains(leader_last_position));
+        let has_leaders_entries =
+            self.leader_last_position.is_some_and(|leader_last_position| log.contains(leader_last_position));
         let term = log.get_term(self.raft.commit_index());
         self.may_have_lost_data && has_leaders_entries && term == Some(self.raft.current_term())
     }
@@ -280,9 +255,7 @@ impl Replica {
         let mut records = Records::default();
         let applied_index = LogIndex::new(self.applied);
         let applied_position = self.raft.log().get_position_and_config(applied_index);
-        if let Some((position, config)) =
-            applied_position.map(|(position, config)| (position, config.clone()))
-        {
+        if let Some((position, config)) = applied_position.map(|(position, config)| (position, config.clone())) {
             records.snapshot(position, config.clone(), self.machine.clone());
             let _compacted = self.raft.handle_snapshot_installed(position, config);
             self.commands = self.commands.split_off(&(self.applied + 1));
@@ -349,11 +322,7 @@ impl Replica {
             let range = self.commands.range(first..=last.max(first));
             commands.extend(range.map(|(index, command)| (*index, command.clone())));
         }
-        Rc::new(RaftMessage::Protocol {
-            group: self.group,
-            message,
-            entries: commands,
-        })
+        Rc::new(RaftMessage::Protocol { group: self.group, message, entries: commands })
     }
 
     /// Applies the committed entries, and returns the results of the splits among them.
@@ -400,17 +369,13 @@ pub fn raft_id(node: NodeId) -> noraft::NodeId {
 
 fn config(voters: &[NodeId]) -> ClusterConfig {
     let mut config = ClusterConfig::new();
-    config
-        .voters
-        .extend(voters.iter().map(|node| raft_id(*node)));
+    config.voters.extend(voters.iter().map(|node| raft_id(*node)));
     config
 }
 
 fn voters(config: &ClusterConfig) -> Vec<NodeId> {
     let voters = config.voters.iter();
-    voters
-        .filter_map(|node| NodeId::try_from(node.get()).ok())
-        .collect()
+    voters.filter_map(|node| NodeId::try_from(node.get()).ok()).collect()
 }
 
 #[cfg(test)]

@@ -48,8 +48,8 @@ impl Storage {
         .await;
     }
 
-    /// Feeds the pending input to Raft. Sets `groups` to the affected groups, in order. Returns the response channels of
-    /// the requests to create a group, which are used at the end of the round.
+    /// Feeds the pending input to Raft. Sets `groups` to the affected groups, in order. Returns the response channels
+    /// of the requests to create a group, which are used at the end of the round.
     fn process_input(&self, groups: &mut Vec<GroupId>) -> Vec<oneshot::Sender<Answer>> {
         let now_us = runtime::now_us();
         let mut replies = Vec::new();
@@ -91,19 +91,12 @@ impl Storage {
             if due_groups.contains(group) && replica.alarm_us <= now_us {
                 replica.alarm_us = i64::MAX;
             }
-            if due_groups.contains(group)
-                && replica.alarm_us == i64::MAX
-                && !replica.may_have_lost_data
-            {
+            if due_groups.contains(group) && replica.alarm_us == i64::MAX && !replica.may_have_lost_data {
                 replica.raft.handle_election_timeout();
             }
             if std::mem::take(&mut replica.raft.actions_mut().set_election_timeout) {
-                replica.alarm_us = now_us
-                    + if replica.is_leader() {
-                        HEARTBEAT_US
-                    } else {
-                        self.random_election_timeout_us()
-                    };
+                replica.alarm_us =
+                    now_us + if replica.is_leader() { HEARTBEAT_US } else { self.random_election_timeout_us() };
             }
         }
         replies
@@ -163,9 +156,8 @@ impl Storage {
                 for applied in replica.apply(world.plan.bug) {
                     children.extend(applied.children);
                 }
-                may_have_jobs |= replica.group == CONTROL_PLANE_GROUP
-                    && replica.applied > applied_before
-                    && replica.is_leader();
+                may_have_jobs |=
+                    replica.group == CONTROL_PLANE_GROUP && replica.applied > applied_before && replica.is_leader();
             }
         }
         for child in children {
@@ -208,20 +200,11 @@ impl Storage {
 fn is_disruptive_vote_request(replica: &Replica, message: &RaftMessage, now_us: i64) -> bool {
     is_vote_request(message)
         && !replica.is_leader()
-        && now_us
-            < replica
-                .leader_contact_us
-                .saturating_add(ELECTION_TIMEOUT_RANGE_US.0 / 2)
+        && now_us < replica.leader_contact_us.saturating_add(ELECTION_TIMEOUT_RANGE_US.0 / 2)
 }
 
 fn is_vote_request(message: &RaftMessage) -> bool {
-    matches!(
-        message,
-        RaftMessage::Protocol {
-            message: noraft::Message::RequestVoteCall { .. },
-            ..
-        }
-    )
+    matches!(message, RaftMessage::Protocol { message: noraft::Message::RequestVoteCall { .. }, .. })
 }
 
 /// Whether a message keeps a group awake. Heartbeats and responses do not.

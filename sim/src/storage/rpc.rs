@@ -32,9 +32,8 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
             }
             let respects_locks = is_consistent_read && !plan.plants(PlantedBug::ReadThroughALock);
             let rejects_if_closed_or_split = !plan.plants(PlantedBug::OldMapServes);
-            let outcome = storage.inspect_partition(group, |it| {
-                it.read(&read, respects_locks, rejects_if_closed_or_split)
-            });
+            let outcome =
+                storage.inspect_partition(group, |it| it.read(&read, respects_locks, rejects_if_closed_or_split));
             match outcome {
                 Some(outcome) => storage.commit_wait(group, Answer::Applied(outcome)).await,
                 None => Answer::NoGroup,
@@ -70,11 +69,7 @@ pub(super) async fn handle(storage: Rc<Storage>, rpc: Rpc) -> Answer {
 /// own clock has passed that time.
 async fn seal(storage: &Rc<Storage>, group: GroupId, until_us: i64) -> Answer {
     let clock = &storage.host.clock;
-    let latest_hybrid_us = if storage.host.world.uses_hybrid_clocks() {
-        clock.latest_hybrid_us()
-    } else {
-        i64::MIN
-    };
+    let latest_hybrid_us = if storage.host.world.uses_hybrid_clocks() { clock.latest_hybrid_us() } else { i64::MIN };
     if latest_hybrid_us < until_us {
         runtime::Sleep::until(clock.true_us_of(until_us)).await;
     }

@@ -5,8 +5,8 @@
 //! payload = 'T' term | 'V' vote | 'A' previous position, entries | 'S' position, voters, state
 //! ```
 //!
-//! Recovery stops at the first incomplete record, because a crash only damages the end. The simulated disk keeps records as
-//! values, and encodes them to bytes only when a crash cuts a write short: see [`crate::disk`].
+//! Recovery stops at the first incomplete record, because a crash only damages the end. The simulated disk keeps
+//! records as values, and encodes them to bytes only when a crash cuts a write short: see [`crate::disk`].
 
 mod read;
 
@@ -134,10 +134,7 @@ fn write_entry(out: &mut Vec<u8>, entry: &LogEntry, command: Option<&EntryPayloa
         LogEntry::Command => {
             out.push(b'x');
             let command = command.and_then(Option::as_ref);
-            write_bytes(
-                out,
-                &command.map_or_else(Vec::new, |entry| entry.to_bytes()),
-            );
+            write_bytes(out, &command.map_or_else(Vec::new, |entry| entry.to_bytes()));
         }
     }
 }
@@ -189,10 +186,7 @@ mod tests {
 
     fn sample_payload() -> EntryPayload {
         let command = Command::Partition(PartitionCommand::Seal(17));
-        Some(Rc::new(Entry {
-            at_us: 5,
-            command: Rc::new(command),
-        }))
+        Some(Rc::new(Entry { at_us: 5, command: Rc::new(command) }))
     }
 
     fn bytes_of(records: &[Records]) -> Vec<u8> {
@@ -219,10 +213,7 @@ mod tests {
         assert!(matches!(*recovered.machine, StateMachine::Control(_)));
         assert_eq!(recovered.log.last_position().index.get(), 2);
         let text = |command: &EntryPayload| format!("{command:?}");
-        assert_eq!(
-            recovered.commands.get(&2).map(text),
-            Some(text(&sample_payload()))
-        );
+        assert_eq!(recovered.commands.get(&2).map(text), Some(text(&sample_payload())));
     }
 
     #[test]

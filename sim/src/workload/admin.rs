@@ -71,11 +71,9 @@ impl Workload {
             self.record_step(Lane::Deeds, &action);
             if let Action::Deed(admin_step) = action {
                 let description = format!("{:?} of table {}", admin_step.kind, admin_step.table);
-                runtime::spawn(
-                    self.track_until_finished(&description, move |workload| async move {
-                        workload.run_admin(&admin_step).await
-                    }),
-                );
+                runtime::spawn(self.track_until_finished(&description, move |workload| async move {
+                    workload.run_admin(&admin_step).await
+                }));
             }
         }
         runtime::Sleep::until(self.stop_us).await;
@@ -114,16 +112,12 @@ impl Workload {
         let name = &admin_step.table;
         self.lock_table(admin_step).await;
         let caller = self.caller();
-        let failed = |operation_kind| {
-            move |error: &AdminError| self.note_failure(operation_kind, name, error)
-        };
+        let failed = |operation_kind| move |error: &AdminError| self.note_failure(operation_kind, name, error);
         let result = match admin_step.kind {
-            AdminOperationKind::Backup => back_up(&caller, name, 1)
-                .await
-                .inspect_err(failed(OperationKind::Backup)),
-            AdminOperationKind::BackupTwice => back_up(&caller, name, 2)
-                .await
-                .inspect_err(failed(OperationKind::Backup)),
+            AdminOperationKind::Backup => back_up(&caller, name, 1).await.inspect_err(failed(OperationKind::Backup)),
+            AdminOperationKind::BackupTwice => {
+                back_up(&caller, name, 2).await.inspect_err(failed(OperationKind::Backup))
+            }
             AdminOperationKind::RecoveryOn => caller.set_recovery(name, true).await,
             AdminOperationKind::RecoveryOff => caller.set_recovery(name, false).await,
             AdminOperationKind::RestoreToSecond | AdminOperationKind::RestoreToMillisecond
@@ -140,10 +134,9 @@ impl Workload {
             }
             AdminOperationKind::RestoreToSecond
             | AdminOperationKind::RestoreToMillisecond
-            | AdminOperationKind::RestoreToLatest => caller
-                .restore_to_time(admin_step)
-                .await
-                .inspect_err(failed(OperationKind::PointInTimeRestore)),
+            | AdminOperationKind::RestoreToLatest => {
+                caller.restore_to_time(admin_step).await.inspect_err(failed(OperationKind::PointInTimeRestore))
+            }
             AdminOperationKind::DeleteTable => {
                 let result = caller.delete_and_recreate_table(name).await;
                 self.note_result(OperationKind::DeleteTable, name, &result);
@@ -187,12 +180,7 @@ impl Workload {
         let exclusive = admin_step.kind == AdminOperationKind::DeleteTable;
         loop {
             let deleting = self.deleting.borrow().contains(&admin_step.table);
-            let running = self
-                .running_by_table
-                .borrow()
-                .get(&admin_step.table)
-                .copied()
-                .unwrap_or(0);
+            let running = self.running_by_table.borrow().get(&admin_step.table).copied().unwrap_or(0);
             if !deleting && (!exclusive || running == 0) {
                 break;
             }
@@ -209,11 +197,7 @@ impl Workload {
     fn unlock_table(&self, admin_step: &AdminStep) {
         if admin_step.kind == AdminOperationKind::DeleteTable {
             self.deleting.borrow_mut().remove(&admin_step.table);
-        } else if let Some(running) = self
-            .running_by_table
-            .borrow_mut()
-            .get_mut(&admin_step.table)
-        {
+        } else if let Some(running) = self.running_by_table.borrow_mut().get_mut(&admin_step.table) {
             *running = running.saturating_sub(1);
         }
     }

@@ -1,5 +1,5 @@
-//! Runs backups, restores and exports in the simulation. `lookback-traffic` has the call sequences; this module implements
-//! its [`Admin`] trait, through which they reach the store.
+//! Runs backups, restores and exports in the simulation. `lookback-traffic` has the call sequences; this module
+//! implements its [`Admin`] trait, through which they reach the store.
 
 use std::sync::Arc;
 
@@ -8,9 +8,7 @@ use lookback_protocol::error::ErrorCode;
 use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::time::SECOND_US;
 use lookback_protocol::value::Item;
-use lookback_protocol::wire::backup::{
-    BackupDetails, BackupSummary, DeleteBackupInput, ListBackupsInput,
-};
+use lookback_protocol::wire::backup::{BackupDetails, BackupSummary, DeleteBackupInput, ListBackupsInput};
 use lookback_protocol::wire::continuous_backups::{
     DescribeContinuousBackupsInput, PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
 };
@@ -40,8 +38,8 @@ fn scale_to_span_us(span_us: i64, random_bits: u64) -> i64 {
     i64::try_from((span_us * u128::from(random_bits)) >> 64).unwrap_or(0)
 }
 
-/// The time by which a backup that is due now must be listed: after a period without faults as long as the time in which an
-/// operation must finish.
+/// The time by which a backup that is due now must be listed: after a period without faults as long as the time in
+/// which an operation must finish.
 fn listing_deadline_us(plan: &Plan) -> i64 {
     let wait_us = plan.profile.settle_us;
     let mut deadline_us = runtime::now_us() + wait_us;
@@ -68,11 +66,7 @@ impl Admin for Caller {
     }
 
     /// Polls, without recording the calls, until the response satisfies `is_ready`.
-    async fn until(
-        &self,
-        request: Request,
-        is_ready: fn(&AdminResponse) -> bool,
-    ) -> Result<AdminResponse, AdminError> {
+    async fn until(&self, request: Request, is_ready: fn(&AdminResponse) -> bool) -> Result<AdminResponse, AdminError> {
         let mut backoff = Backoff::new();
         loop {
             if let Some(Ok(response)) = self.call_unrecorded(request.clone()).await {
@@ -87,10 +81,7 @@ impl Admin for Caller {
 
     /// Whether an operation that failed with this error is retried.
     fn tries_again(&self, error: &AdminError) -> bool {
-        matches!(
-            error,
-            AdminError::Timeout(_) | AdminError::Rejected(_, ErrorCode::InternalServerError)
-        )
+        matches!(error, AdminError::Timeout(_) | AdminError::Rejected(_, ErrorCode::InternalServerError))
     }
 
     fn fresh_name(&self, prefix: &str) -> String {
@@ -109,16 +100,14 @@ impl Admin for Caller {
         self.show(Artefact { items, ..artefact });
         let table_name = restored.to_owned();
         let request = DeleteTableInput { table_name }.into();
-        self.clean_up(OperationKind::DeleteRestoredTable, restored, request)
-            .await;
+        self.clean_up(OperationKind::DeleteRestoredTable, restored, request).await;
         Ok(())
     }
 
     /// Deletes a backup without recording the call.
     async fn forget(&self, request: DeleteBackupInput) -> Result<(), AdminError> {
         let arn = request.backup_arn.clone();
-        self.clean_up(OperationKind::DeleteBackup, &arn, request.into())
-            .await;
+        self.clean_up(OperationKind::DeleteBackup, &arn, request.into()).await;
         Ok(())
     }
 
@@ -147,12 +136,7 @@ impl Admin for Caller {
 
     /// Cross-checks an incremental export against `before`, the items of the preceding full export. If the old images
     /// of `changes` disagree with `before`, returns the items that they imply.
-    fn doubted(
-        &self,
-        _table: &str,
-        before: &[Arc<Item>],
-        changes: &[Change],
-    ) -> Option<Vec<Arc<Item>>> {
+    fn doubted(&self, _table: &str, before: &[Arc<Item>], changes: &[Change]) -> Option<Vec<Arc<Item>>> {
         artefact::items_implied_by_old_images(before, changes)
     }
 
@@ -192,11 +176,7 @@ impl Caller {
         };
         let called_us = runtime::now_us();
         let result = self.done(request.into()).await;
-        let operation_kind = if enabled {
-            OperationKind::EnableRecovery
-        } else {
-            OperationKind::DisableRecovery
-        };
+        let operation_kind = if enabled { OperationKind::EnableRecovery } else { OperationKind::DisableRecovery };
         self.workload.note_result(operation_kind, name, &result);
         if !enabled && result.is_err() {
             let mut in_doubt = self.workload.recovery_in_doubt.borrow_mut();
@@ -212,8 +192,7 @@ impl Caller {
 
     /// Restores a table to a time in its recovery window, if PITR is enabled.
     pub(super) async fn restore_to_time(&self, admin_step: &AdminStep) -> Result<(), AdminError> {
-        let Some((earliest_us, latest_us)) = self.recovery_window_us(&admin_step.table).await?
-        else {
+        let Some((earliest_us, latest_us)) = self.recovery_window_us(&admin_step.table).await? else {
             return Ok(());
         };
         let at_us = earliest_us + scale_to_span_us(latest_us - earliest_us, admin_step.draw);
@@ -227,23 +206,11 @@ impl Caller {
 
     /// A table's earliest and latest restorable times; `None` if point-in-time recovery is off. Reports a violation if
     /// the window starts before recovery was last disabled.
-    pub(super) async fn recovery_window_us(
-        &self,
-        name: &str,
-    ) -> Result<Option<(i64, i64)>, AdminError> {
-        let request = DescribeContinuousBackupsInput {
-            table_name: name.to_owned(),
-        };
-        let disabled_us = self
-            .workload
-            .recovery_disabled_us
-            .borrow()
-            .get(name)
-            .copied();
+    pub(super) async fn recovery_window_us(&self, name: &str) -> Result<Option<(i64, i64)>, AdminError> {
+        let request = DescribeContinuousBackupsInput { table_name: name.to_owned() };
+        let disabled_us = self.workload.recovery_disabled_us.borrow().get(name).copied();
         let result = self.call_unrecorded(request.into()).await;
-        let Response::DescribeContinuousBackups(output) =
-            require_success("DescribeContinuousBackups", result)?
-        else {
+        let Response::DescribeContinuousBackups(output) = require_success("DescribeContinuousBackups", result)? else {
             return Ok(None);
         };
         let description = output.continuous_backups_description;
@@ -271,8 +238,8 @@ impl Caller {
         Ok(window)
     }
 
-    /// Deletes a table, restores its SYSTEM backup if there is one, and creates the table again. On a store without SYSTEM
-    /// backups, a backup from before the deletion is restored instead.
+    /// Deletes a table, restores its SYSTEM backup if there is one, and creates the table again. On a store without
+    /// SYSTEM backups, a backup from before the deletion is restored instead.
     pub(super) async fn delete_and_recreate_table(&self, name: &str) -> Result<(), AdminError> {
         let has_recovery = match self.recovery_window_us(name).await {
             Err(AdminError::Rejected(_, ErrorCode::UnknownOperationException)) => false,
@@ -299,8 +266,7 @@ impl Caller {
         if has_recovery {
             let result = self.read_system_backup(name, call).await;
             if let Err(error) = &result {
-                self.workload
-                    .note_failure(OperationKind::SystemBackup, name, error);
+                self.workload.note_failure(OperationKind::SystemBackup, name, error);
             }
             self.workload.count_error(result);
         }
@@ -311,25 +277,18 @@ impl Caller {
         let started_us = runtime::elapsed_us();
         let result = artefact::restore(self, "on-demand-backup", name, &backup).await;
         let plan = &self.workload.context.plan;
-        let mut faults = plan
-            .faults
-            .iter()
-            .filter(|it| it.at_us <= runtime::elapsed_us());
+        let mut faults = plan.faults.iter().filter(|it| it.at_us <= runtime::elapsed_us());
         // The checker judges rejections. `Other` says that no attempt got a response.
         if matches!(result, Err(AdminError::Other(_)))
             && plan.profile.loss_per_mille == 0
             && faults.all(|it| it.at_us + it.lasts_us < started_us)
         {
-            let violation_message =
-                "its backup cannot be restored after its deletion (SURVIVAL-001)";
+            let violation_message = "its backup cannot be restored after its deletion (SURVIVAL-001)";
             self.workload.report_violation(
                 Some(Guarantee::Survival),
                 name,
                 violation_message,
-                [
-                    "a restore of the backup, which no call has deleted",
-                    "an error that says that the backup is gone",
-                ],
+                ["a restore of the backup, which no call has deleted", "an error that says that the backup is gone"],
             );
         }
         result
@@ -366,23 +325,15 @@ impl Caller {
             }
         }
         let mut known = self.workload.known_system_backups.borrow_mut();
-        summaries.retain(|it| {
-            it.backup_type.as_deref() == Some("SYSTEM") && known.insert(it.backup_arn.clone())
-        });
-        Ok(summaries
-            .into_iter()
-            .max_by_key(|it| it.backup_creation_date_time))
+        summaries.retain(|it| it.backup_type.as_deref() == Some("SYSTEM") && known.insert(it.backup_arn.clone()));
+        Ok(summaries.into_iter().max_by_key(|it| it.backup_creation_date_time))
     }
 
-    /// Waits for the SYSTEM backup of a table that was deleted with recovery on. Reports a violation if one is certainly
-    /// due and is not listed in time.
-    async fn wait_for_system_backup(
-        &self,
-        name: &str,
-    ) -> Result<Option<BackupSummary>, AdminError> {
+    /// Waits for the SYSTEM backup of a table that was deleted with recovery on. Reports a violation if one is
+    /// certainly due and is not listed in time.
+    async fn wait_for_system_backup(&self, name: &str) -> Result<Option<BackupSummary>, AdminError> {
         let workload = &self.workload;
-        let is_due =
-            workload.promises_system_backups && !workload.recovery_in_doubt.borrow().contains(name);
+        let is_due = workload.promises_system_backups && !workload.recovery_in_doubt.borrow().contains(name);
         let deadline_us = listing_deadline_us(&workload.context.plan);
         let mut backoff = Backoff::new();
         loop {
@@ -396,10 +347,7 @@ impl Caller {
                     Some(Guarantee::SystemBackup),
                     name,
                     "was deleted with recovery on, but has no SYSTEM backup (SYSTEM-BACKUP-001)",
-                    [
-                        &format!("a SYSTEM backup of {name}"),
-                        "no new one in ListBackups, long after the last fault",
-                    ],
+                    [&format!("a SYSTEM backup of {name}"), "no new one in ListBackups, long after the last fault"],
                 );
                 return Ok(None);
             }
@@ -426,10 +374,7 @@ impl Caller {
 }
 
 /// Converts an error response or a timeout into an error.
-pub(super) fn require_success(
-    operation: &'static str,
-    result: CallResult,
-) -> Result<Response, AdminError> {
+pub(super) fn require_success(operation: &'static str, result: CallResult) -> Result<Response, AdminError> {
     match result {
         Some(Ok(response)) => Ok(response),
         Some(Err(error)) => Err(AdminError::Rejected(operation, error.code)),
@@ -456,25 +401,18 @@ fn summarize(response: Response) -> AdminResponse {
         Response::CreateBackup(output) => output.backup_details.map(summarize_backup),
         Response::DescribeBackup(output) => {
             let description = output.backup_description;
-            description
-                .and_then(|it| it.backup_details)
-                .map(summarize_backup)
+            description.and_then(|it| it.backup_details).map(summarize_backup)
         }
         Response::RestoreTableToPointInTime(output) => {
             let summary = output.table_description.and_then(|it| it.restore_summary);
-            summary.map(|summary| AdminResponse {
-                at_us: Some(summary.restore_date_time.0),
-                ..AdminResponse::default()
-            })
+            summary
+                .map(|summary| AdminResponse { at_us: Some(summary.restore_date_time.0), ..AdminResponse::default() })
         }
-        Response::ExportTableToPointInTime(output) => {
-            output.export_description.map(summarize_export)
-        }
+        Response::ExportTableToPointInTime(output) => output.export_description.map(summarize_export),
         Response::DescribeExport(output) => output.export_description.map(summarize_export),
-        Response::DescribeTable(output) => output.table.map(|table| AdminResponse {
-            status: table.table_status,
-            ..AdminResponse::default()
-        }),
+        Response::DescribeTable(output) => {
+            output.table.map(|table| AdminResponse { status: table.table_status, ..AdminResponse::default() })
+        }
         _ => None,
     };
     summary.unwrap_or_default()

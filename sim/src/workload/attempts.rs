@@ -9,8 +9,8 @@ use super::admin::AdminError;
 use crate::Guarantee;
 use crate::system::CallResult;
 
-/// The failures of a client operation that make a finding. A correct store may fail an occasional call, and a run may make
-/// only one call of a rare operation.
+/// The failures of a client operation that make a finding. A correct store may fail an occasional call, and a run may
+/// make only one call of a rare operation.
 const CLIENT_CALL_FAILURES_MIN: u32 = 3;
 
 /// A kind of operation. The success of one kind says nothing about another.
@@ -68,17 +68,11 @@ impl OperationKind {
             Self::PointInTimeRestore => "every point-in-time restore failed, without faults",
             Self::Export => "every export failed, without faults",
             Self::IncrementalExport => "every incremental export failed, without faults",
-            Self::EnableRecovery => {
-                "every attempt to enable point-in-time recovery failed, without faults"
-            }
-            Self::DisableRecovery => {
-                "every attempt to disable point-in-time recovery failed, without faults"
-            }
+            Self::EnableRecovery => "every attempt to enable point-in-time recovery failed, without faults",
+            Self::DisableRecovery => "every attempt to disable point-in-time recovery failed, without faults",
             Self::EnableTtl => "every attempt to enable time to live failed, without faults",
             Self::DeleteTable => "every attempt to delete a table failed, without faults",
-            Self::DeleteRestoredTable => {
-                "every attempt to delete a restored table failed, without faults"
-            }
+            Self::DeleteRestoredTable => "every attempt to delete a restored table failed, without faults",
             Self::DeleteBackup => "every attempt to delete a backup failed, without faults",
             Self::ClientCall(_) => "every call of this operation failed, without faults",
         }
@@ -110,9 +104,7 @@ fn is_legitimate_refusal(error: &AdminError, table_may_be_missing: bool) -> bool
         | ErrorCode::ExportConflictException => true,
         // A backup is restored without its source table, and only a table that exists is deleted.
         _ if matches!(*operation, "RestoreTableFromBackup" | "DeleteTable") => false,
-        ErrorCode::ResourceNotFoundException | ErrorCode::TableNotFoundException => {
-            table_may_be_missing
-        }
+        ErrorCode::ResourceNotFoundException | ErrorCode::TableNotFoundException => table_may_be_missing,
         // The table is too new for backups, or its recovery window does not contain the time.
         ErrorCode::ContinuousBackupsUnavailableException
         | ErrorCode::PointInTimeRecoveryUnavailableException
@@ -128,30 +120,21 @@ impl Workload {
     }
 
     /// Notes an error of the store. `subject` is the affected table, backup or operation.
-    pub(super) fn note_failure(
-        &self,
-        operation_kind: OperationKind,
-        subject: &str,
-        error: &AdminError,
-    ) {
+    pub(super) fn note_failure(&self, operation_kind: OperationKind, subject: &str, error: &AdminError) {
         if !is_legitimate_refusal(error, self.may_be_missing(subject)) {
             self.count_failure(operation_kind, subject);
         }
     }
 
-    pub(super) fn note_result<T>(
-        &self,
-        operation_kind: OperationKind,
-        subject: &str,
-        result: &Result<T, AdminError>,
-    ) {
+    pub(super) fn note_result<T>(&self, operation_kind: OperationKind, subject: &str, result: &Result<T, AdminError>) {
         match result {
             Ok(_) => self.note_success(operation_kind),
             Err(error) => self.note_failure(operation_kind, subject, error),
         }
     }
 
-    /// Notes the result of a read or write. A rejection, such as a failed condition, can be the correct response, so it is no failure.
+    /// Notes the result of a read or write. A rejection, such as a failed condition, can be the correct response, so it
+    /// is no failure.
     pub(super) fn note_client_call(&self, operation: &'static str, result: &CallResult) {
         let operation_kind = OperationKind::ClientCall(operation);
         match result {
@@ -165,33 +148,25 @@ impl Workload {
 
     fn count_failure(&self, operation_kind: OperationKind, subject: &str) {
         let failed = &mut self.attempts.borrow_mut().failed;
-        let (_, count) = failed
-            .entry(operation_kind)
-            .or_insert_with(|| (subject.to_owned(), 0));
+        let (_, count) = failed.entry(operation_kind).or_insert_with(|| (subject.to_owned(), 0));
         *count += 1;
     }
 
-    /// Reports a violation for each kind of operation that failed and never succeeded, unless faults or lost messages can explain it.
+    /// Reports a violation for each kind of operation that failed and never succeeded, unless faults or lost messages
+    /// can explain it.
     pub fn report_operations_that_always_failed(&self) {
         let plan = &self.context.plan;
-        if plan.faults.len() > self.context.recorder.unapplied_faults.get()
-            || plan.profile.loss_per_mille > 0
-        {
+        if plan.faults.len() > self.context.recorder.unapplied_faults.get() || plan.profile.loss_per_mille > 0 {
             return;
         }
         let attempts = self.attempts.borrow();
         for (operation_kind, (subject, count)) in &attempts.failed {
-            if *count >= operation_kind.failures_min()
-                && !attempts.succeeded.contains(operation_kind)
-            {
+            if *count >= operation_kind.failures_min() && !attempts.succeeded.contains(operation_kind) {
                 self.report_violation(
                     operation_kind.guarantee(),
                     subject,
                     operation_kind.violation_message(),
-                    [
-                        "a success, since the run has no faults",
-                        &format!("{count} failures and no success"),
-                    ],
+                    ["a success, since the run has no faults", &format!("{count} failures and no success")],
                 );
             }
         }

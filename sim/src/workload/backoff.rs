@@ -14,9 +14,7 @@ pub struct Backoff {
 impl Backoff {
     /// Starts with the shortest interval.
     pub fn new() -> Self {
-        Self {
-            next_us: INITIAL_INTERVAL_US,
-        }
+        Self { next_us: INITIAL_INTERVAL_US }
     }
 
     /// Waits until the next poll.

@@ -50,8 +50,7 @@ impl Caller {
             let operation = call.operation().name();
             let (_, result) = self.call(call).await;
             self.workload.note_client_call(operation, &result);
-            request = paginated_request
-                .and_then(|paginated_request| next_page_request(&paginated_request, &result));
+            request = paginated_request.and_then(|paginated_request| next_page_request(&paginated_request, &result));
         }
     }
 }

@@ -24,19 +24,14 @@ const ADMIN_STEP_ONE_IN: i64 = 12;
 /// The share of those steps that are backups.
 const BACKUP_PER_MILLE: u32 = 500;
 /// What the other steps call, with weights.
-const OPERATIONS: &[(Operation, i64)] = &[
-    (Operation::PutItem, 5),
-    (Operation::DeleteItem, 1),
-    (Operation::GetItem, 4),
-];
+const OPERATIONS: &[(Operation, i64)] = &[(Operation::PutItem, 5), (Operation::DeleteItem, 1), (Operation::GetItem, 4)];
 /// The share of puts whose item expires.
 const EXPIRING_PER_MILLE: u32 = 800;
 
 impl Caller {
     /// Creates the table and uses it until the load ends.
     pub(super) async fn run_ttl_workload(self) {
-        self.create_table(TableShape::hash_only(6).create(TABLE))
-            .await;
+        self.create_table(TableShape::hash_only(6).create(TABLE)).await;
         let request = UpdateTimeToLiveInput {
             table_name: TABLE.to_owned(),
             time_to_live_specification: TimeToLiveSpecification {
@@ -46,8 +41,7 @@ impl Caller {
         };
         let (_, result) = self.call(request.into()).await;
         let result = require_success("UpdateTimeToLive", result);
-        self.workload
-            .note_result(OperationKind::EnableTtl, TABLE, &result);
+        self.workload.note_result(OperationKind::EnableTtl, TABLE, &result);
         self.run_actor(Lane::Expiring).await;
     }
 }
@@ -80,11 +74,7 @@ pub(super) fn generate_steps(seed: u64) -> impl Iterator<Item = (Delay, Action)>
 }
 
 fn admin_step(kind: AdminOperationKind, random_bits: u64) -> Action {
-    Action::Deed(AdminStep {
-        kind,
-        table: TABLE.to_owned(),
-        draw: random_bits,
-    })
+    Action::Deed(AdminStep { kind, table: TABLE.to_owned(), draw: random_bits })
 }
 
 /// A put, a delete or a consistent read of a random key. `number` makes the written value unique.
@@ -98,29 +88,13 @@ fn random_call(rng: &SeededRng, number: u64) -> Call {
             item.insert("v".to_owned(), WireValue::S(format!("e{number}")));
             let drawn_s = rng.between(-1, 6);
             expires_in_s = rng.chance(EXPIRING_PER_MILLE).then_some(drawn_s);
-            PutItemInput {
-                table_name: TABLE.to_owned(),
-                item,
-                ..PutItemInput::default()
-            }
-            .into()
+            PutItemInput { table_name: TABLE.to_owned(), item, ..PutItemInput::default() }.into()
         }
-        Some(Operation::DeleteItem) => DeleteItemInput {
-            table_name: TABLE.to_owned(),
-            key,
-            ..DeleteItemInput::default()
+        Some(Operation::DeleteItem) => {
+            DeleteItemInput { table_name: TABLE.to_owned(), key, ..DeleteItemInput::default() }.into()
         }
-        .into(),
-        _ => GetItemInput {
-            table_name: TABLE.to_owned(),
-            key,
-            consistent_read: Some(true),
-            ..GetItemInput::default()
-        }
-        .into(),
+        _ => GetItemInput { table_name: TABLE.to_owned(), key, consistent_read: Some(true), ..GetItemInput::default() }
+            .into(),
     };
-    Call {
-        request,
-        expires_in_s,
-    }
+    Call { request, expires_in_s }
 }

@@ -18,8 +18,7 @@ use crate::plan::AdminStep;
 impl Caller {
     /// Runs a full export, of the current or a past time, sometimes followed by an incremental one.
     pub(super) async fn export(&self, admin_step: &AdminStep) -> Result<(), AdminError> {
-        let Some((earliest_us, latest_us)) = self.recovery_window_us(&admin_step.table).await?
-        else {
+        let Some((earliest_us, latest_us)) = self.recovery_window_us(&admin_step.table).await? else {
             return Ok(());
         };
         let pick_time_us = |random_bits: u64, from_us: i64| {
@@ -30,16 +29,11 @@ impl Caller {
         };
         // The random number `draw` selects the kind: of five exports, one is of the current time and four are of a past
         // time. Three of those four are followed by an incremental export.
-        let from_us = (!admin_step.draw.is_multiple_of(5))
-            .then(|| pick_time_us(admin_step.draw, earliest_us));
-        let to_us =
-            from_us.map(|from_us| pick_time_us(admin_step.draw / 7, from_us + MILLISECOND_US));
+        let from_us = (!admin_step.draw.is_multiple_of(5)).then(|| pick_time_us(admin_step.draw, earliest_us));
+        let to_us = from_us.map(|from_us| pick_time_us(admin_step.draw / 7, from_us + MILLISECOND_US));
         let to_us = to_us.filter(|to_us| admin_step.draw % 5 >= 2 && *to_us <= latest_us);
         let request = ExportTableToPointInTimeInput {
-            table_arn: format!(
-                "arn:aws:dynamodb:us-east-1:000000000000:table/{}",
-                admin_step.table
-            ),
+            table_arn: format!("arn:aws:dynamodb:us-east-1:000000000000:table/{}", admin_step.table),
             s3_bucket: "archive".to_owned(),
             ..ExportTableToPointInTimeInput::default()
         };
@@ -52,11 +46,7 @@ impl Caller {
 
     /// Reads the records of all files in a manifest; `None` if a file cannot be read or parsed. Reports a violation if
     /// a file's checksum or item count differs from the manifest.
-    pub(super) async fn read_export_records(
-        &self,
-        table: &str,
-        manifest: &str,
-    ) -> Option<Vec<ExportRecord>> {
+    pub(super) async fn read_export_records(&self, table: &str, manifest: &str) -> Option<Vec<ExportRecord>> {
         let object = |name: &str| Rc::clone(&self.workload.store).object(name.to_owned());
         let manifest = object(manifest).await?;
         let manifest: Manifest = serde_json::from_slice(&manifest).ok()?;
@@ -70,24 +60,15 @@ impl Caller {
                     records.push(line.record()?);
                 }
             }
-            if checksum(&bytes) != file.checksum || records.len() - count_before != file.item_count
-            {
-                let violation_message =
-                    "a data file is not as its export lists it (EXPORT-FORMAT-017)";
+            if checksum(&bytes) != file.checksum || records.len() - count_before != file.item_count {
+                let violation_message = "a data file is not as its export lists it (EXPORT-FORMAT-017)";
                 self.workload.report_violation(
                     Some(Guarantee::Export),
                     table,
                     violation_message,
                     [
-                        &format!(
-                            "{} records with the checksum {}",
-                            file.item_count, file.checksum
-                        ),
-                        &format!(
-                            "{} records with the checksum {}",
-                            records.len() - count_before,
-                            checksum(&bytes)
-                        ),
+                        &format!("{} records with the checksum {}", file.item_count, file.checksum),
+                        &format!("{} records with the checksum {}", records.len() - count_before, checksum(&bytes)),
                     ],
                 );
             }

@@ -45,10 +45,7 @@ impl Workload {
     }
 
     /// Pairs each generated action with the pause before it.
-    fn with_delays<'a>(
-        &'a self,
-        mut generated: impl Iterator<Item = TrafficStep> + 'a,
-    ) -> Script<'a> {
+    fn with_delays<'a>(&'a self, mut generated: impl Iterator<Item = TrafficStep> + 'a) -> Script<'a> {
         Box::new(std::iter::from_fn(move || {
             let mut delay = Delay::None;
             loop {
@@ -57,10 +54,7 @@ impl Workload {
                         delay = Delay::Pause(pause);
                         continue;
                     }
-                    TrafficStep::Call(call) => Action::Call(Call {
-                        request: call.request,
-                        expires_in_s: None,
-                    }),
+                    TrafficStep::Call(call) => Action::Call(Call { request: call.request, expires_in_s: None }),
                     TrafficStep::Deed(admin_step) => Action::Deed(AdminStep {
                         kind: admin_step.kind,
                         table: self.traffic.names().get(admin_step.table)?.clone(),

@@ -67,15 +67,10 @@ impl Caller {
             let mut backoff = Backoff::new();
             next_request = loop {
                 let (_, result) = self.call(request.clone()).await;
-                match result
-                    .as_ref()
-                    .map(|it| it.as_ref().map_err(|error| error.code))
-                {
+                match result.as_ref().map(|it| it.as_ref().map_err(|error| error.code)) {
                     Some(Ok(Response::Scan(_))) => break next_page_request(&request, &result),
                     Some(Err(ErrorCode::UnknownOperationException)) => return true,
-                    Some(Err(ErrorCode::ResourceNotFoundException))
-                        if self.workload.may_be_missing(name) =>
-                    {
+                    Some(Err(ErrorCode::ResourceNotFoundException)) if self.workload.may_be_missing(name) => {
                         return true;
                     }
                     _ if runtime::now_us() >= deadline_us => return false,
@@ -163,10 +158,5 @@ fn describe_table_request(table: &str) -> Request {
 }
 
 fn scan_request(table: &str) -> Request {
-    ScanInput {
-        table_name: table.to_owned(),
-        consistent_read: Some(true),
-        ..ScanInput::default()
-    }
-    .into()
+    ScanInput { table_name: table.to_owned(), consistent_read: Some(true), ..ScanInput::default() }.into()
 }

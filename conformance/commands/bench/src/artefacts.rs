@@ -13,7 +13,8 @@ use crate::call::{Caller, Failure};
 use crate::field::{POLL, Participant, timed_wait};
 use crate::report::Duration;
 
-/// For how long an eager caller polls without pauses. After that, a pause is too small a part of the time to change a verdict.
+/// For how long an eager caller polls without pauses. After that, a pause is too small a part of the time to change a
+/// verdict.
 const EAGER_TIME: std::time::Duration = POLL.saturating_mul(100);
 
 /// The operation to time.
@@ -57,8 +58,7 @@ impl Kind {
             }
             Self::Restore => {
                 let (arn, _) = backup(participant, &source).await?;
-                let result =
-                    time_restore(participant, self.name(), json!({"BackupArn": arn})).await;
+                let result = time_restore(participant, self.name(), json!({"BackupArn": arn})).await;
                 participant.remove(&backup_resource(&arn)).await;
                 result
             }
@@ -73,15 +73,10 @@ impl Kind {
 
 /// The median duration of the attempts or, if any of them failed, the first failure.
 pub fn summarize(attempts: Vec<Result<f64, Failure>>) -> Duration {
-    let failure = attempts
-        .iter()
-        .find_map(|attempt| attempt.as_ref().err().map(ToString::to_string));
+    let failure = attempts.iter().find_map(|attempt| attempt.as_ref().err().map(ToString::to_string));
     let mut took_ms: Vec<f64> = attempts.into_iter().flatten().collect();
     took_ms.sort_by(f64::total_cmp);
-    Duration {
-        took_ms: crate::ratio::median(&took_ms).filter(|_| failure.is_none()),
-        failure,
-    }
+    Duration { took_ms: crate::ratio::median(&took_ms).filter(|_| failure.is_none()), failure }
 }
 
 fn elapsed_ms(started: Instant) -> f64 {
@@ -90,9 +85,7 @@ fn elapsed_ms(started: Instant) -> f64 {
 
 fn string_at(answer: &Value, pointer: &str) -> Result<String, Failure> {
     let found = answer.pointer(pointer).and_then(Value::as_str);
-    found
-        .map(str::to_owned)
-        .ok_or_else(|| Failure::Other(format!("an answer without {pointer}")))
+    found.map(str::to_owned).ok_or_else(|| Failure::Other(format!("an answer without {pointer}")))
 }
 
 /// Repeats `operation` until the status at the JSON pointer `pointer` of its response equals `final_status`.
@@ -116,9 +109,7 @@ pub(crate) async fn wait_for_status(
         }
         let paused = wait.sleep().await;
         caller.was_unavailable = paused.is_err();
-        paused.map_err(|timed_out| {
-            Failure::Other(format!("more than {} s", timed_out.real.as_secs()))
-        })?;
+        paused.map_err(|timed_out| Failure::Other(format!("more than {} s", timed_out.real.as_secs())))?;
     }
 }
 
@@ -141,11 +132,7 @@ fn backup_resource(arn: &str) -> Resource {
 }
 
 /// Restores to a new table, and returns the milliseconds until it is ACTIVE. Then deletes the table.
-async fn time_restore(
-    participant: &mut Participant,
-    operation: &str,
-    mut body: Value,
-) -> Result<f64, Failure> {
+async fn time_restore(participant: &mut Participant, operation: &str, mut body: Value) -> Result<f64, Failure> {
     participant.restores += 1;
     let target = participant.table(&format!("restored-{}", participant.restores));
     if let Some(fields) = body.as_object_mut() {
@@ -167,16 +154,10 @@ async fn time_restore(
 
 /// Returns the milliseconds until an export is COMPLETED, and deletes its files.
 async fn export(participant: &mut Participant, table: &str) -> Result<f64, Failure> {
-    let description = participant
-        .caller
-        .call("DescribeTable", &json!({"TableName": table}))
-        .await?;
+    let description = participant.caller.call("DescribeTable", &json!({"TableName": table})).await?;
     let arn = string_at(&description, "/Table/TableArn")?;
     let (endpoint, bucket) = (participant.endpoint().await?, participant.table("exports"));
-    let (buckets, resource) = (
-        endpoint.buckets().ok_or(Failure::Lacks)?,
-        Resource::Bucket(bucket.clone()),
-    );
+    let (buckets, resource) = (endpoint.buckets().ok_or(Failure::Lacks)?, Resource::Bucket(bucket.clone()));
     let created = buckets.create(&bucket).await;
     if !matches!(created, Err(S3Error::NoS3(_))) {
         participant.ledger.note_possible(resource.clone());
@@ -188,10 +169,7 @@ async fn export(participant: &mut Participant, table: &str) -> Result<f64, Failu
     let started = Instant::now();
     // The prefix is optional, but moto fails without one.
     let body = json!({"TableArn": arn, "S3Bucket": bucket, "S3Prefix": "bench", "ExportFormat": "DYNAMODB_JSON"});
-    let answer = participant
-        .caller
-        .call("ExportTableToPointInTime", &body)
-        .await?;
+    let answer = participant.caller.call("ExportTableToPointInTime", &body).await?;
     let arn = string_at(&answer, "/ExportDescription/ExportArn")?;
     let running = Resource::RunningExport(arn.clone());
     participant.ledger.adopt(running.clone());
@@ -200,10 +178,7 @@ async fn export(participant: &mut Participant, table: &str) -> Result<f64, Failu
     wait_for_status(&mut participant.caller, poll, "COMPLETED").await?;
     let took_ms = elapsed_ms(started);
     participant.ledger.release(&running);
-    let files = buckets
-        .list(&bucket, "")
-        .await
-        .map_err(|error| Failure::Other(error.to_string()))?;
+    let files = buckets.list(&bucket, "").await.map_err(|error| Failure::Other(error.to_string()))?;
     participant.remove(&resource).await;
     if participant.ledger.remaining().any(|it| *it == resource) {
         // A file that stays would be attributed to the next export.

@@ -55,8 +55,7 @@ impl Caller {
         let request = Tokens::random().fill_in(&request).into_owned();
         let request = wire::operation(&self.host, operation, &request.body);
         let body = self.succeed(operation, &request).await?;
-        serde_json::from_slice(&body)
-            .map_err(|error| Failure::Other(format!("{operation}: no JSON: {error}")))
+        serde_json::from_slice(&body).map_err(|error| Failure::Other(format!("{operation}: no JSON: {error}")))
     }
 
     /// Sends a prepared request and returns the body of a successful response.
@@ -66,10 +65,7 @@ impl Caller {
         match self.send(request).await? {
             (200, body) => Ok(body),
             (status, body) if is_unsupported(status, &body) => Err(Failure::Lacks),
-            (_, body) => Err(Failure::Other(format!(
-                "{operation}: {}",
-                error_summary(&body)
-            ))),
+            (_, body) => Err(Failure::Other(format!("{operation}: {}", error_summary(&body)))),
         }
     }
 
@@ -85,18 +81,11 @@ impl Caller {
     pub async fn send(&mut self, request: &[u8]) -> Result<(u16, Vec<u8>), Failure> {
         self.was_unavailable = true;
         let result = tokio::time::timeout(TIMEOUT, self.connection.send(request)).await;
-        let result = result
-            .map_err(|_| Failure::Other(format!("no answer within {} s", TIMEOUT.as_secs())))?;
+        let result = result.map_err(|_| Failure::Other(format!("no answer within {} s", TIMEOUT.as_secs())))?;
         let status = result.map_err(|error| Failure::Other(error.to_string()))?;
         let body = self.connection.body().to_vec();
-        let is_throttle = || {
-            Answer::new(RawAnswer {
-                status,
-                body: body.clone(),
-                ..RawAnswer::default()
-            })
-            .is_throttle()
-        };
+        let is_throttle =
+            || Answer::new(RawAnswer { status, body: body.clone(), ..RawAnswer::default() }).is_throttle();
         self.was_unavailable = status >= 500 || (status != 200 && is_throttle());
         Ok((status, body))
     }
@@ -106,16 +95,9 @@ impl Caller {
 fn is_unsupported(status: u16, body: &[u8]) -> bool {
     let text = String::from_utf8_lossy(body).to_ascii_lowercase();
     let without_separators: String = text.split([' ', '_', '-']).collect();
-    let markers = [
-        "unknownoperation",
-        "notimplemented",
-        "notsupported",
-        "unsupportedoperation",
-    ];
+    let markers = ["unknownoperation", "notimplemented", "notsupported", "unsupportedoperation"];
     matches!(status, 404 | 501) && !without_separators.contains("notfound")
-        || markers
-            .iter()
-            .any(|marker| without_separators.contains(marker))
+        || markers.iter().any(|marker| without_separators.contains(marker))
 }
 
 /// Summarises an error response in one line.
@@ -145,22 +127,15 @@ mod tests {
     #[test]
     fn unsupported_operations_are_recognised() {
         for (status, body) in [
-            (
-                400,
-                r#"{"__type":"com.amazon.coral.service#UnknownOperationException"}"#,
-            ),
+            (400, r#"{"__type":"com.amazon.coral.service#UnknownOperationException"}"#),
             (501, ""),
             (500, "<h1>NotImplementedError</h1>"),
         ] {
             assert!(is_unsupported(status, body.as_bytes()), "{body}");
         }
-        for (status, body) in [
-            (
-                400,
-                r#"{"__type":"x#ResourceNotFoundException","message":"Table not found"}"#,
-            ),
-            (500, "oops"),
-        ] {
+        for (status, body) in
+            [(400, r#"{"__type":"x#ResourceNotFoundException","message":"Table not found"}"#), (500, "oops")]
+        {
             assert!(!is_unsupported(status, body.as_bytes()), "{body}");
         }
     }

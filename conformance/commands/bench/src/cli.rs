@@ -66,9 +66,7 @@ async fn measure_and_report(args: &BenchArgs) -> Result<u8, CommandError> {
     let saved = args.report.as_deref().map(read_report).transpose()?;
     let is_gate = args.max_slowdown.is_some() || matches!(saved, Some((Outcome::Gate(_), _)));
     if args.junit.is_some() && !is_gate {
-        return Err(CommandError(
-            "--junit needs a gate; give --baseline-cmd or --baseline-endpoint".to_owned(),
-        ));
+        return Err(CommandError("--junit needs a gate; give --baseline-cmd or --baseline-endpoint".to_owned()));
     }
     let (outcome, crashes) = match saved {
         Some(outcome) => {
@@ -103,9 +101,7 @@ async fn measure_and_report(args: &BenchArgs) -> Result<u8, CommandError> {
     }
     for path in &args.into {
         let Outcome::Figures(report) = &outcome else {
-            return Err(CommandError(
-                "the report of a gate has no tables for --into".to_owned(),
-            ));
+            return Err(CommandError("the report of a gate has no tables for --into".to_owned()));
         };
         let (full, headline) = (table::markdown(report), table::headline(report));
         lookback_command::update(path, || with_tables(path, &full, &headline))?;
@@ -128,12 +124,7 @@ fn evidence_of_figures(crashes: Incidents) -> Evidence {
 }
 
 fn read_report(path: &Path) -> Result<(Outcome, Incidents), CommandError> {
-    let to_error = |reason: String| {
-        CommandError(format!(
-            "{}: {reason}; give what --json wrote",
-            path.display()
-        ))
-    };
+    let to_error = |reason: String| CommandError(format!("{}: {reason}; give what --json wrote", path.display()));
     let text = read(path).map_err(|error| to_error(error.to_string()))?;
     let outcome = GateReport::read(&text).and_then(|gate| match gate {
         Some(gate) => Ok(Outcome::Gate(gate)),
@@ -171,41 +162,22 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<(Outcome, Incidents)>,
             region: REGION.to_owned(),
             ..At::default()
         };
-        let endpoint = connection
-            .connect(
-                &format!("http://{}", service.host()),
-                &service.name,
-                ClockUse::Measure,
-            )
-            .await?;
+        let endpoint =
+            connection.connect(&format!("http://{}", service.host()), &service.name, ClockUse::Measure).await?;
         // The load has a client of its own, so only the listings show what an interrupted comparison has created.
         owned.push(OwnedRun::on_endpoint(Arc::new(endpoint), &prefix, &connection).searching());
     }
     let work = async {
-        let (measurements, remaining) = measure_until_signal(
-            services,
-            prefix,
-            (plan, args.max_slowdown),
-            &bar,
-            &mut signals,
-        )
-        .await?
-        .unzip();
+        let (measurements, remaining) =
+            measure_until_signal(services, prefix, (plan, args.max_slowdown), &bar, &mut signals).await?.unzip();
         for (run, remaining) in owned.iter().zip(remaining.into_iter().flatten()) {
-            remaining
-                .into_iter()
-                .for_each(|resource| run.target.ledger().adopt(resource));
+            remaining.into_iter().for_each(|resource| run.target.ledger().adopt(resource));
         }
         bar.finish_and_clear();
         Ok::<_, CommandError>(measurements)
     };
     let (measurements, _) = supervise(&Vec::from_iter(&owned), supervisor_signals, work).await?;
-    let Some(Measured {
-        measurements,
-        gate,
-        crashes,
-    }) = measurements.transpose()?.flatten()
-    else {
+    let Some(Measured { measurements, gate, crashes }) = measurements.transpose()?.flatten() else {
         return Ok(None);
     };
     let report = Report {
@@ -223,10 +195,7 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<(Outcome, Incidents)>,
         curves: measurements.curves,
     };
     let outcome = match gate {
-        Some(gate) => Outcome::Gate(GateReport {
-            conditions: report,
-            gate,
-        }),
+        Some(gate) => Outcome::Gate(GateReport { conditions: report, gate }),
         None => Outcome::Figures(report),
     };
     Ok(Some((outcome, crashes)))
@@ -236,15 +205,10 @@ async fn run_benchmark(args: &BenchArgs) -> Result<Option<(Outcome, Incidents)>,
 fn check_selection(plan: &Plan) -> Result<(), CommandError> {
     let advice = "give a part of a name, such as PutItem or Restore";
     if !plan.selects_any() {
-        return Err(CommandError(format!(
-            "--only selects no operation; {advice}"
-        )));
+        return Err(CommandError(format!("--only selects no operation; {advice}")));
     }
     for word in &plan.only {
-        let of_word = Plan {
-            only: vec![word.clone()],
-            ..plan.clone()
-        };
+        let of_word = Plan { only: vec![word.clone()], ..plan.clone() };
         if !of_word.selects_any() {
             lookback_command::warn(&format!("--only {word} selects no operation; {advice}"));
         }
@@ -281,9 +245,7 @@ async fn measure_until_signal(
     let (bar, (stop, stopped)) = (bar.clone(), tokio::sync::oneshot::channel::<()>());
     let mut work = tokio::task::spawn_blocking(move || {
         // A single-threaded runtime: waking worker threads would take CPU time from the services.
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| CommandError(format!("cannot start: {error}")))?;
         let mut progress = |line: &str| show_progress(&bar, line);
         let measuring = async {
@@ -291,11 +253,8 @@ async fn measure_until_signal(
                 (Some(pct), Ok(pair)) => {
                     let (gate, measurements, mut participants) =
                         gate::measure(pair, &prefix, &plan, pct, &mut progress).await;
-                    let measured = Measured {
-                        measurements,
-                        gate: Some(gate),
-                        crashes: crashes::of_candidate(&mut participants),
-                    };
+                    let measured =
+                        Measured { measurements, gate: Some(gate), crashes: crashes::of_candidate(&mut participants) };
                     return (measured, participants);
                 }
                 (_, pair) => {
@@ -303,11 +262,7 @@ async fn measure_until_signal(
                     measure(services, &prefix, &plan, &mut progress).await
                 }
             };
-            let measured = Measured {
-                measurements,
-                gate: None,
-                crashes: crashes::of_all(&mut participants),
-            };
+            let measured = Measured { measurements, gate: None, crashes: crashes::of_all(&mut participants) };
             (measured, participants)
         };
         Ok(runtime.block_on(async {
@@ -366,13 +321,12 @@ fn with_tables(path: &Path, full: &str, headline: &str) -> Result<String, Comman
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
     let text = read(path).map_err(|error| to_error(error.to_string()))?;
     let with_full_tables = replace_section(&text, FULL_MARKERS, full);
-    let with_headline = replace_section(
-        with_full_tables.as_deref().unwrap_or(&text),
-        HEADLINE_MARKERS,
-        headline,
-    );
+    let with_headline = replace_section(with_full_tables.as_deref().unwrap_or(&text), HEADLINE_MARKERS, headline);
     with_headline.or(with_full_tables).ok_or_else(|| {
-        to_error("has no place for a table; put <!-- bench:begin --> and <!-- bench:end --> on lines of their own".to_owned())
+        to_error(
+            "has no place for a table; put <!-- bench:begin --> and <!-- bench:end --> on lines of their own"
+                .to_owned(),
+        )
     })
 }
 
@@ -387,15 +341,8 @@ fn text(report: &Report) -> String {
 }
 
 /// Prints the verdict of a gate and then its table, and returns the exit status.
-fn publish_gate(
-    report: &GateReport,
-    comparison: &Comparison,
-    args: &BenchArgs,
-) -> Result<u8, CommandError> {
-    let files = Files {
-        junit: args.junit.as_ref(),
-        html: None,
-    };
+fn publish_gate(report: &GateReport, comparison: &Comparison, args: &BenchArgs) -> Result<u8, CommandError> {
+    let files = Files { junit: args.junit.as_ref(), html: None };
     let conditions = &report.conditions;
     let status = comparison.publish("bench", files, columns(), conditions.took_s);
     let table = section_text(report.section());

@@ -1,7 +1,7 @@
 //! Says which service is faster, and by how much.
 //!
-//! Each service is compared with the first. Every row of throughput and every duration is named, so no result hides behind the others.
-//! Only a ratio whose interval lies beyond the noise counts as a difference.
+//! Each service is compared with the first. Every row of throughput and every duration is named, so no result hides
+//! behind the others. Only a ratio whose interval lies beyond the noise counts as a difference.
 
 use std::collections::BTreeMap;
 
@@ -19,10 +19,7 @@ enum Outcome {
     /// The service's speed relative to that of the first one, and what that shows.
     Interval(Ratio, Option<Finding>),
     /// There were too few turns for an interval. The figures are those of the first service and of the other.
-    Figures {
-        texts: [String; 2],
-        is_first_ahead: bool,
-    },
+    Figures { texts: [String; 2], is_first_ahead: bool },
     /// Why one of them has no figure.
     NotCompared(String),
 }
@@ -35,10 +32,7 @@ pub fn lines(report: &Report) -> Vec<String> {
     let others = report.services.iter().enumerate().skip(1);
     Vec::from_iter(others.map(|(index, other)| {
         let names = [first.name.as_str(), other.name.as_str()];
-        let rows = report
-            .rows
-            .iter()
-            .filter_map(|row| of_row(row, index, names));
+        let rows = report.rows.iter().filter_map(|row| of_row(row, index, names));
         let curves = report.curves.iter();
         let points = curves.flat_map(|curve| curve.points.iter().map(move |point| (curve, point)));
         // The smallest table has a row of its own, with more turns.
@@ -54,8 +48,7 @@ pub fn lines(report: &Report) -> Vec<String> {
 fn of_row(row: &Row, index: usize, names: [&str; 2]) -> Option<Comparison> {
     let cells = [row.cells.first()?, row.cells.get(index)?];
     let [first, other] = cells;
-    let failure =
-        |cell: &Cell| (cell.per_s <= 0.0).then(|| cell.failure.clone().unwrap_or_default());
+    let failure = |cell: &Cell| (cell.per_s <= 0.0).then(|| cell.failure.clone().unwrap_or_default());
     // A ratio of zero means that every request of a turn failed, which says nothing about speed.
     let result = match (not_compared(names, cells.map(failure)), other.ratio) {
         (Some(result), _) => result,
@@ -75,11 +68,7 @@ fn of_row(row: &Row, index: usize, names: [&str; 2]) -> Option<Comparison> {
 fn of_point(curve: &Curve, point: &Point, index: usize, names: [&str; 2]) -> Option<Comparison> {
     let cells = [point.cells.first()?, point.cells.get(index)?];
     let [first, other] = cells;
-    let failures = cells.map(|it| {
-        it.took_ms
-            .is_none()
-            .then(|| it.failure.clone().unwrap_or_default())
-    });
+    let failures = cells.map(|it| it.took_ms.is_none().then(|| it.failure.clone().unwrap_or_default()));
     Some(Comparison {
         operation: format!("{} of {}", curve.work, size_text(curve, point)),
         result: not_compared(names, failures).unwrap_or_else(|| Outcome::Figures {
@@ -91,8 +80,7 @@ fn of_point(curve: &Curve, point: &Point, index: usize, names: [&str; 2]) -> Opt
 
 fn not_compared(names: [&str; 2], failures: [Option<String>; 2]) -> Option<Outcome> {
     let failed = names.iter().zip(failures);
-    let reasons =
-        Vec::from_iter(failed.filter_map(|(name, why)| Some(format!("{name}: {}", why?))));
+    let reasons = Vec::from_iter(failed.filter_map(|(name, why)| Some(format!("{name}: {}", why?))));
     (!reasons.is_empty()).then(|| Outcome::NotCompared(reasons.join("; ")))
 }
 
@@ -113,35 +101,19 @@ fn line([first, other]: [&str; 2], comparisons: &[Comparison]) -> String {
                     true => (first, inverse(*ratio)),
                     false => (other, *ratio),
                 };
-                let start = format!(
-                    "Undecided, because {first} varies as much by itself, {ahead} is ahead"
-                );
+                let start = format!("Undecided, because {first} varies as much by itself, {ahead} is ahead");
                 (1, start, format!(" ({} times as fast)", range(factor)))
             }
-            Outcome::Figures {
-                texts: [of_first, of_other],
-                is_first_ahead,
-            } => {
+            Outcome::Figures { texts: [of_first, of_other], is_first_ahead } => {
                 let (ahead, details) = match is_first_ahead {
                     true => (first, format!(" ({of_first} against {of_other})")),
                     false => (other, format!(" ({of_other} against {of_first})")),
                 };
-                (
-                    2,
-                    format!("In too few turns for an interval, {ahead} is ahead"),
-                    details,
-                )
+                (2, format!("In too few turns for an interval, {ahead} is ahead"), details)
             }
-            Outcome::NotCompared(why) => (
-                3,
-                format!("{first} and {other} were not compared ({why})"),
-                String::new(),
-            ),
+            Outcome::NotCompared(why) => (3, format!("{first} and {other} were not compared ({why})"), String::new()),
         };
-        groups
-            .entry((order, start))
-            .or_default()
-            .push(format!("{operation}{details}"));
+        groups.entry((order, start)).or_default().push(format!("{operation}{details}"));
     }
     let groups = groups.into_iter();
     sentences.extend(groups.map(|((_, start), all)| format!("{start} at {}.", all.join(", "))));
@@ -149,19 +121,10 @@ fn line([first, other]: [&str; 2], comparisons: &[Comparison]) -> String {
 }
 
 /// The sentence about the comparisons with this `finding`, in which `faster` is ahead. `None` if there are none.
-fn lead(
-    faster: &str,
-    slower: &str,
-    finding: Finding,
-    comparisons: &[Comparison],
-) -> Option<String> {
+fn lead(faster: &str, slower: &str, finding: Finding, comparisons: &[Comparison]) -> Option<String> {
     let mut leads = Vec::from_iter(comparisons.iter().filter_map(|it| match it.result {
         Outcome::Interval(ratio, found) if found == Some(finding) => {
-            let factor = if finding == Finding::Less {
-                inverse(ratio)
-            } else {
-                ratio
-            };
+            let factor = if finding == Finding::Less { inverse(ratio) } else { ratio };
             Some((&it.operation, factor))
         }
         _ => None,
@@ -175,9 +138,9 @@ fn lead(
             range(*factor)
         )),
         _ => {
-            let named = leads.iter().map(|(operation, factor)| {
-                format!("{} times as fast at {operation}", number(factor.median))
-            });
+            let named = leads
+                .iter()
+                .map(|(operation, factor)| format!("{} times as fast at {operation}", number(factor.median)));
             Some(format!(
                 "{faster} is faster than {slower} in {} of {} comparisons: {}.",
                 leads.len(),
@@ -189,11 +152,7 @@ fn lead(
 }
 
 fn inverse(ratio: Ratio) -> Ratio {
-    Ratio {
-        median: ratio.median.recip(),
-        low: ratio.high.recip(),
-        high: ratio.low.recip(),
-    }
+    Ratio { median: ratio.median.recip(), low: ratio.high.recip(), high: ratio.low.recip() }
 }
 
 fn range(ratio: Ratio) -> String {
@@ -216,30 +175,11 @@ mod tests {
 
     /// A row in which `b` has this interval relative to `a`.
     fn row(work: &str, [low, median, high]: [f64; 3]) -> Row {
-        let (ratio, noise) = (
-            Ratio { median, low, high },
-            Ratio {
-                low: 0.9,
-                median: 1.0,
-                high: 1.1,
-            },
-        );
-        let first = Cell {
-            per_s: 100.0,
-            ..Cell::default()
-        };
-        let other = Cell {
-            per_s: 100.0 * median,
-            ratio: Some(ratio),
-            finding: Some(ratio.finding(&noise)),
-            ..Cell::default()
-        };
-        Row {
-            work: work.to_owned(),
-            connections: 1,
-            noise: Some(noise),
-            cells: vec![first, other],
-        }
+        let (ratio, noise) = (Ratio { median, low, high }, Ratio { low: 0.9, median: 1.0, high: 1.1 });
+        let first = Cell { per_s: 100.0, ..Cell::default() };
+        let other =
+            Cell { per_s: 100.0 * median, ratio: Some(ratio), finding: Some(ratio.finding(&noise)), ..Cell::default() };
+        Row { work: work.to_owned(), connections: 1, noise: Some(noise), cells: vec![first, other] }
     }
 
     fn report(rows: &[Row], curves: &Value) -> Report {
@@ -268,20 +208,14 @@ mod tests {
 
     #[test]
     fn an_interval_beside_one_is_never_called_no_difference() {
-        let rows = [
-            row("Scan", [0.71, 0.8, 0.92]),
-            row("Query", [0.9, 1.0, 1.2]),
-        ];
+        let rows = [row("Scan", [0.71, 0.8, 0.92]), row("Query", [0.9, 1.0, 1.2])];
         assert_eq!(
             told(&rows),
             "No difference shown between a and b at Query (0.90 to 1.20). \
              Undecided, because a varies as much by itself, a is ahead at Scan (1.09 to 1.41 times as fast)."
         );
         let table = crate::table::markdown(&report(&rows, &json!([])));
-        for cell in [
-            "| 0.80 (0.71–0.92), undecided |",
-            "| no difference shown (0.90–1.20) |",
-        ] {
+        for cell in ["| 0.80 (0.71–0.92), undecided |", "| no difference shown (0.90–1.20) |"] {
             assert!(table.contains(cell), "{table}");
         }
     }
@@ -295,11 +229,9 @@ mod tests {
             row("Query", [1.0; 3]),
         ];
         (rows[2].cells[1].ratio, rows[2].cells[1].finding) = (None, None);
-        rows[3].cells[1] = Cell {
-            failure: Some("not offered".to_owned()),
-            ..Cell::default()
-        };
-        let point = |size, took_ms: [f64; 2]| json!({ "size": size, "cells": took_ms.map(|it| json!({ "took_ms": it })) });
+        rows[3].cells[1] = Cell { failure: Some("not offered".to_owned()), ..Cell::default() };
+        let point =
+            |size, took_ms: [f64; 2]| json!({ "size": size, "cells": took_ms.map(|it| json!({ "took_ms": it })) });
         let points = [point(1_000, [10.0, 0.4]), point(10_000, [72.0, 2_027.0])];
         let curves = json!([{ "work": "Restore", "axis": "items", "points": points }]);
         assert_eq!(

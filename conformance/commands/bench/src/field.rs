@@ -102,12 +102,7 @@ impl Participant {
     }
 
     /// Runs a slice of load on the connections of this participant.
-    pub(crate) async fn run_load(
-        &mut self,
-        requests: &[Vec<u8>],
-        connections: usize,
-        time: Duration,
-    ) -> load::Slice {
+    pub(crate) async fn run_load(&mut self, requests: &[Vec<u8>], connections: usize, time: Duration) -> load::Slice {
         load::run(&self.service, &mut self.pool, requests, connections, time).await
     }
 
@@ -135,19 +130,15 @@ impl Participant {
             _ => item::table,
         };
         let name = self.table(name);
-        self.call_creating("CreateTable", &definition(&name))
-            .await?;
+        self.call_creating("CreateTable", &definition(&name)).await?;
         // On a manual clock, the table would stay CREATING.
         self.advance_clock(30).await;
         self.wait_until_active(&name).await
     }
 
-    /// Calls an operation that creates something. The ledger learns of it first, because the call may fail or be cancelled.
-    pub(crate) async fn call_creating(
-        &mut self,
-        operation: &str,
-        body: &Value,
-    ) -> Result<Value, Failure> {
+    /// Calls an operation that creates something. The ledger learns of it first, because the call may fail or be
+    /// cancelled.
+    pub(crate) async fn call_creating(&mut self, operation: &str, body: &Value) -> Result<Value, Failure> {
         self.ledger.note(&Request::of(operation, body), None);
         self.caller.call(operation, body).await
     }
@@ -172,9 +163,7 @@ impl Participant {
     /// Tries once to delete something. If that fails, it stays in the ledger for [`Self::clean_up`].
     pub(crate) async fn remove(&mut self, resource: &Resource) {
         if let Ok(endpoint) = self.endpoint().await {
-            self.ledger
-                .remove(&*endpoint, resource, &Backoff::default())
-                .await;
+            self.ledger.remove(&*endpoint, resource, &Backoff::default()).await;
         }
     }
 
@@ -188,8 +177,8 @@ impl Participant {
         crate::artefacts::wait_for_status(&mut self.caller, poll, "ACTIVE").await
     }
 
-    /// Writes the items numbered `from..to`, and returns how many were written. Stops early once the time `limit` has passed.
-    /// `version` is stored in each item, so that overwriting an item changes it.
+    /// Writes the items numbered `from..to`, and returns how many were written. Stops early once the time `limit` has
+    /// passed. `version` is stored in each item, so that overwriting an item changes it.
     ///
     /// # Errors
     /// A write failed.
@@ -209,9 +198,8 @@ impl Participant {
             let end = to.min(next_item + PREPARED_BATCHES_MAX * BATCH);
             let batches = (next_item..end).step_by(BATCH);
             let bodies = batches.map(|first| fill(&name, first, version).to_string());
-            let requests: Vec<Vec<u8>> = bodies
-                .map(|body| wire::operation(&host, "BatchWriteItem", body.as_bytes()))
-                .collect();
+            let requests: Vec<Vec<u8>> =
+                bodies.map(|body| wire::operation(&host, "BatchWriteItem", body.as_bytes())).collect();
             load::once(&self.service, &mut self.pool, &requests, FILL_CONNECTIONS)
                 .await
                 .map_err(|error| Failure::Other(format!("BatchWriteItem: {error}")))?;
@@ -240,10 +228,7 @@ impl Participant {
         let body = json!({"TableName": self.table(name), "PointInTimeRecoverySpecification": specification});
         let updated = self.caller.call("UpdateContinuousBackups", &body).await?;
         let status_pointer = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
-        match updated
-            .pointer(status_pointer)
-            .and_then(|value| value.as_str())
-        {
+        match updated.pointer(status_pointer).and_then(|value| value.as_str()) {
             Some("ENABLED") => {
                 self.recovers = true;
                 Ok(())
@@ -261,8 +246,7 @@ impl Participant {
     /// DescribeTable ends the wait, and so does a timeout.
     pub async fn wait_until_deleted(&mut self, name: &str) {
         let (body, mut wait) = (json!({"TableName": name}), timed_wait());
-        while self.caller.call("DescribeTable", &body).await.is_ok() && wait.sleep().await.is_ok() {
-        }
+        while self.caller.call("DescribeTable", &body).await.is_ok() && wait.sleep().await.is_ok() {}
     }
 
     /// Deletes what the run has created, unless the service is about to be stopped anyway, and prints what is left.
@@ -273,16 +257,9 @@ impl Participant {
         let leftovers = match self.endpoint().await {
             Ok(endpoint) => {
                 let (mut wait, backoff) = (Wait::new(CLEAN_UP_TIMEOUT), Backoff::default());
-                self.ledger
-                    .clean_up(&*endpoint, &mut wait, &backoff, |_| {})
-                    .await
-                    .leftovers()
+                self.ledger.clean_up(&*endpoint, &mut wait, &backoff, |_| {}).await.leftovers()
             }
-            Err(why) => self
-                .ledger
-                .remaining()
-                .map(|it| format!("{it}: {why}"))
-                .collect(),
+            Err(why) => self.ledger.remaining().map(|it| format!("{it}: {why}")).collect(),
         };
         for line in leftovers {
             lookback_command::print_diagnostic(&format!("left: {line}"));

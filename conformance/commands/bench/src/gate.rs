@@ -1,19 +1,20 @@
 //! The gate: is a candidate surely slower than its baseline by more than a tolerated share, or does it fail more often?
 //!
-//! 1. `rounds` times one short turn of each service at one operation. The two share the machine's state of that moment, so
-//!    other load cancels out of their ratio.
+//! 1. `rounds` times one short turn of each service at one operation. The two share the machine's state of that moment,
+//!    so other load cancels out of their ratio.
 //! 2. `trial` collects the ratios, and chooses the operation of the next round among those that have no verdict.
-//! 3. `interval` bounds the median ratio of an operation, and `excess` looks for the errors and pauses that a median hides.
+//! 3. `interval` bounds the median ratio of an operation, and `excess` looks for the errors and pauses that a median
+//!    hides.
 //! 4. [`Gate`] holds their results, and its verdicts follow from them alone. `text` and `page` show it.
 //!
-//! A turn is 50 ms of load at 8 connections, or one backup, restore or export of 1,000 items, and a coin decides who is first.
-//! Every operation gets at least 30 rounds if time allows. One that is found slower gets as many again, and only its last
-//! interval counts.
+//! A turn is 50 ms of load at 8 connections, or one backup, restore or export of 1,000 items, and a coin decides who is
+//! first. Every operation gets at least 30 rounds if time allows. One that is found slower gets as many again, and only
+//! its last interval counts.
 //!
-//! If no operation is slower than tolerated, the risk of status 1 is at most 1 % for all of them together. If one is, the risk
-//! of status 0 is at most 5 %. The tests for errors and for pauses each add 0.5 % to the former. These risks cover the noise
-//! between rounds, and not what lasts for a whole run, such as one process that is a few percent slower than another of the
-//! same build.
+//! If no operation is slower than tolerated, the risk of status 1 is at most 1 % for all of them together. If one is,
+//! the risk of status 0 is at most 5 %. The tests for errors and for pauses each add 0.5 % to the former. These risks
+//! cover the noise between rounds, and not what lasts for a whole run, such as one process that is a few percent slower
+//! than another of the same build.
 
 mod excess;
 mod interval;
@@ -157,10 +158,7 @@ impl Gate {
 
     /// The operations with their verdicts, the worst first.
     fn ranked(&self) -> Vec<(Verdict, &Comparison)> {
-        let judged = self
-            .comparisons
-            .iter()
-            .map(|it| (it.verdict(self.ratio_max()), it));
+        let judged = self.comparisons.iter().map(|it| (it.verdict(self.ratio_max()), it));
         let mut judged = Vec::from_iter(judged);
         judged.sort_by_key(|(verdict, _)| std::cmp::Reverse(*verdict));
         judged
@@ -176,10 +174,7 @@ impl GateReport {
             report: &'a GateReport,
             against_baseline: lookback_gate::baseline::Comparison,
         }
-        let document = Document {
-            report: self,
-            against_baseline,
-        };
+        let document = Document { report: self, against_baseline };
         serde_json::to_string_pretty(&document).unwrap_or_default() + "\n"
     }
 

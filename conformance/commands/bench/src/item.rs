@@ -1,5 +1,5 @@
-//! The table that is measured, and its items: each has five attributes and 1,024 bytes as DynamoDB counts them, and a hundred
-//! items share a partition key.
+//! The table that is measured, and its items: each has five attributes and 1,024 bytes as DynamoDB counts them, and a
+//! hundred items share a partition key.
 
 use serde_json::{Value, json};
 
@@ -52,7 +52,8 @@ pub fn key(number: usize) -> Value {
     json!({"Album": {"S": album(number / GROUP)}, "Track": {"S": track(number)}})
 }
 
-/// The partition key of partition number `group`, which holds [`GROUP`] consecutive items. The key attribute is `Album`.
+/// The partition key of partition number `group`, which holds [`GROUP`] consecutive items. The key attribute is
+/// `Album`.
 pub fn album(group: usize) -> String {
     format!("album-{group:07}")
 }
@@ -76,16 +77,14 @@ pub fn item(number: usize, version: usize) -> Value {
 /// Moderately compressible text, so that services that compress do realistic work.
 fn notes(number: usize) -> String {
     const WORDS: [&str; 16] = [
-        "quartet", "blue", "river", "in", "the", "second", "night", "of", "a", "horn", "slow",
-        "and", "bright", "take", "seven", "on",
+        "quartet", "blue", "river", "in", "the", "second", "night", "of", "a", "horn", "slow", "and", "bright", "take",
+        "seven", "on",
     ];
     let mut text = String::with_capacity(NOTES_BYTES + 8);
     let mut state = number as u64 | 1;
     while text.len() < NOTES_BYTES {
         // A linear congruential generator, whose top four bits select the word.
-        state = state
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         text.push_str(WORDS.get((state >> 60) as usize).unwrap_or(&"a"));
         text.push(' ');
     }
@@ -108,12 +107,7 @@ mod tests {
                 let (kind, value) = value.as_object().unwrap().iter().next().unwrap();
                 // DynamoDB counts a number as one byte per two digits, plus one byte.
                 let value = value.as_str().unwrap();
-                name.len()
-                    + if kind == "N" {
-                        value.len().div_ceil(2) + 1
-                    } else {
-                        value.len()
-                    }
+                name.len() + if kind == "N" { value.len().div_ceil(2) + 1 } else { value.len() }
             });
             assert_eq!(bytes.sum::<usize>(), 1_024);
         }

@@ -4,7 +4,8 @@
 //! - [`field`] holds the services under comparison, each with its tables and connections.
 //! - [`rounds`] measures throughput while the services take turns under [`load`]. [`work`] and [`item`] generate the
 //!   requests, and [`wire`] sends them.
-//! - [`artefacts`] times backups, restores and exports, which it requests through [`call`]. `pairs` compares those times.
+//! - [`artefacts`] times backups, restores and exports, which it requests through [`call`]. `pairs` compares those
+//!   times.
 //! - [`ratio`] computes throughput ratios with confidence intervals.
 //! - [`run`] runs a whole comparison, [`report`] holds the results, [`table`] formats them, and
 //!   `conclusion` says which service is faster.

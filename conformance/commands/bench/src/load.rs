@@ -16,8 +16,8 @@ const REPEATS_MAX: u32 = 8;
 
 /// The response timeout. A service that exceeds it is excluded from the rest of the measurement.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
-/// How much longer to wait for a request that has timed out. If the request were abandoned, the service would keep working
-/// on it and distort the next measurement.
+/// How much longer to wait for a request that has timed out. If the request were abandoned, the service would keep
+/// working on it and distort the next measurement.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The results of one short period of load on one service.
@@ -27,8 +27,8 @@ pub struct Slice {
     pub answers: usize,
     /// The number of requests that were rejected, were processed only in part, or got no response.
     pub failures: usize,
-    /// Successful requests per second, summed over the connections. Each connection is timed up to its own last successful
-    /// response, so that requests in flight at the end do not penalise slow services.
+    /// Successful requests per second, summed over the connections. Each connection is timed up to its own last
+    /// successful response, so that requests in flight at the end do not penalise slow services.
     pub per_s: f64,
     /// How long each successful request took, in microseconds.
     pub latencies_us: Vec<u32>,
@@ -38,7 +38,8 @@ pub struct Slice {
     pub is_stuck: bool,
 }
 
-/// Connections that are reused across measurements, so that connecting is not timed. Each has the index of its next request.
+/// Connections that are reused across measurements, so that connecting is not timed. Each has the index of its next
+/// request.
 #[derive(Debug, Default)]
 pub struct Pool(Vec<(Connection, usize)>);
 
@@ -50,8 +51,8 @@ impl Pool {
     }
 }
 
-/// Puts a service under load for `duration`. Connection `n` of `c` sends the requests `n`, `n + c`, `n + 2c`, ..., so no
-/// two connections send the same request.
+/// Puts a service under load for `duration`. Connection `n` of `c` sends the requests `n`, `n + c`, `n + 2c`, ..., so
+/// no two connections send the same request.
 pub async fn run(
     service: &Service,
     pool: &mut Pool,
@@ -62,18 +63,9 @@ pub async fn run(
     pool.grow(service, connections);
     let begun = Instant::now();
     let clients = pool.0.iter_mut().take(connections);
-    let clients = clients
-        .enumerate()
-        .map(|(index, (connection, next_request))| {
-            run_connection(
-                connection,
-                next_request,
-                requests,
-                (index, connections),
-                begun,
-                duration,
-            )
-        });
+    let clients = clients.enumerate().map(|(index, (connection, next_request))| {
+        run_connection(connection, next_request, requests, (index, connections), begun, duration)
+    });
     let mut total = Slice::default();
     for slice in join_all(clients).await {
         total.answers += slice.answers;
@@ -90,12 +82,7 @@ pub async fn run(
 ///
 /// # Errors
 /// The first failure.
-pub async fn once(
-    service: &Service,
-    pool: &mut Pool,
-    requests: &[Vec<u8>],
-    connections: usize,
-) -> Result<(), String> {
+pub async fn once(service: &Service, pool: &mut Pool, requests: &[Vec<u8>], connections: usize) -> Result<(), String> {
     pool.grow(service, connections);
     let clients = pool.0.iter_mut().take(connections).enumerate();
     let clients = clients.map(async |(index, (connection, _))| {
@@ -107,24 +94,19 @@ pub async fn once(
     join_all(clients).await.into_iter().collect()
 }
 
-/// Sends a request, and repeats it with growing pauses while the service leaves items unprocessed or has a server error.
-/// Both are ordinary now and then, and repeating a put changes nothing.
+/// Sends a request, and repeats it with growing pauses while the service leaves items unprocessed or has a server
+/// error. Both are ordinary now and then, and repeating a put changes nothing.
 async fn send_until_processed(connection: &mut Connection, request: &[u8]) -> Result<(), String> {
     let mut pauses = (0..REPEATS_MAX).map(|repeat| Duration::from_millis(10 << repeat));
     while let Some((status, failure)) = try_request(connection, request).await {
-        let pause = pauses
-            .next()
-            .filter(|_| matches!(status, Some(200 | 500 | 502..=504)));
+        let pause = pauses.next().filter(|_| matches!(status, Some(200 | 500 | 502..=504)));
         tokio::time::sleep(pause.ok_or(failure)?).await;
     }
     Ok(())
 }
 
 /// Like `timeout`, but a late request gets up to [`DRAIN_TIMEOUT`] to complete before the time-out is reported.
-async fn timeout_and_drain<T>(
-    limit: Duration,
-    request: impl Future<Output = T>,
-) -> Result<T, Elapsed> {
+async fn timeout_and_drain<T>(limit: Duration, request: impl Future<Output = T>) -> Result<T, Elapsed> {
     let mut request = std::pin::pin!(request);
     let result = timeout(limit, &mut request).await;
     if result.is_err() {
@@ -136,19 +118,17 @@ async fn timeout_and_drain<T>(
 /// Sends a request and returns its failure, if any, with the status of its response.
 async fn try_request(connection: &mut Connection, request: &[u8]) -> Option<(Option<u16>, String)> {
     match timeout_and_drain(TIMEOUT, connection.send(request)).await {
-        Ok(Ok(200)) => has_unprocessed_items(connection.body())
-            .then(|| (Some(200), "some items were not processed".to_owned())),
-        Ok(Ok(status)) => Some((
-            Some(status),
-            format!("HTTP {status}: {}", error_summary(connection.body())),
-        )),
+        Ok(Ok(200)) => {
+            has_unprocessed_items(connection.body()).then(|| (Some(200), "some items were not processed".to_owned()))
+        }
+        Ok(Ok(status)) => Some((Some(status), format!("HTTP {status}: {}", error_summary(connection.body())))),
         Ok(Err(error)) => Some((None, error.to_string())),
         Err(_) => Some((None, format!("no answer within {} s", TIMEOUT.as_secs()))),
     }
 }
 
-/// Whether a response returns writes as `UnprocessedItems`. Only its start is searched, so that large responses cost no more
-/// than small ones: the batches sent here ask for no other field.
+/// Whether a response returns writes as `UnprocessedItems`. Only its start is searched, so that large responses cost no
+/// more than small ones: the batches sent here ask for no other field.
 fn has_unprocessed_items(body: &[u8]) -> bool {
     const START_BYTES: usize = 256;
     let start = String::from_utf8_lossy(body.get(..START_BYTES).unwrap_or(body));
@@ -173,11 +153,8 @@ async fn run_connection(
         let Some(request) = requests.get(*next_request).or_else(|| requests.get(index)) else {
             break;
         };
-        *next_request = if *next_request < requests.len() {
-            *next_request + connection_count
-        } else {
-            index + connection_count
-        };
+        *next_request =
+            if *next_request < requests.len() { *next_request + connection_count } else { index + connection_count };
         let failure = try_request(connection, request).await;
         let now = Instant::now();
         if let Some((_, failure)) = failure {
@@ -187,19 +164,13 @@ async fn run_connection(
         } else {
             slice.answers += 1;
             let took_us = now.duration_since(sent_at).as_micros();
-            slice
-                .latencies_us
-                .push(u32::try_from(took_us).unwrap_or(u32::MAX));
+            slice.latencies_us.push(u32::try_from(took_us).unwrap_or(u32::MAX));
             last_success_at = now;
         }
         sent_at = now;
     }
     if slice.answers > 0 {
-        slice.per_s = slice.answers as f64
-            / last_success_at
-                .duration_since(begun)
-                .as_secs_f64()
-                .max(1e-6);
+        slice.per_s = slice.answers as f64 / last_success_at.duration_since(begun).as_secs_f64().max(1e-6);
     }
     slice
 }
@@ -230,25 +201,16 @@ mod tests {
         const COMPLETE: &str = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}";
         const FAILED: &str = "HTTP/1.1 500 No\r\ncontent-length: 2\r\n\r\n{}";
         let responses = vec![vec![PARTIAL, FAILED, COMPLETE, PARTIAL, REJECTED]];
-        let mut connection =
-            Connection::new(crate::wire::tests::start_scripted_server(responses).await);
+        let mut connection = Connection::new(crate::wire::tests::start_scripted_server(responses).await);
         send_until_processed(&mut connection, b"x").await.unwrap();
-        let error = send_until_processed(&mut connection, b"x")
-            .await
-            .unwrap_err();
+        let error = send_until_processed(&mut connection, b"x").await.unwrap_err();
         assert!(error.starts_with("HTTP 400"), "{error}");
     }
 
     #[test]
     fn unprocessed_items_are_recognised() {
-        assert!(has_unprocessed_items(
-            br#"{"UnprocessedItems": {"t": [{"PutRequest": {"Item": {}}}]}}"#
-        ));
-        for body in [
-            "{}",
-            r#"{"UnprocessedItems":{}}"#,
-            r#"{"UnprocessedItems":{"t":[]}}"#,
-        ] {
+        assert!(has_unprocessed_items(br#"{"UnprocessedItems": {"t": [{"PutRequest": {"Item": {}}}]}}"#));
+        for body in ["{}", r#"{"UnprocessedItems":{}}"#, r#"{"UnprocessedItems":{"t":[]}}"#] {
             assert!(!has_unprocessed_items(body.as_bytes()), "{body}");
         }
     }

@@ -1,6 +1,7 @@
 //! Renders a report as a self-contained HTML page: charts, then all tables.
 //!
-//! Each chart shows a [`Curve`]: the durations of one operation at growing sizes, with one cell per service at each size.
+//! Each chart shows a [`Curve`]: the durations of one operation at growing sizes, with one cell per service at each
+//! size.
 
 use lookback_page::document;
 use maud::{Html, html};
@@ -17,11 +18,7 @@ const MARGIN_BOTTOM: f64 = 30.0;
 
 /// The HTML of the page.
 pub(crate) fn render(report: &Report) -> String {
-    let plottable_curves: Vec<&Curve> = report
-        .curves
-        .iter()
-        .filter(|curve| Axes::of(curve).is_some())
-        .collect();
+    let plottable_curves: Vec<&Curve> = report.curves.iter().filter(|curve| Axes::of(curve).is_some()).collect();
     let body = html! {
         main {
             header {
@@ -60,11 +57,7 @@ pub(crate) fn render(report: &Report) -> String {
             }
         }
     };
-    document(
-        "Lookback bench: services side by side",
-        include_str!("page.css"),
-        &body,
-    )
+    document("Lookback bench: services side by side", include_str!("page.css"), &body)
 }
 
 /// When, where and by which build a report was measured. The sentence is Markdown, which has its command in backticks.
@@ -91,26 +84,18 @@ impl Axes {
     /// Axes that cover all measured durations; `None` if there are none.
     fn of(curve: &Curve) -> Option<Self> {
         let sizes = curve.points.iter().map(|point| point.size as f64);
-        let durations_ms = curve
-            .points
-            .iter()
-            .flat_map(|point| &point.cells)
-            .filter_map(|cell| cell.took_ms);
+        let durations_ms = curve.points.iter().flat_map(|point| &point.cells).filter_map(|cell| cell.took_ms);
         let range = |numbers: Vec<f64>| {
             let logs = numbers.iter().map(|number| number.max(0.01).log10());
             logs.clone().reduce(f64::min).zip(logs.reduce(f64::max))
         };
         let (low, high) = range(durations_ms.collect())?;
-        Some(Self {
-            size: range(sizes.collect())?,
-            ms: (low.floor(), high.ceil().max(low.floor() + 1.0)),
-        })
+        Some(Self { size: range(sizes.collect())?, ms: (low.floor(), high.ceil().max(low.floor() + 1.0)) })
     }
 
     fn x(&self, size: f64) -> f64 {
         let (low, high) = self.size;
-        MARGIN_LEFT
-            + (size.log10() - low) / (high - low).max(0.1) * (WIDTH - MARGIN_LEFT - MARGIN_RIGHT)
+        MARGIN_LEFT + (size.log10() - low) / (high - low).max(0.1) * (WIDTH - MARGIN_LEFT - MARGIN_RIGHT)
     }
 
     fn y(&self, ms: f64) -> f64 {
@@ -157,17 +142,13 @@ fn chart(curve: &Curve, report: &Report) -> Html {
 fn points(curve: &Curve, axes: &Axes, index: usize) -> String {
     let points = curve.points.iter().filter_map(|point| {
         let ms = point.cells.get(index)?.took_ms?;
-        Some(format!(
-            "{},{}",
-            px(axes.x(point.size as f64)),
-            px(axes.y(ms))
-        ))
+        Some(format!("{},{}", px(axes.x(point.size as f64)), px(axes.y(ms))))
     });
     points.collect::<Vec<_>>().join(" ")
 }
 
-/// The polyline of the service with this index. Its CSS class sets both colour and dash pattern, for colour-blind readers.
-/// `page.css` defines six such classes.
+/// The polyline of the service with this index. Its CSS class sets both colour and dash pattern, for colour-blind
+/// readers. `page.css` defines six such classes.
 fn line(index: usize, points: &str) -> Html {
     html! { polyline class=(format!("s{}", index % 6)) points=(points) {} }
 }

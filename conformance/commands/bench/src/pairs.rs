@@ -1,7 +1,7 @@
 //! Compares the speed of one backup, restore or export, with a confidence interval.
 //!
-//! The three attempts behind a point of a curve allow no interval. So the services also take turns on the smallest table, as they
-//! do in [`crate::rounds`], and the result is a row like that of any other operation.
+//! The three attempts behind a point of a curve allow no interval. So the services also take turns on the smallest
+//! table, as they do in [`crate::rounds`], and the result is a row like that of any other operation.
 
 use std::time::Instant;
 
@@ -18,7 +18,8 @@ const ROUNDS_MAX: usize = 20;
 #[derive(Default)]
 struct Attempts {
     took_ms: Vec<f64>,
-    /// The speed relative to the first service, in each round. For that service itself, relative to its previous attempt.
+    /// The speed relative to the first service, in each round. For that service itself, relative to its previous
+    /// attempt.
     ratios: Vec<f64>,
     /// Why the service takes no further turn.
     failure: Option<String>,
@@ -45,10 +46,7 @@ impl Attempts {
     fn into_cell(mut self, noise: Option<&Ratio>) -> Cell {
         self.took_ms.sort_by(f64::total_cmp);
         let (None, Some(median_ms)) = (&self.failure, median(&self.took_ms)) else {
-            return Cell {
-                failure: self.failure,
-                ..Cell::default()
-            };
+            return Cell { failure: self.failure, ..Cell::default() };
         };
         let ratio = noise.and(Ratio::of(self.ratios));
         Cell {
@@ -63,16 +61,10 @@ impl Attempts {
 }
 
 /// Repeats what `point` has measured, on the services that succeeded there. `None` if there is nothing to compare.
-pub async fn measure(
-    participants: &mut [Participant],
-    kind: Kind,
-    point: &Point,
-    deadline: Instant,
-) -> Option<Row> {
-    let mut all_attempts = Vec::from_iter(point.cells.iter().map(|cell| Attempts {
-        failure: cell.failure.clone(),
-        ..Attempts::default()
-    }));
+pub async fn measure(participants: &mut [Participant], kind: Kind, point: &Point, deadline: Instant) -> Option<Row> {
+    let mut all_attempts = Vec::from_iter(
+        point.cells.iter().map(|cell| Attempts { failure: cell.failure.clone(), ..Attempts::default() }),
+    );
     let (first, others) = participants.split_first_mut()?;
     let (baseline, candidates) = all_attempts.split_first_mut()?;
     if baseline.failure.is_some() || candidates.iter().all(|it| it.failure.is_some()) {

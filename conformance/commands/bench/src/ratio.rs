@@ -1,16 +1,17 @@
-//! The median throughput ratio of two services, from pairs of short consecutive measurements, with a confidence interval.
+//! The median throughput ratio of two services, from pairs of short consecutive measurements, with a confidence
+//! interval.
 //!
-//! Unrelated load on the machine slows both measurements of a pair, so it cancels out of their ratio. The interval comes from
-//! the sign test, which needs neither an assumed distribution nor resampling. Existing crates for paired statistics assume
-//! normally distributed differences, or measure functions and commands instead of services.
+//! Unrelated load on the machine slows both measurements of a pair, so it cancels out of their ratio. The interval
+//! comes from the sign test, which needs neither an assumed distribution nor resampling. Existing crates for paired
+//! statistics assume normally distributed differences, or measure functions and commands instead of services.
 
 use serde::{Deserialize, Serialize};
 
 /// The probability that the interval misses the true median.
 const SIGNIFICANCE: f64 = 0.05;
 
-/// The fewest pairs for a 95 % interval. With five, even the range from the smallest ratio to the largest misses the true
-/// median with a probability of 1/16.
+/// The fewest pairs for a 95 % interval. With five, even the range from the smallest ratio to the largest misses the
+/// true median with a probability of 1/16.
 pub(crate) const PAIRS_MIN: usize = 6;
 
 /// A median ratio with its 95 % confidence interval.
@@ -107,7 +108,8 @@ mod tests {
 
     #[test]
     fn the_interval_matches_sign_test_tables() {
-        // From published sign test tables: the number of ratios, and how many of them the interval excludes at each end.
+        // From published sign test tables: the number of ratios, and how many of them the interval excludes at each
+        // end.
         for (count, excluded_per_end) in [(6, 0), (8, 0), (9, 1), (10, 1), (20, 5), (30, 9)] {
             let ratios = (0..count).map(|index| f64::from(index) + 1.0).collect();
             let ratio = Ratio::of(ratios).unwrap();
@@ -125,11 +127,7 @@ mod tests {
 
     #[test]
     fn only_ratios_outside_the_noise_are_significant() {
-        let ratio = |low, high| Ratio {
-            median: f64::midpoint(low, high),
-            low,
-            high,
-        };
+        let ratio = |low, high| Ratio { median: f64::midpoint(low, high), low, high };
         let noise = ratio(0.95, 1.04);
         for (measured, finding) in [
             (ratio(1.05, 1.2), Finding::More),

@@ -62,7 +62,8 @@ pub struct Row {
     pub work: String,
     /// Concurrent connections.
     pub connections: usize,
-    /// The throughput ratio between repeated measurements of the first service. Smaller differences are not significant.
+    /// The throughput ratio between repeated measurements of the first service. Smaller differences are not
+    /// significant.
     pub noise: Option<Ratio>,
     /// Each service's measurements, in the order of [`Report::services`].
     pub cells: Vec<Cell>,

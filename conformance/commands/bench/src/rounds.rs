@@ -1,8 +1,8 @@
 //! Measures one operation at one number of connections. The services take turns until the ratios are precise enough.
 //!
-//! A turn lasts 0.2 s, on 10,000 items. After at least six rounds, measuring ends when every confidence interval is within 5 %
-//! of its median, or when the time is up. A service that cannot finish six rounds gets no interval. One that does not respond
-//! within 5 s is dropped from that operation, and its late responses are awaited for up to 120 s.
+//! A turn lasts 0.2 s, on 10,000 items. After at least six rounds, measuring ends when every confidence interval is
+//! within 5 % of its median, or when the time is up. A service that cannot finish six rounds gets no interval. One that
+//! does not respond within 5 s is dropped from that operation, and its late responses are awaited for up to 120 s.
 
 use std::time::{Duration, Instant};
 
@@ -55,10 +55,7 @@ impl Samples {
     /// Summarises the samples. `noise` is the first service's throughput ratio to itself.
     fn into_cell(mut self, noise: Option<&Ratio>) -> Cell {
         if self.excluded.is_some() {
-            return Cell {
-                failure: self.excluded,
-                ..Cell::default()
-            };
+            return Cell { failure: self.excluded, ..Cell::default() };
         }
         self.per_s.sort_by(f64::total_cmp);
         self.latencies_us.sort_unstable();
@@ -73,9 +70,7 @@ impl Samples {
             per_s: median(&self.per_s).unwrap_or_default(),
             latency_ms_p50: latency_ms(50),
             latency_ms_p99: latency_ms(99),
-            cpu_us: self
-                .cpu_ms
-                .map(|cpu_ms| cpu_ms as f64 * 1e3 / request_count.max(1) as f64),
+            cpu_us: self.cpu_ms.map(|cpu_ms| cpu_ms as f64 * 1e3 / request_count.max(1) as f64),
             // Whether the ratio is significantly above or below 1.
             finding: ratio.zip(noise).map(|(ratio, noise)| ratio.finding(noise)),
             ratio,
@@ -99,11 +94,11 @@ pub async fn measure(
     }
     let mut noise_ratios = Vec::new();
     let mut rounds = 0;
-    // With a very slow service, stop before there are enough rounds for a confidence interval rather than use up all the time.
+    // With a very slow service, stop before there are enough rounds for a confidence interval rather than use up all
+    // the time.
     let hard_deadline = deadline.max(Instant::now()) + GRACE_PERIOD;
     while Instant::now() < hard_deadline
-        && (rounds < PAIRS_MIN
-            || (Instant::now() < deadline && !are_precise(&all_samples, &noise_ratios)))
+        && (rounds < PAIRS_MIN || (Instant::now() < deadline && !are_precise(&all_samples, &noise_ratios)))
     {
         rounds += 1;
         let mut baseline_per_s = None;
@@ -113,9 +108,7 @@ pub async fn measure(
             }
             let slice = run_slice(participant, samples, connections).await;
             if slice.is_stuck {
-                participant
-                    .timed_out_workloads
-                    .insert(workload.name, connections);
+                participant.timed_out_workloads.insert(workload.name, connections);
             }
             let per_s = slice.per_s;
             samples.add(slice);
@@ -136,28 +129,19 @@ pub async fn measure(
     }
     let noise = Ratio::of(noise_ratios);
     // Without the first service there is nothing to compare with.
-    let has_baseline = all_samples
-        .first()
-        .is_some_and(|samples| samples.excluded.is_none());
+    let has_baseline = all_samples.first().is_some_and(|samples| samples.excluded.is_none());
     let cells = all_samples.into_iter().map(|mut samples| {
         if !has_baseline {
             samples.ratios.clear();
         }
         samples.into_cell(noise.as_ref())
     });
-    Row {
-        work: workload.name.to_owned(),
-        connections,
-        cells: cells.collect(),
-        noise,
-    }
+    Row { work: workload.name.to_owned(), connections, cells: cells.collect(), noise }
 }
 
 /// Whether all confidence intervals are narrow enough to stop measuring.
 fn are_precise(all_samples: &[Samples], noise_ratios: &[f64]) -> bool {
-    let ratios = all_samples
-        .iter()
-        .filter(|samples| !samples.ratios.is_empty());
+    let ratios = all_samples.iter().filter(|samples| !samples.ratios.is_empty());
     let ratios = ratios.map(|samples| samples.ratios.clone());
     ratios
         .chain([noise_ratios.to_vec()])
@@ -165,11 +149,7 @@ fn are_precise(all_samples: &[Samples], noise_ratios: &[f64]) -> bool {
 }
 
 /// Builds the requests, checks that the service supports the operation, and warms it up.
-async fn prepare(
-    participant: &mut Participant,
-    workload: &Workload,
-    connections: usize,
-) -> Samples {
+async fn prepare(participant: &mut Participant, workload: &Workload, connections: usize) -> Samples {
     let mut samples = Samples::default();
     // A service that timed out with fewer connections would only build up a backlog that it cannot finish in time.
     if participant
@@ -193,52 +173,31 @@ async fn prepare(
     let warm_up = participant.run_load(&samples.requests, connections, WARM_UP);
     let warm_up = warm_up.await;
     if warm_up.is_stuck {
-        participant
-            .timed_out_workloads
-            .insert(workload.name, connections);
+        participant.timed_out_workloads.insert(workload.name, connections);
         samples.excluded = warm_up.failure;
     }
     samples
 }
 
 /// Builds the requests of a workload, and checks that the first succeeds.
-pub(crate) async fn requests(
-    participant: &mut Participant,
-    workload: &Workload,
-) -> Result<Vec<Vec<u8>>, Failure> {
+pub(crate) async fn requests(participant: &mut Participant, workload: &Workload) -> Result<Vec<Vec<u8>>, Failure> {
     if let (INDEXED_TABLE, Some(failure)) = (workload.table(), &participant.index_failure) {
         return Err(failure.clone());
     }
-    let (table, host) = (
-        participant.table(workload.table()),
-        participant.service.host(),
-    );
+    let (table, host) = (participant.table(workload.table()), participant.service.host());
     let bodies = workload.bodies(&table).into_iter();
-    let requests =
-        Vec::from_iter(bodies.map(|body| wire::operation(&host, workload.operation, &body)));
+    let requests = Vec::from_iter(bodies.map(|body| wire::operation(&host, workload.operation, &body)));
     if let Some(request) = requests.first() {
-        participant
-            .caller
-            .succeed(workload.operation, request)
-            .await?;
+        participant.caller.succeed(workload.operation, request).await?;
     }
     Ok(requests)
 }
 
-async fn run_slice(
-    participant: &mut Participant,
-    samples: &mut Samples,
-    connections: usize,
-) -> Slice {
+async fn run_slice(participant: &mut Participant, samples: &mut Samples, connections: usize) -> Slice {
     let before_ms = participant.service.cpu_ms();
-    let slice = participant
-        .run_load(&samples.requests, connections, SLICE)
-        .await;
-    let spent_ms = participant
-        .service
-        .cpu_ms()
-        .zip(before_ms)
-        .map(|(after_ms, before_ms)| after_ms.saturating_sub(before_ms));
+    let slice = participant.run_load(&samples.requests, connections, SLICE).await;
+    let spent_ms =
+        participant.service.cpu_ms().zip(before_ms).map(|(after_ms, before_ms)| after_ms.saturating_sub(before_ms));
     samples.cpu_ms = spent_ms.map(|spent_ms| spent_ms + samples.cpu_ms.unwrap_or_default());
     slice
 }

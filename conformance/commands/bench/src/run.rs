@@ -18,7 +18,8 @@ use crate::{pairs, rounds};
 const SIZES: [usize; 3] = [1_000, 10_000, 100_000];
 /// The numbers of versions per item at which point-in-time restores are timed.
 const VERSIONS: [usize; 3] = [1, 10, 50];
-/// The name of the table whose items are overwritten to create those versions. Tables are named after their item counts.
+/// The name of the table whose items are overwritten to create those versions. Tables are named after their item
+/// counts.
 const OVERWRITTEN_TABLE: &str = "1000";
 /// How many times each backup, restore and export is timed.
 const REPETITIONS: usize = 3;
@@ -70,26 +71,18 @@ impl Plan {
     /// Each selected workload, paired with each number of connections.
     pub(crate) fn workloads(&self) -> Vec<(Workload, usize)> {
         let workloads = work::every().filter(|workload| self.selects(workload.name));
-        workloads
-            .flat_map(|workload| self.connections.iter().map(move |it| (workload, *it)))
-            .collect()
+        workloads.flat_map(|workload| self.connections.iter().map(move |it| (workload, *it))).collect()
     }
 
     /// The selected backup, restore and export operations.
     pub(crate) fn backup_operations(&self) -> Vec<Kind> {
         let backup_operations = artefacts::ALL.into_iter();
-        backup_operations
-            .filter(|kind| self.selects(kind.name()))
-            .collect()
+        backup_operations.filter(|kind| self.selects(kind.name())).collect()
     }
 }
 
 /// Compares the services with the first of them. `progress` receives status messages.
-pub async fn compare(
-    services: Vec<Service>,
-    plan: &Plan,
-    progress: &mut dyn FnMut(&str),
-) -> Measurements {
+pub async fn compare(services: Vec<Service>, plan: &Plan, progress: &mut dyn FnMut(&str)) -> Measurements {
     let prefix = lookback_account::names::new_prefix();
     let (measurements, participants) = measure(services, &prefix, plan, progress).await;
     for mut participant in participants {
@@ -106,10 +99,8 @@ pub async fn measure(
     progress: &mut dyn FnMut(&str),
 ) -> (Measurements, Vec<Participant>) {
     let begun = Instant::now();
-    let mut participants: Vec<Participant> = services
-        .into_iter()
-        .map(|service| Participant::of_run(service, run_prefix))
-        .collect();
+    let mut participants: Vec<Participant> =
+        services.into_iter().map(|service| Participant::of_run(service, run_prefix)).collect();
     let mut measurements = Measurements::default();
     // Time left over from filling and from backups, restores and exports goes to the throughput measurements.
     let fill_deadline = begun + plan.limit.mul_f64(FILL_SHARE);
@@ -120,54 +111,33 @@ pub async fn measure(
     let mut backup_rows = Vec::new();
     let backup_meter = CpuMeter::start(&participants);
     if !backup_operations.is_empty() {
-        measurements.curves = measure_by_size(
-            &mut participants,
-            &backup_operations,
-            backup_deadline,
-            progress,
-        )
-        .await;
+        measurements.curves = measure_by_size(&mut participants, &backup_operations, backup_deadline, progress).await;
         // Each comparison gets as much time as a row of throughput, and the curves keep their share.
         let row_count = (backup_operations.len() + workloads.len()) as f64;
-        let time_per_row = plan
-            .limit
-            .mul_f64((1.0 - FILL_SHARE - BACKUP_SHARE) / row_count);
+        let time_per_row = plan.limit.mul_f64((1.0 - FILL_SHARE - BACKUP_SHARE) / row_count);
         let pairs_begun = Instant::now();
         for (kind, curve) in backup_operations.iter().zip(&measurements.curves) {
             progress(&format!("{}, in turns", kind.name()));
             if let Some(smallest) = curve.points.first() {
                 let deadline = Instant::now() + time_per_row;
-                backup_rows
-                    .extend(pairs::measure(&mut participants, *kind, smallest, deadline).await);
+                backup_rows.extend(pairs::measure(&mut participants, *kind, smallest, deadline).await);
             }
         }
         let backup_deadline = backup_deadline + pairs_begun.elapsed();
         if backup_operations.contains(&Kind::Rewind) {
-            measurements
-                .curves
-                .push(measure_by_versions(&mut participants, backup_deadline, progress).await);
+            measurements.curves.push(measure_by_versions(&mut participants, backup_deadline, progress).await);
         }
     }
     if workloads.iter().any(|(it, _)| it.table() == INDEXED_TABLE) {
         for participant in &mut participants {
-            progress(&format!(
-                "{}: filling the table with an index",
-                participant.service.name
-            ));
+            progress(&format!("{}: filling the table with an index", participant.service.name));
             participant.index_failure = match participant.create(INDEXED_TABLE).await {
-                Ok(()) => participant
-                    .fill_whole(INDEXED_TABLE, work::ITEMS)
-                    .await
-                    .err(),
+                Ok(()) => participant.fill_whole(INDEXED_TABLE, work::ITEMS).await.err(),
                 Err(failure) => Some(failure),
             };
         }
     }
-    let meter = if workloads.is_empty() {
-        backup_meter
-    } else {
-        CpuMeter::start(&participants)
-    };
+    let meter = if workloads.is_empty() { backup_meter } else { CpuMeter::start(&participants) };
     for (index, (workload, connections)) in workloads.iter().enumerate() {
         progress(&format!(
             "{}, {} ({} of {})",
@@ -179,9 +149,7 @@ pub async fn measure(
         let now = Instant::now();
         let remaining = (begun + plan.limit).saturating_duration_since(now);
         let time_budget = remaining / u32::try_from(workloads.len() - index).unwrap_or(1);
-        measurements.rows.push(
-            rounds::measure(&mut participants, workload, *connections, now + time_budget).await,
-        );
+        measurements.rows.push(rounds::measure(&mut participants, workload, *connections, now + time_budget).await);
     }
     measurements.rows.append(&mut backup_rows);
     (measurements.load_cpu_pct, measurements.others_cpu_pct) = meter.read(&participants);
@@ -208,11 +176,7 @@ async fn fill(
         tables.push(("items".to_owned(), work::ITEMS));
         tables.sort_by_key(|(_, size)| *size);
         for (name, size) in tables {
-            let limit = if size > work::ITEMS {
-                limit
-            } else {
-                SMALL_FILL_TIMEOUT
-            };
+            let limit = if size > work::ITEMS { limit } else { SMALL_FILL_TIMEOUT };
             let filled = match participant.create(&name).await {
                 Ok(()) => participant.fill(&name, (0, size), 0, limit).await,
                 Err(error) => Err(error),
@@ -265,11 +229,7 @@ async fn measure_by_size(
             let cells = measure_interleaved(participants, *kind, size, deadline).await;
             points.push(Point { size, cells });
         }
-        curves.push(Curve {
-            work: kind.name().to_owned(),
-            axis: "items".to_owned(),
-            points,
-        });
+        curves.push(Curve { work: kind.name().to_owned(), axis: "items".to_owned(), points });
     }
     curves
 }
@@ -283,20 +243,11 @@ async fn measure_by_versions(
     let size = SIZES.first().copied().unwrap_or_default();
     let (mut points, mut versions_written) = (Vec::new(), 1);
     for versions in VERSIONS {
-        progress(&format!(
-            "{} of {size} items, each written {}",
-            Kind::Rewind.name(),
-            counted(versions, "time")
-        ));
-        for participant in participants
-            .iter_mut()
-            .filter(|participant| participant.recovers)
-        {
+        progress(&format!("{} of {size} items, each written {}", Kind::Rewind.name(), counted(versions, "time")));
+        for participant in participants.iter_mut().filter(|participant| participant.recovers) {
             for version in versions_written..versions {
                 let remaining = deadline.saturating_duration_since(Instant::now());
-                let items = participant
-                    .fill(OVERWRITTEN_TABLE, (0, size), version, remaining)
-                    .await;
+                let items = participant.fill(OVERWRITTEN_TABLE, (0, size), version, remaining).await;
                 if let Err(error) = &items {
                     participant.fill_failures.insert(size, error.clone());
                 }
@@ -308,16 +259,9 @@ async fn measure_by_versions(
         }
         versions_written = versions;
         let cells = measure_interleaved(participants, Kind::Rewind, size, deadline).await;
-        points.push(Point {
-            size: versions,
-            cells,
-        });
+        points.push(Point { size: versions, cells });
     }
-    Curve {
-        work: format!("{} of {size} items", Kind::Rewind.name()),
-        axis: "versions of each item".to_owned(),
-        points,
-    }
+    Curve { work: format!("{} of {size} items", Kind::Rewind.name()), axis: "versions of each item".to_owned(), points }
 }
 
 /// Times one operation on each service. The services take turns, so that unrelated load affects them alike.
@@ -330,24 +274,15 @@ async fn measure_interleaved(
     let mut attempts = vec![Vec::new(); participants.len()];
     for _ in 0..REPETITIONS {
         for (participant, attempts) in participants.iter_mut().zip(&mut attempts) {
-            let is_repeatable = |attempt: &Result<f64, _>| {
-                attempt
-                    .as_ref()
-                    .is_ok_and(|took_ms| *took_ms < REPEAT_BELOW_MS)
-            };
+            let is_repeatable =
+                |attempt: &Result<f64, _>| attempt.as_ref().is_ok_and(|took_ms| *took_ms < REPEAT_BELOW_MS);
             // The smallest size is tried once even after the deadline.
-            let is_late =
-                Instant::now() > deadline && !(attempts.is_empty() && SIZES.first() == Some(&size));
-            if !attempts
-                .last()
-                .is_none_or(|last| is_repeatable(last) && !is_late)
-            {
+            let is_late = Instant::now() > deadline && !(attempts.is_empty() && SIZES.first() == Some(&size));
+            if !attempts.last().is_none_or(|last| is_repeatable(last) && !is_late) {
                 continue;
             }
             attempts.push(match participant.sizes.get(&size) {
-                Some(items) if *items == size && !is_late => {
-                    kind.once(participant, &size.to_string()).await
-                }
+                Some(items) if *items == size && !is_late => kind.once(participant, &size.to_string()).await,
                 _ => Err(Failure::Other(match participant.fill_failures.get(&size) {
                     Some(error) => format!("filling failed: {error}"),
                     None => "not reached in time".to_owned(),
@@ -372,10 +307,7 @@ impl CpuMeter {
             begun: Instant::now(),
             load_generator_ms: usage::own_cpu_ms(),
             machine_ms: usage::machine_cpu_ms(),
-            services_ms: participants
-                .iter()
-                .map(|participant| participant.service.cpu_ms())
-                .sum(),
+            services_ms: participants.iter().map(|participant| participant.service.cpu_ms()).sum(),
         }
     }
 
@@ -384,20 +316,15 @@ impl CpuMeter {
     pub(crate) fn read(&self, participants: &[Participant]) -> (Option<f64>, Option<f64>) {
         let now = Self::start(participants);
         let took_ms = self.begun.elapsed().as_secs_f64() * 1e3;
-        let delta_ms =
-            |after: Option<u64>, before: Option<u64>| Some(after? as f64 - before? as f64);
+        let delta_ms = |after: Option<u64>, before: Option<u64>| Some(after? as f64 - before? as f64);
         let load_generator = delta_ms(now.load_generator_ms, self.load_generator_ms);
         let unrelated_pct = || {
             let services = delta_ms(now.services_ms, self.services_ms)?;
-            let unrelated_ms =
-                delta_ms(now.machine_ms, self.machine_ms)? - services - load_generator?;
+            let unrelated_ms = delta_ms(now.machine_ms, self.machine_ms)? - services - load_generator?;
             let processors = std::thread::available_parallelism().map_or(1, usize::from);
             Some(unrelated_ms.max(0.0) * 100.0 / took_ms / processors as f64)
         };
-        (
-            load_generator.map(|load_generator| load_generator * 100.0 / took_ms),
-            unrelated_pct(),
-        )
+        (load_generator.map(|load_generator| load_generator * 100.0 / took_ms), unrelated_pct())
     }
 }
 
@@ -409,12 +336,8 @@ mod tests {
     async fn a_failed_fill_is_not_reported_as_slow() {
         // This service closes every connection.
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let service = Service {
-            name: String::new(),
-            address: listener.local_addr().unwrap(),
-            process: None,
-            start_ms: None,
-        };
+        let service =
+            Service { name: String::new(), address: listener.local_addr().unwrap(), process: None, start_ms: None };
         tokio::spawn(async move { while listener.accept().await.is_ok() {} });
         let mut participants = [Participant::new(service, "test")];
         let deadline = Instant::now() + Duration::from_secs(600);

@@ -38,38 +38,22 @@ impl Service {
     /// The URL is not plain HTTP, or the service does not respond.
     pub async fn at(url: &str) -> Result<Self, CommandError> {
         let error_with = |reason: &str| CommandError(format!("--endpoint {url}: {reason}"));
-        let after_scheme = url.strip_prefix("http://").ok_or_else(|| {
-            error_with("give an address of plain HTTP, such as http://127.0.0.1:8000")
-        })?;
+        let after_scheme = url
+            .strip_prefix("http://")
+            .ok_or_else(|| error_with("give an address of plain HTTP, such as http://127.0.0.1:8000"))?;
         let host = after_scheme.trim_end_matches('/');
         let host_and_port = match host.contains(':') {
             true => host.to_owned(),
             false => format!("{host}:80"),
         };
-        let addresses: Vec<SocketAddr> = host_and_port
-            .to_socket_addrs()
-            .into_iter()
-            .flatten()
-            .collect();
+        let addresses: Vec<SocketAddr> = host_and_port.to_socket_addrs().into_iter().flatten().collect();
         // `localhost` has two addresses, and most services listen on IPv4.
-        let address = addresses
-            .iter()
-            .find(|address| address.is_ipv4())
-            .or(addresses.first())
-            .copied();
-        let address = address
-            .ok_or_else(|| error_with("the host name does not resolve, or the port is invalid"))?;
-        let service = Self {
-            name: host.to_owned(),
-            address,
-            process: None,
-            start_ms: None,
-        };
+        let address = addresses.iter().find(|address| address.is_ipv4()).or(addresses.first()).copied();
+        let address = address.ok_or_else(|| error_with("the host name does not resolve, or the port is invalid"))?;
+        let service = Self { name: host.to_owned(), address, process: None, start_ms: None };
         match service.probe().await {
             Ok(()) => Ok(service),
-            Err(error) => Err(error_with(&format!(
-                "ListTables did not succeed ({error}); start the service first"
-            ))),
+            Err(error) => Err(error_with(&format!("ListTables did not succeed ({error}); start the service first"))),
         }
     }
 
@@ -87,8 +71,7 @@ impl Service {
             last_instance = Some(service);
         }
         took_ms.sort_by(f64::total_cmp);
-        let mut service =
-            last_instance.ok_or_else(|| CommandError(format!("{}: was not started", spec.name)))?;
+        let mut service = last_instance.ok_or_else(|| CommandError(format!("{}: was not started", spec.name)))?;
         service.start_ms = median(&took_ms);
         Ok(service)
     }
@@ -101,8 +84,8 @@ impl Service {
             let reserved = Port::reserve().map_err(|error| error_with(error.to_string()))?;
             let port = reserved.number();
             let begun = Instant::now();
-            let mut process = Process::start(spec, port)
-                .map_err(|error| error_with(format!("cannot be started: {error}")))?;
+            let mut process =
+                Process::start(spec, port).map_err(|error| error_with(format!("cannot be started: {error}")))?;
             let mut service = Self {
                 name: spec.name.clone(),
                 address: SocketAddr::from(([127, 0, 0, 1], port)),
@@ -127,10 +110,7 @@ impl Service {
     }
 
     async fn probe(&self) -> Result<(), Failure> {
-        Caller::new(self)
-            .call("ListTables", &json!({}))
-            .await
-            .map(drop)
+        Caller::new(self).call("ListTables", &json!({})).await.map(drop)
     }
 
     /// The value of the `Host` header.

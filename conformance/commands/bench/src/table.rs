@@ -1,7 +1,7 @@
 //! Builds the tables that the terminal, HTML and Markdown outputs share.
 //!
-//! In a report, a *row* holds the throughput of one operation, and a *curve* the durations of one operation at growing sizes.
-//! Both name their operation in `work`, and have one *cell* of results per service.
+//! In a report, a *row* holds the throughput of one operation, and a *curve* the durations of one operation at growing
+//! sizes. Both name their operation in `work`, and have one *cell* of results per service.
 
 use crate::artefacts::Kind;
 use crate::ratio::Finding;
@@ -29,10 +29,7 @@ impl Section {
         let line = |cells: &[String]| format!("| {} |\n", cells.join(" | "));
         let separator: Vec<String> = self.head.iter().map(|_| "---".to_owned()).collect();
         let rows = self.rows.iter().map(|row| line(row));
-        [line(&self.head), line(&separator)]
-            .into_iter()
-            .chain(rows)
-            .collect()
+        [line(&self.head), line(&separator)].into_iter().chain(rows).collect()
     }
 }
 
@@ -40,18 +37,9 @@ impl Section {
 pub fn sections(report: &Report) -> Vec<Section> {
     let all = [
         throughput(report),
-        per_workload_section(
-            report,
-            "Latency",
-            "Median / 99th percentile, in milliseconds.",
-            &|cell| {
-                Some(format!(
-                    "{} / {}",
-                    format_decimal(cell.latency_ms_p50),
-                    format_decimal(cell.latency_ms_p99)
-                ))
-            },
-        ),
+        per_workload_section(report, "Latency", "Median / 99th percentile, in milliseconds.", &|cell| {
+            Some(format!("{} / {}", format_decimal(cell.latency_ms_p50), format_decimal(cell.latency_ms_p99)))
+        }),
         per_workload_section(
             report,
             "Processor time",
@@ -61,9 +49,7 @@ pub fn sections(report: &Report) -> Vec<Section> {
         duration_section(report),
         startup_and_memory(report),
     ];
-    all.into_iter()
-        .filter(|section| !section.rows.is_empty())
-        .collect()
+    all.into_iter().filter(|section| !section.rows.is_empty()).collect()
 }
 
 /// All tables as Markdown, after the conditions of the measurement.
@@ -71,21 +57,14 @@ pub fn markdown(report: &Report) -> String {
     let mut text = format!("{}\n", measured(report));
     for section in sections(report) {
         let (title, about) = (&section.title, &section.about);
-        text.push_str(&format!(
-            "\n### {title}\n\n{about}\n\n{}",
-            section.markdown()
-        ));
+        text.push_str(&format!("\n### {title}\n\n{about}\n\n{}", section.markdown()));
     }
     text
 }
 
 /// Describes the conditions of the measurement: its date, command, hardware and background load.
 pub fn measured(report: &Report) -> String {
-    let percent = |share: Option<f64>| {
-        share.map_or("an unknown share".to_owned(), |share| {
-            format!("{share:.0} %")
-        })
-    };
+    let percent = |share: Option<f64>| share.map_or("an unknown share".to_owned(), |share| format!("{share:.0} %"));
     format!(
         "Measured on {} by `{}`. Hardware: {}. The load generator used {} of one processor, unrelated programs {} of all processors.",
         report.day,
@@ -98,11 +77,7 @@ pub fn measured(report: &Report) -> String {
 
 /// A short table for a README: each service's write and read throughput, and its time to restore the largest backup.
 pub fn headline(report: &Report) -> String {
-    let rows: Vec<_> = report
-        .rows
-        .iter()
-        .filter(|row| row.connections == HEADLINE_CONNECTIONS)
-        .collect();
+    let rows: Vec<_> = report.rows.iter().filter(|row| row.connections == HEADLINE_CONNECTIONS).collect();
     let points: Vec<_> = report
         .curves
         .iter()
@@ -110,25 +85,18 @@ pub fn headline(report: &Report) -> String {
         .filter_map(|curve| curve.points.last())
         .collect();
     let operations = ["PutItem", "GetItem"];
-    let rows: Vec<_> = operations
-        .iter()
-        .filter_map(|name| rows.iter().find(|row| row.work == *name))
-        .collect();
+    let rows: Vec<_> = operations.iter().filter_map(|name| rows.iter().find(|row| row.work == *name)).collect();
     let rates = rows.iter().map(|row| format!("{}/s", row.work));
     let sizes = points.iter().map(|it| format_thousands(it.size as f64));
     let restores = sizes.map(|size| format!("restore of {size} items"));
     let service_row = |(index, service): (usize, &ServiceSummary)| {
         let throughput_cells = rows.iter().map(|row| {
             let cell = row.cells.get(index);
-            cell.map_or_else(String::new, |cell| {
-                failure_text(cell).unwrap_or_else(|| format_thousands(cell.per_s))
-            })
+            cell.map_or_else(String::new, |cell| failure_text(cell).unwrap_or_else(|| format_thousands(cell.per_s)))
         });
         let restore_cells = points.iter().map(|point| {
             let cell = point.cells.get(index);
-            cell.map_or_else(String::new, |cell| {
-                format_duration(cell.took_ms, cell.failure.as_deref())
-            })
+            cell.map_or_else(String::new, |cell| format_duration(cell.took_ms, cell.failure.as_deref()))
         });
 
         labelled(&[&service.name], throughput_cells.chain(restore_cells))
@@ -137,12 +105,7 @@ pub fn headline(report: &Report) -> String {
         title: String::new(),
         about: String::new(),
         head: labelled(&["service"], rates.chain(restores)),
-        rows: report
-            .services
-            .iter()
-            .enumerate()
-            .map(service_row)
-            .collect(),
+        rows: report.services.iter().enumerate().map(service_row).collect(),
     };
     section.markdown()
 }
@@ -157,11 +120,7 @@ fn throughput(report: &Report) -> Section {
         let Some(ratio) = cell.ratio else {
             return Some(format_rate(cell.per_s));
         };
-        let (median, low, high) = (
-            format_ratio(ratio.median),
-            format_ratio(ratio.low),
-            format_ratio(ratio.high),
-        );
+        let (median, low, high) = (format_ratio(ratio.median), format_ratio(ratio.low), format_ratio(ratio.high));
         Some(match cell.finding {
             Some(Finding::Less | Finding::More) => format!("{median} ({low}–{high})"),
             _ if ratio.includes_one() => format!("no difference shown ({low}–{high})"),
@@ -184,9 +143,7 @@ fn per_workload_section(
 ) -> Section {
     let row = |row: &crate::report::Row| {
         let cells = row.cells.iter().map(|cell| {
-            let text = failure_text(cell)
-                .or_else(|| format_cell(cell))
-                .unwrap_or_default();
+            let text = failure_text(cell).or_else(|| format_cell(cell)).unwrap_or_default();
             match cell.failed_pct {
                 failed_pct if failed_pct >= 0.1 && cell.per_s > 0.0 => {
                     format!("{text}, {failed_pct:.1} % failed")
@@ -202,9 +159,7 @@ fn per_workload_section(
         about: about.to_owned(),
         head: labelled(&["operation", "connections"], service_names(report)),
         // Omit rows that are empty apart from their two label cells.
-        rows: rows
-            .filter(|row| row.iter().skip(2).any(|cell| !cell.is_empty()))
-            .collect(),
+        rows: rows.filter(|row| row.iter().skip(2).any(|cell| !cell.is_empty())).collect(),
     }
 }
 
@@ -213,10 +168,7 @@ fn duration_section(report: &Report) -> Section {
     let rows = report.curves.iter().flat_map(|curve| {
         curve.points.iter().map(move |point| {
             let size = size_text(curve, point);
-            let cells = point
-                .cells
-                .iter()
-                .map(|cell| format_duration(cell.took_ms, cell.failure.as_deref()));
+            let cells = point.cells.iter().map(|cell| format_duration(cell.took_ms, cell.failure.as_deref()));
             labelled(&[&curve.work, &size], cells)
         })
     });
@@ -246,20 +198,15 @@ fn startup_and_memory(report: &Report) -> Section {
             rows.push(labelled(&[label], cells.map(Option::unwrap_or_default)));
         }
     };
-    add_row("from start to first answer", |it| {
-        Some(format_duration(Some(it.start_ms?), None))
-    });
-    add_row("memory without items", |it| {
-        Some(format!("{:.0} MB", it.memory?.empty_mb))
-    });
+    add_row("from start to first answer", |it| Some(format_duration(Some(it.start_ms?), None)));
+    add_row("memory without items", |it| Some(format!("{:.0} MB", it.memory?.empty_mb)));
     add_row("memory with items of 1 KB", |it| {
         let items = format_thousands(it.memory?.items as f64);
         Some(format!("{:.0} MB with {items}", it.memory?.filled_mb))
     });
     Section {
         title: "Start and memory".to_owned(),
-        about: "The median of three starts; resident memory of all processes of a service."
-            .to_owned(),
+        about: "The median of three starts; resident memory of all processes of a service.".to_owned(),
         head: labelled(&[""], service_names(report)),
         rows,
     }

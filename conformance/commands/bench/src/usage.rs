@@ -62,9 +62,5 @@ pub(crate) fn machine_cpu_ms() -> Option<CpuMs> {
 pub(crate) fn hardware() -> String {
     let count = std::thread::available_parallelism().map_or(1, usize::from);
     let name = linux::cpu_model().unwrap_or_else(|| std::env::consts::ARCH.to_owned());
-    format!(
-        "{name}, {}, {}",
-        counted(count, "processor"),
-        std::env::consts::OS
-    )
+    format!("{name}, {}, {}", counted(count, "processor"), std::env::consts::OS)
 }

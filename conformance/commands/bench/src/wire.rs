@@ -1,6 +1,8 @@
-//! A minimal HTTP/1.1 client: requests are serialized in advance, and responses are only parsed far enough to find their end.
+//! A minimal HTTP/1.1 client: requests are serialized in advance, and responses are only parsed far enough to find
+//! their end.
 //!
-//! A general-purpose HTTP client uses as much CPU as a fast service, and would hide the difference between two such services.
+//! A general-purpose HTTP client uses as much CPU as a fast service, and would hide the difference between two such
+//! services.
 
 use std::io::{Error, ErrorKind, Result};
 use std::net::SocketAddr;
@@ -23,22 +25,13 @@ fn authorization(service: &str) -> String {
 
 /// Serializes the HTTP request for the DynamoDB operation `name`.
 pub fn operation(host: &str, name: &str, body: &[u8]) -> Vec<u8> {
-    let target = format!(
-        "X-Amz-Target: DynamoDB_20120810.{name}\r\nContent-Type: application/x-amz-json-1.0\r\n"
-    );
+    let target = format!("X-Amz-Target: DynamoDB_20120810.{name}\r\nContent-Type: application/x-amz-json-1.0\r\n");
     request("POST", "/", host, "dynamodb", &target, body)
 }
 
 /// Serializes any request. `service` is the AWS service in the signature, and `extra_headers` consists of complete
 /// header lines.
-pub fn request(
-    method: &str,
-    path: &str,
-    host: &str,
-    service: &str,
-    extra_headers: &str,
-    body: &[u8],
-) -> Vec<u8> {
+pub fn request(method: &str, path: &str, host: &str, service: &str, extra_headers: &str, body: &[u8]) -> Vec<u8> {
     let mut bytes = format!(
         "{method} {path} HTTP/1.1\r\nHost: {host}\r\n{extra_headers}X-Amz-Date: 20260101T000000Z\r\nAuthorization: {}\r\nContent-Length: {}\r\n\r\n",
         authorization(service),
@@ -81,13 +74,7 @@ pub struct Connection {
 impl Connection {
     /// A connection that is opened by the first request.
     pub fn new(address: SocketAddr) -> Self {
-        Self {
-            address,
-            stream: None,
-            buffer: Vec::new(),
-            body: 0..0,
-            dechunked: None,
-        }
+        Self { address, stream: None, buffer: Vec::new(), body: 0..0, dechunked: None }
     }
 
     /// Sends a request, reads the whole response, and returns its status.
@@ -174,18 +161,13 @@ async fn read(stream: &mut TcpStream, buffer: &mut Vec<u8>) -> Result<usize> {
 fn check_size_limit(bytes: usize) -> Result<()> {
     const ANSWER_MIB_MAX: usize = 64;
     if bytes > ANSWER_MIB_MAX << 20 {
-        return Err(invalid(format!(
-            "longer than the limit of {ANSWER_MIB_MAX} MiB"
-        )));
+        return Err(invalid(format!("longer than the limit of {ANSWER_MIB_MAX} MiB")));
     }
     Ok(())
 }
 
 fn invalid(error: impl std::fmt::Display) -> Error {
-    Error::new(
-        ErrorKind::InvalidData,
-        format!("invalid HTTP response: {error}"),
-    )
+    Error::new(ErrorKind::InvalidData, format!("invalid HTTP response: {error}"))
 }
 
 /// Parses a response's head. `None` while it is incomplete.
@@ -201,9 +183,8 @@ fn parse_head(bytes: &[u8]) -> Result<Option<Head>> {
         let found = headers.find(|header| header.name.eq_ignore_ascii_case(name));
         found.map(|header| header.value.trim_ascii())
     };
-    let header_is = |name: &str, expected: &str| {
-        header(name).is_some_and(|value| value.eq_ignore_ascii_case(expected.as_bytes()))
-    };
+    let header_is =
+        |name: &str, expected: &str| header(name).is_some_and(|value| value.eq_ignore_ascii_case(expected.as_bytes()));
     let length_header = header("content-length").and_then(|value| std::str::from_utf8(value).ok());
     let framing = if matches!(status, 100..200 | 204 | 304) {
         Framing::Length(0)
@@ -219,12 +200,7 @@ fn parse_head(bytes: &[u8]) -> Result<Option<Head>> {
         Some(0) => !header_is("connection", "keep-alive"),
         _ => header_is("connection", "close"),
     };
-    Ok(Some(Head {
-        status,
-        bytes: length,
-        framing,
-        closes: closes || framing == Framing::UntilClosed,
-    }))
+    Ok(Some(Head { status, bytes: length, framing, closes: closes || framing == Framing::UntilClosed }))
 }
 
 /// Decodes a chunked body. `None` while it is incomplete.
@@ -232,19 +208,14 @@ fn decode_chunked(mut received: &[u8]) -> Result<Option<Vec<u8>>> {
     // Joined only at the end: this runs again after every read.
     let mut chunks: Vec<&[u8]> = Vec::new();
     loop {
-        let size =
-            httparse::parse_chunk_size(received).map_err(|_| invalid("a chunk without a size"))?;
+        let size = httparse::parse_chunk_size(received).map_err(|_| invalid("a chunk without a size"))?;
         let httparse::Status::Complete((size_line_bytes, size)) = size else {
             return Ok(None);
         };
-        let end = usize::try_from(size)
-            .map_err(invalid)?
-            .saturating_add(size_line_bytes);
+        let end = usize::try_from(size).map_err(invalid)?.saturating_add(size_line_bytes);
         // Each chunk ends with CRLF, and the last one is empty. Trailers are not supported.
-        let (Some(chunk), Some(rest)) = (
-            received.get(size_line_bytes..end),
-            received.get(end.saturating_add(2)..),
-        ) else {
+        let (Some(chunk), Some(rest)) = (received.get(size_line_bytes..end), received.get(end.saturating_add(2)..))
+        else {
             return Ok(None);
         };
         if chunk.is_empty() {

@@ -35,40 +35,24 @@ type Body = fn(&mut Rand64, &str, usize) -> Value;
 impl Workload {
     /// A workload on a table without point-in-time recovery.
     const fn new(name: &'static str, operation: &'static str, requests: usize, body: Body) -> Self {
-        Self {
-            name,
-            operation,
-            requests,
-            recovers: false,
-            body,
-        }
+        Self { name, operation, requests, recovers: false, body }
     }
 }
 
 /// The workloads on single items and partitions, in report order.
 pub const ALL: [Workload; 7] = [
     Workload::new("PutItem", "PutItem", 4096, put),
-    Workload {
-        recovers: true,
-        ..Workload::new("PutItem, recovery on", "PutItem", 4096, put)
-    },
+    Workload { recovers: true, ..Workload::new("PutItem, recovery on", "PutItem", 4096, put) },
     Workload::new("GetItem", "GetItem", 4096, get),
     Workload::new("UpdateItem", "UpdateItem", 4096, update),
     Workload::new("Query, 25 items", "Query", 1024, query),
-    Workload::new(
-        "TransactWriteItems, 10 puts",
-        "TransactWriteItems",
-        512,
-        transact,
-    ),
+    Workload::new("TransactWriteItems, 10 puts", "TransactWriteItems", 512, transact),
     Workload::new("BatchWriteItem, 25 puts", "BatchWriteItem", 256, batch),
 ];
 
 /// The workloads that are slow where the work follows the size of the table, and not that of the page.
-const PAGES: [Workload; 2] = [
-    Workload::new(INDEX_QUERY, "Query", 1024, query_index),
-    Workload::new("Scan, 25 items", "Scan", 1024, scan),
-];
+const PAGES: [Workload; 2] =
+    [Workload::new(INDEX_QUERY, "Query", 1024, query_index), Workload::new("Scan, 25 items", "Scan", 1024, scan)];
 const INDEX_QUERY: &str = "Query of an index, 25 items";
 
 /// Every workload, in report order.
@@ -97,9 +81,8 @@ impl Workload {
 
 /// The body of a BatchWriteItem request that puts [`BATCH`] consecutive items, starting with number `from`.
 pub fn fill(table: &str, from: usize, version: usize) -> Value {
-    let puts: Vec<Value> = (from..from + BATCH)
-        .map(|number| json!({"PutRequest": {"Item": item(number, version)}}))
-        .collect();
+    let puts: Vec<Value> =
+        (from..from + BATCH).map(|number| json!({"PutRequest": {"Item": item(number, version)}})).collect();
     json!({"RequestItems": {table: puts}})
 }
 
@@ -172,30 +155,20 @@ mod tests {
     #[test]
     fn requests_are_the_same_for_every_service() {
         for workload in every() {
-            assert_eq!(
-                workload.bodies("t"),
-                workload.bodies("t"),
-                "{}",
-                workload.name
-            );
+            assert_eq!(workload.bodies("t"), workload.bodies("t"), "{}", workload.name);
         }
     }
 
     #[test]
     fn writes_stay_within_the_table_and_transactions_do_not_overlap() {
         let mut written_keys = BTreeSet::new();
-        for body in ALL
-            .iter()
-            .find(|workload| workload.operation == "TransactWriteItems")
-            .unwrap()
-            .bodies("t")
-        {
+        for body in ALL.iter().find(|workload| workload.operation == "TransactWriteItems").unwrap().bodies("t") {
             let body: Value = serde_json::from_slice(&body).unwrap();
             for put in body["TransactItems"].as_array().unwrap() {
-                assert!(written_keys.insert(
-                    put["Put"]["Item"]["Album"].to_string()
-                        + &put["Put"]["Item"]["Track"].to_string()
-                ));
+                assert!(
+                    written_keys
+                        .insert(put["Put"]["Item"]["Album"].to_string() + &put["Put"]["Item"]["Track"].to_string())
+                );
             }
         }
         assert!(written_keys.len() <= ITEMS);

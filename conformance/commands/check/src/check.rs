@@ -1,5 +1,5 @@
-//! The parts of `lookback check` around the running of cases: selecting them, dividing them between two embedded servers,
-//! and reading and updating the file of known failures.
+//! The parts of `lookback check` around the running of cases: selecting them, dividing them between two embedded
+//! servers, and reading and updating the file of known failures.
 
 mod catalogue;
 mod expectation_file;

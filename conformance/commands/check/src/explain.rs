@@ -1,13 +1,14 @@
 //! Renders a test case as an AWS CLI script that a user can read, change and run by hand against any endpoint.
 //!
-//! The script prints each request, its response and what the case expects; it gives no verdict. Requests that the AWS CLI cannot
-//! express, such as a wrong header or a time with a fraction of a second, are signed and sent by curl.
+//! The script prints each request, its response and what the case expects; it gives no verdict. Requests that the AWS
+//! CLI cannot express, such as a wrong header or a time with a fraction of a second, are signed and sent by curl.
 //!
-//! - [`steps`]: the commands of each step; [`request`]: the command of one request; [`functions`]: the shell functions they call;
+//! - [`steps`]: the commands of each step; [`request`]: the command of one request; [`functions`]: the shell functions
+//!   they call;
 //! - [`shell`]: variables and quoting; [`condition`]: an expectation as a jq condition.
 //!
-//! The script does not allow for delays, and prints a `NOTE` where it cannot do what Lookback does. It stops with status 1 when
-//! a poll times out, and with 2 when the service is unreachable.
+//! The script does not allow for delays, and prints a `NOTE` where it cannot do what Lookback does. It stops with
+//! status 1 when a poll times out, and with 2 when the service is unreachable.
 
 mod condition;
 mod functions;
@@ -67,10 +68,7 @@ pub(crate) fn script_by_name(
     is_verbose: bool,
 ) -> Result<String, CommandError> {
     let (mut id, path) = (id_or_file.to_owned(), Path::new(id_or_file));
-    let mut file = case_files
-        .iter()
-        .map(PathBuf::as_path)
-        .find(|file| case_file_id(file) == id);
+    let mut file = case_files.iter().map(PathBuf::as_path).find(|file| case_file_id(file) == id);
     if find_case(&corpus.cases, &id).is_err() && (path.is_file() || id.ends_with(".json")) {
         let ids = add_case_file(corpus, path, &case_file_id(path))?;
         id = ids.into_iter().next().unwrap_or(id);
@@ -81,12 +79,7 @@ pub(crate) fn script_by_name(
 }
 
 /// `file` is the user's file that has the case, if it is not in the catalogue.
-fn script_of_case_in(
-    file: Option<&Path>,
-    case: &Case,
-    endpoint: Option<&str>,
-    is_verbose: bool,
-) -> String {
+fn script_of_case_in(file: Option<&Path>, case: &Case, endpoint: Option<&str>, is_verbose: bool) -> String {
     let plain = without_generated_data(case, file.is_some());
     let case = plain.as_ref().unwrap_or(case);
     let mut script = ShellScript::default();
@@ -142,9 +135,7 @@ fn check_command(case: &Case, file: Option<&Path>, has_restarts: bool) -> String
         None => format!("--case {}", quote(&case.id)),
     };
     let service = match has_restarts {
-        true => {
-            "--start-cmd \"${START_CMD:?set it to the command that starts the service}\" --persistent"
-        }
+        true => "--start-cmd \"${START_CMD:?set it to the command that starts the service}\" --persistent",
         false => "--endpoint \"$endpoint\"",
     };
     format!("lookback check {service} {selection} \"$@\"")
@@ -167,9 +158,7 @@ fn without_generated_data(case: &Case, is_own: bool) -> Option<Case> {
         Action::Call(call) => call.input.to_string().len() <= REQUEST_BYTES_MAX,
         Action::Put(put) => {
             let lines = put.lines.iter().flatten().map(Value::as_str);
-            lines
-                .chain(put.text.as_deref().map(Some))
-                .all(|it| it.is_some_and(|it| !it.contains('\0')))
+            lines.chain(put.text.as_deref().map(Some)).all(|it| it.is_some_and(|it| !it.contains('\0')))
         }
         _ => true,
     };
@@ -186,8 +175,7 @@ fn write_generated_objects(script: &mut ShellScript, case: &Case, is_verbose: bo
     if objects.peek().is_none() {
         return;
     } else if !is_verbose {
-        return script
-            .comment("With --verbose, this script also saves the objects that the case imports.");
+        return script.comment("With --verbose, this script also saves the objects that the case imports.");
     }
     script.line(r#"objects=$(mktemp -d) && echo "the objects that the case imports are in $objects" || exit 2"#);
     for (number, (_, bytes)) in objects.enumerate() {
@@ -206,10 +194,7 @@ fn body(case: &Case) -> String {
         script.line("");
     }
     for (name, spec) in &case.tables {
-        script.comment(&format!(
-            "Set-up: the table that the steps call ${}",
-            variable(name)
-        ));
+        script.comment(&format!("Set-up: the table that the steps call ${}", variable(name)));
         write_table(&mut script, case, name, spec);
     }
     if case.mentions("account") || case.mentions("partition") {
@@ -235,17 +220,12 @@ fn write_cleanup(script: &mut ShellScript, case: &Case) {
     script.line("clean_up() {");
     for name in &case.buckets {
         let bucket = quote(name);
-        script.line(&format!(
-            "  s3 rb --force \"s3://$CASE-\"{bucket} >/dev/null"
-        ));
+        script.line(&format!("  s3 rb --force \"s3://$CASE-\"{bucket} >/dev/null"));
     }
     script.line("  delete_tables");
     for caller in [OtherCaller::OtherAccount, OtherCaller::OtherRegion] {
         let caller = Some(caller);
-        if steps
-            .iter()
-            .any(|step| matches!(step, Action::Call(call) if call.caller == caller))
-        {
+        if steps.iter().any(|step| matches!(step, Action::Call(call) if call.caller == caller)) {
             let prefix = request::caller_prefix(caller);
             script.line(&format!("  {prefix}delete_tables"));
         }
@@ -260,15 +240,10 @@ fn write_table(script: &mut ShellScript, case: &Case, name: &str, spec: &TableSp
     let table = format!("${{{name}}}");
     script.assign(name, &Value::from(format!("${{case}}-{name}")));
     script.set_up("CreateTable", &spec.create_body(&table));
-    script.line(&format!(
-        "wait_for_table \"${{{}}}\" ACTIVE 300 >/dev/null",
-        variable(name)
-    ));
-    for (field, pointer) in [
-        ("arn", "/Table/TableArn"),
-        ("id", "/Table/TableId"),
-        ("created", "/Table/CreationDateTime"),
-    ] {
+    script.line(&format!("wait_for_table \"${{{}}}\" ACTIVE 300 >/dev/null", variable(name)));
+    for (field, pointer) in
+        [("arn", "/Table/TableArn"), ("id", "/Table/TableId"), ("created", "/Table/CreationDateTime")]
+    {
         let binding = format!("{name}.{field}");
         if case.mentions(&binding) {
             script.bind(&binding, pointer);
@@ -278,10 +253,7 @@ fn write_table(script: &mut ShellScript, case: &Case, name: &str, spec: &TableSp
         script.line("let_pass 6 # until backups can be taken");
     }
     for item in &spec.items {
-        script.set_up(
-            "PutItem",
-            &serde_json::json!({ "Item": item, "TableName": table }),
-        );
+        script.set_up("PutItem", &serde_json::json!({ "Item": item, "TableName": table }));
     }
     script.line("");
 }
@@ -292,21 +264,13 @@ fn write_account(script: &mut ShellScript, case: &Case) {
     let table = match case.tables.keys().next() {
         Some(name) => name.as_str(),
         None => {
-            let spec = TableSpec {
-                hash: "pk:S".to_owned(),
-                range: None,
-                with: Map::new(),
-                items: Vec::new(),
-                settle: false,
-            };
+            let spec =
+                TableSpec { hash: "pk:S".to_owned(), range: None, with: Map::new(), items: Vec::new(), settle: false };
             write_table(script, case, "identity", &spec);
             "identity"
         }
     };
-    script.line(&format!(
-        "wait_for_table \"${{{}}}\" ACTIVE 300 >/dev/null",
-        variable(table)
-    ));
+    script.line(&format!("wait_for_table \"${{{}}}\" ACTIVE 300 >/dev/null", variable(table)));
     script.line("partition=$(text_at .Table.TableArn | cut -d: -f2)");
     script.line("account=$(text_at .Table.TableArn | cut -d: -f5)");
     script.line("");

@@ -1,12 +1,14 @@
 //! The report of a run, and its output formats.
 //!
 //! Of the *specified* cases, whose correct result is known, *divergence* is the share that fail on strong evidence, and
-//! *coverage* the share that pass or fail. They are kept separate, because a single pass rate would rise when a target removes a
-//! faulty feature.
+//! *coverage* the share that pass or fail. They are kept separate, because a single pass rate would rise when a target
+//! removes a faulty feature.
 //!
-//! - [`Report`] and [`CaseReport`]: the data; `stored`: a case as a file has it; [`figures`]: counts; `losses`: lost data; [`outcome`]: the overall result;
+//! - [`Report`] and [`CaseReport`]: the data; `stored`: a case as a file has it; [`figures`]: counts; `losses`: lost
+//!   data; [`outcome`]: the overall result;
 //! - [`terminal`], [`json`], [`junit`], [`page`] (HTML) and [`actions`] (GitHub Actions): output formats;
-//! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or import;
+//! - [`levels`]: conformance levels; [`causes`]: failures by cause; [`paths`]: results by kind of backup, export or
+//!   import;
 //! - `promises`: which of DynamoDB's promises are kept; `rules`: which rules of one path hold;
 //! - [`changes`]: changes between two runs of one target; [`table`]: tables of several targets.
 
@@ -54,8 +56,7 @@ use serde::{Deserialize, Serialize};
 const TIER_SEPARATOR: &str = ", tier ";
 
 /// [`CaseReport::expected`] of a case whose verdict does not count yet.
-const NEW_CASE: &str =
-    "this release of Lookback has added or changed the case since the expectations were written";
+const NEW_CASE: &str = "this release of Lookback has added or changed the case since the expectations were written";
 
 /// [`CaseReport::expected`] of a generated program.
 const LISTED_CAUSES: &str = "the expectations list the causes of its failure";
@@ -126,7 +127,8 @@ impl Report {
         }
     }
 
-    /// The process exit status for this run's [`Outcome`]. 0: nothing unexpected, 1: unexpected verdicts, 3: inconclusive.
+    /// The process exit status for this run's [`Outcome`]. 0: nothing unexpected, 1: unexpected verdicts, 3:
+    /// inconclusive.
     pub fn exit_status(&self) -> u8 {
         Outcome::of(self).status
     }
@@ -134,26 +136,17 @@ impl Report {
     /// The least severe kind of difference (data, behaviour or wording) that counted in this run.
     pub fn tier(&self) -> Tier {
         let parts = self.profile.split_once(TIER_SEPARATOR);
-        parts
-            .and_then(|(_, tier)| tier.parse().ok())
-            .unwrap_or_default()
+        parts.and_then(|(_, tier)| tier.parse().ok()).unwrap_or_default()
     }
 
     /// Ignores differences that are less severe than the criteria require, except for conformance levels.
-    pub fn of_results(
-        corpus: &Corpus,
-        runs: &[CaseResult],
-        criteria: &Criteria,
-        info: RunInfo,
-    ) -> Self {
+    pub fn of_results(corpus: &Corpus, runs: &[CaseResult], criteria: &Criteria, info: RunInfo) -> Self {
         let runs = match &criteria.rules.expectations {
             Some(file) => file.without_doubtful_passes(runs, &corpus.cases),
             None => runs.into(),
         };
         let reports = |criteria: &Criteria| -> Vec<CaseReport> {
-            runs.iter()
-                .filter_map(|run| case_report(corpus, run, criteria, &info.repeat))
-                .collect()
+            runs.iter().filter_map(|run| case_report(corpus, run, criteria, &info.repeat)).collect()
         };
         let cases = reports(criteria);
         let (levels, profile) = match criteria.tier {
@@ -195,12 +188,7 @@ impl Report {
     }
 }
 
-fn case_report(
-    corpus: &Corpus,
-    run: &CaseResult,
-    criteria: &Criteria,
-    repeat_command: &str,
-) -> Option<CaseReport> {
+fn case_report(corpus: &Corpus, run: &CaseResult, criteria: &Criteria, repeat_command: &str) -> Option<CaseReport> {
     let case = corpus.cases.iter().find(|case| case.id == run.id)?;
     let (rules, case_evidence) = (&criteria.rules, criteria.case_evidence.get(&run.id)?);
     let (standing, needs_update) = (criteria.standing_of(run), criteria.needs_update(run));
@@ -210,9 +198,7 @@ fn case_report(
         && standing == Standing::Expected;
     let expected = match criteria.is_excused_as_new(run) {
         true => Some(NEW_CASE),
-        false => rules
-            .reason(&run.id)
-            .or(has_listed_causes.then_some(LISTED_CAUSES)),
+        false => rules.reason(&run.id).or(has_listed_causes.then_some(LISTED_CAUSES)),
     };
     let compared = rules.compare_failure(run, criteria.tier_for(run));
     let mut changes = compared.map(|(_, changes)| changes).unwrap_or_default();
@@ -220,10 +206,7 @@ fn case_report(
     if let Some((file, failure)) = rules.expectations.as_ref().zip(run.failure.as_mut()) {
         file.show_new_losses(&run.id, failure, &mut changes);
     }
-    let reason = run
-        .failure
-        .as_ref()
-        .and_then(|it| stored::reason_of(it, &changes));
+    let reason = run.failure.as_ref().and_then(|it| stored::reason_of(it, &changes));
     let mut run = criteria.restricted_to_tiers(&run);
     run.reason = run.reason.or(reason.map(Into::into));
     if run.failure.is_none() {
@@ -248,9 +231,7 @@ fn case_report(
         clause: clause_id.to_owned(),
         statement: clause.map(|it| it.statement.clone()).unwrap_or_default(),
         strength,
-        last_seen: corpus
-            .last_seen(clause_id, &case.records)
-            .map(str::to_owned),
+        last_seen: corpus.last_seen(clause_id, &case.records).map(str::to_owned),
         evidence: evidence::citation_lines(corpus, clause_id, &case.records),
         standing,
         needs_update,

@@ -29,10 +29,8 @@ impl Outline {
         let Some(text) = source.file(&file)?.or(Source::BuiltIn.file(&file)?) else {
             return Ok(Self::default());
         };
-        serde_json::from_str(&text).map_err(|error| CorpusError::Malformed {
-            path: source.display(&file),
-            reason: error.to_string(),
-        })
+        serde_json::from_str(&text)
+            .map_err(|error| CorpusError::Malformed { path: source.display(&file), reason: error.to_string() })
     }
 }
 
@@ -40,11 +38,7 @@ impl Outline {
 ///
 /// # Errors
 /// The path's file in the corpus is unreadable or malformed.
-pub fn of_path(
-    source: &Source,
-    corpus: &Corpus,
-    path: RecoveryPath,
-) -> Result<String, CorpusError> {
+pub fn of_path(source: &Source, corpus: &Corpus, path: RecoveryPath) -> Result<String, CorpusError> {
     let outline = Outline::read(source, path)?;
     let rules = path_rules::of(corpus, path);
     let samples = outline.files.iter().map(|SampleObject { key, text }| {
@@ -65,10 +59,7 @@ pub fn of_path(
     }
     let parts = (1..).zip(parts).map(|(number, (title, text))| {
         let name = path.display_name();
-        format!(
-            "== {name}, part {number}: {title}\n\n{}\n\n",
-            text.trim_end()
-        )
+        format!("== {name}, part {number}: {title}\n\n{}\n\n", text.trim_end())
     });
     Ok(String::from_iter(parts)
         + "lookback check --explain takes a clause, for its sources, or a case, for its requests.\n")
@@ -81,10 +72,7 @@ pub fn of_clause(corpus: &Corpus, id: &str) -> Option<String> {
     let evidence = crate::report::citation_lines(corpus, &clause.id, &Vec::from_iter(records));
     let evidence = String::from_iter(evidence.iter().map(|line| format!("  {line}\n")));
     let strength = clause.strength.words();
-    Some(format!(
-        "{}evidence: {strength}\n{evidence}",
-        entry(clause, &Vec::from_iter(cases_of(corpus, clause)))
-    ))
+    Some(format!("{}evidence: {strength}\n{evidence}", entry(clause, &Vec::from_iter(cases_of(corpus, clause)))))
 }
 
 fn cases_of<'a>(corpus: &'a Corpus, clause: &'a Clause) -> impl Iterator<Item = &'a Case> {
@@ -102,15 +90,8 @@ fn entry(clause: &Clause, cases: &[&Case]) -> String {
     // The cases of one file differ only in their datasets, which their titles name after a colon.
     let subject = |case: &Case| case.title.split(':').next().map(str::to_owned);
     cases.dedup_by(|a, b| a.has_generated_data() && subject(a) == subject(b));
-    let cases = cases
-        .iter()
-        .map(|it| format!("  - {}: {}\n", it.id, it.title));
-    format!(
-        "{}{weak}: {}\n{facts}{}\n",
-        clause.id,
-        clause.statement,
-        String::from_iter(cases)
-    )
+    let cases = cases.iter().map(|it| format!("  - {}: {}\n", it.id, it.title));
+    format!("{}{weak}: {}\n{facts}{}\n", clause.id, clause.statement, String::from_iter(cases))
 }
 
 #[cfg(test)]

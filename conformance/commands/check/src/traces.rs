@@ -26,23 +26,16 @@ pub fn replay(source: &Source) -> Result<Vec<RecheckedHistory>, CorpusError> {
         let Some(name) = path.strip_suffix(".verdict.json") else {
             continue;
         };
-        let malformed = |path: &str, reason: String| CorpusError::Malformed {
-            path: source.display(path),
-            reason,
-        };
+        let malformed = |path: &str, reason: String| CorpusError::Malformed { path: source.display(path), reason };
         // 1 is the newest supported version of the file format.
         let expected: ExpectedVerdict =
             lookback_files::read(&text, 1).map_err(|error| malformed(&path, error.to_string()))?;
         let contract = expected.contract.contract();
-        let contract =
-            contract.map_err(|name| malformed(&path, format!("no contract {name} is built in")))?;
+        let contract = contract.map_err(|name| malformed(&path, format!("no contract {name} is built in")))?;
         let history_path = format!("{name}.jsonl");
-        let text = source.file(&history_path)?.ok_or_else(|| {
-            malformed(
-                &history_path,
-                "the verdict is there, the history is not".to_owned(),
-            )
-        })?;
+        let text = source
+            .file(&history_path)?
+            .ok_or_else(|| malformed(&history_path, "the verdict is there, the history is not".to_owned()))?;
         let read = history::read(text.as_bytes());
         let history = read.map_err(|error| malformed(&history_path, error.to_string()))?;
         results.push(RecheckedHistory {
@@ -94,8 +87,7 @@ mod tests {
 
     #[test]
     fn a_changed_verdict_is_reported() {
-        let expected =
-            r#"{"about":"","contract":"dynamodb","outcome":"violation","rules":["item-order"]}"#;
+        let expected = r#"{"about":"","contract":"dynamodb","outcome":"violation","rules":["item-order"]}"#;
         let (_root, source) = source(expected);
         let results = replay(&source).unwrap();
         assert!(!all_as_before(&results));
@@ -111,10 +103,7 @@ mod tests {
         assert!(all_as_before(&replay(&source).unwrap()));
         std::fs::remove_file(root.path().join("traces/a.jsonl")).unwrap();
         let error = replay(&source).unwrap_err().to_string();
-        assert!(
-            error.contains("a.jsonl") && error.contains("the history is not"),
-            "{error}"
-        );
+        assert!(error.contains("a.jsonl") && error.contains("the history is not"), "{error}");
     }
 
     #[test]

@@ -1,9 +1,11 @@
-//! Compares two builds of a service, the *change* and its *baseline*, by running the same random programs on both. `cli/baseline.rs` drives
-//! the comparison and prints it. It searches twice, with recovery programs and with item programs. The names in parentheses are submodules.
+//! Compares two builds of a service, the *change* and its *baseline*, by running the same random programs on both.
+//! `cli/baseline.rs` drives the comparison and prints it. It searches twice, with recovery programs and with item
+//! programs. The names in parentheses are submodules.
 //!
-//! 1. Each *sample*, that is, a program or a saved case, runs on the change and then on the baseline (`build`, `compare`).
-//! 2. The engine's [`Driver`] gets both runs. While the search continues, it has what is worse on the change rerun on both builds
-//!    (`repeat`), unless `--accept` lets it pass (`accept`).
+//! 1. Each *sample*, that is, a program or a saved case, runs on the change and then on the baseline (`build`,
+//!    `compare`).
+//! 2. The engine's [`Driver`] gets both runs. While the search continues, it has what is worse on the change rerun on
+//!    both builds (`repeat`), unless `--accept` lets it pass (`accept`).
 //! 3. Each difference becomes an entry of the report (`findings`).
 //! 4. The confirmed ones, the *regressions*, are shrunk and saved (`shrink`).
 //!
@@ -28,9 +30,7 @@ use lookback_cases::finding::Tier;
 use lookback_cases::run::CaseResult;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::CommandError;
-use lookback_engine::baseline::{
-    Driver, Listing, Logs, LossRecords, Repeater as _, Rules, RunPair, Suspects,
-};
+use lookback_engine::baseline::{Driver, Listing, Logs, LossRecords, Repeater as _, Rules, RunPair, Suspects};
 use lookback_gate::baseline::{BaselineStanding, Entry};
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
@@ -89,29 +89,22 @@ impl State {
         self.add(Tier::Data, entry);
     }
 
-    /// The entries for the report. Once a title is proven to be worse, its undecided or unsteady examples add nothing, and are left out.
+    /// The entries for the report. Once a title is proven to be worse, its undecided or unsteady examples add nothing,
+    /// and are left out.
     fn informative_entries(&self) -> Vec<Entry> {
-        let worse = self
-            .entries
-            .values()
-            .filter(|it| it.standing == BaselineStanding::Worse);
+        let worse = self.entries.values().filter(|it| it.standing == BaselineStanding::Worse);
         let worse_titles = BTreeSet::from_iter(worse.map(|it| &it.title));
         let is_informative = |entry: &&Entry| {
-            matches!(
-                entry.standing,
-                BaselineStanding::Worse | BaselineStanding::Better
-            ) || !worse_titles.contains(&entry.title)
+            matches!(entry.standing, BaselineStanding::Worse | BaselineStanding::Better)
+                || !worse_titles.contains(&entry.title)
         };
-        self.entries
-            .values()
-            .filter(is_informative)
-            .cloned()
-            .collect()
+        self.entries.values().filter(is_informative).cloned().collect()
     }
 }
 
 impl<'a> Builds<'a> {
-    /// Only defects of `tier` or a more severe one count, and of those only the harmful ones unless the run `is_strict`. `plan` is that of the item programs.
+    /// Only defects of `tier` or a more severe one count, and of those only the harmful ones unless the run
+    /// `is_strict`. `plan` is that of the item programs.
     pub fn new(
         change: &'a Build,
         baseline: &'a Build,
@@ -120,11 +113,7 @@ impl<'a> Builds<'a> {
         plan: &'a ItemSettings,
         control: &'a CampaignControl,
     ) -> Self {
-        let listing = if plan.keeps_going {
-            Listing::EachCause
-        } else {
-            Listing::First
-        };
+        let listing = if plan.keeps_going { Listing::EachCause } else { Listing::First };
         let rules = Rules {
             tier,
             accepted: BTreeSet::new(),
@@ -169,27 +158,22 @@ impl<'a> Builds<'a> {
         lock(&self.state)
     }
 
-    /// Whether the search must stop: it was interrupted, ran out of time, or has confirmed a regression without `--keep-going`.
+    /// Whether the search must stop: it was interrupted, ran out of time, or has confirmed a regression without
+    /// `--keep-going`.
     pub(crate) fn must_stop_search(&self) -> bool {
-        self.is_interrupted()
-            || self.has_given_up()
-            || (!self.plan.keeps_going && self.has_regression())
+        self.is_interrupted() || self.has_given_up() || (!self.plan.keeps_going && self.has_regression())
     }
 
     /// Whether the time limit has cut short some work on either build.
     fn has_given_up(&self) -> bool {
         let builds = [self.change, self.baseline];
-        builds
-            .iter()
-            .any(|it| it.explorer.time_limit().has_given_up())
+        builds.iter().any(|it| it.explorer.time_limit().has_given_up())
     }
 
     /// Whether either build has failed to start and has no running process left.
     fn has_failed_start(&self) -> bool {
         let builds = [self.change, self.baseline];
-        builds
-            .iter()
-            .any(|it| it.explorer.pool.failed_start().is_some())
+        builds.iter().any(|it| it.explorer.pool.failed_start().is_some())
     }
 
     /// Waits while the search is paused, and returns whether a program may start.
@@ -210,7 +194,8 @@ impl<'a> Builds<'a> {
         }
     }
 
-    /// Runs `search`, which compares the builds, and concurrently reruns the suspects that it finds until each is decided.
+    /// Runs `search`, which compares the builds, and concurrently reruns the suspects that it finds until each is
+    /// decided.
     ///
     /// # Errors
     /// A build cannot be started or reached.
@@ -218,7 +203,8 @@ impl<'a> Builds<'a> {
         &self,
         search: impl Future<Output = Result<T, CommandError>>,
     ) -> Result<T, CommandError> {
-        // There is one search for recovery programs and one for item programs. A rerun of the second leaves out the first.
+        // There is one search for recovery programs and one for item programs. A rerun of the second leaves out the
+        // first.
         for direction in self.directions() {
             let state = &mut direction.state();
             state.search_start = state.recipes.len();
@@ -232,7 +218,8 @@ impl<'a> Builds<'a> {
         self.driver.decide_beside(self, Box::pin(search)).await
     }
 
-    /// Stops the builds unless there is a regression to shrink, and finds out whether the incidents of the change are chance.
+    /// Stops the builds unless there is a regression to shrink, and finds out whether the incidents of the change are
+    /// chance.
     pub(crate) async fn decide_incidents(&self, logs: Logs<'_>) -> Result<(), CommandError> {
         if let Some(reverse) = self.reverse.as_deref() {
             let logs = services::exchanged(logs);
@@ -245,8 +232,8 @@ impl<'a> Builds<'a> {
         self.driver.suspects().incidents(logs)
     }
 
-    /// If nothing was compared, tests whether the baseline can create a table at all. Returns the run of that test if it cannot. Returns
-    /// `None` if it can, or if the test was not run.
+    /// If nothing was compared, tests whether the baseline can create a table at all. Returns the run of that test if
+    /// it cannot. Returns `None` if it can, or if the test was not run.
     ///
     /// # Errors
     /// The baseline cannot be reached.
@@ -266,20 +253,22 @@ impl<'a> Builds<'a> {
         Ok(result.filter(|it| !it.trail.has_created_table()))
     }
 
-    /// The coverage of the run: which ways of recovering items, injected faults and item programs were judged. Both arguments describe the
-    /// runs on the change.
+    /// The coverage of the run: which ways of recovering items, injected faults and item programs were judged. Both
+    /// arguments describe the runs on the change.
     pub fn evidence(summary: &RecoverySummary, item_program_count: u64) -> Evidence {
         crate::judge::exploration::coverage(summary, item_program_count)
     }
 
-    /// The entries of the comparison report. Each has a [`BaselineStanding`], such as `Worse` for a regression. `has_recovery` says whether any
-    /// recovery program has run, and `has_items` whether the user has asked for item programs.
+    /// The entries of the comparison report. Each has a [`BaselineStanding`], such as `Worse` for a regression.
+    /// `has_recovery` says whether any recovery program has run, and `has_items` whether the user has asked for item
+    /// programs.
     pub async fn entries(&self, has_recovery: bool, has_items: bool) -> Vec<Entry> {
         let clock_errors = self.clock_errors().await;
         self.report_tried_samples();
         let mut entries = self.state().informative_entries();
         if !clock_errors.is_empty() {
-            // If a service's clock no longer advances as told, correct items look wrong, so no regression can be trusted.
+            // If a service's clock no longer advances as told, correct items look wrong, so no regression can be
+            // trusted.
             entries.retain(|it| it.standing != BaselineStanding::Worse);
         }
         for error in clock_errors {
@@ -308,10 +297,7 @@ impl<'a> Builds<'a> {
         let listed_count = entries.len();
         let losses = self.driver.suspects().conclude_losses(records, entries);
         // The id of a random program means nothing to `--case`.
-        entries
-            .iter_mut()
-            .skip(listed_count)
-            .for_each(|it| it.cases.clear());
+        entries.iter_mut().skip(listed_count).for_each(|it| it.cases.clear());
         losses
     }
 
@@ -346,8 +332,8 @@ impl<'a> Builds<'a> {
             return None;
         }
         let state = self.state();
-        // Recoveries must have been compared if recovery programs ran, and also if no item programs were asked for: the run would otherwise
-        // pass without comparing anything.
+        // Recoveries must have been compared if recovery programs ran, and also if no item programs were asked for: the
+        // run would otherwise pass without comparing anything.
         let needs_recoveries = has_recovery || !has_items;
         if needs_recoveries && state.compared_recoveries == 0 {
             return Some("no restore, export or import was compared");

@@ -1,8 +1,9 @@
-//! The command `lookback explore`, which runs random programs on a service and compares the responses with those of a reference. *Item
-//! programs* read and write items; *recovery programs* back up, restore, export and import tables.
+//! The command `lookback explore`, which runs random programs on a service and compares the responses with those of a
+//! reference. *Item programs* read and write items; *recovery programs* back up, restore, export and import tables.
 //!
-//! [`run`] reads the files that the options name into a `Session`. The submodules add the methods that do the work: `search` for one
-//! service, `baseline` for two builds of it, `against` for two services, and `aws` for DynamoDB itself.
+//! [`run`] reads the files that the options name into a `Session`. The submodules add the methods that do the work:
+//! `search` for one service, `baseline` for two builds of it, `against` for two services, and `aws` for DynamoDB
+//! itself.
 
 mod against;
 pub mod args;
@@ -46,12 +47,12 @@ const SEED_LIMIT: u64 = 1_000_000;
 
 const EXIT_SUCCESS: u8 = 0;
 
-/// Renders the table that counts the right and wrong results of each kind of backup, restore and export. The caller supplies it,
-/// because the table belongs to the command `check`.
+/// Renders the table that counts the right and wrong results of each kind of backup, restore and export. The caller
+/// supplies it, because the table belongs to the command `check`.
 pub type RenderPaths = fn(&RecoverySummary) -> String;
 
-/// Runs the command, and returns its exit status: 0 no new difference, 1 a new difference, 3 not everything was compared,
-/// 130 interrupted.
+/// Runs the command, and returns its exit status: 0 no new difference, 1 a new difference, 3 not everything was
+/// compared, 130 interrupted.
 ///
 /// # Errors
 /// An option, a file or a service is unusable.
@@ -90,7 +91,8 @@ pub async fn run(args: &ExploreArgs, table_of_paths: RenderPaths) -> Result<u8, 
         Some(path) => session.classify_again(path, &matchers),
         None => session.explore(matchers).await,
     };
-    // Closing the files writes the JUnit report. A comparison with a baseline has already written its own, unless it ended early.
+    // Closing the files writes the JUnit report. A comparison with a baseline has already written its own, unless it
+    // ended early.
     if args.has_baseline() && ended.is_ok() && !session.gate_files.is_incomplete() {
         return ended;
     }
@@ -116,14 +118,17 @@ struct ExploreCommand<'a> {
     known: KnownCauses,
     /// The differences that the file of `--expectations` lists as expected.
     expectations: ExpectedCauses,
-    /// Collects the results for the JUnit report and for `--update-expectations`, and writes those files when it is closed.
+    /// Collects the results for the JUnit report and for `--update-expectations`, and writes those files when it is
+    /// closed.
     gate_files: Gate<'a>,
     table_of_paths: RenderPaths,
-    /// The crashes of the service, and its work that never ends. If two builds are compared, this is the log of the changed build.
+    /// The crashes of the service, and its work that never ends. If two builds are compared, this is the log of the
+    /// changed build.
     incidents: IncidentLog,
     /// The same for the baseline build, or for the service of `--against`. It stays empty if there is none.
     baseline_incidents: IncidentLog,
-    /// Set once the results have been reported. After that, an error must not replace them with the report of an early end.
+    /// Set once the results have been reported. After that, an error must not replace them with the report of an early
+    /// end.
     has_report: AtomicBool,
     started: Instant,
 }
@@ -167,21 +172,12 @@ impl ExploreCommand<'_> {
             Some(folder) => load_regressions(folder)?,
             None => Vec::new(),
         };
-        let seed = args
-            .seed
-            .or(self.expectations.seed)
-            .unwrap_or_else(|| now_ms() % SEED_LIMIT);
-        let search = Box::pin(self.search(Inputs {
-            seed,
-            saved_cases,
-            matchers,
-        }));
+        let seed = args.seed.or(self.expectations.seed).unwrap_or_else(|| now_ms() % SEED_LIMIT);
+        let search = Box::pin(self.search(Inputs { seed, saved_cases, matchers }));
         // A panic is a defect of Lookback, and its report needs the seed.
         let ended = AssertUnwindSafe(search).catch_unwind().await;
         match ended {
-            Ok(Err(error)) if !self.has_report.load(Ordering::Relaxed) => {
-                Box::pin(self.end_early(error, seed)).await
-            }
+            Ok(Err(error)) if !self.has_report.load(Ordering::Relaxed) => Box::pin(self.end_early(error, seed)).await,
             Ok(ended) => ended,
             Err(_panic) => Err(CommandError::internal(Some(seed))),
         }
@@ -199,14 +195,8 @@ impl ExploreCommand<'_> {
         if args.has_other_service() {
             return Box::pin(self.explore_against_service(inputs)).await;
         }
-        let target = OpenedService::open(
-            args.start_cmd.as_deref(),
-            args.at.clone(),
-            args,
-            inputs.seed,
-            &self.incidents,
-        )
-        .await?;
+        let target =
+            OpenedService::open(args.start_cmd.as_deref(), args.at.clone(), args, inputs.seed, &self.incidents).await?;
         self.explore_and_clean_up(target, inputs).await
     }
 }

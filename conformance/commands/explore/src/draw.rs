@@ -1,8 +1,10 @@
-//! Draws recovery programs, that is, generates them from a seed. Item programs come straight from [`lookback_traffic::program`].
+//! Draws recovery programs, that is, generates them from a seed. Item programs come straight from
+//! [`lookback_traffic::program`].
 //!
 //! They come from the [state machine](lookback_machine). A program is a list of *operations*,
-//! such as "restore this backup". To run, it is converted to a *case*, in which each operation becomes several *steps*: the request, a
-//! wait, and a read of the items. The [`Origin`] of a step names its operation, and says what the step checks.
+//! such as "restore this backup". To run, it is converted to a *case*, in which each operation becomes several *steps*:
+//! the request, a wait, and a read of the items. The [`Origin`] of a step names its operation, and says what the step
+//! checks.
 
 mod goals;
 pub(crate) mod queue;
@@ -27,9 +29,7 @@ pub(crate) struct Drawn {
 
 impl From<Script> for Drawn {
     fn from(script: Script) -> Self {
-        Self {
-            script: Arc::new(script),
-        }
+        Self { script: Arc::new(script) }
     }
 }
 
@@ -69,7 +69,8 @@ impl Drawn {
     pub fn runnable(&self, position: usize) -> Program {
         // The runner sorts its results by id, so the padding keeps them in the order of the batch.
         let mut program = self.script.named(format!("recovery/0{position:05}"));
-        // Let the runner compare every field of the recoveries' responses with the model's, and not only what the steps expect.
+        // Let the runner compare every field of the recoveries' responses with the model's, and not only what the steps
+        // expect.
         program.compares_fields = true;
         program
     }
@@ -102,8 +103,8 @@ pub(crate) struct Planned {
     pub probed: Option<Feature>,
     /// How much of `--steps` the program uses up.
     pub steps: u64,
-    /// Whether the program runs even after the time is up. Set for the probe of each way to recover items, and for the first
-    /// program with each kind of injected fault, because the verdict needs them.
+    /// Whether the program runs even after the time is up. Set for the probe of each way to recover items, and for the
+    /// first program with each kind of injected fault, because the verdict needs them.
     pub ignores_time_limit: bool,
 }
 
@@ -117,21 +118,11 @@ impl Planned {
     /// A program that uses up `steps`. Each call of `draw` must return the same script.
     pub fn new(draw: impl Fn() -> Script + Send + Sync + 'static, steps: u64) -> Self {
         let redraw: Redraw = Arc::new(move || at_own_time_of_day(draw()).into());
-        Self {
-            program: redraw(),
-            redraw,
-            probed: None,
-            steps,
-            ignores_time_limit: false,
-        }
+        Self { program: redraw(), redraw, probed: None, steps, ignores_time_limit: false }
     }
 
     /// The program that shows whether the service offers a feature.
     pub fn probe(feature: Feature, draw: impl Fn() -> Script + Send + Sync + 'static) -> Self {
-        Self {
-            probed: Some(feature),
-            ignores_time_limit: feature.is_path(),
-            ..Self::new(draw, NO_STEPS)
-        }
+        Self { probed: Some(feature), ignores_time_limit: feature.is_path(), ..Self::new(draw, NO_STEPS) }
     }
 }

@@ -1,9 +1,11 @@
-//! The command `lookback explore`. It runs random request sequences (*programs*) against a service, and reports where the service differs
-//! from the reference model, Lookback's own implementation of DynamoDB. The module `cli` is the entry point.
+//! The command `lookback explore`. It runs random request sequences (*programs*) against a service, and reports where
+//! the service differs from the reference model, Lookback's own implementation of DynamoDB. The module `cli` is the
+//! entry point.
 //!
 //! - [`run::Explorer`] runs and shrinks programs of backups, restores, exports and imports.
 //! - [`search::items::explore`] runs programs of item operations on two services and compares every response.
-//! - [`judge::exploration::Exploration`] holds the results of both, and [`save::Saver`] turns its new findings into tests.
+//! - [`judge::exploration::Exploration`] holds the results of both, and [`save::Saver`] turns its new findings into
+//!   tests.
 //!
 //! The source reads from top to bottom: a module imports only from those that are declared above it.
 
@@ -47,9 +49,7 @@ mod tests {
     fn declared_modules() -> Vec<&'static str> {
         let declaration = Regex::new(r"(?m)^(?:pub )?mod (\w+);").unwrap();
         let declarations = declaration.captures_iter(include_str!("lib.rs"));
-        declarations
-            .map(|captures| captures.get(1).unwrap().as_str())
-            .collect()
+        declarations.map(|captures| captures.get(1).unwrap().as_str()).collect()
     }
 
     /// The lines of `file` that name a module of this crate which is not `allowed`.

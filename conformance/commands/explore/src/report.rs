@@ -1,9 +1,10 @@
-//! Formats the results of a run for the command. This file has the text about item programs, which send the same requests to a target
-//! and a reference service. The submodules have the other parts.
+//! Formats the results of a run for the command. This file has the text about item programs, which send the same
+//! requests to a target and a reference service. The submodules have the other parts.
 //!
-//! Differences between the two services are grouped into classes, called [causes](crate::judge::items::difference::ItemCause). A cause is
-//! classified if it matches an entry in the target's file of known differences ([`KnownCauses`]). A *gap* is something that the run has
-//! left untested or undecided, such as a request parameter that no program has used.
+//! Differences between the two services are grouped into classes, called
+//! [causes](crate::judge::items::difference::ItemCause). A cause is classified if it matches an entry in the target's
+//! file of known differences ([`KnownCauses`]). A *gap* is something that the run has left untested or undecided, such
+//! as a request parameter that no program has used.
 
 pub mod agreement;
 pub mod corpus;
@@ -90,7 +91,8 @@ impl ItemReport {
         }
     }
 
-    /// Writes how much ran, and what was not counted or compared. `known_count` is the number of causes that are known or excused.
+    /// Writes how much ran, and what was not counted or compared. `known_count` is the number of causes that are known
+    /// or excused.
     fn write_heading(&self, text: &mut String, known_count: usize) {
         let rate = self.steps as f64 / self.took_s.max(DURATION_S_MIN);
         let _ = writeln!(
@@ -115,11 +117,7 @@ impl ItemReport {
             );
         }
         if self.deaths > 0 {
-            let _ = writeln!(
-                text,
-                "  the service was gone {} and came back",
-                counted(self.deaths, "time")
-            );
+            let _ = writeln!(text, "  the service was gone {} and came back", counted(self.deaths, "time"));
         }
         if !self.missing.is_empty() {
             let missing = self.missing.join(", ");
@@ -127,7 +125,8 @@ impl ItemReport {
         }
     }
 
-    /// A line for each operation, with its calls, how many of its parameters were used, and the errors that it has returned.
+    /// A line for each operation, with its calls, how many of its parameters were used, and the errors that it has
+    /// returned.
     fn coverage_text(&self) -> String {
         let mut text = "reached (sent, accepted):\n".to_owned();
         for (operation, counts) in &self.coverage.operations {
@@ -136,10 +135,7 @@ impl ItemReport {
             // A single digit is padded, so that the nouns line up.
             let padding = if parameter_count < 10 { " " } else { "" };
             let parameters = counted(parameter_count, "parameter");
-            let _ = write!(
-                text,
-                "  {operation:20} {sent:7} {accepted:7}  {padding}{parameters}"
-            );
+            let _ = write!(text, "  {operation:20} {sent:7} {accepted:7}  {padding}{parameters}");
             let errors = self.coverage.errors_of(operation);
             if !errors.is_empty() {
                 let _ = write!(text, "; {}", errors.join(", "));

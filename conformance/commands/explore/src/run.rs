@@ -1,7 +1,7 @@
 //! Runs programs on a service: recovery programs as test cases, and item programs call by call on a [`side::Side`].
 //!
-//! [`Explorer`] holds the state for recovery programs. This file only creates it. `run/recovery.rs` adds the methods that run programs,
-//! and `search` and `shrink` add those that build on them.
+//! [`Explorer`] holds the state for recovery programs. This file only creates it. `run/recovery.rs` adds the methods
+//! that run programs, and `search` and `shrink` add those that build on them.
 
 mod batch;
 pub(crate) mod pages;
@@ -31,8 +31,8 @@ use crate::settings::Settings;
 const PROCESSES_PER_CORE: usize = 4;
 const PROCESSES_MAX: usize = 16;
 
-/// Unwraps the result of a task, and resumes its panic if it had one. A panic is a bug in Lookback, so it must end the run instead of
-/// being reported as a result of the service.
+/// Unwraps the result of a task, and resumes its panic if it had one. A panic is a bug in Lookback, so it must end the
+/// run instead of being reported as a result of the service.
 pub(crate) fn joined<T>(result: Result<T, tokio::task::JoinError>) -> T {
     result.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }
@@ -61,7 +61,8 @@ pub struct Explorer {
     pub(crate) explained: Mutex<BTreeMap<String, Explanation>>,
     /// The causes that have come and gone at a step that used to pass. They are not suspected of a new defect again.
     pub(crate) unsteady: Mutex<BTreeSet<String>>,
-    /// If set, collects the programs as they start. `cli::one_by_one` uses that to list the programs of a run for tests.
+    /// If set, collects the programs as they start. `cli::one_by_one` uses that to list the programs of a run for
+    /// tests.
     pub(crate) started_programs: Option<Mutex<Vec<Planned>>>,
 }
 
@@ -91,14 +92,10 @@ impl Explorer {
         }
     }
 
-    /// An explorer of a service that Lookback has started. If the service has a movable clock or can be restarted, the explorer
-    /// starts further processes of it with `launcher`, up to `jobs` in all. `first` is the process that is already running.
-    pub fn started(
-        launcher: Launcher,
-        first: Arc<Instance>,
-        jobs: Option<usize>,
-        settings: Settings,
-    ) -> Self {
+    /// An explorer of a service that Lookback has started. If the service has a movable clock or can be restarted, the
+    /// explorer starts further processes of it with `launcher`, up to `jobs` in all. `first` is the process that is
+    /// already running.
+    pub fn started(launcher: Launcher, first: Arc<Instance>, jobs: Option<usize>, settings: Settings) -> Self {
         launcher.set_time_limit(settings.shared.time_limit.clone());
         let count_max = jobs.unwrap_or((PROCESSES_PER_CORE * core_count()).min(PROCESSES_MAX));
         // Item programs use the first process without a lease.
@@ -106,7 +103,8 @@ impl Explorer {
         Self::with_pool(Arc::new(pool), settings)
     }
 
-    /// An explorer of a fresh process of the service. It uses the current process if Lookback cannot start an independent one.
+    /// An explorer of a fresh process of the service. It uses the current process if Lookback cannot start an
+    /// independent one.
     pub(crate) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
         let pool = self.pool.renewed(scope).await?;
         Ok(Self::with_pool(pool, self.settings.clone()))
@@ -127,13 +125,11 @@ impl Explorer {
 
     /// Whether the time of the whole run is up.
     pub(crate) fn is_late(&self) -> bool {
-        self.settings
-            .ends_at
-            .is_some_and(|end| Instant::now() >= end)
+        self.settings.ends_at.is_some_and(|end| Instant::now() >= end)
     }
 
-    /// An error message if a process that Lookback started no longer follows the clock that Lookback moves. No result is then
-    /// reliable.
+    /// An error message if a process that Lookback started no longer follows the clock that Lookback moves. No result
+    /// is then reliable.
     pub(crate) async fn clock_error(&self) -> Option<String> {
         self.pool.clock_error().await
     }

@@ -1,12 +1,13 @@
 //! Saves findings as cases and pytest files, in a folder that belongs to the user.
 //!
-//! A *regression* is a case that fails on the service and passes on the reference model. Later runs replay the regressions. Other
-//! cases go into a subfolder that is not replayed.
+//! A *regression* is a case that fails on the service and passes on the reference model. Later runs replay the
+//! regressions. Other cases go into a subfolder that is not replayed.
 //!
-//! A finding is saved twice. The search writes its whole program as a *draft* at once (`Drafts`), so that a killed run loses nothing.
-//! After the search, the [`Saver`] shrinks it, replaces the draft, and writes a pytest file beside it.
+//! A finding is saved twice. The search writes its whole program as a *draft* at once (`Drafts`), so that a killed run
+//! loses nothing. After the search, the [`Saver`] shrinks it, replaces the draft, and writes a pytest file beside it.
 //!
-//! Of the files from earlier runs, a run overwrites only unshrunk cases that the user has left as they were saved, and their pytest files.
+//! Of the files from earlier runs, a run overwrites only unshrunk cases that the user has left as they were saved, and
+//! their pytest files.
 
 mod case_file;
 mod drafts;
@@ -42,13 +43,14 @@ pub struct SaveOptions {
     pub folder: Option<PathBuf>,
     /// The name of the explored service, for the file names of item programs. The default is `explored`.
     pub target: Option<String>,
-    /// The maximum number of findings to save. The most severe come first, and those of backup and restore programs win ties. A finding
-    /// that needs an injected fault precedes all that need none.
+    /// The maximum number of findings to save. The most severe come first, and those of backup and restore programs win
+    /// ties. A finding that needs an injected fault precedes all that need none.
     pub findings_max: usize,
-    /// Whether several findings may be saved for one kind of backup, restore or export. The command sets this if `--shrink` is given.
+    /// Whether several findings may be saved for one kind of backup, restore or export. The command sets this if
+    /// `--shrink` is given.
     pub repeats_kinds: bool,
-    /// Whether the run was told to continue after its first new difference. If neither this nor `repeats_kinds` is set, only the top-ranked
-    /// difference of the item programs is saved, and it does not count towards `findings_max`.
+    /// Whether the run was told to continue after its first new difference. If neither this nor `repeats_kinds` is set,
+    /// only the top-ranked difference of the item programs is saved, and it does not count towards `findings_max`.
     pub keeps_going: bool,
     /// The maximum number of attempts to shrink one program.
     pub tries_max: u32,
@@ -56,8 +58,8 @@ pub struct SaveOptions {
     pub duration_max: Option<Duration>,
     /// The cases that the search has saved as it found them (`--regressions`).
     pub drafts: Option<Arc<Drafts>>,
-    /// Whether to keep saved cases out of the corpus folder. Set if the corpus was found without `--corpus`, as in a checkout of
-    /// Lookback, where the user does not expect new files in it.
+    /// Whether to keep saved cases out of the corpus folder. Set if the corpus was found without `--corpus`, as in a
+    /// checkout of Lookback, where the user does not expect new files in it.
     pub(crate) spares_corpus: bool,
 }
 
@@ -75,19 +77,19 @@ impl SaveOptions {
 
     /// The folder for the cases: the one that the user has named, or else `traces`. `source` says where the corpus is.
     ///
-    /// In `traces`, the pytest files get names that pytest does not collect, so that they do not join the user's test suite unasked.
+    /// In `traces`, the pytest files get names that pytest does not collect, so that they do not join the user's test
+    /// suite unasked.
     pub(crate) fn folder_in(&self, source: &Source) -> Folder {
         match (&self.folder, source) {
             (Some(folder), _) => Folder::of_tests(folder.clone()),
-            (None, Source::Folder(root)) if !self.spares_corpus => {
-                Folder::of_traces(root.join("traces"))
-            }
+            (None, Source::Folder(root)) if !self.spares_corpus => Folder::of_traces(root.join("traces")),
             (None, _) => Folder::of_traces("traces".into()),
         }
     }
 }
 
-/// The command that saved files cite as their source. It has only the seed, because the full command line may contain local paths.
+/// The command that saved files cite as their source. It has only the seed, because the full command line may contain
+/// local paths.
 pub(crate) fn origin(seed: u64) -> String {
     format!("lookback explore --seed {seed}")
 }

@@ -1,5 +1,6 @@
-//! The main loops of `explore`, called by the command line. They generate, run, judge and record programs until the run reaches its
-//! number of steps or its time limit. `recovery` has the loop for backup and restore programs, and `items` the one for item programs.
+//! The main loops of `explore`, called by the command line. They generate, run, judge and record programs until the run
+//! reaches its number of steps or its time limit. `recovery` has the loop for backup and restore programs, and `items`
+//! the one for item programs.
 
 mod alone;
 mod batch;

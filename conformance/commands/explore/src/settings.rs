@@ -1,7 +1,8 @@
 //! The settings of a run, which `cli` derives from the options and all other modules read.
 //!
 //! - [`Settings`] is for recovery programs, which back up, restore, export and import tables.
-//! - [`ItemSettings`] and [`CampaignControl`] are for item programs, which read and write items. A run of those is a *campaign*.
+//! - [`ItemSettings`] and [`CampaignControl`] are for item programs, which read and write items. A run of those is a
+//!   *campaign*.
 //! - [`FailingCauses`] decides for both kinds which differences fail the run.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,7 +34,8 @@ pub struct Settings {
     pub steps: u64,
     /// The share of the programs that this job runs.
     pub shard: Shard,
-    /// How many programs may send requests at once; waiting ones do not count. Forced to 1 if the service has a movable clock.
+    /// How many programs may send requests at once; waiting ones do not count. Forced to 1 if the service has a movable
+    /// clock.
     pub jobs: usize,
     /// Whether to continue after a new finding.
     pub keeps_going: bool,
@@ -41,8 +43,8 @@ pub struct Settings {
     pub wait_s_max: u64,
     /// Whether every table has only a few items.
     pub has_small_data: bool,
-    /// The features that random programs avoid although their probes may pass, by their names. With the seed, they make a run draw the
-    /// programs of an earlier one, even if some of these features have been repaired since.
+    /// The features that random programs avoid although their probes may pass, by their names. With the seed, they make
+    /// a run draw the programs of an earlier one, even if some of these features have been repaired since.
     pub avoided: BTreeMap<String, Support>,
     /// Decides which differences fail the run.
     pub gate: FailingCauses,
@@ -51,15 +53,17 @@ pub struct Settings {
     pub policy: Policy,
     /// Whether the service is AWS, where programs provision no capacity: that would be most of their cost.
     pub is_billed: bool,
-    /// Set if this is the dry run that estimates the cost of a run on AWS. The search tells the estimate whenever a batch of programs has
-    /// ended, so that it knows which programs run at the same time.
+    /// Set if this is the dry run that estimates the cost of a run on AWS. The search tells the estimate whenever a
+    /// batch of programs has ended, so that it knows which programs run at the same time.
     pub(crate) estimate: Option<lookback_account::cost::Estimate>,
-    /// Whether programs get second runs. Beside a baseline the trial repeats them instead, and on AWS they would cost money.
+    /// Whether programs get second runs. Beside a baseline the trial repeats them instead, and on AWS they would cost
+    /// money.
     pub confirms: bool,
     /// The kinds of failure to inject, such as a restart. Each random program gets one of them, in turn.
     pub faults: Vec<lookback_cases::case::fault::Fault>,
-    /// The time at which the search ends (`--minutes`). Two kinds of program run even after it, because the verdict needs them: the short
-    /// test (*probe*) of each way to recover items, and the first program with each kind of fault.
+    /// The time at which the search ends (`--minutes`). Two kinds of program run even after it, because the verdict
+    /// needs them: the short test (*probe*) of each way to recover items, and the first program with each kind of
+    /// fault.
     pub searches_until: Option<Instant>,
     /// No attempt to shrink starts after this time.
     pub ends_at: Option<Instant>,
@@ -78,10 +82,7 @@ impl Default for Settings {
             avoided: BTreeMap::new(),
             gate: FailingCauses::default(),
             shared: Arc::default(),
-            policy: Policy {
-                compares_fields: true,
-                ..Policy::default()
-            },
+            policy: Policy { compares_fields: true, ..Policy::default() },
             is_billed: false,
             estimate: None,
             confirms: true,
@@ -92,7 +93,8 @@ impl Default for Settings {
     }
 }
 
-/// What a *probe*, the short program that tests one feature, has shown of it. The variants are ordered from best to worst.
+/// What a *probe*, the short program that tests one feature, has shown of it. The variants are ordered from best to
+/// worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Support {
@@ -119,7 +121,8 @@ pub struct ItemSettings {
 impl ItemSettings {
     /// The program with this number, before any shrinking.
     pub(crate) fn program(&self, number: u64) -> program::Program {
-        // The generator returns a tree of ever simpler programs, as proptest does. Its current value is at first the whole program.
+        // The generator returns a tree of ever simpler programs, as proptest does. Its current value is at first the
+        // whole program.
         program::program(self.programs, self.seed, number).current()
     }
 }
@@ -135,17 +138,19 @@ pub struct CampaignControl {
     pub wait_max: Option<Duration>,
     /// No program starts after this time (`--minutes`).
     pub searches_until: Option<Instant>,
-    /// The time limit of the whole run. A program that starts close to it gets less than `wait_max` for each wait, so that a hanging
-    /// service cannot delay the end for long.
+    /// The time limit of the whole run. A program that starts close to it gets less than `wait_max` for each wait, so
+    /// that a hanging service cannot delay the end for long.
     pub time_limit: TimeLimit,
     /// See [`Settings::confirms`].
     pub confirms: bool,
-    /// The run's log of incidents. Item programs add the tables that never become ACTIVE, and the differences that cannot be judged.
+    /// The run's log of incidents. Item programs add the tables that never become ACTIVE, and the differences that
+    /// cannot be judged.
     pub incidents: IncidentLog,
 }
 
 impl CampaignControl {
-    /// Whether the time is up. That is never so before some calls have been compared, so that even the shortest run has a result.
+    /// Whether the time is up. That is never so before some calls have been compared, so that even the shortest run has
+    /// a result.
     pub(crate) fn is_late(&self) -> bool {
         let is_past_deadline = self.searches_until.is_some_and(|it| Instant::now() >= it);
         let has_compared_calls = self.steps.load(Ordering::Relaxed) > 0;
@@ -153,7 +158,8 @@ impl CampaignControl {
     }
 }
 
-/// Decides which classes of differences (*causes*) fail a run. By default, all do. Most fields come from the file of `--expectations`.
+/// Decides which classes of differences (*causes*) fail a run. By default, all do. Most fields come from the file of
+/// `--expectations`.
 #[derive(Clone, Debug, Default)]
 pub struct FailingCauses {
     /// The lowest severity that fails a run.
@@ -166,10 +172,11 @@ pub struct FailingCauses {
     pub(crate) passed_steps: BTreeMap<String, String>,
     /// The features that the service did not offer. `None` if that is not recorded.
     pub(crate) missing_features: Option<BTreeSet<String>>,
-    /// Whether the later steps of a recovery program are judged even after a loss of data that fails the run. That is needed where the
-    /// loss will be excused afterwards: by a baseline, or by an update of the expectations.
+    /// Whether the later steps of a recovery program are judged even after a loss of data that fails the run. That is
+    /// needed where the loss will be excused afterwards: by a baseline, or by an update of the expectations.
     pub judges_whole_programs: bool,
-    /// Whether a difference from the model fails the run only if it has enough [`Weight`]. A strict run needs no evidence.
+    /// Whether a difference from the model fails the run only if it has enough [`Weight`]. A strict run needs no
+    /// evidence.
     pub needs_evidence: bool,
     /// Whether the run has a file of `--expectations`.
     pub(crate) has_expectations: bool,
@@ -178,10 +185,7 @@ pub struct FailingCauses {
 impl FailingCauses {
     /// Whether a difference of this weight has the evidence to fail the run.
     pub(crate) fn counts(&self, weight: Weight) -> bool {
-        weight.fails(Strictness {
-            is_strict: !self.needs_evidence,
-            has_earlier_result: self.has_expectations,
-        })
+        weight.fails(Strictness { is_strict: !self.needs_evidence, has_earlier_result: self.has_expectations })
     }
 
     /// The cause to report for a missing feature, if the service had it when the expectations were recorded.
@@ -200,7 +204,8 @@ impl FailingCauses {
         tier <= self.tier && !self.expects(cause)
     }
 
-    /// Whether a finding may stand for its consequences in the later steps of its program. One that is excused must hide nothing.
+    /// Whether a finding may stand for its consequences in the later steps of its program. One that is excused must
+    /// hide nothing.
     pub(crate) fn lets_hide(&self, tier: Tier, cause: &str) -> bool {
         !self.judges_whole_programs && self.fails(tier, cause)
     }

@@ -1,7 +1,8 @@
 //! Shrinks an item program to the smallest one to which two services still respond differently.
 //!
-//! `Saver` first tries to turn the difference into a case that passes on the model and fails on the service (see [`assertion`]), which
-//! `lookback_reproduce` then shrinks like any other finding. The shrinker in this file is for differences that no such case can show.
+//! `Saver` first tries to turn the difference into a case that passes on the model and fails on the service (see
+//! [`assertion`]), which `lookback_reproduce` then shrinks like any other finding. The shrinker in this file is for
+//! differences that no such case can show.
 
 pub mod assertion;
 pub mod case_file;
@@ -33,16 +34,12 @@ impl ShrunkItemProgram {
     /// A program that is not shrunk, except that it ends at its difference.
     pub(crate) fn as_found(difference: DifferingStep, mut program: Program) -> Self {
         truncate_after(&mut program, difference.step);
-        Self {
-            program,
-            difference,
-            tries: 0,
-        }
+        Self { program, difference, tries: 0 }
     }
 }
 
-/// Removes the steps after the request with this index. The index counts one CreateTable for each table first, and those are not in
-/// `program.steps`. With two tables, index 2 is therefore the first step.
+/// Removes the steps after the request with this index. The index counts one CreateTable for each table first, and
+/// those are not in `program.steps`. With two tables, index 2 is therefore the first step.
 pub(crate) fn truncate_after(program: &mut Program, request_index: usize) {
     let step_count = (request_index + 1).saturating_sub(program.tables.len());
     program.steps.truncate(step_count);
@@ -70,8 +67,8 @@ pub(crate) async fn shrink_until(
     tries_max: u32,
     stops: impl Fn() -> bool,
 ) -> Option<ShrunkItemProgram> {
-    // This is proptest's search: `simplify` moves the tree to a smaller program, and `complicate` steps back if that has lost the
-    // difference. Each returns false when it has nothing left to try.
+    // This is proptest's search: `simplify` moves the tree to a smaller program, and `complicate` steps back if that
+    // has lost the difference. Each returns false when it has nothing left to try.
     let mut tree = program(plan.programs, plan.seed, program_number);
     let mut best = tree.current();
     let mut difference = difference_in(&best, pair, cause).await?;
@@ -91,18 +88,11 @@ pub(crate) async fn shrink_until(
             None => tree.complicate(),
         };
     }
-    Some(ShrunkItemProgram {
-        tries,
-        ..ShrunkItemProgram::as_found(difference, best)
-    })
+    Some(ShrunkItemProgram { tries, ..ShrunkItemProgram::as_found(difference, best) })
 }
 
 /// Runs a program on both services, and returns its first difference with this cause.
-async fn difference_in(
-    program: &Program,
-    pair: &ServicePair,
-    cause: &ItemCause,
-) -> Option<DifferingStep> {
+async fn difference_in(program: &Program, pair: &ServicePair, cause: &ItemCause) -> Option<DifferingStep> {
     static NEXT_ID: AtomicU64 = AtomicU64::new(0);
     let table_name_tag = format!("s{}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
     let result = pair.run(program, &table_name_tag).await;

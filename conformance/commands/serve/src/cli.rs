@@ -63,23 +63,13 @@ const PROCESS_HEADING: &str = "Start and stop";
 #[command(after_help = AFTER_HELP)]
 pub struct Args {
     /// Port on 127.0.0.1; 0 takes any free one
-    #[arg(
-        long,
-        default_value_t = 8000,
-        value_name = "PORT",
-        conflicts_with = "listen"
-    )]
+    #[arg(long, default_value_t = 8000, value_name = "PORT", conflicts_with = "listen")]
     pub port: u16,
     /// Address and port, to be reached from other machines: signatures are not verified
     #[arg(long, value_name = "ADDR:PORT", value_parser = listen_address)]
     pub listen: Option<SocketAddr>,
     /// How the service's clock runs
-    #[arg(
-        long,
-        value_enum,
-        default_value = "real",
-        default_value_if("replay", ArgPredicate::IsPresent, "auto")
-    )]
+    #[arg(long, value_enum, default_value = "real", default_value_if("replay", ArgPredicate::IsPresent, "auto"))]
     pub clock: ClockKind,
     /// How the model decides what the documentation leaves open
     #[arg(long, value_enum, default_value = "exact")]
@@ -87,16 +77,16 @@ pub struct Args {
     /// The seed for identifiers and for --choices adversarial
     #[arg(long, default_value_t = 0, value_name = "N")]
     pub seed: u64,
-    /// Where exports are written and imports are read: memory:, file:DIR (both served as S3 on the same port) or the URL
-    /// of an S3 endpoint (keys and region from the environment)
+    /// Where exports are written and imports are read: memory:, file:DIR (both served as S3 on the same port) or the
+    /// URL of an S3 endpoint (keys and region from the environment)
     ///
-    /// In a folder, attributes of objects are saved in DIR/.lookback-attributes until the file changes, while the owners, tags
-    /// and settings of buckets stay in memory. Parts of a key that are empty or only dots are percent-encoded, and a key that
-    /// cannot be a path is stored as .lookback-object-DIGEST, beside a file that holds the key. If the file system ignores
-    /// case, keys that differ only in case are one object.
+    /// In a folder, attributes of objects are saved in DIR/.lookback-attributes until the file changes, while the
+    /// owners, tags and settings of buckets stay in memory. Parts of a key that are empty or only dots are
+    /// percent-encoded, and a key that cannot be a path is stored as .lookback-object-DIGEST, beside a file that holds
+    /// the key. If the file system ignores case, keys that differ only in case are one object.
     ///
-    /// After a restart with the same --start, new exports get ids that the folder does not hold yet. At an S3 endpoint, an
-    /// export fails instead of overwriting another.
+    /// After a restart with the same --start, new exports get ids that the folder does not hold yet. At an S3 endpoint,
+    /// an export fails instead of overwriting another.
     #[arg(long, default_value = "memory:", value_name = "PLACE")]
     pub s3: Location,
     /// How long a backup is CREATING under exact choices, in milliseconds
@@ -105,7 +95,8 @@ pub struct Args {
     /// How long a restored table is CREATING, in milliseconds [default: 1000 exact, 200000 typical]
     #[arg(long, value_name = "MS", help_heading = LIMITS_HEADING)]
     pub restore_ms: Option<u32>,
-    /// Which rates of calls are enforced; calls beyond them are throttled. They are those of one connection: DynamoDB accepts far more over many [default: documented under --clock real, otherwise off]
+    /// Which rates of calls are enforced; calls beyond them are throttled. They are those of one connection: DynamoDB
+    /// accepts far more over many [default: documented under --clock real, otherwise off]
     #[arg(long, value_enum, help_heading = LIMITS_HEADING)]
     pub throttle: Option<ThrottlingMode>,
     /// How long overwritten and deleted items are kept at most, in hours [default: each table's recovery period]
@@ -120,7 +111,8 @@ pub struct Args {
     /// Inject the faults and choices of a failure that `lookback rehearse` has saved; the default clock is then auto
     #[arg(long, value_name = "FILE", conflicts_with_all = ["choices", "seed", "backup_ms", "restore_ms"])]
     pub replay: Option<PathBuf>,
-    /// Under --clock auto, polls do not skip what takes minutes: the client has to move the clock. Adversarial restores take up to an hour
+    /// Under --clock auto, polls do not skip what takes minutes: the client has to move the clock. Adversarial restores
+    /// take up to an hour
     #[arg(long, conflicts_with = "replay", help_heading = LIMITS_HEADING)]
     pub long_waits: bool,
     /// Which access keys share an account.
@@ -129,17 +121,14 @@ pub struct Args {
 }
 
 fn listen_address(text: &str) -> Result<SocketAddr, String> {
-    text.parse()
-        .map_err(|_| "give an IP address and a port, such as 0.0.0.0:8000 or [::]:8000".to_owned())
+    text.parse().map_err(|_| "give an IP address and a port, such as 0.0.0.0:8000 or [::]:8000".to_owned())
 }
 
 impl Args {
     /// The server configuration for these options.
     pub fn config(&self) -> Config {
         Config {
-            listen: self
-                .listen
-                .unwrap_or_else(|| SocketAddr::from((Ipv4Addr::LOCALHOST, self.port))),
+            listen: self.listen.unwrap_or_else(|| SocketAddr::from((Ipv4Addr::LOCALHOST, self.port))),
             clock: self.clock,
             settings: self.settings(),
             start_us: self.start.map(|start_s| i64::from(start_s) * SECOND_US),
@@ -168,10 +157,7 @@ impl Args {
             ClockKind::Real => ThrottlingMode::Documented,
             ClockKind::Manual | ClockKind::Auto => ThrottlingMode::Off,
         };
-        Settings {
-            choices,
-            throttling: self.throttle.unwrap_or(default_throttle).throttling(),
-        }
+        Settings { choices, throttling: self.throttle.unwrap_or(default_throttle).throttling() }
     }
 }
 
@@ -187,11 +173,7 @@ pub async fn run(args: &Args) -> ExitCode {
         Ok(threads) => threads,
         Err(error) => return fail(&format!("cannot start threads: {error}")),
     };
-    let mut config = Config {
-        accounts: args.accounts.clone(),
-        has_long_waits: args.long_waits,
-        ..args.config()
-    };
+    let mut config = Config { accounts: args.accounts.clone(), has_long_waits: args.long_waits, ..args.config() };
     config.settings.choices.has_long_restores = args.long_waits;
     // A session injects the faults and worst-case behaviours of a saved scenario.
     let session = match args.replay.as_deref().map(Scenario::load).transpose() {
@@ -275,9 +257,7 @@ mod tests {
 
     fn parse(arguments: &[&str]) -> Result<Args, String> {
         let arguments = std::iter::once(&"serve").chain(arguments);
-        Command::try_parse_from(arguments)
-            .map(|command| command.args)
-            .map_err(|error| error.to_string())
+        Command::try_parse_from(arguments).map(|command| command.args).map_err(|error| error.to_string())
     }
 
     #[test]
@@ -285,13 +265,7 @@ mod tests {
         let config = parse(&[]).unwrap().config();
         assert_eq!(config.listen, "127.0.0.1:8000".parse().unwrap());
         assert_eq!((config.clock, config.start_us), (ClockKind::Real, None));
-        assert_eq!(
-            config.settings,
-            Settings {
-                choices: Choices::exact(),
-                throttling: Throttling::Documented
-            }
-        );
+        assert_eq!(config.settings, Settings { choices: Choices::exact(), throttling: Throttling::Documented });
     }
 
     #[test]
@@ -329,10 +303,7 @@ mod tests {
         let config = args.unwrap().config();
         assert_eq!(config.listen, "[::1]:9000".parse().unwrap());
         assert_eq!(config.s3, Location::Folder("exports".into()));
-        assert_eq!(
-            (config.clock, config.start_us),
-            (ClockKind::Auto, Some(1_700_000_000_000_000))
-        );
+        assert_eq!((config.clock, config.start_us), (ClockKind::Auto, Some(1_700_000_000_000_000)));
         let choices = Choices {
             seed: 7,
             exact_backup_us: 5_000,
@@ -340,13 +311,7 @@ mod tests {
             typical_restore_us: 6_000,
             ..Choices::typical()
         };
-        assert_eq!(
-            config.settings,
-            Settings {
-                choices,
-                throttling: Throttling::Observed
-            }
-        );
+        assert_eq!(config.settings, Settings { choices, throttling: Throttling::Observed });
     }
 
     #[test]
@@ -360,10 +325,7 @@ mod tests {
         for (arguments, text) in [
             (&["--listen", "8000"][..], "such as 0.0.0.0:8000"),
             (&["--listen", "localhost:8000"], "such as 0.0.0.0:8000"),
-            (
-                &["--listen", "127.0.0.1:1", "--port", "1"],
-                "cannot be used with",
-            ),
+            (&["--listen", "127.0.0.1:1", "--port", "1"], "cannot be used with"),
             (&["--port", "65536"], "0..=65535"),
             (&["--clock", "fast"], "real, manual, auto"),
             (&["--choices", "lucky"], "exact, typical, adversarial"),
@@ -379,20 +341,13 @@ mod tests {
     fn listening_on_a_non_loopback_address_causes_a_warning() {
         assert_eq!(exposure_warning("127.0.0.1".parse().unwrap()), None);
         assert_eq!(exposure_warning("::1".parse().unwrap()), None);
-        assert!(
-            exposure_warning("0.0.0.0".parse().unwrap())
-                .unwrap()
-                .contains("without a valid signature")
-        );
+        assert!(exposure_warning("0.0.0.0".parse().unwrap()).unwrap().contains("without a valid signature"));
     }
 
     #[tokio::test]
     async fn the_banner_shows_the_url_and_an_example() {
-        let server = Server::start(parse(&["--port", "0"]).unwrap().config())
-            .await
-            .unwrap();
-        let text =
-            banner(&server, &Location::Memory).replace(&server.addr().port().to_string(), "PORT");
+        let server = Server::start(parse(&["--port", "0"]).unwrap().config()).await.unwrap();
+        let text = banner(&server, &Location::Memory).replace(&server.addr().port().to_string(), "PORT");
         insta::assert_snapshot!(text, @r"
         Lookback reference server: http://127.0.0.1:PORT
         Everything is in memory, and gone when it stops.

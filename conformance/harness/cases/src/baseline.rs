@@ -1,6 +1,7 @@
 //! Compares the runs of one case on two builds of a service.
 //!
-//! [`CheckedRun`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`CheckResults`], which say what is worse.
+//! [`CheckedRun`] turns the [trail](crate::verdict::Trail) and the findings of a run into [`CheckResults`], which say
+//! what is worse.
 
 pub mod cause;
 pub mod harm;
@@ -30,7 +31,8 @@ pub struct RunDefect {
     pub finding: Arc<Finding>,
     /// Its position among the parts of that finding, if it is one of them.
     part: Option<usize>,
-    /// What is at stake. That is data if its step has kept a job from returning any, and not if it only counts the items of a page.
+    /// What is at stake. That is data if its step has kept a job from returning any, and not if it only counts the
+    /// items of a page.
     tier: Tier,
 }
 
@@ -44,8 +46,8 @@ impl RunDefect {
         self.part()?.key.as_ref()
     }
 
-    /// What came in place of the right result, without whatever differs between two services that behave alike, such as names, times
-    /// and the order of a set.
+    /// What came in place of the right result, without whatever differs between two services that behave alike, such as
+    /// names, times and the order of a set.
     pub fn symptom(&self) -> String {
         if let Some(of_value) = self.part().and_then(|it| it.found_checksum.clone()) {
             return of_value;
@@ -85,11 +87,7 @@ pub struct CheckedRun {
 }
 
 /// Adds a finding to the result of its check.
-fn add_finding(
-    checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>,
-    finding: &Finding,
-    run: &CaseResult,
-) {
+fn add_finding(checks: &mut BTreeMap<CheckId, CheckedResult<RunDefect>>, finding: &Finding, run: &CaseResult) {
     let trail = &run.trail;
     // That a job has not returned its items is the defect of the step that has failed.
     if finding.kind == Kind::NotReturned {
@@ -120,16 +118,7 @@ fn add_finding(
     // A step that admits a loss is wrong as a whole.
     checked.admitted = checked.admitted.max(admitted);
     let part = None;
-    checked.add(
-        Vec::new(),
-        BaselineRow::Field,
-        tier,
-        RunDefect {
-            finding,
-            part,
-            tier,
-        },
-    );
+    checked.add(Vec::new(), BaselineRow::Field, tier, RunDefect { finding, part, tier });
 }
 
 /// The result of each check that a run has made.
@@ -172,15 +161,14 @@ impl CheckedRun {
         Self { run, results }
     }
 
-    /// Whether this run has not got the data of a `loss` either: the same check is wrong in its data, or a recovery on the same path has
-    /// returned nothing.
+    /// Whether this run has not got the data of a `loss` either: the same check is wrong in its data, or a recovery on
+    /// the same path has returned nothing.
     pub fn has_lost_too(&self, loss: &SeenLoss) -> bool {
         let checked = self.results.checks.get(&CheckId::of(&loss.finding));
         let mut findings = self.run.failure.iter().flat_map(Findings::counted);
         checked.is_some_and(|it| it.loss(Tier::Data) != Loss::Nothing)
             || findings.any(|it| {
-                let is_same_recovery =
-                    it.step == loss.finding.step || it.blamed == loss.finding.blamed;
+                let is_same_recovery = it.step == loss.finding.step || it.blamed == loss.finding.blamed;
                 it.kind == Kind::NotReturned && is_same_recovery
             })
     }
@@ -202,15 +190,13 @@ impl CheckedRun {
 
     /// Whether the run has ended for a reason that says nothing about the service, such as a time-out.
     pub fn is_indeterminate(&self) -> bool {
-        self.run.verdict == Verdict::Indeterminate
-            || self.run.trail.ending == Some(RunEnding::Indeterminate)
+        self.run.verdict == Verdict::Indeterminate || self.run.trail.ending == Some(RunEnding::Indeterminate)
     }
 
     /// Whether the run is unfinished, and lacks results that the other has.
     pub fn is_behind(&self, other: &Self) -> bool {
         // A repair may reject a step on the way to a behaviour that neither build has.
-        let loses_nothing = self.run.trail.ending == Some(RunEnding::PreconditionUnmet)
-            && !other.is_right_beyond(self);
+        let loses_nothing = self.run.trail.ending == Some(RunEnding::PreconditionUnmet) && !other.is_right_beyond(self);
         self.is_unfinished() && !loses_nothing && !self.results.has_come_as_far_as(&other.results)
     }
 

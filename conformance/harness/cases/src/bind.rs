@@ -3,9 +3,9 @@
 //! - [`text`]: splits a string into literal text and names;
 //! - [`compute`]: `$add`, `$replace`, `$last`, `$first`; [`records`]: `$apply`, `$compose`.
 //!
-//! Names are also replaced in the names of fields. A `${` without an end is ordinary text, and a string that consists of one
-//! `${name}` takes the type of its value. On a real clock, `${now}` is the time of this machine, corrected by a `Date` header
-//! that is more than a second off.
+//! Names are also replaced in the names of fields. A `${` without an end is ordinary text, and a string that consists
+//! of one `${name}` takes the type of its value. On a real clock, `${now}` is the time of this machine, corrected by a
+//! `Date` header that is more than a second off.
 
 pub mod compute;
 pub mod records;
@@ -76,8 +76,8 @@ impl Bindings {
         self.set(UNIQUE, prefix);
     }
 
-    /// The value of a name. Three forms need no binding: `repeat:TEXT:COUNT` repeats the text, `base64:TEXT` encodes it, and
-    /// `unique:NAME` or `unique:NAME:NUMBER` is a name that no other case uses.
+    /// The value of a name. Three forms need no binding: `repeat:TEXT:COUNT` repeats the text, `base64:TEXT` encodes
+    /// it, and `unique:NAME` or `unique:NAME:NUMBER` is a name that no other case uses.
     pub fn get(&self, name: &str) -> Option<Value> {
         if let Some(unique) = name.strip_prefix(UNIQUE) {
             // Recordings and suspended cases of releases without this form hold the bare name.
@@ -172,10 +172,7 @@ mod tests {
     #[test]
     fn placeholders_in_object_keys_are_substituted() {
         let value = json!({ "RequestItems": { "${music}": [] } });
-        assert_eq!(
-            bindings().value(&value).unwrap(),
-            json!({ "RequestItems": { "lb-1-music": [] } })
-        );
+        assert_eq!(bindings().value(&value).unwrap(), json!({ "RequestItems": { "lb-1-music": [] } }));
     }
 
     #[test]
@@ -208,10 +205,7 @@ mod tests {
 
     #[test]
     fn an_unknown_name_is_an_error() {
-        assert_eq!(
-            bindings().text("${unbound}"),
-            Err(BindError::Unknown("unbound".to_owned()))
-        );
+        assert_eq!(bindings().text("${unbound}"), Err(BindError::Unknown("unbound".to_owned())));
     }
 
     #[test]

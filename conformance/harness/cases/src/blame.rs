@@ -1,8 +1,9 @@
 //! Decides whose fault a wrong item is, from the case and its [transcript](crate::transcript) alone.
 //!
-//! An item is a path's fault if it differs from what the case expects *and* from the control: what the table showed before the
-//! path got it. It is the live table's if the control has that very item wrong in the same way. Without such evidence it is
-//! [not judged](Blamed::Unjudged). Evidence that can still be had is returned as a [`Lack`](crate::transcript::readings::Lack).
+//! An item is a path's fault if it differs from what the case expects *and* from the control: what the table showed
+//! before the path got it. It is the live table's if the control has that very item wrong in the same way. Without such
+//! evidence it is [not judged](Blamed::Unjudged). Evidence that can still be had is returned as a
+//! [`Lack`](crate::transcript::readings::Lack).
 //!
 //! | what came back | its control | decided in |
 //! | --- | --- | --- |
@@ -12,7 +13,8 @@
 //! | an export that has to match a pattern, or an earlier read | none: the live table has to be right | [`indirect`] |
 //! | a table, after a path has had it, or after a wait or a removal | the same table before | [`source`] |
 //!
-//! [`live`] judges the controls themselves. [`strength`] finds the clause that a finding breaks, and how well that is supported.
+//! [`live`] judges the controls themselves. [`strength`] finds the clause that a finding breaks, and how well that is
+//! supported.
 
 pub(crate) mod indirect;
 pub(crate) mod live;
@@ -41,21 +43,20 @@ fn of_live_table(transcript: &Transcript, state: State, key: &Value) -> Blamed {
     }
 }
 
-/// Whether every attribute in which `found` differs from `expected` is as `live` has it. One that both have in excess may have any
-/// value, as a timestamp does.
+/// Whether every attribute in which `found` differs from `expected` is as `live` has it. One that both have in excess
+/// may have any value, as a timestamp does.
 fn explains(expected: Option<&Value>, found: Option<&Value>, live: Option<&Value>) -> bool {
     let Some((found, live)) = found.zip(live) else {
         return are_equal(found, live);
     };
     differing_names(expected, found).all(|name| match (found.get(name), live.get(name)) {
-        (Some(own), Some(live)) => {
-            equal(own, live) || expected.is_some_and(|it| it.get(name).is_none())
-        }
+        (Some(own), Some(live)) => equal(own, live) || expected.is_some_and(|it| it.get(name).is_none()),
         (own, live) => own == live,
     })
 }
 
-/// The findings of a comparison at a step. If the live table has shown none of the items either, the path was not judged.
+/// The findings of a comparison at a step. If the live table has shown none of the items either, the path was not
+/// judged.
 pub(crate) fn findings(
     step: StepId,
     compared: &ComparedItems,
@@ -75,16 +76,13 @@ pub(crate) fn findings(
             true => "none to compare, since the live table showed none either".to_owned(),
             false => "none to compare, since the live table could not be read either".to_owned(),
         };
-        findings.push(Finding {
-            blamed: Blamed::LiveTable,
-            ..Finding::unchecked(step, Kind::NotCompared, why)
-        });
+        findings.push(Finding { blamed: Blamed::LiveTable, ..Finding::unchecked(step, Kind::NotCompared, why) });
     }
     findings
 }
 
-/// Names the path by which the items of a step came, within the top-level step `index`, in the findings that are that path's
-/// fault. Where they came by none, there is nothing to choose between.
+/// Names the path by which the items of a step came, within the top-level step `index`, in the findings that are that
+/// path's fault. Where they came by none, there is nothing to choose between.
 pub(crate) fn name_path(program: &Program, index: usize, step: &Action, findings: &mut Findings) {
     let is_data = findings.tier() == Tier::Data;
     let path = RecoveryPath::of_compared_items(program, index, step);
@@ -98,19 +96,10 @@ pub(crate) fn name_path(program: &Program, index: usize, step: &Action, findings
     }
 }
 
-/// An index cannot have the entries of items that its table lacks. So if the Scan of a copy has just shown what an earlier path had lost,
-/// that path is blamed for the copy's indexes too.
-pub(crate) fn follow_table<'f>(
-    step: &Action,
-    earlier: impl Iterator<Item = &'f Findings>,
-    findings: &mut Findings,
-) {
-    let Action::Items(ItemsStep {
-        items: table,
-        index: Some(_),
-        ..
-    }) = step
-    else {
+/// An index cannot have the entries of items that its table lacks. So if the Scan of a copy has just shown what an
+/// earlier path had lost, that path is blamed for the copy's indexes too.
+pub(crate) fn follow_table<'f>(step: &Action, earlier: impl Iterator<Item = &'f Findings>, findings: &mut Findings) {
+    let Action::Items(ItemsStep { items: table, index: Some(_), .. }) = step else {
         return;
     };
     let label = Action::label_of_scan(table);

@@ -87,12 +87,7 @@ impl Case {
         let mut source = program.file();
         source.set("title", title.as_str());
         source.set("clauses", program.clauses.clone());
-        Self {
-            program,
-            source,
-            title,
-            ..Self::default()
-        }
+        Self { program, source, title, ..Self::default() }
     }
 
     /// Whether it has much more than its failure can need, so that only shrinking tells what that is.

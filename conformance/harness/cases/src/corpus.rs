@@ -47,9 +47,7 @@ pub struct Corpus {
 #[derive(Debug, thiserror::Error)]
 pub enum CorpusError {
     /// A file or a folder cannot be read.
-    #[error(
-        "cannot read {path}: {reason}; give the folder with `cases/` and `clauses/` by --corpus"
-    )]
+    #[error("cannot read {path}: {reason}; give the folder with `cases/` and `clauses/` by --corpus")]
     Unreadable {
         path: String,
         /// The operating system's error.
@@ -98,17 +96,13 @@ impl Corpus {
         Self::load_selected(source, &|_| true)
     }
 
-    /// Like [`Self::load`], but generates only the cases whose id is selected, and those of files that the [`index`] lacks.
-    pub fn load_selected(
-        source: &Source,
-        is_selected: &dyn Fn(&str) -> bool,
-    ) -> Result<Self, CorpusError> {
+    /// Like [`Self::load`], but generates only the cases whose id is selected, and those of files that the [`index`]
+    /// lacks.
+    pub fn load_selected(source: &Source, is_selected: &dyn Fn(&str) -> bool) -> Result<Self, CorpusError> {
         let mut corpus = Self::default();
         for (path, text) in source.files("clauses")? {
             match path.as_str() {
-                "clauses/index.json" => {
-                    corpus.complete = parse_json::<ClauseIndex>(&path, &text)?.complete
-                }
+                "clauses/index.json" => corpus.complete = parse_json::<ClauseIndex>(&path, &text)?.complete,
                 "clauses/ambiguities.json" | "clauses/common-mistakes.json" => {}
                 _ => {
                     let file: ClauseFile = parse_json(&path, &text)?;
@@ -148,21 +142,11 @@ impl Corpus {
 
     /// When DynamoDB was last seen to follow a clause, by its own sources and by the records that a case cites.
     pub fn last_seen(&self, clause: &str, records: &[String]) -> Option<&str> {
-        let of_clause = self
-            .clauses
-            .get(clause)
-            .and_then(|it| it.last_seen.as_deref());
-        of_clause.max(dates::of_records(
-            records.iter().map(String::as_str),
-            &self.records,
-        ))
+        let of_clause = self.clauses.get(clause).and_then(|it| it.last_seen.as_deref());
+        of_clause.max(dates::of_records(records.iter().map(String::as_str), &self.records))
     }
 
-    fn load_cases(
-        &mut self,
-        source: &Source,
-        is_selected: &dyn Fn(&str) -> bool,
-    ) -> Result<(), CorpusError> {
+    fn load_cases(&mut self, source: &Source, is_selected: &dyn Fn(&str) -> bool) -> Result<(), CorpusError> {
         let mut index = CaseIndex::built_in();
         let mut errors = Vec::new();
         for (path, text) in source.files("cases")? {
@@ -221,15 +205,13 @@ impl Corpus {
         ids
     }
 
-    /// The strength of the evidence for a case: the highest if it cites a record that AWS has verified, else that of its
-    /// first clause.
+    /// The strength of the evidence for a case: the highest if it cites a record that AWS has verified, else that of
+    /// its first clause.
     pub fn strength(&self, case: &Case) -> Strength {
         if self.is_verified_by_aws(case) {
             return Strength::VerifiedByAws;
         }
-        self.clauses
-            .get(case.clause())
-            .map_or(Strength::Ambiguous, |clause| clause.strength)
+        self.clauses.get(case.clause()).map_or(Strength::Ambiguous, |clause| clause.strength)
     }
 
     /// Whether a case cites an observation of DynamoDB that AWS itself has verified.
@@ -240,15 +222,12 @@ impl Corpus {
 }
 
 fn parse_json<T: DeserializeOwned>(path: &str, text: &str) -> Result<T, CorpusError> {
-    serde_json::from_str(text).map_err(|error| CorpusError::Malformed {
-        path: format!("corpus/{path}"),
-        reason: error.to_string(),
-    })
+    serde_json::from_str(text)
+        .map_err(|error| CorpusError::Malformed { path: format!("corpus/{path}"), reason: error.to_string() })
 }
 
 /// The built-in corpus, loaded once for all tests of a program.
 pub fn shared() -> Result<&'static Corpus, &'static CorpusError> {
-    static CORPUS: LazyLock<Result<Corpus, CorpusError>> =
-        LazyLock::new(|| Corpus::load(&Source::BuiltIn));
+    static CORPUS: LazyLock<Result<Corpus, CorpusError>> = LazyLock::new(|| Corpus::load(&Source::BuiltIn));
     CORPUS.as_ref()
 }

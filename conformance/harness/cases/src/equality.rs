@@ -41,14 +41,8 @@ pub(crate) fn are_equal(one: Option<&Value>, other: Option<&Value>) -> bool {
 }
 
 /// The attributes that only one of two items has, or that have different values.
-pub(crate) fn differing_names<'v>(
-    expected: Option<&'v Value>,
-    found: &'v Value,
-) -> impl Iterator<Item = &'v String> {
-    let items = expected
-        .into_iter()
-        .chain([found])
-        .filter_map(Value::as_object);
+pub(crate) fn differing_names<'v>(expected: Option<&'v Value>, found: &'v Value) -> impl Iterator<Item = &'v String> {
+    let items = expected.into_iter().chain([found]).filter_map(Value::as_object);
     let names = BTreeSet::from_iter(items.flat_map(Map::keys));
     names.into_iter().filter(move |name| {
         let values = expected.and_then(|it| it.get(name)).zip(found.get(name));
@@ -82,7 +76,8 @@ pub(crate) fn not_contained(mut partial_items: Vec<Value>, items: &[Value]) -> V
     partial_items
 }
 
-/// Pairs off equal elements of two lists. Returns the expected elements that are missing, and the found ones that are extra.
+/// Pairs off equal elements of two lists. Returns the expected elements that are missing, and the found ones that are
+/// extra.
 pub(crate) fn unmatched(
     mut expected: Vec<Value>,
     mut found: Vec<Value>,
@@ -92,9 +87,7 @@ pub(crate) fn unmatched(
         remove_identical(&mut expected, &mut found);
     }
     expected.retain(|expected_item| {
-        let position = found
-            .iter()
-            .position(|found_item| is_equal(expected_item, found_item));
+        let position = found.iter().position(|found_item| is_equal(expected_item, found_item));
         position.map(|index| found.swap_remove(index)).is_none()
     });
     (expected, found)
@@ -108,9 +101,7 @@ pub fn equal(left: &Value, right: &Value) -> bool {
 /// Whether `item` has at least the attributes of `expected`.
 pub fn has(expected: &Value, item: &Value) -> bool {
     expected.as_object().is_some_and(|expected| {
-        expected
-            .iter()
-            .all(|(name, value)| item.get(name).is_some_and(|other| equal(value, other)))
+        expected.iter().all(|(name, value)| item.get(name).is_some_and(|other| equal(value, other)))
     })
 }
 
@@ -119,9 +110,7 @@ pub(crate) fn canonical_item(item: &Value) -> Canonical {
     let Some(fields) = item.as_object() else {
         return Canonical::Other(item.to_string());
     };
-    let attributes = fields
-        .iter()
-        .map(|(name, it)| (name.clone(), canonical(it)));
+    let attributes = fields.iter().map(|(name, it)| (name.clone(), canonical(it)));
     Canonical::Map(attributes.collect())
 }
 
@@ -143,9 +132,7 @@ pub(crate) fn canonical(value: &Value) -> Canonical {
         ("B", Value::String(text)) => STANDARD.decode(text).ok().map(Canonical::Bytes),
         ("BOOL", Value::Bool(flag)) => Some(Canonical::Bool(*flag)),
         ("NULL", Value::Bool(_)) => Some(Canonical::Null),
-        ("L", Value::Array(values)) => {
-            Some(Canonical::List(values.iter().map(canonical).collect()))
-        }
+        ("L", Value::Array(values)) => Some(Canonical::List(values.iter().map(canonical).collect())),
         ("M", Value::Object(_)) => Some(canonical_item(inner)),
         ("SS" | "NS" | "BS", Value::Array(values)) => {
             let kind = descriptor.get(..1).unwrap_or_default();

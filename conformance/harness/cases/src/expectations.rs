@@ -1,17 +1,18 @@
-//! Expectation files, such as `corpus/targets/<name>.json`: the cases that ran on a target, and those that it did not pass.
+//! Expectation files, such as `corpus/targets/<name>.json`: the cases that ran on a target, and those that it did not
+//! pass.
 //!
 //! An unexpected pass fails a run too: an expectation that is no longer true hides the next regression.
 //!
 //! A file has these fields:
 //!
 //! - `target`: the service's name in reports: at first that of `--target` or of the file, and yours to edit.
-//! - `expectations`: each case that fails, weakly too, or is unsupported or undecided, with a reason that you may replace by
-//!   your own.
+//! - `expectations`: each case that fails, weakly too, or is unsupported or undecided, with a reason that you may
+//!   replace by your own.
 //! - `differences`: how each failing case fails.
-//! - `wrong_items`: checksums of the keys of up to 100 wrong items of each read, so that the example of a larger loss is a new
-//!   one.
-//! - `ran`: each case that has run: its verdict, a checksum of what the case sends and expects, and the revision of Lookback's
-//!   runner.
+//! - `wrong_items`: checksums of the keys of up to 100 wrong items of each read, so that the example of a larger loss
+//!   is a new one.
+//! - `ran`: each case that has run: its verdict, a checksum of what the case sends and expects, and the revision of
+//!   Lookback's runner.
 //! - `not_run`: the other cases of the catalogue.
 //! - `promises`: the row of each promise, after a run of `--profile promises`.
 //! - `generated`: the causes of the failures of generated programs.
@@ -86,8 +87,8 @@ pub struct Expectations {
     /// Case id -> short checksums of the keys of its wrong items.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub wrong_items: BTreeMap<String, String>,
-    /// Case id -> its verdict at the last update that ran it. Every step down from that is unexpected, even on weak evidence.
-    /// Files of earlier releases do not say what ran.
+    /// Case id -> its verdict at the last update that ran it. Every step down from that is unexpected, even on weak
+    /// evidence. Files of earlier releases do not say what ran.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ran: BTreeMap<String, RecordedVerdict>,
     /// The cases that existed, but that no update has run. A case that is neither here nor in `ran` is *new*.
@@ -136,8 +137,8 @@ pub struct ExpectedRow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expected {
-    /// `fail`, `unsupported` or `indeterminate`. Files of earlier releases have `unspecified` for a case in which the target
-    /// never reached the state under test.
+    /// `fail`, `unsupported` or `indeterminate`. Files of earlier releases have `unspecified` for a case in which the
+    /// target never reached the state under test.
     pub verdict: Verdict,
     /// What the target does instead.
     #[serde(default)]
@@ -153,10 +154,7 @@ impl Expectations {
     /// An empty file for `path`. It is named after the `target`, or else after the file.
     pub fn empty(path: &Path, target: Option<&str>) -> Self {
         let stem = path.file_stem().unwrap_or_default().to_string_lossy();
-        Self {
-            target: target.unwrap_or(&stem).to_owned(),
-            ..Self::default()
-        }
+        Self { target: target.unwrap_or(&stem).to_owned(), ..Self::default() }
     }
 
     /// The path of a target's file, relative to the corpus.
@@ -184,27 +182,18 @@ impl Expectations {
         let display_path = path.display().to_string();
         match lookback_command::read(path) {
             Ok(text) => Self::parse(&display_path, &text).map(Some),
-            Err(error)
-                if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
-            {
-                Ok(None)
-            }
-            Err(error) => Err(CorpusError::Malformed {
-                path: display_path,
-                reason: error.to_string(),
-            }),
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(None),
+            Err(error) => Err(CorpusError::Malformed { path: display_path, reason: error.to_string() }),
         }
     }
 
     fn parse(display_path: &str, text: &str) -> Result<Self, CorpusError> {
-        lookback_files::read(text, VERSION).map_err(|error| CorpusError::Malformed {
-            path: display_path.to_owned(),
-            reason: error.to_string(),
-        })
+        lookback_files::read(text, VERSION)
+            .map_err(|error| CorpusError::Malformed { path: display_path.to_owned(), reason: error.to_string() })
     }
 
-    /// The case ids in this file that are not among the `known` ones, because they were renamed or removed. Users' own cases are exempt:
-    /// their files may just not be part of this run.
+    /// The case ids in this file that are not among the `known` ones, because they were renamed or removed. Users' own
+    /// cases are exempt: their files may just not be part of this run.
     pub fn unknown_among(&self, known: &BTreeSet<&str>) -> Vec<&str> {
         let ids = self.expectations.keys().map(String::as_str);
         ids.filter(|id| is_gone(id, known)).collect()
@@ -216,12 +205,8 @@ impl Expectations {
     /// The folder cannot be read.
     pub fn names(source: &Source) -> Result<Vec<String>, CorpusError> {
         let files = source.files("targets")?;
-        let paths = files
-            .iter()
-            .map(|(path, _)| path.trim_start_matches("targets/"));
-        Ok(Vec::from_iter(
-            paths.map(|it| it.trim_end_matches(".json").to_owned()),
-        ))
+        let paths = files.iter().map(|(path, _)| path.trim_start_matches("targets/"));
+        Ok(Vec::from_iter(paths.map(|it| it.trim_end_matches(".json").to_owned())))
     }
 
     /// Serialises the file in a canonical form, so that diffs are readable.
@@ -229,17 +214,10 @@ impl Expectations {
         serde_json::to_string_pretty(self).unwrap_or_default() + "\n"
     }
 
-    /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept while its
-    /// verdict is unchanged. `prefix` starts the names of this run's resources, and is masked in generated reasons.
-    /// `ids` are those of the whole catalogue, of which `cases` may be a part.
-    pub fn record(
-        &mut self,
-        runs: &[CaseResult],
-        cases: &[Case],
-        ids: &BTreeSet<&str>,
-        prefix: &str,
-        today: &str,
-    ) {
+    /// Records the results of a run. Existing cases that were not run keep their entry. A hand-written reason is kept
+    /// while its verdict is unchanged. `prefix` starts the names of this run's resources, and is masked in generated
+    /// reasons. `ids` are those of the whole catalogue, of which `cases` may be a part.
+    pub fn record(&mut self, runs: &[CaseResult], cases: &[Case], ids: &BTreeSet<&str>, prefix: &str, today: &str) {
         let previous_entries = self.expectations.clone();
         self.expectations.retain(|id, _| !is_gone(id, ids));
         self.note_catalogue(ids);
@@ -263,16 +241,15 @@ impl Expectations {
             }
         }
         let listed = &self.expectations;
-        self.differences
-            .retain(|id, _| listed.get(id).is_some_and(|it| it.verdict == Verdict::Fail));
-        self.wrong_items
-            .retain(|id, _| self.differences.contains_key(id));
+        self.differences.retain(|id, _| listed.get(id).is_some_and(|it| it.verdict == Verdict::Fail));
+        self.wrong_items.retain(|id, _| self.differences.contains_key(id));
         if self.expectations != previous_entries || self.measured_on.is_empty() {
             self.measured_on = today.to_owned();
         }
     }
 
-    /// Sets the expected verdict of a case, and the known differences of its failure. A pass removes the case from the file.
+    /// Sets the expected verdict of a case, and the known differences of its failure. A pass removes the case from the
+    /// file.
     pub fn expect(&mut self, id: &str, expected: Expected, failure: Option<&Findings>) {
         if let Some(failure) = failure {
             let known = self.differences.entry(id.to_owned()).or_default();
@@ -292,18 +269,12 @@ impl Expectations {
     pub fn expects(&self, id: &str, verdict: Verdict, failure: Option<&Findings>) -> bool {
         // `Wording` is the least severe tier, so every difference counts.
         let compared = failure.and_then(|failure| self.compare(id, failure, Tier::Wording));
-        self.listed_verdict(id) == verdict
-            && compared.is_none_or(|(standing, _)| standing != Standing::Unexpected)
+        self.listed_verdict(id) == verdict && compared.is_none_or(|(standing, _)| standing != Standing::Unexpected)
     }
 
-    /// Compares a failure with the known one, as [`KnownDifferences::compare`] does; `None` if the file does not say how the case
-    /// fails.
-    pub fn compare(
-        &self,
-        id: &str,
-        failure: &Findings,
-        tier: Tier,
-    ) -> Option<(Standing, Vec<Change>)> {
+    /// Compares a failure with the known one, as [`KnownDifferences::compare`] does; `None` if the file does not say
+    /// how the case fails.
+    pub fn compare(&self, id: &str, failure: &Findings, tier: Tier) -> Option<(Standing, Vec<Change>)> {
         if self.goes_by_causes(id) {
             return Some(self.compare_causes(failure, tier));
         }
@@ -317,7 +288,8 @@ impl Expectations {
         listed.map_or(Verdict::Pass, |it| it.verdict)
     }
 
-    /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is recorded).
+    /// Whether the run's time limit ended the case early, at a step that is known to fail (any step, if none is
+    /// recorded).
     fn timed_out_at_known_failure(&self, run: &CaseResult) -> bool {
         let reason = run.reason.clone().unwrap_or_default();
         let known = self.differences.get(&run.id);
@@ -327,10 +299,7 @@ impl Expectations {
     fn record_expected(&mut self, run: &CaseResult, prefix: &str) {
         let expected = match self.expectations.get(&run.id) {
             Some(known) if self.keeps_reason(known, run) => known.clone(),
-            _ => Expected {
-                verdict: run.verdict,
-                reason: stable_reason(run, prefix),
-            },
+            _ => Expected { verdict: run.verdict, reason: stable_reason(run, prefix) },
         };
         self.expect(&run.id, expected, run.failure.as_ref());
     }
@@ -342,8 +311,8 @@ impl Expectations {
         }
         // A case that lacked a clock may now be unsupported for another reason.
         let kind = kind_of(&known.reason);
-        let was_about_setup = kind.depends_on_timing()
-            || matches!(kind, ReasonKind::Missing(_) | ReasonKind::RejectsValidToo);
+        let was_about_setup =
+            kind.depends_on_timing() || matches!(kind, ReasonKind::Missing(_) | ReasonKind::RejectsValidToo);
         if was_about_setup || run.missed_transient_status() {
             return false;
         }
@@ -351,8 +320,7 @@ impl Expectations {
         if is_hand_written || run.failure.is_none() {
             return true;
         }
-        self.differences.contains_key(&run.id)
-            && self.expects(&run.id, run.verdict, run.failure.as_ref())
+        self.differences.contains_key(&run.id) && self.expects(&run.id, run.verdict, run.failure.as_ref())
     }
 }
 
@@ -371,9 +339,8 @@ fn without_run_prefix(text: &str, prefix: &str) -> String {
     let mut parts = text.split(prefix);
     let mut result = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let rest = part.strip_prefix('-').map_or(part, |rest| {
-            rest.trim_start_matches(|digit: char| digit.is_ascii_digit())
-        });
+        let rest =
+            part.strip_prefix('-').map_or(part, |rest| rest.trim_start_matches(|digit: char| digit.is_ascii_digit()));
         result.push_str(rest.strip_prefix('-').unwrap_or(rest));
     }
     result

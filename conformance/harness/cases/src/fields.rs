@@ -1,7 +1,9 @@
-//! Compares every field of the responses about tables and recoveries, the manifests and the export records of a random program.
+//! Compares every field of the responses about tables and recoveries, the manifests and the export records of a random
+//! program.
 //!
-//! A second reference model, the [`Shadow`], gets the program's requests as the service accepts them, at the service's time. It
-//! gets no writes of items, which would double the cost of a run: what depends on items is tied to the files and to the writes.
+//! A second reference model, the [`Shadow`], gets the program's requests as the service accepts them, at the service's
+//! time. It gets no writes of items, which would double the cost of a run: what depends on items is tied to the files
+//! and to the writes.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -15,8 +17,9 @@
 //! | `lifetimes` | the two lawful expiries of a SYSTEM backup, of which the service picks one |
 //! | `writes` | what follows from the writes: the times of export records, and the count of a backup |
 //!
-//! A difference fails no case and ends none. It is one of the further findings of the trail, with an [`Assertion`] from which the
-//! shrinker makes an ordinary check. A comparison that could not be made is never taken for an equal one: the trail has its reason.
+//! A difference fails no case and ends none. It is one of the further findings of the trail, with an [`Assertion`] from
+//! which the shrinker makes an ordinary check. A comparison that could not be made is never taken for an equal one: the
+//! trail has its reason.
 
 mod classes;
 mod compare;

@@ -1,6 +1,7 @@
 //! What a case has found, as data.
 //!
-//! The terminal, the page and the JSON report show a [`Finding`] through [`crate::words`]. Expectations identify it by its fields.
+//! The terminal, the page and the JSON report show a [`Finding`] through [`crate::words`]. Expectations identify it by
+//! its fields.
 
 mod assertion;
 mod checksum;
@@ -54,7 +55,8 @@ pub struct Finding {
     /// What the wrong items of its comparison have in common. Only the first of their findings has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub insight: Option<Insight>,
-    /// Whether it is about an export without a file manifest, whose files were told from those of others by when they appeared.
+    /// Whether it is about an export without a file manifest, whose files were told from those of others by when they
+    /// appeared.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_of_separated_export: bool,
     /// The operation and body of the request. Only the first finding of a step has it.
@@ -81,8 +83,9 @@ pub struct Finding {
     /// For a field that differs from the reference model's. Reports leave it out.
     #[serde(skip)]
     pub assertion: Option<Arc<Assertion>>,
-    /// The same defect as a reader would put it, where that differs: the wrong field of an entry that no pattern fits, or the rejection of
-    /// a valid request in place of the errors that its poll would have waited out. Reports leave it out.
+    /// The same defect as a reader would put it, where that differs: the wrong field of an entry that no pattern fits,
+    /// or the rejection of a valid request in place of the errors that its poll would have waited out. Reports leave it
+    /// out.
     #[serde(skip)]
     pub plainer: Option<Arc<Finding>>,
     /// The calls that have led to it. JSON leaves them out.
@@ -109,7 +112,8 @@ pub enum Aspect {
     Aftermath,
 }
 
-/// The smallest thing about items that can be wrong by itself: an element, an attribute, an image, an item, or an order.
+/// The smallest thing about items that can be wrong by itself: an element, an attribute, an image, an item, or an
+/// order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WrongPart {
     /// The canonical key of its item, if it has one.
@@ -123,8 +127,8 @@ pub struct WrongPart {
     pub found_checksum: Option<String>,
 }
 
-/// The largest count of missing items that expectations record exactly. Larger counts can depend on timing, as when a table is
-/// ACTIVE while it is still being filled.
+/// The largest count of missing items that expectations record exactly. Larger counts can depend on timing, as when a
+/// table is ACTIVE while it is still being filled.
 pub(crate) const EXACT_COUNT_MAX: u64 = 100;
 
 /// One of the items of a [`Finding`], which can be its example.
@@ -157,18 +161,14 @@ pub enum Place {
 }
 
 /// One way of reading a table or one of its indexes. The files of an export count as a Scan.
-#[derive(
-    Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Read {
     pub by: ReadBy,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<String>,
 }
 
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub enum ReadBy {
     #[default]
     Scan,
@@ -232,9 +232,7 @@ impl Kind {
 }
 
 /// How a returned item differs from the expected ones.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Mismatch {
     Missing,
@@ -256,9 +254,7 @@ pub struct Counts {
 }
 
 /// Whose fault a finding is.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Blamed {
     /// The operation of the step.
@@ -337,12 +333,7 @@ impl Finding {
     /// A check that was not made, or items that did not come back, and why.
     pub fn unchecked(step: StepId, kind: Kind, why: impl Into<Reason>) -> Self {
         let why = why.into();
-        Self {
-            step,
-            kind,
-            reason_kind: why.kind,
-            ..Self::at("", Wanted::Items, Got::Words(why.text))
-        }
+        Self { step, kind, reason_kind: why.kind, ..Self::at("", Wanted::Items, Got::Words(why.text)) }
     }
 
     /// The finding as a story tells it. See [`Self::plainer`].
@@ -409,10 +400,7 @@ impl Finding {
     /// Whether one request of the case has led to it.
     pub fn is_of_call(&self) -> bool {
         use StepKind::{Call, Crash, GeneratedWrites, Pages, Preparation};
-        matches!(
-            self.step.kind,
-            Call(_) | Pages(_) | GeneratedWrites | Preparation | Crash(_)
-        )
+        matches!(self.step.kind, Call(_) | Pages(_) | GeneratedWrites | Preparation | Crash(_))
     }
 
     /// Whether a relation between the fields of calls has led to it, and no step.
@@ -432,8 +420,7 @@ impl Finding {
 
     /// Whether a valid request was rejected.
     pub fn is_wrong_rejection(&self) -> bool {
-        self.is_wrong_status_or_error()
-            && matches!(self.wanted, Wanted::HttpStatus(200) | Wanted::Success(_))
+        self.is_wrong_status_or_error() && matches!(self.wanted, Wanted::HttpStatus(200) | Wanted::Success(_))
     }
 
     /// Whether a request was accepted that has to be rejected.
@@ -450,7 +437,8 @@ impl Finding {
         }
     }
 
-    /// Whether the case ended here because a transient status, such as CREATING, was already over. That depends on latency.
+    /// Whether the case ended here because a transient status, such as CREATING, was already over. That depends on
+    /// latency.
     pub(crate) fn is_missed_status(&self) -> bool {
         self.early_end_verdict().is_some() && self.reason_kind.depends_on_timing()
     }
@@ -458,10 +446,7 @@ impl Finding {
     /// Why a check was not made.
     pub(crate) fn why_unchecked(&self) -> Reason {
         match (&self.wanted, &self.got) {
-            (Wanted::Items, Got::Words(why)) => Reason {
-                kind: self.reason_kind,
-                text: why.clone(),
-            },
+            (Wanted::Items, Got::Words(why)) => Reason { kind: self.reason_kind, text: why.clone() },
             _ => Reason::default(),
         }
     }
@@ -500,9 +485,7 @@ impl Findings {
     pub fn error(&self) -> Option<&Reply> {
         let step = &self.first()?.step;
         let of_step = self.0.iter().take_while(|it| it.step == *step);
-        of_step
-            .filter_map(|it| it.got.reply())
-            .find(|it| it.status != 200)
+        of_step.filter_map(|it| it.got.reply()).find(|it| it.status != 200)
     }
 
     /// Moves all findings to another step.

@@ -1,6 +1,7 @@
 //! The journal: an ordered log of everything that happened in one attempt at a case.
 //!
-//! The runner, which sends the steps of a case to the service, only appends [`Fact`]s to it. Everything else is computed from them:
+//! The runner, which sends the steps of a case to the service, only appends [`Fact`]s to it. Everything else is
+//! computed from them:
 //!
 //! | module | what it computes |
 //! | --- | --- |
@@ -10,8 +11,8 @@
 //! | [`events`] | the few requests that a report shows to explain a failure |
 //! | [`transcript`](crate::transcript) | what was written to each table |
 //!
-//! A *job* is a backup, a restore, an export or an import. A case with a very long wait may be *suspended*: its state is saved, and a
-//! later invocation of Lookback *resumes* it.
+//! A *job* is a backup, a restore, an export or an import. A case with a very long wait may be *suspended*: its state
+//! is saved, and a later invocation of Lookback *resumes* it.
 
 mod assertions;
 mod events;
@@ -73,15 +74,15 @@ pub enum Fact {
     TableCreatedAt(f64),
     /// A later step will use this number or text of a response, which the JSON pointer leads to.
     Bound(String, Value),
-    /// The name and value of something that was read from a clock, or from the state that cases share. A recording needs these to
-    /// replay the run.
+    /// The name and value of something that was read from a clock, or from the state that cases share. A recording
+    /// needs these to replay the run.
     Input(String, Value),
     /// Something that the [transcript](crate::transcript) needs to know.
     Evidence(TableEvidence),
     /// The request and the response by which the step is judged.
     Exchange(TrailExchange),
-    /// A check has run, and the [`CheckSubject`] says what it has examined. It has passed unless a `Wrong` says otherwise. The set has the keys,
-    /// in their canonical text form, of the items that it could not judge.
+    /// A check has run, and the [`CheckSubject`] says what it has examined. It has passed unless a `Wrong` says
+    /// otherwise. The set has the keys, in their canonical text form, of the items that it could not judge.
     Checked(CheckSubject, BTreeSet<String>),
     /// The service has behaved differently from what was expected, and the case goes on.
     Wrong(Weight, Findings),
@@ -93,16 +94,19 @@ pub enum Fact {
     FieldsNotCompared(NotCompared),
     /// The files of an export could not be read, so its format is not judged.
     UnreadExport,
-    /// The case's variable of this name has no value, because the step that sets it has failed. Requests that need it are not sent.
+    /// The case's variable of this name has no value, because the step that sets it has failed. Requests that need it
+    /// are not sent.
     Unbound(String),
     /// The case ends at an invalid request that was not rejected.
     NotRejected {
         /// Whether a rerun can observe what the request does to the items.
         can_be_watched: bool,
     },
-    /// Writes to the generated items with these keys did not go as planned, so it is unknown what those items should be.
+    /// Writes to the generated items with these keys did not go as planned, so it is unknown what those items should
+    /// be.
     Diverged(Vec<String>),
-    /// A restore, an export or an import has started. Later steps refer to it by one of these names: its ARN, or its table.
+    /// A restore, an export or an import has started. Later steps refer to it by one of these names: its ARN, or its
+    /// table.
     StartedJob(Vec<String>),
     /// The step describes the job with this ARN.
     DescribedJob(String),
@@ -134,7 +138,8 @@ pub struct SentCall {
     pub sender: Sender,
     pub operation: String,
     pub is_ok: bool,
-    /// The raw request and its response. Only a recorded run keeps them, because they add up to all the items of a case.
+    /// The raw request and its response. Only a recorded run keeps them, because they add up to all the items of a
+    /// case.
     pub wire: Option<Box<(wire::RecordedRequest, Result<wire::Received, S3Error>)>>,
 }
 
@@ -154,11 +159,11 @@ pub enum Sender {
 pub enum Weight {
     /// An expectation of a step is not met, which fails the case.
     Fails,
-    /// A *relation* is broken: a rule that all responses must satisfy, whatever their steps expect. That fails the case too, but is
-    /// reported only if no step reports the same.
+    /// A *relation* is broken: a rule that all responses must satisfy, whatever their steps expect. That fails the case
+    /// too, but is reported only if no step reports the same.
     Relation,
-    /// The finding does not fail the case, and matters only when two builds of a service are compared. It is a regression if the
-    /// earlier build, the *baseline*, does not have it.
+    /// The finding does not fail the case, and matters only when two builds of a service are compared. It is a
+    /// regression if the earlier build, the *baseline*, does not have it.
     BesideBaseline,
 }
 
@@ -274,10 +279,7 @@ impl Journal {
         let mut all = Vec::new();
         for (step, fact) in &self.entries {
             match fact {
-                Fact::Observed(answer) => all.push(Observed {
-                    step: step.name(),
-                    answer: answer.clone(),
-                }),
+                Fact::Observed(answer) => all.push(Observed { step: step.name(), answer: answer.clone() }),
                 Fact::Resumed { observed, .. } => all.extend_from_slice(observed),
                 _ => {}
             }

@@ -2,11 +2,13 @@
 //!
 //! - [`response`]: a response against an expectation;
 //! - [`listed`]: items and records against the lists of a step;
-//! - [`generated`] and [`export`]: a read and an export against a dataset, with the [`allowed_versions`] of recent writes;
+//! - [`generated`] and [`export`]: a read and an export against a dataset, with the [`allowed_versions`] of recent
+//!   writes;
 //! - [`agreement`]: an index against the Scan of its table;
 //! - [`export_files`]: an export's files against its manifests and its request, and [`export_content`]: their lines;
 //! - [`wrong`]: the result of comparing items, which keeps each wrong one so that it can be blamed;
-//! - [`insight`]: what those have in common, and [`parts`]: each thing that is wrong with them, down to their [`elements`].
+//! - [`insight`]: what those have in common, and [`parts`]: each thing that is wrong with them, down to their
+//!   [`elements`].
 
 pub mod agreement;
 pub mod allowed_versions;

@@ -1,8 +1,9 @@
-//! What we know about each member of a request or a response, and about each error: the rule that it follows, and the outcomes that
-//! this allows.
+//! What we know about each member of a request or a response, and about each error: the rule that it follows, and the
+//! outcomes that this allows.
 //!
-//! `corpus/api/fields.txt` has a row for each of these [`ApiSubject`]s. Where we doubt that DynamoDB answers as the reference model does,
-//! the row allows a set of outcomes. Anything else breaks the rule of the row, which a story or a test then cites.
+//! `corpus/api/fields.txt` has a row for each of these [`ApiSubject`]s. Where we doubt that DynamoDB answers as the
+//! reference model does, the row allows a set of outcomes. Anything else breaks the rule of the row, which a story or a
+//! test then cites.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -31,9 +32,8 @@ pub use api::{is_number, subjects};
 pub use changes::{States, expect_nearest_state};
 pub use citation::{NeededCall, rule_of_files, rule_of_finding, rule_of_items, rule_of_shrunk};
 pub use differences::{
-    AnswerKind, DifferingRequest, MemberDeviation, is_wrongly_valid, rule_of_operation,
-    rule_of_request, ruling_of_error, ruling_of_member, ruling_of_message, ruling_of_outcomes,
-    ruling_of_spelling,
+    AnswerKind, DifferingRequest, MemberDeviation, is_wrongly_valid, rule_of_operation, rule_of_request,
+    ruling_of_error, ruling_of_member, ruling_of_message, ruling_of_outcomes, ruling_of_spelling,
 };
 pub(crate) use differences::{is_unknown_member, row_of_member};
 pub use doubts::{Proviso, is_allowed};
@@ -90,9 +90,9 @@ impl RowRuling {
 impl ApiSubject {
     pub fn operation(&self) -> &str {
         match self {
-            Self::Request { operation, .. }
-            | Self::Response { operation, .. }
-            | Self::Error { operation, .. } => operation,
+            Self::Request { operation, .. } | Self::Response { operation, .. } | Self::Error { operation, .. } => {
+                operation
+            }
         }
     }
 }

@@ -1,10 +1,11 @@
 //! Runs conformance cases against a DynamoDB-compatible service.
 //!
-//! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::judge_case`] to run one on a
-//! [`lookback_client::Target`]. The crate `lookback_engine` runs many, and `lookback_check` has the last stage, the report.
+//! The entry points are [`corpus::Corpus::load`] or [`case::load::parse`] to get cases, and [`run::judge_case`] to run
+//! one on a [`lookback_client::Target`]. The crate `lookback_engine` runs many, and `lookback_check` has the last
+//! stage, the report.
 //!
-//! Each module uses only those of its own row and of the rows above it (`tests/stages.rs`). The first seven rows do no I/O, except
-//! to read the corpus and a file of expectations.
+//! Each module uses only those of its own row and of the rows above it (`tests/stages.rs`). The first seven rows do no
+//! I/O, except to read the corpus and a file of expectations.
 //!
 //! | stage | modules |
 //! | --- | --- |
@@ -19,9 +20,10 @@
 //! | run | [`run`]: sends the steps, and passes what it observes through the stages above |
 //! | kinds of run | [`aws`]: runs that cost money; the replay of a recording, and the invocations of a run that takes days |
 //!
-//! A case goes on past a finding unless later steps depend on it. The tier of a finding and its identity in expectations follow from
-//! its fields, so `words` may change freely. Pages and exports of generated items are parsed straight into the protocol's types. Listed
-//! items, controls and wrong items stay JSON: they may be malformed, and expectations and recordings depend on their spelling.
+//! A case goes on past a finding unless later steps depend on it. The tier of a finding and its identity in
+//! expectations follow from its fields, so `words` may change freely. Pages and exports of generated items are parsed
+//! straight into the protocol's types. Listed items, controls and wrong items stay JSON: they may be malformed, and
+//! expectations and recordings depend on their spelling.
 
 pub mod aws;
 pub mod baseline;

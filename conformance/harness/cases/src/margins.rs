@@ -1,16 +1,16 @@
 //! The times on which the runner, the state machine and the shrinker have to agree. All but one are in seconds.
 //!
-//! The reference model is exact where DynamoDB is not. A case is fair to DynamoDB only if it keeps these distances between a write
-//! and a step that captures the table's state. The guard, the checker and the reference model have their own constants, because
-//! they judge each other.
+//! The reference model is exact where DynamoDB is not. A case is fair to DynamoDB only if it keeps these distances
+//! between a write and a step that captures the table's state. The guard, the checker and the reference model have
+//! their own constants, because they judge each other.
 
 pub const DAY_S: f64 = 86_400.0;
 
-/// The distance between a write and a backup or an export. It is just over the minute by which their items may be older or newer
-/// than their time (CONSISTENCY-001).
+/// The distance between a write and a backup or an export. It is just over the minute by which their items may be older
+/// or newer than their time (CONSISTENCY-001).
 pub const BAND_S: f64 = 61.0;
-/// The distance between a write and the time of a restore. It covers the resolution of a second (PITR-RESTORE-011), and the error
-/// in the estimate of the service's clock.
+/// The distance between a write and the time of a restore. It covers the resolution of a second (PITR-RESTORE-011), and
+/// the error in the estimate of the service's clock.
 pub const INSTANT_S: f64 = 5.0;
 
 /// What `"wait_s": "lag"` lasts: a minute more than the longest lag of the latest restorable time that counts as valid.

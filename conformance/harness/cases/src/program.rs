@@ -1,5 +1,5 @@
-//! What a case does, as types. The runner takes a [`Program`], the state machine builds one, the shrinker edits it, and the writer of
-//! tests reads it.
+//! What a case does, as types. The runner takes a [`Program`], the state machine builds one, the shrinker edits it, and
+//! the writer of tests reads it.
 //!
 //! A [`Case`](crate::case::Case) holds the program that its file was loaded into. Here
 //! a new feature is a new [`Action`], or a field of one.
@@ -30,7 +30,8 @@ pub(crate) use templates::Templates;
 
 const TOKEN_LIFE_S: f64 = 600.0;
 
-/// The steps of a case, and what they need. A field that a case file also has means the same as there (`docs/cases.md`).
+/// The steps of a case, and what they need. A field that a case file also has means the same as there
+/// (`docs/cases.md`).
 #[derive(Clone, Debug, Default)]
 pub struct Program {
     pub id: String,
@@ -42,10 +43,12 @@ pub struct Program {
     /// A finding, an expectation and a recording name a step by its position here, which is that in the file.
     pub steps: Vec<Action>,
     pub unspecified: Option<String>,
-    /// Whether its writes and listings only prepare recoveries, so that it may get past a defect of them by other requests.
+    /// Whether its writes and listings only prepare recoveries, so that it may get past a defect of them by other
+    /// requests.
     pub takes_detours: bool,
-    /// Whether every field of its recoveries is [compared](crate::fields) with the reference model's, if the run asks for that.
-    /// `explore` sets this in the programs that it draws. No file has it: a saved case checks its field in a step of its own.
+    /// Whether every field of its recoveries is [compared](crate::fields) with the reference model's, if the run asks
+    /// for that. `explore` sets this in the programs that it draws. No file has it: a saved case checks its field in a
+    /// step of its own.
     pub compares_fields: bool,
     /// Whether the shrinker has made it from a generated program. No file has that.
     pub is_shrunk: bool,
@@ -149,12 +152,8 @@ impl Program {
         let mut now_s = 0.0;
         for step in flattened(&self.steps) {
             now_s += waits_s(std::slice::from_ref(step), LAG_WAIT_S);
-            let token = step
-                .call()
-                .and_then(|it| it.input.text("/ClientRequestToken"));
-            if token
-                .is_some_and(|it| now_s - *first_sent_s.entry(it).or_insert(now_s) >= TOKEN_LIFE_S)
-            {
+            let token = step.call().and_then(|it| it.input.text("/ClientRequestToken"));
+            if token.is_some_and(|it| now_s - *first_sent_s.entry(it).or_insert(now_s) >= TOKEN_LIFE_S) {
                 return true;
             }
         }
@@ -171,8 +170,7 @@ impl Program {
     }
 
     pub fn has_bulk_data(&self) -> bool {
-        let is_bulk =
-            |it: &Dataset| matches!(it.kind(), dataset::Kind::Many | dataset::Kind::Large);
+        let is_bulk = |it: &Dataset| matches!(it.kind(), dataset::Kind::Many | dataset::Kind::Large);
         self.datasets().iter().any(is_bulk)
     }
 

@@ -1,8 +1,9 @@
 //! Records the requests and responses of cases, and judges them again offline.
 //!
-//! A recording is a function of each case's journal: its `events` are the requests and responses, and the clock readings that the
-//! runner used. A [`Recorder`] passes them through `redact` and appends them to a `file`. A [`Recording`] runs the cases with
-//! their `playback` in place of the service, and `analysis` compares the recorded responses with those of the reference model.
+//! A recording is a function of each case's journal: its `events` are the requests and responses, and the clock
+//! readings that the runner used. A [`Recorder`] passes them through `redact` and appends them to a `file`. A
+//! [`Recording`] runs the cases with their `playback` in place of the service, and `analysis` compares the recorded
+//! responses with those of the reference model.
 
 mod analysis;
 pub(crate) mod events;

@@ -2,8 +2,9 @@
 //!
 //! The state file is locked by one process at a time, and replaced atomically on each change.
 //!
-//! A case starts as *open*. It becomes *begun* before its first mutating request, *waiting* (suspended) at a wait longer than
-//! `--max-wait`, *begun* again after it is resumed, and *judged* once it has a verdict. These invariants hold even after a crash:
+//! A case starts as *open*. It becomes *begun* before its first mutating request, *waiting* (suspended) at a wait
+//! longer than `--max-wait`, *begun* again after it is resumed, and *judged* once it has a verdict. These invariants
+//! hold even after a crash:
 //!
 //! - a table's name is saved in the file before the request that creates it is sent;
 //! - a resumed case stays *waiting*, and can be resumed again, until it sends a mutating request;
@@ -12,11 +13,12 @@
 //! - a wrong response and a throttle are saved when they are [`seen`], and no later result removes them;
 //! - the file carries each case, which waits and is reported as it began, whatever becomes of the catalogue.
 //!
-//! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions. [`invocation`] has the
-//! steps before and after the cases. A file that is rejected with an [`error`] is never modified.
+//! [`state`] defines the content, [`file`](mod@file) does the I/O, and [`keeper`] applies the transitions.
+//! [`invocation`] has the steps before and after the cases. A file that is rejected with an [`error`] is never
+//! modified.
 //!
-//! A case falls due by the service's `Date` headers, or else by this machine's clock. On AWS, the ARNs of its tables tell the
-//! file of another account from one whose tables are all lost.
+//! A case falls due by the service's `Date` headers, or else by this machine's clock. On AWS, the ARNs of its tables
+//! tell the file of another account from one whose tables are all lost.
 
 mod carried;
 pub(crate) mod created;

@@ -6,7 +6,8 @@
 //!                     └── crate::blame     whose fault that is, by the transcript
 //! ```
 //!
-//! The steps write a journal, from which the result follows. A step ends its case early by returning a `Stop`. Time-outs and broken connections never fail a case.
+//! The steps write a journal, from which the result follows. A step ends its case early by returning a `Stop`.
+//! Time-outs and broken connections never fail a case.
 
 pub mod answer;
 pub(crate) mod observe;
@@ -56,13 +57,13 @@ use crate::sync::lock;
 pub struct Options {
     /// The prefix of this run's resource names: letters, digits and `-`.
     pub prefix: String,
-    /// The longest wait of a case in real time, in seconds. It does not apply if the target's clock is simulated and can be
-    /// moved forward.
+    /// The longest wait of a case in real time, in seconds. It does not apply if the target's clock is simulated and
+    /// can be moved forward.
     pub wait_s_max: f64,
     /// The time limit of a poll, if it differs from `wait_s_max`.
     pub poll_s_max: Option<f64>,
-    /// The initial pause before reconnecting. It doubles each time, and an unreachable target is given up after five pauses
-    /// (15.5 s in all by default). The backoff after HTTP 500 and throttles scales with this value.
+    /// The initial pause before reconnecting. It doubles each time, and an unreachable target is given up after five
+    /// pauses (15.5 s in all by default). The backoff after HTTP 500 and throttles scales with this value.
     pub reconnect_pause: Duration,
     /// State that all cases of a run share.
     pub shared: Arc<Shared>,
@@ -115,13 +116,11 @@ pub struct Shared {
 impl Shared {
     /// The shared state for a target that is declared not to offer these capabilities.
     pub fn with_unsupported(lacks: UnsupportedCapabilities) -> Self {
-        Self {
-            lacks,
-            ..Self::default()
-        }
+        Self { lacks, ..Self::default() }
     }
 
-    /// Gives later polls their extra time again. Those that have timed out so far had too little to show that nothing ends.
+    /// Gives later polls their extra time again. Those that have timed out so far had too little to show that nothing
+    /// ends.
     pub fn forget_stuck_polls(&self) {
         self.stuck_polls.store(0, Ordering::Relaxed);
     }
@@ -136,14 +135,11 @@ impl Shared {
         self.recorder.as_deref()
     }
 
-    /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that one
-    /// clean-up by prefix covers many batches.
+    /// Names the resources of all cases with this prefix and a shared counter, instead of [`Options::prefix`], so that
+    /// one clean-up by prefix covers many batches.
     #[must_use]
     pub fn with_prefix(self, prefix: &str) -> Self {
-        Self {
-            prefix_override: Some((prefix.to_owned(), AtomicUsize::new(1))),
-            ..self
-        }
+        Self { prefix_override: Some((prefix.to_owned(), AtomicUsize::new(1))), ..self }
     }
 
     /// The capabilities that the target is declared not to offer.
@@ -224,14 +220,10 @@ impl Options {
         self.poll_s_max.unwrap_or(self.wait_s_max)
     }
 
-    /// Options for a resumable run. The distinct prefix keeps a plain `lookback sweep` from deleting its resources as leftovers.
+    /// Options for a resumable run. The distinct prefix keeps a plain `lookback sweep` from deleting its resources as
+    /// leftovers.
     pub fn resumable(store: Arc<ResumeStore>, wait_s_max: f64) -> Self {
-        Self {
-            prefix: names::new_resumable_prefix(),
-            wait_s_max,
-            keeper: Some(store),
-            ..Self::new()
-        }
+        Self { prefix: names::new_resumable_prefix(), wait_s_max, keeper: Some(store), ..Self::new() }
     }
 }
 

@@ -1,7 +1,9 @@
-//! Says what an eventually consistent read may return (ITEM-013): each item in any state that it has had since its table was created.
+//! Says what an eventually consistent read may return (ITEM-013): each item in any state that it has had since its
+//! table was created.
 //!
-//! A new model replays the changes of a program, and the read is sent to it after each. That gives all those states. A response that they
-//! explain is *stale*: its caller repeats the read, which has to become right. Any other response is judged as it is.
+//! A new model replays the changes of a program, and the read is sent to it after each. That gives all those states. A
+//! response that they explain is *stale*: its caller repeats the read, which has to become right. Any other response is
+//! judged as it is.
 
 use std::time::Duration;
 
@@ -12,7 +14,8 @@ use serde_json::Value;
 use crate::equality::{items_equal, unmatched};
 use crate::json::{Json, body_of, child};
 
-/// The parameters that confine a read to some of its pages. Which items those have depends on the states of all other items.
+/// The parameters that confine a read to some of its pages. Which items those have depends on the states of all other
+/// items.
 const PAGING: [&str; 4] = ["Limit", "ExclusiveStartKey", "Segment", "TotalSegments"];
 /// The parameters by which a read returns only a part of each item.
 const PROJECTING: [&str; 3] = ["ProjectionExpression", "AttributesToGet", "Select"];
@@ -29,11 +32,7 @@ pub struct Change {
 }
 
 /// The model's responses to a read before the first of these changes, and after each.
-pub async fn responses_over_time(
-    identities: &Identities,
-    changes: &[Change],
-    read: &Request,
-) -> Vec<Answer> {
+pub async fn responses_over_time(identities: &Identities, changes: &[Change], read: &Request) -> Vec<Answer> {
     let model = Model::instant(identities.clone(), REPLAY_START_S);
     let mut responses = Vec::from_iter(model.call(read).await);
     for change in changes {
@@ -56,10 +55,7 @@ struct TableRead {
 impl TableRead {
     /// Empty for an operation that is never eventually consistent.
     fn all_of(read: &Request) -> Vec<Self> {
-        let whole = |pointer: &str| Self {
-            options: body_of(read),
-            pointer: pointer.to_owned(),
-        };
+        let whole = |pointer: &str| Self { options: body_of(read), pointer: pointer.to_owned() };
         let of_batch = |(table, options): (&String, &Value)| Self {
             options: options.clone(),
             pointer: child("/Responses", table),
@@ -80,7 +76,8 @@ impl TableRead {
         parameters.iter().any(|it| self.options.has(it))
     }
 
-    /// Whether its items leave out some of what it has read, so that its counts may be stale although its items are not.
+    /// Whether its items leave out some of what it has read, so that its counts may be stale although its items are
+    /// not.
     fn is_partial(&self) -> bool {
         self.has_any(&PAGING) || self.has_any(&PROJECTING) || self.has_any(&FILTERING)
     }
@@ -101,7 +98,8 @@ pub fn is_eventually_consistent(read: &Request) -> bool {
 /// The items that a read would have returned at any time.
 pub struct ItemStates {
     reads: Vec<TableRead>,
-    /// The model's responses to the read without its [`PAGING`], oldest first. Empty if the model does not know the table.
+    /// The model's responses to the read without its [`PAGING`], oldest first. Empty if the model does not know the
+    /// table.
     responses: Vec<Value>,
 }
 
@@ -114,10 +112,7 @@ impl ItemStates {
         let unpaged = Request::of(&read.operation, &input).by(read.caller);
         let answers = responses_over_time(identities, changes, &unpaged).await;
         let accepted = answers.into_iter().filter(Answer::is_ok);
-        Self {
-            reads: TableRead::all_of(read),
-            responses: accepted.filter_map(|it| it.json).collect(),
-        }
+        Self { reads: TableRead::all_of(read), responses: accepted.filter_map(|it| it.json).collect() }
     }
 
     /// Whether a response has exactly the latest items.
@@ -137,12 +132,9 @@ impl ItemStates {
             }
             self.has_only_earlier_items(read, response)
         };
-        let may_lag = |read: &TableRead| {
-            !read.is_consistent() && (read.is_partial() || !self.has_latest(read, response))
-        };
-        counts_its_items(response)
-            && self.reads.iter().all(is_lawful)
-            && self.reads.iter().any(may_lag)
+        let may_lag =
+            |read: &TableRead| !read.is_consistent() && (read.is_partial() || !self.has_latest(read, response));
+        counts_its_items(response) && self.reads.iter().all(is_lawful) && self.reads.iter().any(may_lag)
     }
 
     fn has_latest(&self, read: &TableRead, response: &Value) -> bool {
@@ -167,10 +159,7 @@ impl ItemStates {
 
 /// Whether a page's `Count` is the number of its items, if it has both.
 fn counts_its_items(response: &Value) -> bool {
-    match (
-        response.at("Count").as_u64(),
-        response.at("Items").as_array(),
-    ) {
+    match (response.at("Count").as_u64(), response.at("Items").as_array()) {
         (Some(count), Some(items)) => count == items.len() as u64,
         _ => true,
     }
@@ -199,10 +188,7 @@ mod tests {
             let put = json!({ "TableName": "music", "Item": item(key, value) });
             requests.push(Request::of("PutItem", &put));
         }
-        let changes = Vec::from_iter(requests.into_iter().map(|request| Change {
-            pause: Duration::ZERO,
-            request,
-        }));
+        let changes = Vec::from_iter(requests.into_iter().map(|request| Change { pause: Duration::ZERO, request }));
         let read = Request::of(operation, &input);
         ItemStates::of(&Identities::default(), &changes, &read).await
     }

@@ -1,7 +1,7 @@
 //! Reads what users have stored, whichever release wrote it. No other module knows of earlier releases.
 //!
-//! Reports and the files of `--resume` hold a finding as three strings. Expectations hold the names of steps and places, and
-//! checksums of that wording, so a change of it needs a migration.
+//! Reports and the files of `--resume` hold a finding as three strings. Expectations hold the names of steps and
+//! places, and checksums of that wording, so a change of it needs a migration.
 //!
 //! - [`wording`]: a finding as a [`Difference`]; `reading`: the way back, for results that exist only in that form;
 //! - [`reason`]: the kind of a reason, from its text;
@@ -50,8 +50,8 @@ pub struct StoredResult {
     pub id: String,
     /// The verdict.
     pub verdict: Verdict,
-    /// The reason for a verdict other than pass or fail. Also notes that a case passed only when it was rerun, or that a failed
-    /// case broke the target.
+    /// The reason for a verdict other than pass or fail. Also notes that a case passed only when it was rerun, or that
+    /// a failed case broke the target.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The details of a failure.

@@ -1,6 +1,6 @@
-//! Turns a [`Finding`], one difference from what a case expects, into the [`Story`] that a report prints: a title, the few calls that
-//! explain the failure (its *events*), and what was expected and found. The reports of `explore` and of the shrinker, among others, call
-//! [`of`] for a whole story.
+//! Turns a [`Finding`], one difference from what a case expects, into the [`Story`] that a report prints: a title, the
+//! few calls that explain the failure (its *events*), and what was expected and found. The reports of `explore` and of
+//! the shrinker, among others, call [`of`] for a whole story.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -31,7 +31,8 @@ pub use title::{title, title_of_earlier_cause, wrong_items};
 pub(crate) use told::EarlierCause;
 pub use told::Told;
 
-/// How many of the last lines that a service has printed are shown. Two suffice for the end of a traceback: the place and the message.
+/// How many of the last lines that a service has printed are shown. Two suffice for the end of a traceback: the place
+/// and the message.
 const PRINTED_LINES_MAX: usize = 2;
 
 /// Classifies a finding. The arms go from the most severe class to the least, and the first that fits wins.
@@ -52,8 +53,8 @@ pub fn events(finding: &Finding) -> Vec<Event> {
     if let Some(told) = &finding.told {
         return told.events(keys::of_example(finding));
     }
-    // A finding that was read from a stored report has lost its earlier calls. It only quotes its own request, as an operation, a space
-    // and a body.
+    // A finding that was read from a stored report has lost its earlier calls. It only quotes its own request, as an
+    // operation, a space and a body.
     let quoted = finding.request.as_deref().and_then(|it| it.split_once(' '));
     let Some((operation, body)) = quoted else {
         return Vec::new();
@@ -65,13 +66,11 @@ fn earlier_cause(finding: &Finding) -> Option<&EarlierCause> {
     finding.told.as_ref()?.cause.as_ref()
 }
 
-/// If a table is missing because the call that should have created it was rejected: the error of that call, with its message. The story
-/// then ends with that call, and not with the step that has missed the table.
+/// If a table is missing because the call that should have created it was rejected: the error of that call, with its
+/// message. The story then ends with that call, and not with the step that has missed the table.
 pub fn error_of_creation(finding: &Finding) -> Option<String> {
     match earlier_cause(finding)? {
-        EarlierCause::FailedCreation { error, message, .. } if message.is_empty() => {
-            Some(error.clone())
-        }
+        EarlierCause::FailedCreation { error, message, .. } if message.is_empty() => Some(error.clone()),
         EarlierCause::FailedCreation { error, message, .. } => Some(format!("{error}: {message}")),
         EarlierCause::DeletedBackup => None,
     }
@@ -85,8 +84,8 @@ fn is_routine(line: &str) -> bool {
 
 /// The last lines of a service's output that may explain a failure.
 ///
-/// After the message of a crash, a runtime may print indented stack frames, which are skipped, and its version. The output of a crash
-/// ends with the exit status, so one more line is kept.
+/// After the message of a crash, a runtime may print indented stack frames, which are skipped, and its version. The
+/// output of a crash ends with the exit status, so one more line is kept.
 fn last_printed_lines(printed: &[String], is_crash: bool) -> Vec<&String> {
     let is_frame = |it: &str| is_crash && it.starts_with([' ', '\t', '}']);
     let mut lines = Vec::from_iter(printed.iter().filter(|it| !is_routine(it) && !is_frame(it)));
@@ -94,7 +93,8 @@ fn last_printed_lines(printed: &[String], is_crash: bool) -> Vec<&String> {
     lines.split_off(lines.len().saturating_sub(count))
 }
 
-/// The story of a finding. The caller adds the broken rule and the command that repeats the failure, because those depend on the case.
+/// The story of a finding. The caller adds the broken rule and the command that repeats the failure, because those
+/// depend on the case.
 pub fn of(finding: &Finding) -> Story {
     let finding = &*finding.narrowed();
     let mut story = Story::new(severity(finding), title(finding));
@@ -105,18 +105,17 @@ pub fn of(finding: &Finding) -> Story {
     }
     let [expected, got] = sides;
     story.sides(&expected, &[("got", &got)]);
-    // An *insight* is what the runner has found out about the cause. If it is a `Harm`, such as a crash, the title already states it.
+    // An *insight* is what the runner has found out about the cause. If it is a `Harm`, such as a crash, the title
+    // already states it.
     if words::names_cause(finding)
         && finding.harm().is_none()
         && let Some(why) = words::insight(finding)
     {
         story.fact("seen", &plain::text(&why));
     }
-    // The service's output is shown only if it may explain something. With an ordinary response, it is just a log of requests.
-    if finding.got.is_server_error()
-        || story.severity == Severity::Crash
-        || finding.insight.is_some()
-    {
+    // The service's output is shown only if it may explain something. With an ordinary response, it is just a log of
+    // requests.
+    if finding.got.is_server_error() || story.severity == Severity::Crash || finding.insight.is_some() {
         for line in last_printed_lines(&finding.printed, story.severity == Severity::Crash) {
             story.fact("printed", line.trim());
         }
@@ -130,8 +129,7 @@ mod tests {
 
     #[test]
     fn a_crash_shows_the_message_above_its_frames() {
-        let output =
-            "ready\nError: aborted\n    at close (http:796) {\n}\nNode.js v20\n(exit status 1)";
+        let output = "ready\nError: aborted\n    at close (http:796) {\n}\nNode.js v20\n(exit status 1)";
         let printed = Vec::from_iter(output.lines().map(str::to_owned));
         let expected = ["Error: aborted", "Node.js v20", "(exit status 1)"];
         assert_eq!(last_printed_lines(&printed, true), expected);

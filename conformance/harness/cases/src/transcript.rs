@@ -8,7 +8,8 @@
 //! - [`bystanders`]: the tables that a wait, a removal or a refused request has to leave alone;
 //! - [`twin`]: the requests that give a new live table the history of another.
 //!
-//! It follows from the requests of the case and from when they were sent, and not from what the service says of its copies.
+//! It follows from the requests of the case and from when they were sent, and not from what the service says of its
+//! copies.
 
 pub mod bystanders;
 pub mod control;
@@ -46,9 +47,7 @@ pub struct State {
 impl State {
     /// The states of the same table up to this one, the latest first.
     pub(crate) fn and_earlier(self) -> impl Iterator<Item = Self> {
-        (0..=self.number)
-            .rev()
-            .map(move |number| Self { number, ..self })
+        (0..=self.number).rev().map(move |number| Self { number, ..self })
     }
 }
 
@@ -56,8 +55,8 @@ impl State {
 #[derive(Clone, Debug)]
 pub struct CopySource {
     pub path: RecoveryPath,
-    /// The states that it may be of, the earliest first: several if the request leaves the instant to the service, and none for
-    /// an import of uploaded files or a table that the transcript has not seen.
+    /// The states that it may be of, the earliest first: several if the request leaves the instant to the service, and
+    /// none for an import of uploaded files or a table that the transcript has not seen.
     pub states: Vec<State>,
     /// For an incremental export, the state at the start of its period.
     pub since: Option<State>,
@@ -117,7 +116,8 @@ struct Span {
 
 #[derive(Debug, Default)]
 pub struct Transcript {
-    /// Whether each state is read before it is handed to a path. Otherwise a reading may show what the path has done to it.
+    /// Whether each state is read before it is handed to a path. Otherwise a reading may show what the path has done to
+    /// it.
     pub reads_first: bool,
     /// Whether the case injects faults, which its twins do not get.
     pub has_faults: bool,
@@ -150,11 +150,7 @@ pub struct Omissions {
 
 impl Transcript {
     pub fn new(other_region: &str, reads_first: bool) -> Self {
-        Self {
-            reads_first,
-            other_region: format!(":{other_region}:"),
-            ..Self::default()
-        }
+        Self { reads_first, other_region: format!(":{other_region}:"), ..Self::default() }
     }
 
     pub fn table(&self, state: State) -> Option<&Table> {
@@ -205,8 +201,7 @@ impl Transcript {
 
     /// The table, if it is still in this state.
     pub fn readable(&self, state: State) -> Option<&Table> {
-        self.table(state)
-            .filter(|it| !it.is_deleted && state.number + 1 == it.spans.len())
+        self.table(state).filter(|it| !it.is_deleted && state.number + 1 == it.spans.len())
     }
 
     fn span(&self, state: State) -> Option<&Span> {
@@ -235,11 +230,11 @@ impl Transcript {
 
     /// Whether a path can be asked for this state by its time.
     pub fn is_timed(&self, state: State) -> bool {
-        self.table(state)
-            .is_some_and(|it| it.recoverable_from.is_some())
+        self.table(state).is_some_and(|it| it.recoverable_from.is_some())
     }
 
-    /// Begins the next state of a table. It keeps the last reading until a write arrives, unless items may `expire` in it.
+    /// Begins the next state of a table. It keeps the last reading until a write arrives, unless items may `expire` in
+    /// it.
     fn end(&mut self, state: State, ended_s: Option<f64>, expire: bool) {
         let Some(last) = self.span_mut(state) else {
             return;

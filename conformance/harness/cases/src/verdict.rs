@@ -20,9 +20,7 @@ pub use trail::Trail;
 pub const NOT_JUDGED: &str = "not judged";
 
 /// The verdict of a case. A case that passes or fails counts as *attempted*.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
     /// Every expectation held.
@@ -41,14 +39,8 @@ pub enum Verdict {
 
 impl Verdict {
     /// Each verdict, in the order of a report.
-    pub const ALL: [Self; 6] = [
-        Self::Pass,
-        Self::Fail,
-        Self::Unsupported,
-        Self::Indeterminate,
-        Self::Unspecified,
-        Self::Pending,
-    ];
+    pub const ALL: [Self; 6] =
+        [Self::Pass, Self::Fail, Self::Unsupported, Self::Indeterminate, Self::Unspecified, Self::Pending];
 
     /// What people read. The reason of a case tells why it was not judged.
     pub fn label(self) -> &'static str {
@@ -85,8 +77,8 @@ pub struct Observed {
 pub struct CaseResult {
     pub id: String,
     pub verdict: Verdict,
-    /// The reason for a verdict other than pass or fail. Also notes that a case passed only when it was rerun, or that a failed
-    /// case broke the target.
+    /// The reason for a verdict other than pass or fail. Also notes that a case passed only when it was rerun, or that
+    /// a failed case broke the target.
     pub reason: Option<Reason>,
     pub failure: Option<Findings>,
     pub observed: Vec<Observed>,
@@ -123,10 +115,7 @@ impl CaseResult {
 
     /// The result of a case that has ended without a pass or a failure.
     pub fn ended(id: &str, verdict: Verdict, reason: Reason) -> Self {
-        Self {
-            reason: Some(reason),
-            ..Self::new(id, verdict, None)
-        }
+        Self { reason: Some(reason), ..Self::new(id, verdict, None) }
     }
 
     /// Adds to the text of its reason.
@@ -138,22 +127,12 @@ impl CaseResult {
     }
 
     pub fn failed(self, failure: Findings, reason: Option<String>) -> Self {
-        Self {
-            verdict: Verdict::Fail,
-            reason: reason.map(Reason::from),
-            failure: Some(failure),
-            ..self
-        }
+        Self { verdict: Verdict::Fail, reason: reason.map(Reason::from), failure: Some(failure), ..self }
     }
 
     /// Withdraws the verdict, but not the [`Self::losses`].
     pub fn not_judged(self, why: String) -> Self {
-        Self {
-            verdict: Verdict::Indeterminate,
-            reason: Some(why.into()),
-            failure: None,
-            ..self
-        }
+        Self { verdict: Verdict::Indeterminate, reason: Some(why.into()), failure: None, ..self }
     }
 
     /// Whether a failure was discarded because the case was resumed too late.
@@ -164,12 +143,11 @@ impl CaseResult {
     /// Whether the target never reached the state that the case tests.
     pub fn is_not_shown(&self) -> bool {
         // Earlier releases saved such cases as unspecified.
-        matches!(self.verdict, Verdict::Unsupported | Verdict::Unspecified)
-            && self.reason_kind().is_state_not_reached()
+        matches!(self.verdict, Verdict::Unsupported | Verdict::Unspecified) && self.reason_kind().is_state_not_reached()
     }
 
-    /// Whether the case checked nothing because a transient status, such as CREATING, ended too soon. That depends on latency
-    /// and load.
+    /// Whether the case checked nothing because a transient status, such as CREATING, ended too soon. That depends on
+    /// latency and load.
     pub(crate) fn missed_transient_status(&self) -> bool {
         self.is_not_shown() && self.reason_kind().depends_on_timing()
     }
@@ -200,7 +178,8 @@ impl CaseResult {
         error.is_some_and(|it| it.status >= 500)
     }
 
-    /// Whether there is no verdict because the connection broke. A target may close a connection that another case has used.
+    /// Whether there is no verdict because the connection broke. A target may close a connection that another case has
+    /// used.
     pub fn lost_its_connection(&self) -> bool {
         self.is_indeterminate_for(ReasonKind::RequestFailed)
     }
@@ -250,18 +229,11 @@ pub struct TargetReport {
     pub movable_clock: bool,
 }
 
-/// The verdict and its reason if only the findings that `is_counted` selects can fail the case. A check that was not made never
-/// becomes a pass.
-pub fn counting_only(
-    findings: &Findings,
-    is_counted: impl Fn(&Finding) -> bool,
-) -> (Verdict, Option<Reason>) {
+/// The verdict and its reason if only the findings that `is_counted` selects can fail the case. A check that was not
+/// made never becomes a pass.
+pub fn counting_only(findings: &Findings, is_counted: impl Fn(&Finding) -> bool) -> (Verdict, Option<Reason>) {
     let counted = findings.counted();
-    if counted.is_empty()
-        || counted
-            .iter()
-            .any(|it| it.tier().is_some() && is_counted(it))
-    {
+    if counted.is_empty() || counted.iter().any(|it| it.tier().is_some() && is_counted(it)) {
         return (Verdict::Fail, None);
     }
     match findings.ending() {

@@ -11,18 +11,17 @@ use serde_json::Value;
 
 use crate::finding::phrases;
 use crate::finding::{
-    Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, ReadBy, Reply, Shown,
-    StepKind, Tier, Wanted,
+    Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, ReadBy, Reply, Shown, StepKind, Tier, Wanted,
 };
 
 /// How many findings a summary shows, and how many characters of each.
 const SUMMARY_FINDINGS_MAX: usize = 5;
 const SUMMARY_CHARS_MAX: usize = 800;
 
-/// A text with the variables of a case file, such as `${case}-copy` and `${music}`, as the plain names `copy` and `music`.
+/// A text with the variables of a case file, such as `${case}-copy` and `${music}`, as the plain names `copy` and
+/// `music`.
 pub fn plain_names(text: &str) -> String {
-    static VARIABLE: LazyLock<Option<Regex>> =
-        LazyLock::new(|| Regex::new(r"\$\{case\}-|\$\{([\w.]+)\}").ok());
+    static VARIABLE: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"\$\{case\}-|\$\{([\w.]+)\}").ok());
     let replaced = VARIABLE.as_ref().map(|it| it.replace_all(text, "$1"));
     replaced.map_or_else(|| text.to_owned(), Into::into)
 }
@@ -56,9 +55,7 @@ pub fn place(finding: &Finding) -> String {
         Place::Read(it) => read(it),
     };
     match finding.variants.last().map(|it| it.of) {
-        Some(count) => format!("{place} (the closest of {count} allowed responses)")
-            .trim_start()
-            .to_owned(),
+        Some(count) => format!("{place} (the closest of {count} allowed responses)").trim_start().to_owned(),
         None => place,
     }
 }
@@ -107,9 +104,7 @@ fn operator(name: &str, argument: &Shown) -> String {
     match name {
         "$members" => format!("exactly the fields {json}"),
         "$all" => format!("all of {json}"),
-        "$not" if value.get("$length") == Some(&Value::from(0)) => {
-            "something that is not empty".to_owned()
-        }
+        "$not" if value.get("$length") == Some(&Value::from(0)) => "something that is not empty".to_owned(),
         "$not" => format!("anything but {}", pattern_words(argument)),
         "$lacks" if let Some(only) = value.get("$not") => format!("only elements with {only}"),
         "$unordered" => format!("the elements {json}, in any order"),
@@ -129,17 +124,13 @@ pub fn wanted_at_place(finding: &Finding) -> String {
 /// What came back.
 pub fn got_alone(finding: &Finding) -> String {
     match (&finding.got, &finding.kind) {
-        (Got::Nothing, Kind::Listed { .. }) if finding.pointer() == Some("/records") => {
-            "no such record".to_owned()
-        }
+        (Got::Nothing, Kind::Listed { .. }) if finding.pointer() == Some("/records") => "no such record".to_owned(),
         (Got::Nothing, Kind::Generated { .. } | Kind::Listed { .. }) => "no such item".to_owned(),
         (Got::Value(Shown { json, length }), _) => match length {
             Some(length @ 1..) => format!("a length of {length}: {json}"),
             _ => json.clone(),
         },
-        (Got::Reply(it), _) if it.message.is_none() && finding.wanted != Wanted::NoSecondEffect => {
-            outcome(it)
-        }
+        (Got::Reply(it), _) if it.message.is_none() && finding.wanted != Wanted::NoSecondEffect => outcome(it),
         _ => phrases::got(finding),
     }
 }
@@ -149,21 +140,12 @@ pub fn got(finding: &Finding) -> String {
     let text = got_alone(finding);
     match &finding.kind {
         Kind::Generated { .. } if finding.got.is_error() => text,
-        Kind::Generated {
-            mismatch,
-            count,
-            expected_count,
-            ..
-        } => format!(
-            "{text} ({count} {}; {expected_count} expected)",
-            mismatch_word(*mismatch)
-        ),
-        Kind::Listed {
-            counts: Some(it), ..
-        } => format!(
-            "{text} ({} missing, {} extra, {} changed; {} read)",
-            it.missing, it.extra, it.changed, it.read
-        ),
+        Kind::Generated { mismatch, count, expected_count, .. } => {
+            format!("{text} ({count} {}; {expected_count} expected)", mismatch_word(*mismatch))
+        }
+        Kind::Listed { counts: Some(it), .. } => {
+            format!("{text} ({} missing, {} extra, {} changed; {} read)", it.missing, it.extra, it.changed, it.read)
+        }
         _ => text,
     }
 }
@@ -191,15 +173,9 @@ pub fn outcome(reply: &Reply) -> String {
 pub fn insight(finding: &Finding) -> Option<String> {
     match (&finding.insight, &finding.kind) {
         (Some(insight), _) => Some(insight_words(insight)),
-        (
-            None,
-            Kind::Generated {
-                mismatch: Mismatch::Missing,
-                count,
-                expected_count,
-                ..
-            },
-        ) if count == expected_count && *count > 1 => {
+        (None, Kind::Generated { mismatch: Mismatch::Missing, count, expected_count, .. })
+            if count == expected_count && *count > 1 =>
+        {
             Some("every item is missing, so there is nothing special about this one".to_owned())
         }
         (None, _) => None,
@@ -210,8 +186,12 @@ fn insight_words(insight: &Insight) -> String {
     match insight {
         Insight::NoDataFile => "the export is COMPLETED, but has written no data file".to_owned(),
         Insight::UnreadableFile(why) => format!("a data file cannot be read: {why}"),
-        Insight::UnreadableManifest(line) => format!("this line of manifest-files.json is no object with a dataFileS3Key: {line}"),
-        Insight::ChangedSource(operation) => format!("the table had other items before the step {operation}, and nothing has written to it since"),
+        Insight::UnreadableManifest(line) => {
+            format!("this line of manifest-files.json is no object with a dataFileS3Key: {line}")
+        }
+        Insight::ChangedSource(operation) => {
+            format!("the table had other items before the step {operation}, and nothing has written to it since")
+        }
         Insight::NoManifest => {
             "manifest-files.json is missing, so the data files of every export under this prefix were read".to_owned()
         }
@@ -219,7 +199,10 @@ fn insight_words(insight: &Insight) -> String {
             "every line has an Item, as in a full export, and none has the Keys of a change".to_owned()
         }
         Insight::EarlierRead(label) => {
-            format!("the live table confirms what this step got; the expected items are wrong, and come from the step {:?}", plain_names(label))
+            format!(
+                "the live table confirms what this step got; the expected items are wrong, and come from the step {:?}",
+                plain_names(label)
+            )
         }
         Insight::FailedImport { code, message, of_items } => {
             let of_items = of_items.as_ref().map(|it| insight_words(it) + "; ").unwrap_or_default();
@@ -293,12 +276,7 @@ pub fn has_no_known_cause(finding: &Finding) -> bool {
         && finding.shows_wrong_items()
         && matches!(
             finding.insight,
-            None | Some(
-                Insight::Story { .. }
-                    | Insight::Generated(_)
-                    | Insight::NoManifest
-                    | Insight::EarlierRead(_)
-            )
+            None | Some(Insight::Story { .. } | Insight::Generated(_) | Insight::NoManifest | Insight::EarlierRead(_))
         )
 }
 
@@ -334,10 +312,7 @@ pub fn cause(finding: &Finding) -> String {
             false => format!("{operation} gets no response"),
         },
         (_, Place::Read(it)) if finding.got.is_error() => {
-            let by = read(&Read {
-                by: it.by,
-                index: None,
-            });
+            let by = read(&Read { by: it.by, index: None });
             let of = it.index.as_ref().map_or("", |_| " of an index");
             format!("{culprit}: a valid {by}{of} is rejected with {got}")
         }
@@ -380,15 +355,9 @@ mod tests {
     #[test]
     fn a_failed_import_is_not_the_cause_of_what_the_live_table_shows_too() {
         let mut finding = Finding::new(Place::Status, Wanted::words("an item"), Got::Nothing);
-        finding.insight = Some(Insight::FailedImport {
-            code: "UNKNOWN".to_owned(),
-            message: String::new(),
-            of_items: None,
-        });
-        for (blamed, names_import) in [
-            (Blamed::Path(RecoveryPath::Import), true),
-            (Blamed::LiveTable, false),
-        ] {
+        finding.insight =
+            Some(Insight::FailedImport { code: "UNKNOWN".to_owned(), message: String::new(), of_items: None });
+        for (blamed, names_import) in [(Blamed::Path(RecoveryPath::Import), true), (Blamed::LiveTable, false)] {
             finding.blamed = blamed;
             let cause = cause(&finding);
             assert_eq!(cause.contains("ends as FAILED"), names_import, "{cause}");

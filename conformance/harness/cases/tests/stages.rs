@@ -5,18 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
 const STAGES: [&[&str]; 11] = [
-    &[
-        "equality", "finding", "gzip", "json", "margins", "story", "sync", "verdict", "words",
-    ],
-    &[
-        "bind",
-        "case",
-        "corpus",
-        "knowledge",
-        "pattern",
-        "program",
-        "tier",
-    ],
+    &["equality", "finding", "gzip", "json", "margins", "story", "sync", "verdict", "words"],
+    &["bind", "case", "corpus", "knowledge", "pattern", "program", "tier"],
     &["judge", "stored"],
     &["transcript"],
     &["blame", "journal"],
@@ -24,12 +14,7 @@ const STAGES: [&[&str]; 11] = [
     &["recording", "resume", "stored/recording", "stored/resume"],
     &["fields", "run", "stale"],
     &["aws"],
-    &[
-        "recording/analysis",
-        "recording/header",
-        "recording/replay",
-        "resume/invocation",
-    ],
+    &["recording/analysis", "recording/header", "recording/replay", "resume/invocation"],
     &["command_error", "lib"],
 ];
 
@@ -45,11 +30,7 @@ fn stage_of_file(root: &Path, path: &Path) -> usize {
     let module = module.to_str().unwrap().replace(MAIN_SEPARATOR, "/");
     let module = module.as_str();
     let has_own = STAGES.iter().any(|stage| stage.contains(&module));
-    stage(if has_own {
-        module
-    } else {
-        module.split('/').next().unwrap()
-    })
+    stage(if has_own { module } else { module.split('/').next().unwrap() })
 }
 
 /// The source files below a folder, without tests.
@@ -57,9 +38,7 @@ fn sources(path: &Path) -> Vec<PathBuf> {
     match path.read_dir() {
         _ if path.file_stem().unwrap() == "tests" => Vec::new(),
         Ok(entries) => Vec::from_iter(entries.flat_map(|it| sources(&it.unwrap().path()))),
-        Err(_) => {
-            Vec::from_iter((path.extension() == Some("rs".as_ref())).then(|| path.to_owned()))
-        }
+        Err(_) => Vec::from_iter((path.extension() == Some("rs".as_ref())).then(|| path.to_owned())),
     }
 }
 
@@ -99,10 +78,7 @@ fn no_type_of_the_runner_is_implemented_in_more_than_five_files() {
     for path in sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src/run")) {
         for found in implemented.captures_iter(&std::fs::read_to_string(&path).unwrap()) {
             let (_, [name]) = found.extract();
-            files
-                .entry(name.to_owned())
-                .or_default()
-                .insert(path.clone());
+            files.entry(name.to_owned()).or_default().insert(path.clone());
         }
     }
     assert!(files.values().all(|it| it.len() <= 5), "{files:#?}");
@@ -129,29 +105,18 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let reads = |code: &str| {
         let is_read_of = |name| {
-            let mut before = code
-                .match_indices(".source")
-                .map(|it| code.split_at(it.0).0);
+            let mut before = code.match_indices(".source").map(|it| code.split_at(it.0).0);
             before.any(|it| it.trim_end().ends_with(name))
         };
-        is_read_of("case")
-            || is_read_of("plain")
-            || (code.contains("impl Case {") && is_read_of("self"))
+        is_read_of("case") || is_read_of("plain") || (code.contains("impl Case {") && is_read_of("self"))
     };
-    let crates = [
-        "commands", "tools", "harness", "services", "server", "support",
-    ]
-    .map(|it| root.join(it).read_dir().unwrap());
-    let mut readers = Vec::from_iter(
-        crates
-            .into_iter()
-            .flatten()
-            .flat_map(|it| sources(&it.unwrap().path().join("src"))),
-    );
+    let crates =
+        ["commands", "tools", "harness", "services", "server", "support"].map(|it| root.join(it).read_dir().unwrap());
+    let mut readers =
+        Vec::from_iter(crates.into_iter().flatten().flat_map(|it| sources(&it.unwrap().path().join("src"))));
     readers.retain(|path| {
         let text = std::fs::read_to_string(path).unwrap();
-        reads(text.split("#[cfg(test)]\nmod tests {").next().unwrap())
-            && !ALLOWED.iter().any(|it| path.ends_with(it))
+        reads(text.split("#[cfg(test)]\nmod tests {").next().unwrap()) && !ALLOWED.iter().any(|it| path.ends_with(it))
     });
     assert_eq!(readers, [] as [PathBuf; 0]);
 }

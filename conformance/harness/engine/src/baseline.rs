@@ -1,6 +1,7 @@
 //! Compares a changed build of a service, the *change*, with its *baseline*.
 //!
-//! A *sample* is a case or a program that runs on both builds. The command chooses the samples, runs them, and words the result.
+//! A *sample* is a case or a program that runs on both builds. The command chooses the samples, runs them, and words
+//! the result.
 //!
 //! 1. The command gives each [`RunPair`] of runs to the [`Driver`]. Each difference in a pair is a [`Sighting`].
 //! 2. What is worse on the change becomes a [`Suspect`], unless `--accept` covers it (`suspects`).
@@ -9,7 +10,8 @@
 //! 4. At last the same trial decides about crashes and the other `incidents` of the change.
 //! 5. Whatever the trial has found, the change does not pass with `losses` that the baseline does not have.
 //!
-//! Only the trial can make a comparison end with "worse", so its bound on false alarms holds for defects of every kind and frequency.
+//! Only the trial can make a comparison end with "worse", so its bound on false alarms holds for defects of every kind
+//! and frequency.
 
 mod driver;
 mod incidents;

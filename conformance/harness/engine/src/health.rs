@@ -1,7 +1,7 @@
 //! Notices that a case has broken the target, so that the cases after it are not blamed.
 //!
-//! The target is broken if ListTables or ListBackups stops working for 15 s. The remaining cases are then indeterminate, so
-//! risky cases, such as malformed messages, run last and alone.
+//! The target is broken if ListTables or ListBackups stops working for 15 s. The remaining cases are then
+//! indeterminate, so risky cases, such as malformed messages, run last and alone.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Once, OnceLock};
@@ -21,8 +21,8 @@ use crate::lock;
 /// A probe that times out more often than this shows that the target is broken.
 const PROBE_TIMEOUTS_MAX: u32 = 2;
 
-/// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a resource without
-/// a name.
+/// Whether a case sends a request that may corrupt or crash a service: a malformed message, or the creation of a
+/// resource without a name.
 pub fn may_break_target(program: &Program) -> bool {
     program.calls().any(|call| {
         let backup = (call.call == "CreateBackup").then_some("/BackupName");
@@ -57,27 +57,18 @@ struct Suspects {
 
 impl Health {
     pub fn new(instance: Option<Arc<Instance>>) -> Self {
-        Self {
-            probes: OnceCell::new(),
-            suspects: Mutex::default(),
-            broken: OnceLock::new(),
-            instance,
-        }
+        Self { probes: OnceCell::new(), suspects: Mutex::default(), broken: OnceLock::new(), instance }
     }
 
-    /// Before the first case, finds the listing operations that succeed. A target in this process gets no probes, because each
-    /// case has its own.
+    /// Before the first case, finds the listing operations that succeed. A target in this process gets no probes,
+    /// because each case has its own.
     pub async fn choose_probes(&self, target: &dyn Target) {
         let choose = async || {
             let mut probes = Vec::new();
             for operation in ["ListTables", "ListBackups"] {
                 let request = Request::of(operation, &json!({}));
                 let is_remote = target.describe().url.is_some();
-                if is_remote
-                    && retry::call(target, &request)
-                        .await
-                        .is_ok_and(|it| it.is_ok())
-                {
+                if is_remote && retry::call(target, &request).await.is_ok_and(|it| it.is_ok()) {
                     probes.push(request);
                 }
             }
@@ -95,8 +86,8 @@ impl Health {
         self.instance.as_ref().is_some_and(|it| it.has_ended())
     }
 
-    /// Notes on a failure that the service was restarted during its case, and removes from it the output of the service that may be
-    /// about other cases.
+    /// Notes on a failure that the service was restarted during its case, and removes from it the output of the service
+    /// that may be about other cases.
     pub fn review_output(&self, run: &mut CaseResult) {
         let Some(instance) = &self.instance else {
             return;
@@ -129,17 +120,11 @@ impl Health {
     }
 
     /// The loss of an instance becomes the result of its case, and the run continues on another instance.
-    pub fn survive(
-        &self,
-        program: &Program,
-        run: Result<CaseResult, TargetLost>,
-    ) -> Result<CaseResult, TargetLost> {
+    pub fn survive(&self, program: &Program, run: Result<CaseResult, TargetLost>) -> Result<CaseResult, TargetLost> {
         match run {
-            Err(TargetLost(why)) if self.instance.is_some() => Ok(CaseResult::new(
-                &program.id,
-                Verdict::Indeterminate,
-                Some(why),
-            )),
+            Err(TargetLost(why)) if self.instance.is_some() => {
+                Ok(CaseResult::new(&program.id, Verdict::Indeterminate, Some(why)))
+            }
             run => run,
         }
     }
@@ -175,11 +160,7 @@ impl Health {
         if (may_be_victim || may_be_culprit) && !self.is_broken() && !is_ending {
             let ended_before_probe = lock(&self.suspects).ended.clone();
             // Usually only the first probe (ListTables) is sent, because ListBackups has a low rate limit.
-            let probe_count = if may_be_victim || may_break_target(program) {
-                self.probes().len()
-            } else {
-                1
-            };
+            let probe_count = if may_be_victim || may_break_target(program) { self.probes().len() } else { 1 };
             match self.detect_malfunction(target, options, probe_count).await {
                 Some(symptom) => is_only_suspect = self.mark_broken(&symptom) == 1,
                 None => {
@@ -195,7 +176,8 @@ impl Health {
         }
         let mut suspects = lock(&self.suspects);
         suspects.running.remove(&program.id);
-        // A case after which the target was not probed, such as one that passed, is a suspect only until the next one ends.
+        // A case after which the target was not probed, such as one that passed, is a suspect only until the next one
+        // ends.
         suspects.ended = [program.id.clone()].into();
         match self.broken.get().cloned() {
             Some(why) if is_only_suspect && run.verdict == Verdict::Fail => {
@@ -203,9 +185,7 @@ impl Health {
                 CaseResult { reason, ..run }
             }
             // No broken service explains the wrong items that it has returned before.
-            Some(why) if (is_only_suspect || may_be_victim) && !run.has_wrong_items() => {
-                without_verdict(run, why)
-            }
+            Some(why) if (is_only_suspect || may_be_victim) && !run.has_wrong_items() => without_verdict(run, why),
             _ => run,
         }
     }
@@ -215,10 +195,7 @@ impl Health {
         if self.is_broken() || options.is_interrupted() {
             return;
         }
-        if let Some(symptom) = self
-            .detect_malfunction(target, options, self.probes().len())
-            .await
-        {
+        if let Some(symptom) = self.detect_malfunction(target, options, self.probes().len()).await {
             self.mark_broken(&symptom);
         }
         lock(&self.suspects).ended.clear();
@@ -227,20 +204,10 @@ impl Health {
     /// Marks the target as broken and logs the suspect cases. Returns their number, or 0 if it was already marked.
     fn mark_broken(&self, symptom: &str) -> usize {
         let suspects = lock(&self.suspects);
-        let ids: Vec<&str> = suspects
-            .running
-            .union(&suspects.ended)
-            .map(String::as_str)
-            .collect();
+        let ids: Vec<&str> = suspects.running.union(&suspects.ended).map(String::as_str).collect();
         let (since, advice) = match ids.as_slice() {
-            [id] => (
-                (*id).to_owned(),
-                format!("leave the case out with --lacks {id}"),
-            ),
-            _ => (
-                format!("one of {}", ids.join(", ")),
-                "run each of them alone with --case".to_owned(),
-            ),
+            [id] => ((*id).to_owned(), format!("leave the case out with --lacks {id}")),
+            _ => (format!("one of {}", ids.join(", ")), "run each of them alone with --case".to_owned()),
         };
         let why = format!("the service is broken since {since}: {symptom:?}");
         if self.broken.set(why.clone()).is_err() {
@@ -252,26 +219,17 @@ impl Health {
                 static WARNING: Once = Once::new();
                 let output = instance.output_tail();
                 WARNING.call_once(|| {
-                    tracing::warn!(
-                        "{why}. Each such instance is replaced. Its output ends with:\n{output}"
-                    )
+                    tracing::warn!("{why}. Each such instance is replaced. Its output ends with:\n{output}")
                 });
             }
-            None => tracing::warn!(
-                "{why}. No further case is started. Restart the service, and {advice}"
-            ),
+            None => tracing::warn!("{why}. No further case is started. Restart the service, and {advice}"),
         }
         ids.len()
     }
 
-    /// Sends the first `probe_count` probes, and describes the target's malfunction. `None` if the target works, or recovers
-    /// within the time allowed for a restart.
-    async fn detect_malfunction(
-        &self,
-        target: &dyn Target,
-        options: &Options,
-        probe_count: usize,
-    ) -> Option<String> {
+    /// Sends the first `probe_count` probes, and describes the target's malfunction. `None` if the target works, or
+    /// recovers within the time allowed for a restart.
+    async fn detect_malfunction(&self, target: &dyn Target, options: &Options, probe_count: usize) -> Option<String> {
         for request in self.probes().iter().take(probe_count) {
             let (mut backoff, mut timeouts) = (options.backoff(), 0);
             loop {

@@ -6,8 +6,8 @@
 //! | has a movable clock, and Lookback has not started it | take turns on it |
 //! | was started by Lookback, and has a movable clock or can be restarted | each get a process |
 //!
-//! A further process is started only while a core is free, and only if each has a store of its own. One that has crashed or is
-//! spent is replaced before the next program gets it.
+//! A further process is started only while a core is free, and only if each has a store of its own. One that has
+//! crashed or is spent is replaced before the next program gets it.
 
 mod lease;
 mod process;
@@ -83,10 +83,7 @@ impl Pool {
     /// A service that is already running. On a real clock, `jobs` programs run at once.
     pub fn of_target(first: TargetFactory, jobs: usize) -> Self {
         let has_movable_clock = first().describe().movable_clock;
-        let state = State {
-            available: vec![Process::new(None)],
-            ..State::default()
-        };
+        let state = State { available: vec![Process::new(None)], ..State::default() };
         Self {
             first,
             started: None,
@@ -107,12 +104,7 @@ impl Pool {
     }
 
     /// A service that Lookback has started. If its programs cannot share a process, there are at most `count_max`.
-    pub fn started(
-        launcher: Launcher,
-        first: Arc<Instance>,
-        jobs: usize,
-        count_max: usize,
-    ) -> Self {
+    pub fn started(launcher: Launcher, first: Arc<Instance>, jobs: usize, count_max: usize) -> Self {
         let target = first.clone();
         let mut pool = Self::of_target(Arc::new(move || target.clone()), jobs);
         // This restarts nothing, because the future is not awaited.
@@ -127,24 +119,19 @@ impl Pool {
         pool
     }
 
-    /// For a service that has clients outside the pool too. The pool never stops such a process, and one that ends is started again
-    /// on its ports.
+    /// For a service that has clients outside the pool too. The pool never stops such a process, and one that ends is
+    /// started again on its ports.
     #[must_use]
     pub fn keeping_ports(self) -> Self {
-        Self {
-            keeps_ports: true,
-            ..self
-        }
+        Self { keeps_ports: true, ..self }
     }
 
-    /// For a run that has to end soon after its longest program, although the clock is real. No wait is repeated, and programs about
-    /// the rate limits run alone while the others wait, which those have to tolerate. This changes nothing on a movable clock.
+    /// For a run that has to end soon after its longest program, although the clock is real. No wait is repeated, and
+    /// programs about the rate limits run alone while the others wait, which those have to tolerate. This changes
+    /// nothing on a movable clock.
     #[must_use]
     pub fn with_one_timeline(self) -> Self {
-        Self {
-            has_one_timeline: !self.has_movable_clock,
-            ..self
-        }
+        Self { has_one_timeline: !self.has_movable_clock, ..self }
     }
 
     pub fn is_shared(&self) -> bool {
@@ -223,26 +210,18 @@ impl Pool {
                 is_unused || may_grow || !state.available.is_empty()
             }
             // A shared process is replaced only when its programs have ended.
-            None => {
-                is_unused
-                    || self.keeps_ports
-                    || !self.is_started()
-                    || state.available.iter().all(|it| it.is_fit())
-            }
+            None => is_unused || self.keeps_ports || !self.is_started() || state.available.iter().all(|it| it.is_fit()),
         }
     }
 
-    /// Whether each process has a store of its own. The first call finds out by starting a second one, which joins the pool if there
-    /// is room. No program may be running on `instance` meanwhile.
+    /// Whether each process has a store of its own. The first call finds out by starting a second one, which joins the
+    /// pool if there is room. No program may be running on `instance` meanwhile.
     async fn are_independent(&self, instance: &Instance) -> bool {
         let Some((launcher, _)) = &self.started else {
             return false;
         };
         let test = async || {
-            let second = Box::pin(launcher.start_second(instance))
-                .await
-                .ok()
-                .flatten();
+            let second = Box::pin(launcher.start_second(instance)).await.ok().flatten();
             let mut state = self.state();
             state.cannot_grow |= second.is_none();
             let are_independent = second.is_some();
@@ -261,7 +240,8 @@ impl Pool {
         Process::new(Some(instance))
     }
 
-    /// Starts a process. If that fails, programs go on with those that are left, of which the caller may hold one (`has_fallback`).
+    /// Starts a process. If that fails, programs go on with those that are left, of which the caller may hold one
+    /// (`has_fallback`).
     async fn start(&self, has_fallback: bool) -> Option<Arc<Process>> {
         let (launcher, _) = self.started.as_ref()?;
         let started = match is_interrupted() {
@@ -308,7 +288,8 @@ impl Pool {
         }
     }
 
-    /// Stops every process of a started service, also those of [renewed](Self::renewed) pools, which completes its incidents.
+    /// Stops every process of a started service, also those of [renewed](Self::renewed) pools, which completes its
+    /// incidents.
     pub async fn stop_all(&self) {
         if let Some((launcher, _)) = &self.started {
             launcher.stop_all().await;
@@ -316,8 +297,8 @@ impl Pool {
         self.stop_available().await;
     }
 
-    /// A pool with a fresh process, for repeating one program or a whole run on a clean store. It is this pool if Lookback cannot
-    /// start a process with a store of its own.
+    /// A pool with a fresh process, for repeating one program or a whole run on a clean store. It is this pool if
+    /// Lookback cannot start a process with a store of its own.
     ///
     /// # Errors
     /// The service does not start.
@@ -348,10 +329,7 @@ impl Pool {
     pub(crate) async fn check_health(&self, options: &Options) {
         let is_only_process = self.is_shared() || !self.is_started();
         if is_only_process && let Ok(lease) = self.lease().await {
-            lease
-                .health()
-                .checkpoint(lease.seat().target, options)
-                .await;
+            lease.health().checkpoint(lease.seat().target, options).await;
         }
     }
 
@@ -361,7 +339,8 @@ impl Pool {
         proof.inspect_err(|why| drop(self.clock_error.set(why.clone())))
     }
 
-    /// The first sign that any process has stopped following its moved clock. Call this only while no program is running.
+    /// The first sign that any process has stopped following its moved clock. Call this only while no program is
+    /// running.
     pub async fn clock_error(&self) -> Option<String> {
         let available = self.state().available.clone();
         let mut proofs = Vec::new();

@@ -10,9 +10,7 @@ use futures::future::try_join_all;
 use futures::stream::FuturesUnordered;
 use lookback_cases::case::Case;
 use lookback_cases::program::Program;
-use lookback_cases::run::{
-    CaseResult, Options, Seat, Slot, TargetLost, Verdict, estimated_idle_s, judge_in,
-};
+use lookback_cases::run::{CaseResult, Options, Seat, Slot, TargetLost, Verdict, estimated_idle_s, judge_in};
 use lookback_cases::verdict::SeenLoss;
 use lookback_cases::verdict::reason::ReasonKind;
 use lookback_client::Target;
@@ -101,8 +99,9 @@ impl Engine {
         Ok(runs.into_iter().map(|run| run.result).collect())
     }
 
-    /// Runs the programs of a source, and tells `on_result` of each first result as it comes. Returns the final results, sorted by
-    /// id. Each has every loss that any run of its program has seen. Programs that may break the service run last.
+    /// Runs the programs of a source, and tells `on_result` of each first result as it comes. Returns the final
+    /// results, sorted by id. Each has every loss that any run of its program has seen. Programs that may break the
+    /// service run last.
     ///
     /// # Errors
     /// A service that Lookback has not started has become unreachable. Running programs are abandoned.
@@ -123,10 +122,7 @@ impl Engine {
         let together_max = if self.pool.is_shared() { 1 } else { usize::MAX };
         let safe_count = ended.len();
         for together in risky.chunks(together_max) {
-            ended.extend(
-                self.run_side_by_side(source, together, &mut on_result)
-                    .await?,
-            );
+            ended.extend(self.run_side_by_side(source, together, &mut on_result).await?);
         }
         let ended_last = ended.get_mut(safe_count..).unwrap_or_default();
         self.run_again(ended_last, &mut budget).await?;
@@ -139,34 +135,24 @@ impl Engine {
 
     fn with_all_losses(&self, run: FirstRun) -> FirstRun {
         let seen = lock(&self.losses).remove(&run.result.id);
-        FirstRun {
-            result: run.result.with_losses(&seen.unwrap_or_default()),
-            ..run
-        }
+        FirstRun { result: run.result.with_losses(&seen.unwrap_or_default()), ..run }
     }
 
     fn note_losses(&self, result: &CaseResult) {
         let mut losses = lock(&self.losses);
         for loss in &result.losses {
-            losses
-                .entry(result.id.clone())
-                .or_default()
-                .push(loss.clone());
+            losses.entry(result.id.clone()).or_default().push(loss.clone());
         }
     }
 
     /// The programs in the order in which they begin: the safe ones, and those that may break the service.
     fn queue<'p>(&self, programs: Vec<&'p Program>) -> (Vec<Queued<'p>>, Vec<Queued<'p>>) {
-        let queued = programs
-            .into_iter()
-            .enumerate()
-            .map(|(position, program)| Queued {
-                program,
-                position,
-                number: self.new_number(),
-            });
-        let (risky, mut safe): (Vec<_>, Vec<_>) =
-            queued.partition(|it| may_break_target(it.program));
+        let queued = programs.into_iter().enumerate().map(|(position, program)| Queued {
+            program,
+            position,
+            number: self.new_number(),
+        });
+        let (risky, mut safe): (Vec<_>, Vec<_>) = queued.partition(|it| may_break_target(it.program));
         if self.pool.is_shared() {
             // Their waits then overlap with the rest.
             safe.sort_by_cached_key(|it| {
@@ -177,8 +163,8 @@ impl Engine {
         (safe, risky)
     }
 
-    /// Whether the calls of others would count towards a rate that the program tests, and its own would get those throttled.
-    /// That is so for the catalogue's group of such cases, which take seconds.
+    /// Whether the calls of others would count towards a rate that the program tests, and its own would get those
+    /// throttled. That is so for the catalogue's group of such cases, which take seconds.
     fn runs_alone(&self, program: &Program) -> bool {
         program.id.starts_with("rate/") && self.pool.has_one_timeline && self.pool.is_shared()
     }
@@ -212,43 +198,26 @@ impl Engine {
         source: &(impl Source + ?Sized),
         queued: Queued<'p>,
     ) -> Result<Option<Ended<'p>>, TargetLost> {
-        let Queued {
-            program,
-            position,
-            number,
-        } = queued;
+        let Queued { program, position, number } = queued;
         if !source.is_needed(position).await {
             source.note_end(position, None);
             return Ok(None);
         }
         let run = match self.pool.lease().await {
             Ok(lease) => Box::pin(self.run_first(&lease, program, number)).await?,
-            Err(_) => FirstRun {
-                result: not_run(program),
-                company: Vec::new(),
-            },
+            Err(_) => FirstRun { result: not_run(program), company: Vec::new() },
         };
         source.note_end(position, Some(&run.result));
         Ok(Some(Ended { program, run }))
     }
 
-    async fn run_first(
-        &self,
-        lease: &Lease<'_>,
-        program: &Program,
-        number: usize,
-    ) -> Result<FirstRun, TargetLost> {
+    async fn run_first(&self, lease: &Lease<'_>, program: &Program, number: usize) -> Result<FirstRun, TargetLost> {
         let time_of_day_s = match program.circumstances.time_of_day_s {
             None if self.policy.expectations.is_some() => lease.time_of_day_s().await,
             stated => stated,
         };
-        let logged = self
-            .policy
-            .repeats_often
-            .then(|| lease.log(program, time_of_day_s));
-        let mut result = self
-            .run_on(lease, program, number, &self.options, Recorded::Always)
-            .await?;
+        let logged = self.policy.repeats_often.then(|| lease.log(program, time_of_day_s));
+        let mut result = self.run_on(lease, program, number, &self.options, Recorded::Always).await?;
         result.trail.time_of_day_s = time_of_day_s;
         self.note_broken_requests(lease);
         let company = match logged {
@@ -279,9 +248,7 @@ impl Engine {
             }
         }
         let (of_concurrent, mut result) = futures::try_join!(try_join_all(company), own)?;
-        result
-            .leftovers
-            .extend(leftovers.into_iter().chain(of_concurrent).flatten());
+        result.leftovers.extend(leftovers.into_iter().chain(of_concurrent).flatten());
         // A restart may have corrupted the store.
         if result.failure.is_some() && program.has_restarts() {
             lease.spend();
@@ -290,16 +257,9 @@ impl Engine {
     }
 
     /// Runs a program only for what it does to the service. Returns the resources that it could not delete.
-    async fn run_as_company(
-        &self,
-        lease: &Lease<'_>,
-        program: &Program,
-    ) -> Result<Vec<String>, TargetLost> {
+    async fn run_as_company(&self, lease: &Lease<'_>, program: &Program) -> Result<Vec<String>, TargetLost> {
         lease.wait_until(program.circumstances.time_of_day_s).await;
-        let seat = Seat {
-            slot: &Slot::default(),
-            ..lease.seat()
-        };
+        let seat = Seat { slot: &Slot::default(), ..lease.seat() };
         let options = self.options_without_resume();
         let (result, _) = judge_in(seat, program, self.new_number(), &options).await;
         let result = lease.health().survive(program, result)?;
@@ -309,10 +269,7 @@ impl Engine {
 
     /// For a run whose result must not replace the one in the file of `--resume`.
     pub(crate) fn options_without_resume(&self) -> Options {
-        Options {
-            keeper: None,
-            ..self.options.clone()
-        }
+        Options { keeper: None, ..self.options.clone() }
     }
 
     /// Runs a program once, checks its process afterwards, and records it.
@@ -336,13 +293,9 @@ impl Engine {
         self.note_losses(&result);
         let own_verdict = result.verdict;
         let result = self.with_outage(result);
-        let mut result = health
-            .check_after_case(seat.target, options, program, result)
-            .await;
+        let mut result = health.check_after_case(seat.target, options, program, result).await;
         if recorded == Recorded::Always {
-            recording
-                .append(&result, result.verdict != own_verdict)
-                .await;
+            recording.append(&result, result.verdict != own_verdict).await;
         }
         health.review_output(&mut result);
         Ok(result)
@@ -351,7 +304,6 @@ impl Engine {
 
 /// The result of a program for which no process could be had.
 pub(crate) fn not_run(program: &Program) -> CaseResult {
-    let why =
-        ReasonKind::NotRun.because(", because no further instance of the service has started");
+    let why = ReasonKind::NotRun.because(", because no further instance of the service has started");
     CaseResult::ended(&program.id, Verdict::Indeterminate, why)
 }

@@ -1,7 +1,8 @@
 //! The one table of when a program runs again, and of what both results mean together.
 //!
-//! A second run explains a failure, which stands unless a cause of our own withdraws it. No row can withdraw a *loss*: the runner has
-//! appended that to the [record](lookback_reporting::losses), and [`Engine::run`] gives it back to the final result.
+//! A second run explains a failure, which stands unless a cause of our own withdraws it. No row can withdraw a *loss*:
+//! the runner has appended that to the [record](lookback_reporting::losses), and [`Engine::run`] gives it back to the
+//! final result.
 //!
 //! | the first run | runs again | then |
 //! | --- | --- | --- |
@@ -15,7 +16,8 @@
 //! | passed, but was saved for a failure that comes and goes | as often as its file says | the first failure counts |
 //! | differs from a known loss only in its size | up to five times | it is expected if the size varies by chance ([`recount`]) |
 //!
-//! On a real clock, no explanation repeats a wait, and on [one timeline](crate::pool::Pool::with_one_timeline) only a paced run does.
+//! On a real clock, no explanation repeats a wait, and on [one timeline](crate::pool::Pool::with_one_timeline) only a
+//! paced run does.
 //!
 //! Within one run, the runner starts again after a write that may have been applied twice. Beside a baseline, the
 //! [trial](crate::baseline) repeats what differs.
@@ -99,10 +101,7 @@ pub(crate) struct Budget {
 impl Budget {
     pub fn new(options: &Options) -> Self {
         let time_s = BUDGET_S_MIN.max(2.0 * options.wait_s_max);
-        Self {
-            time: Duration::try_from_secs_f64(time_s).unwrap_or(Duration::MAX),
-            unexpected_count: 0,
-        }
+        Self { time: Duration::try_from_secs_f64(time_s).unwrap_or(Duration::MAX), unexpected_count: 0 }
     }
 
     fn allows(&self, reason: SecondRunReason, waits_long: bool) -> bool {
@@ -126,17 +125,14 @@ impl Engine {
         }
         let met_crash = result.lost_its_connection() || crash::met_broken_service(result);
         // A poll that has met the run's time limit would do so again.
-        let is_questioned = policy.questions(result)
-            && !result.is_cut_short()
-            && !policy.spares_explanation(ended.program, result);
+        let is_questioned =
+            policy.questions(result) && !result.is_cut_short() && !policy.spares_explanation(ended.program, result);
         let has_lost_connection = policy.repeats_lost_connections && result.lost_its_connection();
         let is_known_as_flaky = policy.repeats_often && ended.program.circumstances.runs > Some(1);
         Some(match result.verdict {
             _ if met_crash && were_requests_broken => SecondRunReason::Crash,
             _ if self.options.shared.is_throttled(&result.id) => SecondRunReason::Throttle,
-            Verdict::Indeterminate if is_questioned || has_lost_connection => {
-                SecondRunReason::NoVerdict
-            }
+            Verdict::Indeterminate if is_questioned || has_lost_connection => SecondRunReason::NoVerdict,
             Verdict::Fail if is_questioned => SecondRunReason::Failure,
             Verdict::Pass if is_known_as_flaky => SecondRunReason::FlakyCase,
             _ if is_questioned => SecondRunReason::OtherVerdict,
@@ -149,7 +145,8 @@ impl Engine {
         !self.pool.has_movable_clock && program.waits_s() > SEQUENTIAL_WAIT_S_MAX
     }
 
-    /// Whether a second run would repeat more real waits than it is worth. On one timeline, the polls of the first run count too.
+    /// Whether a second run would repeat more real waits than it is worth. On one timeline, the polls of the first run
+    /// count too.
     fn repeats_too_much(&self, reason: SecondRunReason, ended: &Ended<'_>) -> bool {
         let waits_s = match self.pool.has_one_timeline {
             true => ended.run.result.took_s.max(ended.program.waits_s()),
@@ -164,11 +161,7 @@ impl Engine {
     }
 
     /// Gives each program the second run that the table has for it, the shortest first.
-    pub(crate) async fn run_again(
-        &self,
-        all: &mut [Ended<'_>],
-        budget: &mut Budget,
-    ) -> Result<(), TargetLost> {
+    pub(crate) async fn run_again(&self, all: &mut [Ended<'_>], budget: &mut Budget) -> Result<(), TargetLost> {
         let were_requests_broken = self.may_have_crashed(all);
         let mut queue = Vec::new();
         for ended in all {
@@ -181,16 +174,10 @@ impl Engine {
         let mut together = Vec::new();
         for (reason, ended) in queue {
             let waits_long = self.waits_long(ended.program);
-            let is_allowed =
-                budget.allows(reason, waits_long) && !self.repeats_too_much(reason, ended);
+            let is_allowed = budget.allows(reason, waits_long) && !self.repeats_too_much(reason, ended);
             if self.options.is_interrupted() || !is_allowed {
                 self.withdraw_throttled_pass(&mut ended.run.result);
-            } else if waits_long
-                && matches!(
-                    reason,
-                    SecondRunReason::NoVerdict | SecondRunReason::OtherVerdict
-                )
-            {
+            } else if waits_long && matches!(reason, SecondRunReason::NoVerdict | SecondRunReason::OtherVerdict) {
                 together.push(Box::pin(self.second_run(reason, ended)));
             } else {
                 let started = Instant::now();
@@ -202,16 +189,11 @@ impl Engine {
         try_join_all(together).await.map(drop)
     }
 
-    async fn second_run(
-        &self,
-        reason: SecondRunReason,
-        ended: &mut Ended<'_>,
-    ) -> Result<(), TargetLost> {
+    async fn second_run(&self, reason: SecondRunReason, ended: &mut Ended<'_>) -> Result<(), TargetLost> {
         let (shared, first) = (&self.options.shared, ended.run.result.clone());
-        let program = ended.program.under(Circumstances {
-            time_of_day_s: first.trail.time_of_day_s,
-            ..ended.program.circumstances.clone()
-        });
+        let program = ended
+            .program
+            .under(Circumstances { time_of_day_s: first.trail.time_of_day_s, ..ended.program.circumstances.clone() });
         shared.note_second_run(Some(&program.id));
         ended.run.result = match reason {
             SecondRunReason::Crash => self.isolate_crash(&program, first).await?,
@@ -233,11 +215,7 @@ impl Engine {
     }
 
     /// Runs a program again. Neither the recording nor the file of `--resume` forgets a first failure over that.
-    async fn run_after(
-        &self,
-        program: &Program,
-        first: &CaseResult,
-    ) -> Result<CaseResult, TargetLost> {
+    async fn run_after(&self, program: &Program, first: &CaseResult) -> Result<CaseResult, TargetLost> {
         if first.failure.is_some() {
             return self.run_extra(program).await;
         }
@@ -245,8 +223,7 @@ impl Engine {
             return Ok(not_run(program));
         };
         let number = self.new_number();
-        self.run_on(&lease, program, number, &self.options, Recorded::Always)
-            .await
+        self.run_on(&lease, program, number, &self.options, Recorded::Always).await
     }
 
     async fn explained(
@@ -265,11 +242,7 @@ impl Engine {
     }
 
     /// One pass does not show that a failure which comes and goes is fixed.
-    async fn repeat_flaky_case(
-        &self,
-        program: &Program,
-        mut result: CaseResult,
-    ) -> Result<CaseResult, TargetLost> {
+    async fn repeat_flaky_case(&self, program: &Program, mut result: CaseResult) -> Result<CaseResult, TargetLost> {
         let mut runs_left = usize::from(program.circumstances.runs.unwrap_or(1)) - 1;
         while runs_left > 0 && result.verdict == Verdict::Pass && !self.options.is_interrupted() {
             let mut repeats = Vec::new();
@@ -298,14 +271,12 @@ impl Engine {
     }
 }
 
-/// Two results of one program as one. A first failure stays, with what the second run has found beyond it. Otherwise the second
-/// result counts.
+/// Two results of one program as one. A first failure stays, with what the second run has found beyond it. Otherwise
+/// the second result counts.
 fn combined(mut first: CaseResult, mut second: CaseResult) -> CaseResult {
     if let Some(Findings(findings)) = &mut first.failure {
         let of_second = second.failure.iter().flat_map(Findings::counted);
-        let is_new = |later: &&Finding| {
-            later.tier().is_some() && findings.iter().all(|it| it.step != later.step)
-        };
+        let is_new = |later: &&Finding| later.tier().is_some() && findings.iter().all(|it| it.step != later.step);
         let further = Vec::from_iter(of_second.filter(is_new).cloned());
         findings.extend(further);
         first.leftovers.append(&mut second.leftovers);
@@ -314,9 +285,7 @@ fn combined(mut first: CaseResult, mut second: CaseResult) -> CaseResult {
     second.leftovers.append(&mut first.leftovers);
     if second.verdict == Verdict::Pass && first.verdict != Verdict::Pass {
         let why = first.reason.as_deref().unwrap_or_default();
-        second.add_note(&format!(
-            "passed when it was run again alone; before that: {why}"
-        ));
+        second.add_note(&format!("passed when it was run again alone; before that: {why}"));
     }
     second
 }

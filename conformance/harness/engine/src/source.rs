@@ -5,7 +5,8 @@ use lookback_cases::case::Case;
 use lookback_cases::program::Program;
 use lookback_cases::run::CaseResult;
 
-/// Programs to run, each known by its position. A source may spare the run a program that earlier results have made needless.
+/// Programs to run, each known by its position. A source may spare the run a program that earlier results have made
+/// needless.
 pub trait Source: Sync {
     fn programs(&self) -> Vec<&Program>;
 

@@ -83,11 +83,7 @@ impl Wrapper for Service {
             if !is_rejected {
                 return Target::call(&self.model, request).await;
             }
-            Ok(RawAnswer {
-                status: self.status,
-                body: self.body.to_string().into_bytes(),
-                ..RawAnswer::default()
-            })
+            Ok(RawAnswer { status: self.status, body: self.body.to_string().into_bytes(), ..RawAnswer::default() })
         })
     }
 
@@ -104,20 +100,13 @@ impl Wrapper for Service {
 lookback_client::target_from_wrapper!(Service);
 
 fn case(name: &str, file: Value) -> Case {
-    let mut file = if file.is_array() {
-        json!({ "steps": file })
-    } else {
-        file
-    };
+    let mut file = if file.is_array() { json!({ "steps": file }) } else { file };
     file["title"] = json!("t");
     load::of_file(&format!("file/{name}"), file).unwrap()
 }
 
 fn lists_exports() -> Case {
-    case(
-        "z",
-        json!([{ "call": "ListExports" }, { "wait_s": 3 * 3_600 }]),
-    )
+    case("z", json!([{ "call": "ListExports" }, { "wait_s": 3 * 3_600 }]))
 }
 
 /// Runs cases as `check` does, and returns the last result.
@@ -126,11 +115,8 @@ async fn check(service: Service, cases: &[&Case]) -> CaseResult {
     let pool = Pool::of_target(Arc::new(move || service.clone()), 1);
     let corpus: &Corpus = lookback_cases::corpus::shared().unwrap();
     let expectations = expectations::Criteria::new(corpus, &Rules::default(), Tier::Wording);
-    let policy = RerunPolicy {
-        expectations: Some(Arc::new(expectations)),
-        repeats_often: true,
-        ..RerunPolicy::default()
-    };
+    let policy =
+        RerunPolicy { expectations: Some(Arc::new(expectations)), repeats_often: true, ..RerunPolicy::default() };
     let engine = Engine::new(Arc::new(pool), Options::new(), policy);
     engine.results(cases, |_| {}).await.unwrap().pop().unwrap()
 }
@@ -142,9 +128,7 @@ fn count(operations: &[String], name: &str) -> usize {
 /// Whether ListImports was called since the previous ListExports.
 fn follows_imports(operations: &[String], _: f64) -> bool {
     let earlier = operations.iter().rev().skip(1);
-    earlier
-        .take_while(|it| *it != "ListExports")
-        .any(|it| it == "ListImports")
+    earlier.take_while(|it| *it != "ListExports").any(|it| it == "ListImports")
 }
 
 #[tokio::test(start_paused = true)]
@@ -193,10 +177,7 @@ async fn a_failure_beside_other_work_names_the_least_of_it() {
     let result = check(Service::new(follows_imports), &cases).await;
     assert_eq!(result.verdict, Verdict::Fail);
     let reason = result.reason.unwrap();
-    assert!(
-        reason.ends_with("passes alone, and fails with file/b"),
-        "{reason}"
-    );
+    assert!(reason.ends_with("passes alone, and fails with file/b"), "{reason}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -210,72 +191,42 @@ async fn a_second_run_that_ends_before_the_check_says_nothing_about_it() {
     let result = check(service, &[&case("z", steps)]).await;
     assert_eq!((result.verdict, result.reason), (Verdict::Fail, None));
     let failure = result.failure.unwrap();
-    let steps = Vec::from_iter(
-        failure
-            .counted()
-            .iter()
-            .filter(|it| it.tier().is_some())
-            .map(|it| it.step.index),
-    );
+    let steps = Vec::from_iter(failure.counted().iter().filter(|it| it.tier().is_some()).map(|it| it.step.index));
     assert_eq!(steps, [Some(1), Some(0)]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_saved_case_runs_at_its_time_of_day_and_beside_its_company() {
-    let defect = |operations: &[String], now_s: f64| {
-        follows_imports(operations, now_s) && (now_s / HOUR_S) as u64 % 24 == 23
-    };
+    let defect =
+        |operations: &[String], now_s: f64| follows_imports(operations, now_s) && (now_s / HOUR_S) as u64 % 24 == 23;
     let company = json!([{ "title": "t", "steps": [{ "call": "ListImports" }] }]);
-    for (hour, beside, verdict) in [
-        (23, &company, Verdict::Fail),
-        (22, &company, Verdict::Pass),
-        (23, &json!([]), Verdict::Pass),
-    ] {
-        let found = json!({ "causes": [], "tier": "data", "shrunk": false, "time_of_day_s": hour * 3_600, "beside": beside });
-        let saved = case(
-            "z",
-            json!({ "found": found, "steps": [{ "call": "ListExports" }] }),
-        );
-        assert_eq!(
-            check(Service::new(defect), &[&saved]).await.verdict,
-            verdict,
-            "{found}"
-        );
+    for (hour, beside, verdict) in
+        [(23, &company, Verdict::Fail), (22, &company, Verdict::Pass), (23, &json!([]), Verdict::Pass)]
+    {
+        let found =
+            json!({ "causes": [], "tier": "data", "shrunk": false, "time_of_day_s": hour * 3_600, "beside": beside });
+        let saved = case("z", json!({ "found": found, "steps": [{ "call": "ListExports" }] }));
+        assert_eq!(check(Service::new(defect), &[&saved]).await.verdict, verdict, "{found}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_case_that_was_saved_as_flaky_passes_only_after_all_its_runs() {
     let found = json!({ "causes": [], "tier": "data", "shrunk": true, "runs": 12 });
-    let saved = case(
-        "z",
-        json!({ "found": found, "steps": [{ "call": "ListExports" }] }),
-    );
+    let saved = case("z", json!({ "found": found, "steps": [{ "call": "ListExports" }] }));
     for (failing_run, verdict) in [(2, Verdict::Fail), (12, Verdict::Fail), (13, Verdict::Pass)] {
         let run_count = AtomicUsize::new(0);
-        let service =
-            Service::new(move |_, _| run_count.fetch_add(1, Ordering::Relaxed) + 1 == failing_run);
-        assert_eq!(
-            check(service, &[&saved]).await.verdict,
-            verdict,
-            "{failing_run}"
-        );
+        let service = Service::new(move |_, _| run_count.fetch_add(1, Ordering::Relaxed) + 1 == failing_run);
+        assert_eq!(check(service, &[&saved]).await.verdict, verdict, "{failing_run}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn long_waits_overlap_even_with_a_concurrency_of_one() {
-    let service = Arc::new(Service {
-        rendezvous: Some(tokio::sync::Barrier::new(2)),
-        ..Service::on_real_clock()
-    });
-    let cases =
-        ["a", "b"].map(|name| case(name, json!([{ "wait_s": 61 }, { "call": "ListTables" }])));
+    let service = Arc::new(Service { rendezvous: Some(tokio::sync::Barrier::new(2)), ..Service::on_real_clock() });
+    let cases = ["a", "b"].map(|name| case(name, json!([{ "wait_s": 61 }, { "call": "ListTables" }])));
     // Without a limit, each case calls `Target::wait` exactly once, so the two meet at the barrier.
-    let options = Options {
-        wait_s_max: f64::INFINITY,
-        ..Options::new()
-    };
+    let options = Options { wait_s_max: f64::INFINITY, ..Options::new() };
     let cases = cases.each_ref();
     let runs = judge_many(move || service.clone(), &cases, 1, &options, |_| {});
     let runs = tokio::time::timeout(Duration::from_secs(60), runs).await;
@@ -290,13 +241,9 @@ async fn a_case_that_may_break_the_service_runs_last_and_is_named_if_it_does() {
         status: 500,
         ..Service::new(|operations, _| count(operations, "CreateBackup") > 0)
     });
-    let unnamed_backup =
-        json!([{ "call": "CreateBackup", "in": {}, "expect": { "error": "ValidationException" } }]);
-    let cases = [
-        case("a", unnamed_backup.clone()),
-        case("b", unnamed_backup),
-        case("c", json!([{ "call": "ListTables" }])),
-    ];
+    let unnamed_backup = json!([{ "call": "CreateBackup", "in": {}, "expect": { "error": "ValidationException" } }]);
+    let cases =
+        [case("a", unnamed_backup.clone()), case("b", unnamed_backup), case("c", json!([{ "call": "ListTables" }]))];
     let (cases, options) = (cases.each_ref(), Options::new());
     let results = judge_many(move || service.clone(), &cases, 1, &options, |_| {});
     let results = results.await.unwrap();
@@ -309,16 +256,9 @@ async fn a_case_that_may_break_the_service_runs_last_and_is_named_if_it_does() {
 /// The operations of these cases in the order in which they begin, without those that check the service.
 async fn order_on(service: Service, steps: &[Value]) -> Vec<String> {
     let service = Arc::new(service);
-    let cases = Vec::from_iter(
-        steps
-            .iter()
-            .enumerate()
-            .map(|(number, it)| case(&number.to_string(), it.clone())),
-    );
+    let cases = Vec::from_iter(steps.iter().enumerate().map(|(number, it)| case(&number.to_string(), it.clone())));
     let (target, cases) = (service.clone(), Vec::from_iter(&cases));
-    judge_many(move || target.clone(), &cases, 1, &Options::new(), |_| {})
-        .await
-        .unwrap();
+    judge_many(move || target.clone(), &cases, 1, &Options::new(), |_| {}).await.unwrap();
     let mut operations = service.operations.lock().unwrap().clone();
     operations.retain(|it| it != "ListTables" && it != "ListBackups");
     operations.dedup();
@@ -334,15 +274,7 @@ async fn cases_that_may_be_idle_longest_start_first() {
         json!([{ "call": "ListExports", "until": {} }, { "wait_s": 61 }]),
     ];
     let order = order_on(Service::on_real_clock(), &steps).await;
-    assert_eq!(
-        order,
-        [
-            "ListExports",
-            "ListImports",
-            "DescribeEndpoints",
-            "DescribeLimits"
-        ]
-    );
+    assert_eq!(order, ["ListExports", "ListImports", "DescribeEndpoints", "DescribeLimits"]);
 }
 
 #[tokio::test(start_paused = true)]

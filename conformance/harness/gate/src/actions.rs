@@ -17,18 +17,13 @@ pub fn is_in_github_actions() -> bool {
 
 /// The line of a log that annotates the step with an error.
 pub fn annotation(title: &str, message: &str) -> String {
-    let title = escape_workflow_command(title)
-        .replace(':', "%3A")
-        .replace(',', "%2C");
+    let title = escape_workflow_command(title).replace(':', "%3A").replace(',', "%2C");
     let message = escape_workflow_command(message);
     format!("::error title={title}::{message}\n")
 }
 
 pub fn escape_workflow_command(text: &str) -> String {
-    sanitised(text)
-        .replace('%', "%25")
-        .replace('\r', "%0D")
-        .replace('\n', "%0A")
+    sanitised(text).replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
 }
 
 /// Appends a text and the run's warnings to the job summary, if there is one.
@@ -40,12 +35,8 @@ pub fn append_job_summary(text: &str) -> Result<(), CommandError> {
         return Ok(());
     };
     // Indented lines are code, so a warning that quotes a service stays text.
-    let warnings = warnings().into_iter().map(|it| {
-        format!(
-            "\n**Warning**\n\n    {}\n",
-            sanitised(&it).replace('\n', "\n    ")
-        )
-    });
+    let warnings =
+        warnings().into_iter().map(|it| format!("\n**Warning**\n\n    {}\n", sanitised(&it).replace('\n', "\n    ")));
     let text = hide_secrets(text).into_owned() + &String::from_iter(warnings);
     let file = OpenOptions::new().create(true).append(true).open(&path);
     file.and_then(|mut file| file.write_all(text.as_bytes()))

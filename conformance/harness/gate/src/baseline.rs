@@ -1,7 +1,7 @@
 //! The gate of a change against its baseline, which gets the same work.
 //!
-//! A command finds *suspects*, which were worse on the change. It repeats them on both builds as the [`Trial`] asks, and lists
-//! the results in a [`Comparison`], from which the exit status and every report follow.
+//! A command finds *suspects*, which were worse on the change. It repeats them on both builds as the [`Trial`] asks,
+//! and lists the results in a [`Comparison`], from which the exit status and every report follow.
 
 mod incidents;
 mod page;
@@ -30,9 +30,7 @@ pub use turns::Badness;
 const GRAVE_IN_FULL_MAX: usize = 5;
 
 /// What a difference between the builds means, the most important first.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "BaselineStanding")]
 pub enum BaselineStanding {
@@ -187,12 +185,11 @@ pub struct Files<'a> {
 }
 
 impl Comparison {
-    /// Adds what was asked for and judged, without which a comparison does not pass. What is missing becomes an entry, unless a
-    /// regression may be its reason. The incidents of the change become entries too.
+    /// Adds what was asked for and judged, without which a comparison does not pass. What is missing becomes an entry,
+    /// unless a regression may be its reason. The incidents of the change become entries too.
     #[must_use]
     pub fn resting_on(mut self, evidence: Evidence) -> Self {
-        self.entries
-            .extend(evidence.incidents().groups().iter().map(incidents::entry));
+        self.entries.extend(evidence.incidents().groups().iter().map(incidents::entry));
         let is_red = !self.with(BaselineStanding::Worse).is_empty();
         let missing = evidence.missing().filter(|_| !is_red);
         self.entries.extend(missing.map(|[subject, why, remedy]| {
@@ -218,11 +215,7 @@ impl Comparison {
 
     /// The entries that keep the gate from passing, the worst first.
     fn failing(&self) -> Vec<&Entry> {
-        [
-            self.with(BaselineStanding::Worse),
-            self.with(BaselineStanding::Undecided),
-        ]
-        .concat()
+        [self.with(BaselineStanding::Worse), self.with(BaselineStanding::Undecided)].concat()
     }
 
     /// The entries that are shown with all their facts.
@@ -233,9 +226,7 @@ impl Comparison {
 
     /// The entries that pass, and that nobody should overlook.
     fn grave(&self) -> impl Iterator<Item = &Entry> {
-        self.with(BaselineStanding::NewlyVisible)
-            .into_iter()
-            .filter(|it| it.is_grave)
+        self.with(BaselineStanding::NewlyVisible).into_iter().filter(|it| it.is_grave)
     }
 
     /// The other entries, by standing.
@@ -331,7 +322,8 @@ impl Comparison {
         actions::append_job_summary(&self.summary(command))
     }
 
-    /// Prints the comparison, writes it wherever it is wanted, and returns the exit status. `columns` is the width of a line.
+    /// Prints the comparison, writes it wherever it is wanted, and returns the exit status. `columns` is the width of a
+    /// line.
     ///
     /// # Errors
     /// A file cannot be written.
@@ -364,13 +356,10 @@ impl Comparison {
     }
 }
 
-/// Tells CI that the builds could not be compared, so that no report of an earlier run stands for this one. The caller reports the
-/// error itself, which matters more than one of these files.
+/// Tells CI that the builds could not be compared, so that no report of an earlier run stands for this one. The caller
+/// reports the error itself, which matters more than one of these files.
 pub fn publish_error(command: &str, junit: Option<&PathBuf>, error: &CommandError) {
-    let entry = Entry::new(
-        BaselineStanding::Undecided,
-        "the builds could not be compared",
-    );
+    let entry = Entry::new(BaselineStanding::Undecided, "the builds could not be compared");
     let comparison = Comparison {
         entries: vec![entry.with("why", error.to_string())],
         extent: "nothing".to_owned(),

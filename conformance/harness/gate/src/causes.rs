@@ -1,5 +1,5 @@
-//! Ends a run whose work is random, such as that of `explore` or `soak`: prints which causes were not expected, writes them as JUnit,
-//! and updates the file of expectations.
+//! Ends a run whose work is random, such as that of `explore` or `soak`: prints which causes were not expected, writes
+//! them as JUnit, and updates the file of expectations.
 //!
 //! A *cause* names a kind of defect without ids, times or values, so that it recurs in another run.
 
@@ -7,9 +7,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use lookback_command::{
-    CommandError, EXIT_ERROR, INTERRUPTED, counted, ensure_updatable, print, read, update,
-};
+use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, counted, ensure_updatable, print, read, update};
 use lookback_reporting::incidents::Incidents;
 use lookback_reporting::junit::{self, Status, Test};
 
@@ -78,9 +76,7 @@ impl<'a> Gate<'a> {
     pub fn file_to_read(&self) -> Result<Option<&'a Path>, CommandError> {
         match self.options.expectations {
             Some(path) if path.exists() => Ok(Some(path)),
-            Some(path) if !self.options.update_expectations => {
-                Err(CommandError(files::missing(&path.display())))
-            }
+            Some(path) if !self.options.update_expectations => Err(CommandError(files::missing(&path.display()))),
             _ => Ok(None),
         }
     }
@@ -140,15 +136,14 @@ impl<'a> Gate<'a> {
         self.of_evidence = lines;
     }
 
-    /// Prints the last lines, writes the files, and returns the exit status. `ended` is the command's own result, after its
-    /// clean-up.
+    /// Prints the last lines, writes the files, and returns the exit status. `ended` is the command's own result, after
+    /// its clean-up.
     ///
     /// # Errors
     /// The command has failed, or a file cannot be written.
     pub fn close(mut self, ended: Result<u8, CommandError>) -> Result<u8, CommandError> {
         let of_evidence = std::mem::take(&mut self.of_evidence);
-        self.tests
-            .extend(self.incidents.tests(self.options.command));
+        self.tests.extend(self.incidents.tests(self.options.command));
         self.conclude(ended).inspect(|_| print(&of_evidence))
     }
 
@@ -219,28 +214,22 @@ impl<'a> Gate<'a> {
     }
 
     fn write_update(&self, status: u8) -> Result<(), CommandError> {
-        let (Some(path), true) = (self.options.expectations, self.options.update_expectations)
-        else {
+        let (Some(path), true) = (self.options.expectations, self.options.update_expectations) else {
             return Ok(());
         };
         let is_complete = !self.is_incomplete && !matches!(status, EXIT_ERROR | INTERRUPTED);
         let file = path.display();
         let Some((text, count)) = self.update.as_ref().filter(|_| is_complete) else {
-            print(&format!(
-                "{file} is unchanged, because the run is incomplete\n"
-            ));
+            print(&format!("{file} is unchanged, because the run is incomplete\n"));
             return Ok(());
         };
         let changed = |why: &dyn std::fmt::Display| {
-            CommandError(format!(
-                "{file} has changed during the run, and is left as it is: {why}"
-            ))
+            CommandError(format!("{file} has changed during the run, and is left as it is: {why}"))
         };
         update(path, || {
             let current = path.exists().then(|| read(path)).transpose();
             let current = current.map_err(|error| changed(&error))?;
-            merged(self.text_at_start.as_deref(), text, current.as_deref())
-                .map_err(|error| changed(&error))
+            merged(self.text_at_start.as_deref(), text, current.as_deref()).map_err(|error| changed(&error))
         })?;
         print(&(files::updated(&file, *count, "cause") + "\n"));
         Ok(())

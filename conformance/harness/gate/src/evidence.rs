@@ -43,10 +43,7 @@ pub enum Coverage {
 
 impl Coverage {
     pub fn missing(why: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self::Missing {
-            why: why.into(),
-            remedy: remedy.into(),
-        }
+        Self::Missing { why: why.into(), remedy: remedy.into() }
     }
 
     pub fn left_out(by: &str) -> Self {
@@ -92,8 +89,7 @@ impl Evidence {
 
     /// Notes that `subject` was judged, if it `was`.
     pub fn add_judged(&mut self, subject: &str, was: bool) {
-        self.asked
-            .extend(was.then(|| (subject.to_owned(), Coverage::Judged)));
+        self.asked.extend(was.then(|| (subject.to_owned(), Coverage::Judged)));
     }
 
     /// Adds findings that the user has not accepted.
@@ -163,7 +159,8 @@ impl Evidence {
         Decision { status, reasons }
     }
 
-    /// The last lines of a run: its incidents and losses, and if it has found nothing, what is missing and what to type, and then [`Self::exclusions`].
+    /// The last lines of a run: its incidents and losses, and if it has found nothing, what is missing and what to
+    /// type, and then [`Self::exclusions`].
     pub fn last_lines(&self, columns: Option<usize>) -> String {
         let missing = self.missing().filter(|_| !self.has_found());
         let lines = missing.map(|[subject, why, remedy]| {
@@ -193,8 +190,7 @@ impl Evidence {
             }
         }
         let groups = groups.iter();
-        let groups =
-            groups.map(|(heading, subjects)| format!("{heading}: {}", subjects.join(", ")));
+        let groups = groups.map(|(heading, subjects)| format!("{heading}: {}", subjects.join(", ")));
         match Vec::from_iter(groups).join("; ") {
             line if line.is_empty() => line,
             line => wrapped(&line, 0, None),
@@ -245,17 +241,10 @@ mod tests {
     #[test]
     fn only_an_excuse_lets_a_run_pass_beside_a_loss() {
         for is_told in [false, true] {
-            for (doubt, excuse, status) in [
-                (None, None, 1),
-                (Some("the clock".to_owned()), None, 3),
-                (None, Some(Excuse::Expectations), 0),
-            ] {
-                let loss = Loss {
-                    doubt,
-                    excuse,
-                    is_told,
-                    ..Loss::default()
-                };
+            for (doubt, excuse, status) in
+                [(None, None, 1), (Some("the clock".to_owned()), None, 3), (None, Some(Excuse::Expectations), 0)]
+            {
+                let loss = Loss { doubt, excuse, is_told, ..Loss::default() };
                 let mut evidence = evidence(&[Coverage::Judged]);
                 evidence.add_losses(&Losses::from_iter([loss]));
                 assert_eq!(evidence.decide().status(), status, "{evidence:?}");

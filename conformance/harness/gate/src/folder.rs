@@ -7,19 +7,7 @@ use std::path::{Path, PathBuf};
 use lookback_command::{CommandError, print_diagnostic};
 
 /// How the names of files end that an editor, a merge or the user has set aside.
-const SET_ASIDE: [&str; 11] = [
-    "~",
-    "#",
-    ".bak",
-    ".orig",
-    ".rej",
-    ".old",
-    ".swp",
-    ".tmp",
-    ".disabled",
-    ".off",
-    ".skip",
-];
+const SET_ASIDE: [&str; 11] = ["~", "#", ".bak", ".orig", ".rej", ".old", ".swp", ".tmp", ".disabled", ".off", ".skip"];
 /// How the names of macOS's resource forks and of Emacs's locks begin. They end as the file does that they belong to.
 const COMPANIONS: [&str; 2] = ["._", ".#"];
 
@@ -44,7 +32,8 @@ impl Contents {
         Ok(contents)
     }
 
-    /// Like [`Self::of`], for a folder that the first finding creates. Its name may also be mistyped, so its absence is said.
+    /// Like [`Self::of`], for a folder that the first finding creates. Its name may also be mistyped, so its absence is
+    /// said.
     ///
     /// # Errors
     /// As for [`Self::of`].
@@ -59,17 +48,9 @@ impl Contents {
         Self::of(option, folder)
     }
 
-    fn add_folder(
-        &mut self,
-        option: &str,
-        folder: &Path,
-        above: &[PathBuf],
-    ) -> Result<(), CommandError> {
+    fn add_folder(&mut self, option: &str, folder: &Path, above: &[PathBuf]) -> Result<(), CommandError> {
         let error = |path: &Path, why: &dyn Display| {
-            CommandError(format!(
-                "{option} {}: {why}; fix it, or move it out of the folder",
-                path.display()
-            ))
+            CommandError(format!("{option} {}: {why}; fix it, or move it out of the folder", path.display()))
         };
         let real = folder.canonicalize().map_err(|why| error(folder, &why))?;
         if above.iter().any(|it| it.starts_with(&real)) {
@@ -77,9 +58,7 @@ impl Contents {
             return Ok(());
         }
         let above = [above, &[real]].concat();
-        let paths = folder
-            .read_dir()
-            .and_then(|entries| entries.map(|it| Ok(it?.path())).collect());
+        let paths = folder.read_dir().and_then(|entries| entries.map(|it| Ok(it?.path())).collect());
         let mut paths: Vec<PathBuf> = paths.map_err(|why| error(folder, &why))?;
         paths.sort();
         for path in paths {
@@ -115,10 +94,7 @@ impl Contents {
         let names = paths.map(|it| it.strip_prefix(folder).unwrap_or(it).display().to_string());
         let names = Vec::from_iter(names).join(", ");
         if !names.is_empty() {
-            print_diagnostic(&format!(
-                "note: {option} {} leaves out {names}",
-                folder.display()
-            ));
+            print_diagnostic(&format!("note: {option} {} leaves out {names}", folder.display()));
         }
     }
 }

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-/// The text of `ours`, with what another run has changed between `base` and `theirs`. A file that does not exist has no text.
+/// The text of `ours`, with what another run has changed between `base` and `theirs`. A file that does not exist has no
+/// text.
 ///
 /// # Errors
 /// One of the texts is not JSON.
@@ -11,10 +12,7 @@ pub fn merged(base: Option<&str>, ours: &str, theirs: Option<&str>) -> serde_jso
         return Ok(ours.to_owned());
     };
     let base = base.map(str::parse).transpose()?.unwrap_or_default();
-    Ok(format!(
-        "{:#}\n",
-        merge(&base, &ours.parse()?, &theirs.parse()?)
-    ))
+    Ok(format!("{:#}\n", merge(&base, &ours.parse()?, &theirs.parse()?)))
 }
 
 /// Null stands for an absent member, and an array for a set. Where both have changed a value, ours holds.
@@ -23,8 +21,7 @@ fn merge(base: &Value, ours: &Value, theirs: &Value) -> Value {
         _ if ours == base => theirs.clone(),
         (Value::Object(our_members), Value::Object(their_members)) => {
             let members = our_members.keys().chain(their_members.keys()).map(|name| {
-                let [base, ours, theirs] =
-                    [base, ours, theirs].map(|it| it.get(name).unwrap_or(&Value::Null));
+                let [base, ours, theirs] = [base, ours, theirs].map(|it| it.get(name).unwrap_or(&Value::Null));
                 (name.clone(), merge(base, ours, theirs))
             });
             Value::Object(members.filter(|(_, value)| !value.is_null()).collect())
@@ -52,20 +49,11 @@ mod tests {
         let file = |seed: u8, causes: &str| {
             let causes = Vec::from_iter(causes.split(' '));
             let tiers = Value::from_iter(causes.iter().map(|it| (*it, "data")));
-            format!(
-                "{:#}\n",
-                json!({ "seed": seed, "causes": causes, "items": tiers })
-            )
+            format!("{:#}\n", json!({ "seed": seed, "causes": causes, "items": tiers }))
         };
         let (base, ours, theirs) = (file(1, "a b c"), file(2, "a b e"), file(3, "a c d"));
-        assert_eq!(
-            merged(Some(&base), &ours, Some(&theirs)).unwrap(),
-            file(2, "a d e")
-        );
-        assert_eq!(
-            merged(None, &ours, Some(&theirs)).unwrap(),
-            file(2, "a b c d e")
-        );
+        assert_eq!(merged(Some(&base), &ours, Some(&theirs)).unwrap(), file(2, "a d e"));
+        assert_eq!(merged(None, &ours, Some(&theirs)).unwrap(), file(2, "a b c d e"));
         assert_eq!(merged(Some(&base), &ours, Some(&base)).unwrap(), ours);
         merged(Some(&base), &ours, Some("<<<<<<< a conflict")).unwrap_err();
     }

@@ -10,12 +10,7 @@ pub const NOT_JUDGED: u8 = 3;
 /// The more severe of two exit statuses.
 pub fn worse(left: u8, right: u8) -> u8 {
     let order = [0, NOT_JUDGED, FAILED, EXIT_ERROR, INTERRUPTED];
-    std::cmp::max_by_key(left, right, |status| {
-        order
-            .iter()
-            .position(|it| it == status)
-            .unwrap_or(usize::MAX)
-    })
+    std::cmp::max_by_key(left, right, |status| order.iter().position(|it| it == status).unwrap_or(usize::MAX))
 }
 
 /// The result of a run that passes beside `expected` known defects, which are called `one` or `many`.

@@ -32,9 +32,7 @@ fn main() -> ExitCode {
 }
 
 fn fixed_script(wanted: &str) -> Option<Script> {
-    let (_, script) = fixed_scripts()
-        .into_iter()
-        .find(|(name, _)| name == wanted)?;
+    let (_, script) = fixed_scripts().into_iter().find(|(name, _)| name == wanted)?;
     Some(script)
 }
 
@@ -44,10 +42,7 @@ fn print_file(script: &Script) {
     for (name, value) in script.file().fields("") {
         if name == "steps" {
             let steps: Vec<String> = value.list("").iter().map(Value::to_string).collect();
-            lines.push(format!(
-                "  \"steps\": [\n    {}\n  ]",
-                steps.join(",\n    ")
-            ));
+            lines.push(format!("  \"steps\": [\n    {}\n  ]", steps.join(",\n    ")));
         } else {
             lines.push(format!("  \"{name}\": {value}"));
         }
@@ -59,11 +54,7 @@ fn print_checksums() {
     for feature in Feature::all() {
         print_checksum(feature.name(), &feature.script(true));
     }
-    let faults = [
-        Fault::OF_NETWORK.as_slice(),
-        &[Fault::CleanStop, Fault::Kill],
-    ]
-    .concat();
+    let faults = [Fault::OF_NETWORK.as_slice(), &[Fault::CleanStop, Fault::Kill]].concat();
     for seed in 0..SEED_COUNT {
         for number in 0..PROGRAMS_PER_SEED {
             // Bursts take long to draw, so only the first seed has them.

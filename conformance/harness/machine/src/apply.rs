@@ -1,9 +1,10 @@
-//! Performs an operation that the state [allows](crate::precondition::allows): appends its steps to the program, and updates the expected
-//! state. Nothing is sent to a service, and nothing can fail. `Machine::attempt` calls this file, which dispatches to one submodule for
-//! each kind of operation.
+//! Performs an operation that the state [allows](crate::precondition::allows): appends its steps to the program, and
+//! updates the expected state. Nothing is sent to a service, and nothing can fail. `Machine::attempt` calls this file,
+//! which dispatches to one submodule for each kind of operation.
 //!
-//! In these modules, to "send", "wait" or "compare" means to append a step that does so when the program runs. [`Machine::label_next_steps`] labels
-//! the next steps with their subject, and with the id of the rule of DynamoDB that they check, such as `TABLE-001`.
+//! In these modules, to "send", "wait" or "compare" means to append a step that does so when the program runs.
+//! [`Machine::label_next_steps`] labels the next steps with their subject, and with the id of the rule of DynamoDB that
+//! they check, such as `TABLE-001`.
 
 mod after_restart;
 mod backup_lookups;
@@ -42,14 +43,11 @@ use crate::time::BAND_S;
 pub(crate) const NO_CLAUSE: &str = "";
 
 /// The errors of a table that is too new for backups (PITR-CFG-020, BACKUP-CREATE-011).
-const NOT_READY_ERRORS: [&str; 2] = [
-    "TableNotFoundException",
-    "ContinuousBackupsUnavailableException",
-];
+const NOT_READY_ERRORS: [&str; 2] = ["TableNotFoundException", "ContinuousBackupsUnavailableException"];
 
 impl Machine {
-    /// Waits for what an operation depends on: running jobs (backups, restores, exports and imports), or a time that is not restorable
-    /// yet. On a real clock, it skips a wait for which no time is left.
+    /// Waits for what an operation depends on: running jobs (backups, restores, exports and imports), or a time that is
+    /// not restorable yet. On a real clock, it skips a wait for which no time is left.
     ///
     /// This runs before the precondition is checked. If the operation is then not allowed, the extra wait does no harm.
     pub fn clear_way_for(&mut self, operation: &Operation) {
@@ -99,7 +97,8 @@ impl Machine {
             self.await_instant(export.table, instant);
             return;
         }
-        // An export of the present may hold the items of a minute ago, and point-in-time recovery must have been on by then.
+        // An export of the present may hold the items of a minute ago, and point-in-time recovery must have been on by
+        // then.
         let since_s = self.state.window(export.table).map(|window| window.since_s);
         if self.state.can_wait_after(since_s, BAND_S) {
             self.wait_after(since_s, BAND_S);
@@ -116,23 +115,16 @@ impl Machine {
     /// Appends the steps of an allowed operation. `writers` send writes concurrently with its request.
     pub fn apply(&mut self, operation: &Operation, writers: Option<&Writers>) {
         match operation {
-            Operation::CreateTable {
-                name,
-                definition,
-                options,
-                fields,
-            } => self.create_table(name, definition, *options, fields),
+            Operation::CreateTable { name, definition, options, fields } => {
+                self.create_table(name, definition, *options, fields)
+            }
             Operation::DeleteTable(name) => self.delete_table(name, writers),
             Operation::Configure(name, setting) => self.configure(name, setting, writers),
             Operation::Namesake(name, place) => self.visit_namesake(name, *place),
 
             Operation::Write(write) => self.write(write),
             Operation::InvalidWrite(write) => self.invalid_write(write),
-            Operation::Race {
-                table,
-                item,
-                client_count,
-            } => self.race(table, item, *client_count),
+            Operation::Race { table, item, client_count } => self.race(table, item, *client_count),
             // A request cannot have both an injected fault and concurrent writers. The fault takes priority.
             Operation::Overlap { operation, .. } if self.planned_fault.is_some() => {
                 self.apply(operation, None);
@@ -142,11 +134,7 @@ impl Machine {
             Operation::CreateBackup(name) => self.create_backup(name, writers),
             Operation::BackUpDuring(name, setting) => self.back_up_during(name, setting),
             Operation::DeleteBackup(number) => self.delete_backup(*number),
-            Operation::Restore {
-                source,
-                name,
-                overrides,
-            } => self.restore(*source, *name, overrides, writers),
+            Operation::Restore { source, name, overrides } => self.restore(*source, *name, overrides, writers),
             Operation::Export(export) => {
                 let token = self.new_token();
                 self.export(*export, token, writers);
@@ -165,11 +153,7 @@ impl Machine {
             Operation::Wait(seconds) => self.wait(*seconds),
             Operation::AwaitRestorable => self.await_restorable(),
             Operation::SaveInstant => self.save_instant(),
-            Operation::SaveInstantAfter {
-                table,
-                from,
-                seconds,
-            } => self.save_instant_after(table, *from, *seconds),
+            Operation::SaveInstantAfter { table, from, seconds } => self.save_instant_after(table, *from, *seconds),
             Operation::ForgetInstant { table, instant } => self.forget_instant(table, *instant),
             Operation::DefineExpiry { ahead_s, spelling } => {
                 self.define_expiry(*ahead_s, *spelling);
@@ -191,15 +175,8 @@ impl Machine {
             Operation::ChangeBackupsBetweenPages => self.change_backups_between_pages(),
             Operation::ChangeItemsBetweenPages => self.change_items_between_pages(),
             Operation::ListJobs { table, page_size } => self.list_jobs(table, *page_size),
-            Operation::CheckPast {
-                table,
-                seed,
-                instant_count,
-            } => self.check_past_alone(table, *seed, *instant_count),
-            Operation::Check {
-                seed,
-                instant_count,
-            } => self.check_invariant(*seed, *instant_count),
+            Operation::CheckPast { table, seed, instant_count } => self.check_past_alone(table, *seed, *instant_count),
+            Operation::Check { seed, instant_count } => self.check_invariant(*seed, *instant_count),
         }
     }
 }

@@ -90,8 +90,9 @@ impl Attribute {
     }
 }
 
-/// The key with this number, made of [plain](Scalar::plain) values. If there is a sort key, `per_partition` consecutive numbers share a
-/// partition. For example, the number 7 with 3 per partition gives the partition key 2 and the sort key 7.
+/// The key with this number, made of [plain](Scalar::plain) values. If there is a sort key, `per_partition` consecutive
+/// numbers share a partition. For example, the number 7 with 3 per partition gives the partition key 2 and the sort
+/// key 7.
 pub(crate) fn numbered_key(schema: &[Attribute], number: u64, per_partition: u64) -> Item {
     let mut key = Item::new();
     if let [partition_key, _sort_key] = schema {
@@ -105,10 +106,7 @@ pub(crate) fn numbered_key(schema: &[Attribute], number: u64, per_partition: u64
 }
 
 /// A copy of an item with further attributes, which replace those of the same names.
-pub(crate) fn with_attributes<'a>(
-    item: &Item,
-    attributes: impl IntoIterator<Item = (&'a str, Value)>,
-) -> Item {
+pub(crate) fn with_attributes<'a>(item: &Item, attributes: impl IntoIterator<Item = (&'a str, Value)>) -> Item {
     let mut item = item.clone();
     for (name, value) in attributes {
         item.insert(name.to_owned(), value);

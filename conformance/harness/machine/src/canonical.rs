@@ -25,12 +25,14 @@ pub(crate) fn type_and_content(value: &Value) -> Option<(&str, &Value)> {
     Some((name, content))
 }
 
-/// The number in a value of the type `N`. `None` for another type, or if its text is a variable of the program, such as `${expiry0}`.
+/// The number in a value of the type `N`. `None` for another type, or if its text is a variable of the program, such as
+/// `${expiry0}`.
 pub(crate) fn number(value: &Value) -> Option<Number> {
     value.get("N")?.as_str()?.parse().ok()
 }
 
-/// A text that is the same for all equal values. For example, `{"NS": ["2", "1.50"]}` and `{"NS": ["1.5", "2"]}` have the same one.
+/// A text that is the same for all equal values. For example, `{"NS": ["2", "1.50"]}` and `{"NS": ["1.5", "2"]}` have
+/// the same one.
 pub(crate) fn canonical(value: &Value) -> String {
     match type_and_content(value) {
         Some(("L", Value::Array(elements))) => {
@@ -40,10 +42,8 @@ pub(crate) fn canonical(value: &Value) -> String {
         Some((set_type, Value::Array(members))) => canonical_set(set_type, members),
         // Only a map, of the type `M`, has an object as its content.
         Some((_, Value::Object(entries))) => {
-            let entries: String = entries
-                .iter()
-                .map(|(name, value)| format!("{name:?}:{},", canonical(value)))
-                .collect();
+            let entries: String =
+                entries.iter().map(|(name, value)| format!("{name:?}:{},", canonical(value))).collect();
             format!("M[{entries}]")
         }
         _ => match number(value) {
@@ -55,10 +55,7 @@ pub(crate) fn canonical(value: &Value) -> String {
 
 fn canonical_set(set_type: &str, members: &[Value]) -> String {
     let member_type = set_type.strip_suffix('S').known("the type of a set");
-    let mut members: Vec<String> = members
-        .iter()
-        .map(|member| canonical(&json!({ member_type: member })))
-        .collect();
+    let mut members: Vec<String> = members.iter().map(|member| canonical(&json!({ member_type: member }))).collect();
     members.sort_unstable();
     format!("{set_type}[{}]", members.join(","))
 }

@@ -1,7 +1,8 @@
 //! The items that a table may hold at one time, from which `apply` derives the assertions of its reads.
 //!
-//! DynamoDB often allows several outcomes. For example, a backup may or may not include a write of the same minute. Such a key has
-//! several *candidates*, and a step asserts only what holds for all of them. A key with one candidate is *certain*.
+//! DynamoDB often allows several outcomes. For example, a backup may or may not include a write of the same minute.
+//! Such a key has several *candidates*, and a step asserts only what holds for all of them. A key with one candidate is
+//! *certain*.
 
 use std::rc::Rc;
 
@@ -62,8 +63,7 @@ impl KeyEntry {
         }
         let mut common = self.items().next()?.clone();
         // Candidates may spell the same key differently, so the key is kept without a comparison.
-        common
-            .retain(|name, value| self.key.contains_key(name) || self.all_items_have(name, value));
+        common.retain(|name, value| self.key.contains_key(name) || self.all_items_have(name, value));
         Some(common)
     }
 
@@ -73,8 +73,7 @@ impl KeyEntry {
 
     /// Whether one of its candidates has an attribute of each name that `item` has.
     fn has_candidate_with_names_of(&self, item: &Item) -> bool {
-        self.items()
-            .any(|candidate| item.keys().all(|name| candidate.contains_key(name)))
+        self.items().any(|candidate| item.keys().all(|name| candidate.contains_key(name)))
     }
 }
 
@@ -99,7 +98,8 @@ impl TableContents {
         self.certain_items().next().is_none()
     }
 
-    /// These contents as seen through an index or a filter. `view_of_item` projects one item, or returns `None` to exclude it.
+    /// These contents as seen through an index or a filter. `view_of_item` projects one item, or returns `None` to
+    /// exclude it.
     pub fn view(&self, view_of_item: impl Fn(&Item) -> Option<Item>) -> Self {
         let mut entries = Vec::new();
         for entry in &self.entries {
@@ -115,10 +115,11 @@ impl TableContents {
         Self { entries }
     }
 
-    /// The items that a service would have if it merged two candidates of a key, instead of replacing one by the other. A mixture is
-    /// left out if a real candidate has all its attributes, since a step could not tell the two apart.
+    /// The items that a service would have if it merged two candidates of a key, instead of replacing one by the other.
+    /// A mixture is left out if a real candidate has all its attributes, since a step could not tell the two apart.
     ///
-    /// For example, the candidates `{pk, x}` and `{pk, y}` have the mixture `{pk, x, y}`, whereas `{pk, x}` and `{pk, x, y}` have none.
+    /// For example, the candidates `{pk, x}` and `{pk, y}` have the mixture `{pk, x, y}`, whereas `{pk, x}` and
+    /// `{pk, x, y}` have none.
     pub fn mixtures(&self) -> Vec<Item> {
         let mut mixtures = Vec::new();
         for entry in &self.entries {

@@ -1,7 +1,8 @@
-//! A table's definition (keys, indexes and capacity), and the request fields for it in CreateTable, ImportTable and restores.
+//! A table's definition (keys, indexes and capacity), and the request fields for it in CreateTable, ImportTable and
+//! restores.
 //!
-//! *Maxima* are the limits in `OnDemandThroughput`. *Overrides* are the fields of a restore that make the new table differ from its
-//! source.
+//! *Maxima* are the limits in `OnDemandThroughput`. *Overrides* are the fields of a restore that make the new table
+//! differ from its source.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +44,8 @@ pub(crate) struct IndexDefinition {
     pub is_local: bool,
     /// The read capacity of a global index, if its table is provisioned.
     pub units: u64,
-    /// How far below the quota the [`maxima`] of a global index are. `None` if it has none. Ignored if its table is provisioned.
+    /// How far below the quota the [`maxima`] of a global index are. `None` if it has none. Ignored if its table is
+    /// provisioned.
     pub maxima_offset: Option<u64>,
 }
 
@@ -66,21 +68,11 @@ enum Billing {
 
 impl IndexDefinition {
     pub fn global(name: &'static str, keys: Vec<Attribute>) -> Self {
-        Self {
-            name,
-            keys,
-            projection: Projection::All,
-            is_local: false,
-            units: INDEX_UNITS,
-            maxima_offset: None,
-        }
+        Self { name, keys, projection: Projection::All, is_local: false, units: INDEX_UNITS, maxima_offset: None }
     }
 
     pub fn local(keys: Vec<Attribute>) -> Self {
-        Self {
-            is_local: true,
-            ..Self::global(LOCAL_INDEX, keys)
-        }
+        Self { is_local: true, ..Self::global(LOCAL_INDEX, keys) }
     }
 
     /// The fields with its name, its keys and its projection. [`Definition::index_input`] adds its capacity.
@@ -111,11 +103,7 @@ impl IndexDefinition {
 impl Definition {
     /// A table with these keys and no index, billed on demand.
     pub fn of(keys: &[Attribute]) -> Self {
-        Self {
-            keys: keys.to_vec(),
-            indexes: Vec::new(),
-            capacity_units: None,
-        }
+        Self { keys: keys.to_vec(), indexes: Vec::new(), capacity_units: None }
     }
 
     pub fn partition_key(&self) -> Attribute {
@@ -150,9 +138,7 @@ impl Definition {
         if !index.keys.iter().all(|key| key.has_valid_value_in(item)) {
             return None;
         }
-        Some(part_of(item, |name| {
-            index.includes(name) || is_among(&self.keys, name) || is_among(&index.keys, name)
-        }))
+        Some(part_of(item, |name| index.includes(name) || is_among(&self.keys, name) || is_among(&index.keys, name)))
     }
 
     /// Its ProvisionedThroughput, if it is provisioned.
@@ -209,11 +195,8 @@ impl Definition {
 
     /// The request of CreateTable.
     pub fn input(&self, table: &str, options: RequestOptions) -> Value {
-        let billing_mode = if self.is_provisioned() {
-            options.unless_omitted("PROVISIONED")
-        } else {
-            Some("PAY_PER_REQUEST")
-        };
+        let billing_mode =
+            if self.is_provisioned() { options.unless_omitted("PROVISIONED") } else { Some("PAY_PER_REQUEST") };
         let global = self.global_index_inputs(options);
         let local = self.local_index_inputs();
         without_nulls(json!({
@@ -229,24 +212,27 @@ impl Definition {
         }))
     }
 
-    /// Applies the overrides of a restore to this definition, and returns the request fields for them. Fields to omit are null.
+    /// Applies the overrides of a restore to this definition, and returns the request fields for them. Fields to omit
+    /// are null.
     pub fn override_with(&mut self, overrides: &Overrides) -> Value {
         let options = overrides.options;
         self.indexes.retain(|index| overrides.keeps(index));
 
-        // The order matters: the billing depends on the indexes that remain, its field on the mode of the source, and the fields at the
-        // end on the finished definition.
+        // The order matters: the billing depends on the indexes that remain, its field on the mode of the source, and
+        // the fields at the end on the finished definition.
         let billing = self.requested_billing(overrides);
         let billing_mode = self.billing_mode_override(billing, options);
 
-        // Raise the capacities above the source's, by 1 to 5 units, so that a service that ignores the override is caught.
+        // Raise the capacities above the source's, by 1 to 5 units, so that a service that ignores the override is
+        // caught.
         let extra_units = 1 + options.offset / 2;
         self.change_billing(billing, extra_units);
         let lists_global_indexes = overrides.global.is_some();
         if lists_global_indexes {
             for index in &mut self.indexes {
                 index.units += extra_units;
-                // The request does not repeat the source's maxima. It has only those that `global_index_inputs` takes from the options.
+                // The request does not repeat the source's maxima. It has only those that `global_index_inputs` takes
+                // from the options.
                 index.maxima_offset = None;
             }
         }
@@ -264,7 +250,8 @@ impl Definition {
 
     /// The billing that a restore with these overrides can validly ask for.
     fn requested_billing(&self, overrides: &Overrides) -> Billing {
-        // In a provisioned table, each global index needs a throughput, which only an override of that index can give (RESTORE-025).
+        // In a provisioned table, each global index needs a throughput, which only an override of that index can give
+        // (RESTORE-025).
         let has_global_index = self.indexes.iter().any(|index| !index.is_local);
         let inherits_global_index = has_global_index && overrides.global.is_none();
         if overrides.provisions && !inherits_global_index {
@@ -276,12 +263,9 @@ impl Definition {
         }
     }
 
-    /// The BillingModeOverride for a restore of this source. `PROVISIONED` may be omitted only if the source is provisioned already.
-    fn billing_mode_override(
-        &self,
-        billing: Billing,
-        options: RequestOptions,
-    ) -> Option<&'static str> {
+    /// The BillingModeOverride for a restore of this source. `PROVISIONED` may be omitted only if the source is
+    /// provisioned already.
+    fn billing_mode_override(&self, billing: Billing, options: RequestOptions) -> Option<&'static str> {
         match billing {
             Billing::Provisioned if self.is_provisioned() => options.unless_omitted("PROVISIONED"),
             Billing::Provisioned => Some("PROVISIONED"),
@@ -290,7 +274,8 @@ impl Definition {
         }
     }
 
-    /// Switches to the billing of a restore. A provisioned table gets `extra_units` more than it had, or than [`CAPACITY_UNITS`].
+    /// Switches to the billing of a restore. A provisioned table gets `extra_units` more than it had, or than
+    /// [`CAPACITY_UNITS`].
     fn change_billing(&mut self, billing: Billing, extra_units: u64) {
         match billing {
             Billing::Provisioned => {
@@ -304,10 +289,7 @@ impl Definition {
 }
 
 pub(crate) fn attribute_definitions(attributes: impl IntoIterator<Item = Attribute>) -> Value {
-    attributes
-        .into_iter()
-        .map(|it| json!({ "AttributeName": it.name, "AttributeType": it.kind.name() }))
-        .collect()
+    attributes.into_iter().map(|it| json!({ "AttributeName": it.name, "AttributeType": it.kind.name() })).collect()
 }
 
 fn key_schema(keys: &[Attribute]) -> Value {
@@ -327,8 +309,5 @@ fn is_among(attributes: &[Attribute], name: &str) -> bool {
 
 /// The attributes of an item whose names pass a test.
 fn part_of(item: &Item, is_kept: impl Fn(&str) -> bool) -> Item {
-    item.iter()
-        .filter(|(name, _)| is_kept(name))
-        .map(|(name, value)| (name.clone(), value.clone()))
-        .collect()
+    item.iter().filter(|(name, _)| is_kept(name)).map(|(name, value)| (name.clone(), value.clone())).collect()
 }

@@ -1,7 +1,7 @@
 //! Appends the steps that describe and list restored tables, backups, recovery windows, exports and imports.
 //!
-//! Most of these steps assert nothing themselves, because `explore` compares every field of every response with the reference model. Only
-//! random programs have them: the catalogue has its own cases for these responses.
+//! Most of these steps assert nothing themselves, because `explore` compares every field of every response with the
+//! reference model. Only random programs have them: the catalogue has its own cases for these responses.
 
 use lookback_cases::program::{Action, Call};
 use serde_json::json;
@@ -19,8 +19,8 @@ const PAGE_SIZE: usize = 25;
 const RECOVERY_CHECK_INTERVAL: usize = 8;
 
 impl Machine {
-    /// Checks that a restored table has not inherited TTL, tags or point-in-time recovery. Each setting is read only if the program has
-    /// used it on some table, because the service may not support it otherwise.
+    /// Checks that a restored table has not inherited TTL, tags or point-in-time recovery. Each setting is read only if
+    /// the program has used it on some table, because the service may not support it otherwise.
     pub fn check_settings_of_copy(&mut self, copy: &str) {
         if !self.is_random() {
             return;
@@ -88,10 +88,7 @@ impl Machine {
         for name in self.state.table_names() {
             reads.extend(self.reads_of_table(name));
             if has_imports {
-                reads.push(call(
-                    Api::ListImports,
-                    json!({ "TableArn": self.arn(name) }),
-                ));
+                reads.push(call(Api::ListImports, json!({ "TableArn": self.arn(name) })));
             }
         }
         self.label_next_steps("description", NO_CLAUSE);
@@ -107,8 +104,8 @@ impl Machine {
             let middle = DESCRIBED_BACKUP_COUNT..backups.len() - DESCRIBED_BACKUP_COUNT;
             backups.drain(middle);
         }
-        // These SYSTEM backups may have expired, depending on the expiry time that the service chose. The comparison with the model knows
-        // the reported expiry, and requires them to exist until then.
+        // These SYSTEM backups may have expired, depending on the expiry time that the service chose. The comparison
+        // with the model knows the reported expiry, and requires them to exist until then.
         let doubtful = self.state.possibly_expired_backups();
         backups.extend(doubtful.iter().rev().take(DESCRIBED_BACKUP_COUNT));
         let describe = |number| {

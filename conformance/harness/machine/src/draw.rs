@@ -1,7 +1,7 @@
 //! Generates ("draws") the random programs that `explore` runs. The entry point is [`ProgramPlan::script`].
 //!
-//! A program uses only a few similar table names, keys and prefixes (its [`World`]), so that its operations often collide. The [`ProgramPlan`]
-//! selects one of five kinds of program:
+//! A program uses only a few similar table names, keys and prefixes (its [`World`]), so that its operations often
+//! collide. The [`ProgramPlan`] selects one of five kinds of program:
 //!
 //! | kind | module | how its operations are chosen |
 //! | --- | --- | --- |
@@ -11,11 +11,11 @@
 //! | ordinary | `ordinary` | It has everyday data, and takes events through each path. `check` draws such programs by an [`OrdinaryPlan`]. |
 //! | on a real clock | `real_clock` | They are dealt or come from a burst, around the one long wait that there is time for. |
 //!
-//! The other modules each add methods to [`Draw`] for one kind of operation, or for its keys and values. Those methods need not check
-//! that an operation is possible, because [`Draw::apply`] skips it if it is not.
+//! The other modules each add methods to [`Draw`] for one kind of operation, or for its keys and values. Those methods
+//! need not check that an operation is possible, because [`Draw::apply`] skips it if it is not.
 //!
-//! All choices come from one seeded generator. Adding, removing or reordering a random call therefore changes the program of every seed.
-//! The percentages and weights are only tuning: any value gives valid programs.
+//! All choices come from one seeded generator. Adding, removing or reordering a random call therefore changes the
+//! program of every seed. The percentages and weights are only tuning: any value gives valid programs.
 
 mod aim;
 mod backups;
@@ -78,7 +78,8 @@ struct Draw {
     focus: Option<Name>,
     /// How many of the state's tables have been given their first items.
     prepared_table_count: usize,
-    /// An invalid request to send before the next operation that it can be derived from. Only `run_disturbed` in `aim` sets it.
+    /// An invalid request to send before the next operation that it can be derived from. Only `run_disturbed` in `aim`
+    /// sets it.
     planned_refusal: Option<PlannedRefusal>,
 }
 
@@ -119,7 +120,8 @@ impl Draw {
 
     /// Like [`Self::apply`], but returns whether the operation was added.
     ///
-    /// If the planned refusal fits the operation, an invalid variant of its request is sent first, which the service must reject.
+    /// If the planned refusal fits the operation, an invalid variant of its request is sent first, which the service
+    /// must reject.
     fn try_apply(&mut self, operation: Operation) -> bool {
         if let Some(refusal) = self.planned_refusal
             && self.machine.refuse(&operation, refusal)
@@ -136,28 +138,23 @@ impl Draw {
         }
     }
 
-    /// Like [`Self::try_apply`], but the operation does not count towards the length of the program, and no refusal precedes it.
+    /// Like [`Self::try_apply`], but the operation does not count towards the length of the program, and no refusal
+    /// precedes it.
     fn apply_uncounted(&mut self, operation: &Operation) -> bool {
         self.machine.attempt(operation)
     }
 
-    /// Recovers everything that should be recoverable, including `instant_count` saved times of each table, and compares the items.
+    /// Recovers everything that should be recoverable, including `instant_count` saved times of each table, and
+    /// compares the items.
     fn check_invariant(&mut self, instant_count: usize) {
         let seed = self.rng.new_seed();
-        self.apply(Operation::Check {
-            seed,
-            instant_count,
-        });
+        self.apply(Operation::Check { seed, instant_count });
     }
 
     /// Restores and exports one table, as it is now and at `instant_count` saved times, and compares the items.
     fn check_past(&mut self, table: Name, instant_count: usize) {
         let seed = self.rng.new_seed();
-        self.apply(Operation::CheckPast {
-            table,
-            seed,
-            instant_count,
-        });
+        self.apply(Operation::CheckPast { table, seed, instant_count });
     }
 
     /// True with a probability of `percent` if the program uses the feature, and otherwise never.

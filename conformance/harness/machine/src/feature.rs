@@ -1,5 +1,5 @@
-//! The optional features of DynamoDB that a service may lack. `explore` tests which ones the service supports (see `probes`), and generated
-//! programs use only those.
+//! The optional features of DynamoDB that a service may lack. `explore` tests which ones the service supports (see
+//! `probes`), and generated programs use only those.
 
 use crate::{Known, Path};
 
@@ -72,11 +72,7 @@ pub(crate) struct FeatureRow {
 }
 
 const fn row(feature: Feature, name: &'static str, sparse_percent: u64) -> FeatureRow {
-    FeatureRow {
-        feature,
-        name,
-        sparse_percent,
-    }
+    FeatureRow { feature, name, sparse_percent }
 }
 
 /// The features that apply on any clock. Each is listed after the features that it depends on.
@@ -122,10 +118,9 @@ impl Feature {
     /// The features that matter only on a real clock, because they save waits.
     pub(crate) const OF_REAL_CLOCK: [Self; 2] = [Self::NoLag, Self::RecentRestores];
 
-    /// The parts of [`Self::DeletionProtection`], which ordinary programs use one by one. A service that lacks one may lose items
-    /// because of another.
-    pub(crate) const OF_SETTINGS: [Self; 3] =
-        [Self::InitialSettings, Self::Tags, Self::ProtectedTables];
+    /// The parts of [`Self::DeletionProtection`], which ordinary programs use one by one. A service that lacks one may
+    /// lose items because of another.
+    pub(crate) const OF_SETTINGS: [Self; 3] = [Self::InitialSettings, Self::Tags, Self::ProtectedTables];
 
     /// The features of programs on a movable clock, each after those that it needs.
     pub fn all() -> impl Iterator<Item = Self> {
@@ -157,19 +152,14 @@ impl Feature {
     /// The features without which a service cannot offer this one.
     pub fn needs(self) -> &'static [Self] {
         match self {
-            Self::Exports | Self::RecoveryPeriods | Self::NoLag | Self::RecentRestores => {
-                &[Self::PointInTime]
-            }
+            Self::Exports | Self::RecoveryPeriods | Self::NoLag | Self::RecentRestores => &[Self::PointInTime],
             Self::SystemBackups => &[Self::Backups, Self::PointInTime],
-            Self::IncrementalExports
-            | Self::IonExports
-            | Self::FilteredExports
-            | Self::ExportOptions => &[Self::Exports],
-            Self::IonImports
-            | Self::CsvImports
-            | Self::ZstdImports
-            | Self::ImportOptions
-            | Self::GzipMembers => &[Self::Imports],
+            Self::IncrementalExports | Self::IonExports | Self::FilteredExports | Self::ExportOptions => {
+                &[Self::Exports]
+            }
+            Self::IonImports | Self::CsvImports | Self::ZstdImports | Self::ImportOptions | Self::GzipMembers => {
+                &[Self::Imports]
+            }
             Self::ZstdFrames => &[Self::ZstdImports],
             Self::RestoreOptions => &[Self::Backups],
             Self::OpenPeriods => &[Self::IncrementalExports],

@@ -1,8 +1,8 @@
-//! The source of the fixed scenarios in the catalogue, the built-in set of test cases. Each scenario is generated for several recovery
-//! [paths](Path), such as a backup or an export.
+//! The source of the fixed scenarios in the catalogue, the built-in set of test cases. Each scenario is generated for
+//! several recovery [paths](Path), such as a backup or an export.
 //!
-//! `examples/write.rs` writes their steps to `corpus/stories/`, and the catalogue reads only those files. So an edit here changes no test
-//! case until they are written again.
+//! `examples/write.rs` writes their steps to `corpus/stories/`, and the catalogue reads only those files. So an edit
+//! here changes no test case until they are written again.
 
 use crate::draw::{expiry, large_text};
 use crate::machine::Purpose;
@@ -34,24 +34,10 @@ const SCENARIOS: [Scenario; 3] = [
     Scenario {
         name: "races",
         operations: races,
-        paths: &[
-            Path::Backup,
-            Path::SystemBackup,
-            Path::PointInTime,
-            Path::Export,
-            Path::Incremental,
-        ],
+        paths: &[Path::Backup, Path::SystemBackup, Path::PointInTime, Path::Export, Path::Incremental],
     },
-    Scenario {
-        name: "large-text",
-        operations: large_texts,
-        paths: &[Path::Export, Path::Incremental, Path::Import],
-    },
-    Scenario {
-        name: "time-to-live-off",
-        operations: time_to_live_off,
-        paths: &[Path::Backup, Path::PointInTime],
-    },
+    Scenario { name: "large-text", operations: large_texts, paths: &[Path::Export, Path::Incremental, Path::Import] },
+    Scenario { name: "time-to-live-off", operations: time_to_live_off, paths: &[Path::Backup, Path::PointInTime] },
 ];
 
 /// Each fixed scenario on each of its paths, with the name of its file in `corpus/stories/`.
@@ -83,8 +69,8 @@ fn name_of(path: Path) -> &'static str {
     }
 }
 
-/// Several clients write one item at once. A service that writes its log outside the lock of the item may log another winner than
-/// the table has.
+/// Several clients write one item at once. A service that writes its log outside the lock of the item may log another
+/// winner than the table has.
 fn races(path: Path) -> Vec<Operation> {
     let races = (0..RACE_COUNT).map(|number| Operation::Race {
         table: TABLE,
@@ -96,7 +82,8 @@ fn races(path: Path) -> Vec<Operation> {
     operations
 }
 
-/// Items with long texts of many lines. A service that cuts a file at a line break, or after some bytes, cuts it within a value.
+/// Items with long texts of many lines. A service that cuts a file at a line break, or after some bytes, cuts it within
+/// a value.
 fn large_texts(path: Path) -> Vec<Operation> {
     let mut items = Vec::new();
     for number in 0..LARGE_TEXT_COUNT {
@@ -116,7 +103,8 @@ fn large_texts(path: Path) -> Vec<Operation> {
     operations
 }
 
-/// Turns time to live off after a backup or a point in time has captured the table. The restore must still have every item.
+/// Turns time to live off after a backup or a point in time has captured the table. The restore must still have every
+/// item.
 fn time_to_live_off(path: Path) -> Vec<Operation> {
     let toggle = Operation::Configure(TABLE, Setting::ToggleTimeToLive(EXPIRES));
     let while_on = [
@@ -128,10 +116,6 @@ fn time_to_live_off(path: Path) -> Vec<Operation> {
     let mut operations = write_and_capture(path, while_on);
     // The check also restores the one earlier point in time, at which the time to live was on.
     let earlier_instant_count = 1;
-    operations.extend([
-        put(item("b", "second")),
-        toggle,
-        Operation::check(earlier_instant_count),
-    ]);
+    operations.extend([put(item("b", "second")), toggle, Operation::check(earlier_instant_count)]);
     operations
 }

@@ -1,9 +1,10 @@
-//! *Goals*: what a run should try at least once, such as a kill during an export, or a restore with a certain field. `draw` aims programs
-//! at them, and `explore` tracks which ones a run has reached.
+//! *Goals*: what a run should try at least once, such as a kill during an export, or a restore with a certain field.
+//! `draw` aims programs at them, and `explore` tracks which ones a run has reached.
 //!
-//! Three lists are kept by hand: the operations that have goals (`operations`), the ways in which each can be rejected ([`REFUSALS`]), and
-//! the fields that programs never send or that a restart has to keep (`fields`). The goals follow from those, from the faults that fit each
-//! operation, and from the API model, which describes the requests of DynamoDB. `reached` finds the goals of a program in its steps.
+//! Three lists are kept by hand: the operations that have goals (`operations`), the ways in which each can be rejected
+//! ([`REFUSALS`]), and the fields that programs never send or that a restart has to keep (`fields`). The goals follow
+//! from those, from the faults that fit each operation, and from the API model, which describes the requests of
+//! DynamoDB. `reached` finds the goals of a program in its steps.
 
 mod evidence;
 pub(crate) mod fields;
@@ -29,7 +30,8 @@ pub enum Goal {
     During(Fault, Api),
     /// The service is restarted when the request has taken effect.
     After(Fault, Api),
-    /// The service is restarted while the field of this path is in effect: a setting of a table, or an idempotency token.
+    /// The service is restarted while the field of this path is in effect: a setting of a table, or an idempotency
+    /// token.
     Kept(Fault, Api, &'static str),
     /// The request has to be rejected because of the obstacle, such as a missing table.
     Refusal(Api, Obstacle),
@@ -37,12 +39,13 @@ pub enum Goal {
     SecondPage(Api),
     /// A listing or a Query has to continue from its cursor after a change.
     BetweenPages(Api, PageChange),
-    /// A Query checks the sort order of a global index that this operation has created, by itself or as a part of a new table.
+    /// A Query checks the sort order of a global index that this operation has created, by itself or as a part of a new
+    /// table.
     Order(Api),
     /// The items of a restore are compared with the latest restorable time that the service reports.
     ReportedTime,
-    /// The request has the field of this path. For an enumeration, the path may end with `=` and one of its values, as in
-    /// `/InputCompressionType=ZSTD`.
+    /// The request has the field of this path. For an enumeration, the path may end with `=` and one of its values, as
+    /// in `/InputCompressionType=ZSTD`.
     Field(Api, String),
 }
 
@@ -80,8 +83,8 @@ enum Stake {
     AcceptedMistake,
 }
 
-/// A set of goals that one program can aim at together. A program injects only one kind of fault, so that a failure can be attributed to
-/// it.
+/// A set of goals that one program can aim at together. A program injects only one kind of fault, so that a failure can
+/// be attributed to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum GoalGroup {
     /// Every [`Goal::During`] with this fault.
@@ -95,7 +98,8 @@ pub enum GoalGroup {
 }
 
 impl GoalGroup {
-    /// The groups of these faults. A fault that stops the service has two, because it can come after a request or during one.
+    /// The groups of these faults. A fault that stops the service has two, because it can come after a request or
+    /// during one.
     pub(crate) fn of_faults(faults: &[Fault]) -> Vec<Self> {
         let mut groups = Vec::new();
         for &fault in faults {
@@ -162,9 +166,9 @@ fn can_hit(fault: Fault, operation: Api) -> bool {
     if is_load && fault.shutdown().is_some() {
         return true;
     }
-    // Some faults fit only a request with a token, or one that changes an index. Ask about a dummy request that has all those fields.
-    let input =
-        json!({ "ClientToken": "", "ClientRequestToken": "", "GlobalSecondaryIndexUpdates": [] });
+    // Some faults fit only a request with a token, or one that changes an index. Ask about a dummy request that has all
+    // those fields.
+    let input = json!({ "ClientToken": "", "ClientRequestToken": "", "GlobalSecondaryIndexUpdates": [] });
     fault.fits(&call(operation, input))
 }
 
@@ -195,11 +199,9 @@ impl Goal {
             Self::During(fault, _) => GoalGroup::During(fault),
             Self::After(fault, _) | Self::Kept(fault, ..) => GoalGroup::After(fault),
             Self::Refusal(..) => GoalGroup::Refusals,
-            Self::SecondPage(_)
-            | Self::BetweenPages(..)
-            | Self::Order(_)
-            | Self::ReportedTime
-            | Self::Field(..) => GoalGroup::Requests,
+            Self::SecondPage(_) | Self::BetweenPages(..) | Self::Order(_) | Self::ReportedTime | Self::Field(..) => {
+                GoalGroup::Requests
+            }
         }
     }
 
@@ -252,13 +254,14 @@ impl Goal {
         matches!(self, Self::Field(own, _) if *own == operation)
     }
 
-    /// Whether it is a pair of faults: a response is lost, the service restarts, and the client then sends the same token again.
+    /// Whether it is a pair of faults: a response is lost, the service restarts, and the client then sends the same
+    /// token again.
     pub(crate) fn is_retry_after_restart(&self) -> bool {
         matches!(*self, Self::Kept(_, operation, path) if fields::KEPT_TOKENS.contains(&(operation, path)))
     }
 
-    /// Whether the program must not wait after this goal. After a disconnect, the original TransactWriteItems request may still arrive. A
-    /// wait could outlast its idempotency token, and the service would then apply it twice.
+    /// Whether the program must not wait after this goal. After a disconnect, the original TransactWriteItems request
+    /// may still arrive. A wait could outlast its idempotency token, and the service would then apply it twice.
     pub(crate) fn must_be_last(&self) -> bool {
         *self == Self::During(Fault::Disconnect, Api::TransactWriteItems)
     }

@@ -1,10 +1,11 @@
 //! The versions of a table's items, and what a read at some time may therefore return.
 //!
-//! Times here are seconds since the start of the program, counting only its waits. Requests take time too, but that only moves two steps
-//! further apart. So a write that is a minute from a read by these times is at least a minute from it on any service.
+//! Times here are seconds since the start of the program, counting only its waits. Requests take time too, but that
+//! only moves two steps further apart. So a write that is a minute from a read by these times is at least a minute from
+//! it on any service.
 //!
-//! Each table of the expected state has a [`TableHistory`]. The *candidates* of a key are the items that it may hold, where `None` means no item.
-//! There are several if the outcome is uncertain, as for an item that may have expired.
+//! Each table of the expected state has a [`TableHistory`]. The *candidates* of a key are the items that it may hold,
+//! where `None` means no item. There are several if the outcome is uncertain, as for an item that may have expired.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -48,37 +49,23 @@ pub(crate) struct PeriodRecord {
 
 impl ReadInterval {
     /// Later than every write.
-    pub const END: Self = Self {
-        from_s: i64::MAX,
-        to_s: i64::MAX,
-    };
+    pub const END: Self = Self { from_s: i64::MAX, to_s: i64::MAX };
 
     /// The times that are less than `tolerance_s` from `at_s`.
     pub fn around(at_s: i64, tolerance_s: i64) -> Self {
-        Self {
-            from_s: at_s - tolerance_s + 1,
-            to_s: at_s + tolerance_s - 1,
-        }
+        Self { from_s: at_s - tolerance_s + 1, to_s: at_s + tolerance_s - 1 }
     }
 }
 
 impl KeyTimeline {
     fn new(key: &Item) -> Self {
-        let without_item = Version {
-            written_s: i64::MIN,
-            candidates: vec![None],
-        };
-        Self {
-            key: Rc::new(key.clone()),
-            versions: vec![without_item],
-        }
+        let without_item = Version { written_s: i64::MIN, candidates: vec![None] };
+        Self { key: Rc::new(key.clone()), versions: vec![without_item] }
     }
 
     /// The candidates of the last version before the interval, and of all versions in it.
     fn during(&self, interval: ReadInterval) -> PossibleItems {
-        let earlier_count = self
-            .versions
-            .partition_point(|version| version.written_s < interval.from_s);
+        let earlier_count = self.versions.partition_point(|version| version.written_s < interval.from_s);
         let last_before_interval = earlier_count.saturating_sub(1);
         let mut candidates = PossibleItems::new();
         for version in self.versions.iter().skip(last_before_interval) {
@@ -101,14 +88,8 @@ impl KeyTimeline {
 impl TableHistory {
     /// Notes a write, after which the key holds one of the candidates.
     pub fn record(&mut self, key: &Item, written_s: i64, candidates: PossibleItems) {
-        let timeline = self
-            .timelines
-            .entry(key_id(key))
-            .or_insert_with(|| KeyTimeline::new(key));
-        timeline.versions.push(Version {
-            written_s,
-            candidates,
-        });
+        let timeline = self.timelines.entry(key_id(key)).or_insert_with(|| KeyTimeline::new(key));
+        timeline.versions.push(Version { written_s, candidates });
     }
 
     fn versions(&self, key: &Item) -> &[Version] {
@@ -137,13 +118,11 @@ impl TableHistory {
     }
 
     pub fn during(&self, interval: ReadInterval) -> TableContents {
-        let entries = self.timelines.values().map(|timeline| KeyEntry {
-            key: Rc::clone(&timeline.key),
-            candidates: timeline.during(interval),
-        });
-        TableContents {
-            entries: entries.collect(),
-        }
+        let entries = self
+            .timelines
+            .values()
+            .map(|timeline| KeyEntry { key: Rc::clone(&timeline.key), candidates: timeline.during(interval) });
+        TableContents { entries: entries.collect() }
     }
 
     /// How many writes the table has had up to and including this time.
@@ -152,8 +131,8 @@ impl TableHistory {
         timelines.map(|it| it.write_count(until_s)).sum()
     }
 
-    /// A record of each item that was written in a period whose ends are only known to `tolerance_s`. `None` if the table's
-    /// contents are uncertain at either end.
+    /// A record of each item that was written in a period whose ends are only known to `tolerance_s`. `None` if the
+    /// table's contents are uncertain at either end.
     pub fn records(&self, from_s: i64, to_s: i64, tolerance_s: i64) -> Option<Vec<PeriodRecord>> {
         let start = ReadInterval::around(from_s, tolerance_s);
         let end = ReadInterval::around(to_s, tolerance_s);
@@ -168,11 +147,7 @@ impl TableHistory {
             let mut versions = timeline.versions.iter();
             let was_written = versions.any(|version| period.contains(&version.written_s));
             if was_written {
-                records.push(PeriodRecord {
-                    key: Rc::clone(&timeline.key),
-                    old: old.clone(),
-                    new: new.clone(),
-                });
+                records.push(PeriodRecord { key: Rc::clone(&timeline.key), old: old.clone(), new: new.clone() });
             }
         }
         Some(records)

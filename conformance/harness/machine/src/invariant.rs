@@ -1,9 +1,10 @@
-//! Appends the steps of [`Operation::Check`], which tests the invariant of every program: whatever should be recoverable can be
-//! recovered, and has the right items.
+//! Appends the steps of [`Operation::Check`], which tests the invariant of every program: whatever should be
+//! recoverable can be recovered, and has the right items.
 //!
-//! What to recover follows from the state alone, so a program cannot forget to check something that an event has damaged. A check reads
-//! every table and restores every backup. A program also accumulates exports and *instants*, the times that it saves in order to restore
-//! or export them later. Of those, a check takes the latest and a random sample of the others.
+//! What to recover follows from the state alone, so a program cannot forget to check something that an event has
+//! damaged. A check reads every table and restores every backup. A program also accumulates exports and *instants*, the
+//! times that it saves in order to restore or export them later. Of those, a check takes the latest and a random sample
+//! of the others.
 
 mod instants;
 mod past;
@@ -20,7 +21,8 @@ const CHECK_STREAM: u64 = 0;
 const STATES_PER_CHECKED_INSTANT: usize = 3;
 
 impl Machine {
-    /// Checks the whole invariant, with up to `instant_count` earlier instants of each table, and as many earlier exports.
+    /// Checks the whole invariant, with up to `instant_count` earlier instants of each table, and as many earlier
+    /// exports.
     pub fn check_invariant(&mut self, seed: u64, instant_count: usize) {
         let rng = &mut SeededRng::new(seed, CHECK_STREAM);
         self.seed = seed;
@@ -57,7 +59,8 @@ impl Machine {
         self.check_past(&mut SeededRng::new(seed, CHECK_STREAM), name, instant_count);
     }
 
-    /// Saves an instant after the last writes, and waits until it is restorable. Does nothing if no time is left for that.
+    /// Saves an instant after the last writes, and waits until it is restorable. Does nothing if no time is left for
+    /// that.
     fn make_writes_recoverable(&mut self) {
         let Some(distance_s) = self.affordable_distance_from_writes_s() else {
             return;
@@ -70,8 +73,9 @@ impl Machine {
         }
     }
 
-    /// How long to wait between the last write and the instant that recovers it. If there is time, that is long enough for any export
-    /// to end at the instant. Otherwise it is just long enough for a restore, or `None` if even that is too long.
+    /// How long to wait between the last write and the instant that recovers it. If there is time, that is long enough
+    /// for any export to end at the instant. Otherwise it is just long enough for a restore, or `None` if even that is
+    /// too long.
     fn affordable_distance_from_writes_s(&self) -> Option<i64> {
         let mut for_exports_s = BAND_S;
         if self.has(Feature::IncrementalExports) {
@@ -96,11 +100,7 @@ impl Machine {
 
     fn recover_with_any_overrides(&mut self, rng: &mut SeededRng, source: RestoreSource) {
         let overrides = self.state.any_overrides(rng);
-        self.recover(&Operation::Restore {
-            source,
-            name: None,
-            overrides,
-        });
+        self.recover(&Operation::Restore { source, name: None, overrides });
     }
 
     /// Rereads the files of up to `count` randomly chosen exports, other than the latest.

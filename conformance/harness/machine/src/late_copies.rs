@@ -1,8 +1,9 @@
 //! Removes the disconnects that could make a correct service fail.
 //!
-//! A *disconnect* is an injected fault that drops the connection during a request. The client then sends the request again, but the
-//! first copy may still arrive at any later time. For example, a late copy of a DeleteTable would delete a table that the program has
-//! created again since. So a call keeps this fault only if the rest of its program does nothing that a late copy could spoil.
+//! A *disconnect* is an injected fault that drops the connection during a request. The client then sends the request
+//! again, but the first copy may still arrive at any later time. For example, a late copy of a DeleteTable would delete
+//! a table that the program has created again since. So a call keeps this fault only if the rest of its program does
+//! nothing that a late copy could spoil.
 //!
 //! `Machine::into_script` calls this module.
 
@@ -13,7 +14,8 @@ use lookback_cases::program::{Action, Call};
 
 use crate::Api;
 
-/// The limit on the total of later waits. The token of an export or an import lasts 8 hours, and the rest is left for polling.
+/// The limit on the total of later waits. The token of an export or an import lasts 8 hours, and the rest is left for
+/// polling.
 const JOB_TOKEN_WAITS_S_MAX: f64 = 3600.0;
 
 pub(crate) fn remove_harmful_disconnects(mut steps: &mut [Action]) {
@@ -44,9 +46,7 @@ impl TableEffect {
         let (effect, pointer) = match Api::from_name(&call.call)? {
             Api::CreateTable => (Self::Creates, "/TableName"),
             Api::ImportTable => (Self::Creates, "/TableCreationParameters/TableName"),
-            Api::RestoreTableFromBackup | Api::RestoreTableToPointInTime => {
-                (Self::Creates, "/TargetTableName")
-            }
+            Api::RestoreTableFromBackup | Api::RestoreTableToPointInTime => (Self::Creates, "/TargetTableName"),
             Api::DeleteTable => (Self::Deletes, "/TableName"),
             Api::UpdateTable => (Self::Reshapes, "/TableName"),
             Api::CreateBackup => (Self::Occupies, "/TableName"),
@@ -119,9 +119,7 @@ mod tests {
     use lookback_cases::program::build::wait;
 
     use super::*;
-    use crate::Api::{
-        CreateBackup, CreateTable, DeleteTable, ImportTable, Scan, TransactWriteItems, UpdateTable,
-    };
+    use crate::Api::{CreateBackup, CreateTable, DeleteTable, ImportTable, Scan, TransactWriteItems, UpdateTable};
     use crate::step::call_on_table;
 
     /// Whether a call on the table `a` keeps its disconnect before another step.

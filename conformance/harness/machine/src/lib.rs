@@ -1,5 +1,5 @@
-//! The state machine of recovery. It turns a list of operations, such as "take a backup", into a program whose steps know what
-//! the service has to return. The list is either fixed or drawn at random.
+//! The state machine of recovery. It turns a list of operations, such as "take a backup", into a program whose steps
+//! know what the service has to return. The list is either fixed or drawn at random.
 //!
 //! | modules | what they have |
 //! | --- | --- |
@@ -16,20 +16,21 @@
 //! | `goal` | what a run should try at least once, at which some random lists aim |
 //! | `script`, `late_copies` | the result: the runner's own program, and what each of its steps checks |
 //!
-//! The runner judges and blames the program of a [`Script`] like that of any case. No operation depends on a response, and applying
-//! one cannot fail. On a real clock, the state includes the time that is left for waits.
+//! The runner judges and blames the program of a [`Script`] like that of any case. No operation depends on a response,
+//! and applying one cannot fail. On a real clock, the state includes the time that is left for waits.
 //!
-//! This crate is no part of the API, and what it writes is free to change. A seed holds within one release, and the catalogue stores its fixed
-//! scenarios as data.
+//! This crate is no part of the API, and what it writes is free to change. A seed holds within one release, and the
+//! catalogue stores its fixed scenarios as data.
 //!
 //! The crate is as pure as `model/`, and panics if its own state is inconsistent, because a guess could accuse a
 //! correct service.
 //!
-//! `proptest-state-machine` does not fit: it applies and shrinks one transition at a time against a synchronous system, whereas
-//! a whole case has to exist before it is sent to two builds, and shrinking works on the calls of any case.
+//! `proptest-state-machine` does not fit: it applies and shrinks one transition at a time against a synchronous system,
+//! whereas a whole case has to exist before it is sent to two builds, and shrinking works on the calls of any case.
 //!
-//! `explore` is the main caller, and `docs/architecture.md` defines the words of the harness. Two more belong to this crate: to *draw* a
-//! program is to generate it at random, and an *instant* is a time that a program saves, in order to restore or export it later.
+//! `explore` is the main caller, and `docs/architecture.md` defines the words of the harness. Two more belong to this
+//! crate: to *draw* a program is to generate it at random, and an *instant* is a time that a program saves, in order to
+//! restore or export it later.
 
 mod apply;
 mod attribute;

@@ -1,8 +1,8 @@
 //! The machine itself: the expected state after some operations, and the program that performs them.
 //!
-//! `draw`, `fixed` and `probes` each feed operations to a [`Machine`], and take the finished [`Script`] from it. Nothing is sent to a service
-//! here: to "send" a request means to append a step to the program. The modules under `apply` turn each operation into steps, with the
-//! helpers at the end of this file.
+//! `draw`, `fixed` and `probes` each feed operations to a [`Machine`], and take the finished [`Script`] from it.
+//! Nothing is sent to a service here: to "send" a request means to append a step to the program. The modules under
+//! `apply` turn each operation into steps, with the helpers at the end of this file.
 
 use lookback_cases::program::{Action, Call, Program};
 
@@ -13,8 +13,8 @@ use crate::state::MachineState;
 use crate::step::{call_by_name, full_name, status, variable};
 use crate::{Feature, Origin, Path, Script, precondition};
 
-/// What each step adds to the upper bound of the elapsed time. A single request may take longer, as long as the sum holds. A step that
-/// waits, or that polls for a job, adds that time separately.
+/// What each step adds to the upper bound of the elapsed time. A single request may take longer, as long as the sum
+/// holds. A step that waits, or that polls for a job, adds that time separately.
 const REQUEST_S: i64 = 5;
 
 /// One in about so many requests of [`Machine::name_or_arn`] gets the ARN.
@@ -25,12 +25,13 @@ const ARN_INTERVAL: usize = 5;
 pub(crate) enum Purpose {
     /// A fixed scenario of the catalogue. It reads back only what it is meant to test.
     Fixed,
-    /// A short test of whether a service offers a feature. If the service rejects a setting, the result is "unsupported", not a failure.
-    /// It too reads back only what it is meant to test.
+    /// A short test of whether a service offers a feature. If the service rejects a setting, the result is
+    /// "unsupported", not a failure. It too reads back only what it is meant to test.
     Probe,
     /// It is drawn at random, and also reads back settings, descriptions and the order of indexes.
     Random,
-    /// It is drawn at random, and asserts only that items and backups can be recovered. Any other failure would just cut it short.
+    /// It is drawn at random, and asserts only that items and backups can be recovered. Any other failure would just
+    /// cut it short.
     Ordinary,
 }
 
@@ -45,9 +46,11 @@ pub(crate) struct Machine {
     /// The origin that each new step gets a copy of. It has two parts, which change independently:
     ///
     /// - `operation` counts the operations so far. [`Self::attempt_and_count`] advances it.
-    /// - The other fields are the *label*, which says what the next steps check. [`Self::label_next_steps`] replaces it.
+    /// - The other fields are the *label*, which says what the next steps check. [`Self::label_next_steps`] replaces
+    ///   it.
     pub origin: Origin,
-    /// A fault to inject into the next request that it fits. Only `Draw::run_disturbed` sets it, for the duration of one generator.
+    /// A fault to inject into the next request that it fits. Only `Draw::run_disturbed` sets it, for the duration of
+    /// one generator.
     pub planned_fault: Option<PlannedFault>,
     /// The seed for the random details of the reads that the machine adds after an operation.
     pub seed: u64,
@@ -62,8 +65,9 @@ pub(crate) struct Machine {
 impl Machine {
     pub fn new(purpose: Purpose, state: MachineState) -> Self {
         let program = Program {
-            // On a *detour*, the runner gets past a request that the service wrongly rejects by sending others, such as a PutItem for each
-            // item of a batch. A random program allows that, because its writes and listings only prepare the recoveries that it tests.
+            // On a *detour*, the runner gets past a request that the service wrongly rejects by sending others, such as
+            // a PutItem for each item of a batch. A random program allows that, because its writes and listings only
+            // prepare the recoveries that it tests.
             takes_detours: matches!(purpose, Purpose::Random | Purpose::Ordinary),
             ..Program::default()
         };
@@ -93,13 +97,14 @@ impl Machine {
         self.purpose == Purpose::Ordinary
     }
 
-    /// Whether the service may lack a feature that the program uses. If so, a rejection can mean "unsupported". If not, it is a failure.
+    /// Whether the service may lack a feature that the program uses. If so, a rejection can mean "unsupported". If not,
+    /// it is a failure.
     pub fn may_lack_features(&self) -> bool {
         match self.purpose {
             // These are written without knowing what the service offers.
             Purpose::Fixed | Purpose::Probe => true,
-            // It is drawn after the probes, without the features that they found missing. But on a real clock, a probe may have run out of
-            // time before it could tell.
+            // It is drawn after the probes, without the features that they found missing. But on a real clock, a probe
+            // may have run out of time before it could tell.
             Purpose::Random | Purpose::Ordinary => self.state.has_real_clock(),
         }
     }
@@ -108,8 +113,8 @@ impl Machine {
         self.state.has(feature)
     }
 
-    /// Waits for anything that blocks the operation, such as a running job, and then performs it if its precondition holds. Returns whether
-    /// it was performed.
+    /// Waits for anything that blocks the operation, such as a running job, and then performs it if its precondition
+    /// holds. Returns whether it was performed.
     pub fn attempt(&mut self, operation: &Operation) -> bool {
         self.clear_way_for(operation);
         if !precondition::allows(&self.state, operation) {
@@ -145,10 +150,7 @@ impl Machine {
 
     pub fn into_script(mut self) -> Script {
         remove_harmful_disconnects(&mut self.program.steps);
-        Script {
-            program: self.program,
-            origins: self.origins,
-        }
+        Script { program: self.program, origins: self.origins }
     }
 
     /// A copy for a trial run or a rollback. It omits the steps generated so far, which would be costly to copy.
@@ -161,26 +163,23 @@ impl Machine {
         copy
     }
 
-    /// Labels the following steps with their subject, such as "SYSTEM backup", and with the clause that they check: the id of a rule of
-    /// DynamoDB, such as "TABLE-001". The clause is empty if they assert nothing.
+    /// Labels the following steps with their subject, such as "SYSTEM backup", and with the clause that they check: the
+    /// id of a rule of DynamoDB, such as "TABLE-001". The clause is empty if they assert nothing.
     pub fn label_next_steps(&mut self, subject: &str, clause: &'static str) {
-        self.origin = Origin {
-            operation: self.origin.operation,
-            subject: subject.to_owned(),
-            clause,
-            ..Origin::default()
-        };
+        self.origin =
+            Origin { operation: self.origin.operation, subject: subject.to_owned(), clause, ..Origin::default() };
     }
 
-    /// Like [`Self::label_next_steps`], for steps without which no item can be recovered by `path`, such as the request of a restore.
+    /// Like [`Self::label_next_steps`], for steps without which no item can be recovered by `path`, such as the request
+    /// of a restore.
     pub fn label_recovery_steps(&mut self, path: Path, subject: &str, clause: &'static str) {
         self.label_next_steps(subject, clause);
         self.origin.path = Some(path);
         self.origin.is_needed_for_recovery = true;
     }
 
-    /// Appends a step with the current origin, and advances the upper bound of the elapsed time. A call that has to be rejected carries the
-    /// clause by which the machine has decided that.
+    /// Appends a step with the current origin, and advances the upper bound of the elapsed time. A call that has to be
+    /// rejected carries the clause by which the machine has decided that.
     pub fn push(&mut self, mut step: Action) {
         if let Action::Call(call) = &mut step
             && call.expects_error()

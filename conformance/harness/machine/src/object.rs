@@ -1,5 +1,5 @@
-//! The S3 objects that imports read: how their items are serialised, and which items a table must have after importing them.
-//! `draw::uploads` and `sample` create them.
+//! The S3 objects that imports read: how their items are serialised, and which items a table must have after importing
+//! them. `draw::uploads` and `sample` create them.
 
 use std::collections::BTreeSet;
 
@@ -53,12 +53,7 @@ impl ImportEncoding {
     }
 
     pub fn new(format: ImportFormat, compression: Option<Compress>) -> Self {
-        Self {
-            format,
-            compression,
-            delimiter: None,
-            header_list: None,
-        }
+        Self { format, compression, delimiter: None, header_list: None }
     }
 
     /// The fields of an ImportTable. Those that the request leaves out are null.
@@ -85,7 +80,8 @@ pub(crate) struct FileLayout {
     pub omits_last_line_feed: bool,
     /// Whether JSON escapes all but ASCII, and CSV quotes every cell that has text (IMPORT-053).
     pub escapes_all: bool,
-    /// Whether the compressor is flushed halfway, which splits a compressed file into two gzip members or Zstandard frames.
+    /// Whether the compressor is flushed halfway, which splits a compressed file into two gzip members or Zstandard
+    /// frames.
     pub is_flushed: bool,
 }
 
@@ -100,12 +96,7 @@ pub(crate) struct Object {
 
 impl Object {
     pub fn new(key: String, encoding: &ImportEncoding, items: Vec<Item>) -> Self {
-        Self {
-            key,
-            encoding: encoding.clone(),
-            items,
-            layout: FileLayout::default(),
-        }
+        Self { key, encoding: encoding.clone(), items, layout: FileLayout::default() }
     }
 
     /// The items that a table with this definition must have after importing the object.
@@ -116,9 +107,7 @@ impl Object {
         let keys = definition.attributes();
         let columns = self.columns();
         let items = self.items.iter();
-        items
-            .map(|item| imported_csv_row(item, &columns, &keys))
-            .collect()
+        items.map(|item| imported_csv_row(item, &columns, &keys)).collect()
     }
 
     /// Whether it is compressed in two parts: gzip members or Zstandard frames.
@@ -128,8 +117,7 @@ impl Object {
 
     /// Whether a cell of CSV needs quotes, or has them anyway.
     pub fn has_quotes(&self) -> bool {
-        let has_cell_to_quote =
-            |item: &Item| item.keys().any(|it| self.needs_quotes(cell(item, it)));
+        let has_cell_to_quote = |item: &Item| item.keys().any(|it| self.needs_quotes(cell(item, it)));
         self.layout.escapes_all || self.items.iter().any(has_cell_to_quote)
     }
 
@@ -176,9 +164,9 @@ impl Object {
         match self.encoding.format {
             ImportFormat::Csv => self.csv_rows(),
             ImportFormat::Ion => items.map(|it| ion_line(&json!(it)).into()).collect(),
-            ImportFormat::Json if self.layout.escapes_all => items
-                .map(|item| escape_non_ascii(&json!({ "Item": item }).to_string()).into())
-                .collect(),
+            ImportFormat::Json if self.layout.escapes_all => {
+                items.map(|item| escape_non_ascii(&json!({ "Item": item }).to_string()).into()).collect()
+            }
             ImportFormat::Json => items.map(|item| json!({ "Item": item })).collect(),
         }
     }
@@ -219,11 +207,7 @@ impl Object {
         }
         let names = self.items.iter().flat_map(Item::keys).map(String::as_str);
         let sorted: BTreeSet<&str> = names.collect();
-        if self.layout.reverses_columns {
-            sorted.into_iter().rev().collect()
-        } else {
-            sorted.into_iter().collect()
-        }
+        if self.layout.reverses_columns { sorted.into_iter().rev().collect() } else { sorted.into_iter().collect() }
     }
 
     fn delimiter(&self) -> char {
@@ -239,7 +223,8 @@ impl Object {
     }
 }
 
-/// The item that an import makes of the CSV row of `item`. `keys` are the key attributes of the table and of its indexes.
+/// The item that an import makes of the CSV row of `item`. `keys` are the key attributes of the table and of its
+/// indexes.
 fn imported_csv_row(item: &Item, columns: &[&str], keys: &BTreeSet<Attribute>) -> Item {
     let mut imported = Item::new();
     for &column in columns {

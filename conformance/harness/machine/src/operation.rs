@@ -1,4 +1,5 @@
-//! What a fixed or a random program can do. `precondition` says when each operation is possible, and `apply` performs it.
+//! What a fixed or a random program can do. `precondition` says when each operation is possible, and `apply` performs
+//! it.
 //!
 //! - An *instant* is a time that the program saves, in order to restore or export it later.
 //! - The *period* of an incremental export is the time between two instants.
@@ -44,8 +45,8 @@ pub(crate) enum Operation {
         item: Item,
         client_count: usize,
     },
-    /// Other clients write while the request of an operation waits for its response. The operation is the deletion of a table, a
-    /// change of a setting, a backup, a restore or an export.
+    /// Other clients write while the request of an operation waits for its response. The operation is the deletion of a
+    /// table, a change of a setting, a backup, a restore or an export.
     Overlap {
         operation: Box<Operation>,
         writers: Writers,
@@ -86,7 +87,8 @@ pub(crate) enum Operation {
     AwaitRestorable,
     /// Saves the present as the next instant.
     SaveInstant,
-    /// Waits until exactly `seconds` after the instant `from`, and saves that time as the next instant, for one table only.
+    /// Waits until exactly `seconds` after the instant `from`, and saves that time as the next instant, for one table
+    /// only.
     SaveInstantAfter {
         table: Name,
         from: Number,
@@ -112,12 +114,14 @@ pub(crate) enum Operation {
     CheckTable(Name),
     /// Compares a table and its time to live, after a wait in which items may have expired.
     CheckExpiry(Name),
-    /// Writes an item with this key, restores the latest restorable time, and compares the copy with the time that is reported.
+    /// Writes an item with this key, restores the latest restorable time, and compares the copy with the time that is
+    /// reported.
     CheckReportedTime {
         table: Name,
         key: Item,
     },
-    /// Writes an item with this key that holds the time of its write. [`Self::RecoverWindowEnd`] compares that with the recovered time.
+    /// Writes an item with this key that holds the time of its write. [`Self::RecoverWindowEnd`] compares that with the
+    /// recovered time.
     Stamp {
         table: Name,
         key: Item,
@@ -150,7 +154,8 @@ pub(crate) enum Operation {
         seed: u64,
         instant_count: usize,
     },
-    /// Recovers and compares whatever should be recoverable (see `invariant`), with up to `instant_count` earlier instants of each table.
+    /// Recovers and compares whatever should be recoverable (see `invariant`), with up to `instant_count` earlier
+    /// instants of each table.
     Check {
         seed: u64,
         instant_count: usize,
@@ -160,12 +165,7 @@ pub(crate) enum Operation {
 impl Operation {
     /// A CreateTable without options.
     pub fn create_table(name: Name, definition: Definition) -> Self {
-        Self::CreateTable {
-            name,
-            definition,
-            options: RequestOptions::default(),
-            fields: json!({}),
-        }
+        Self::CreateTable { name, definition, options: RequestOptions::default(), fields: json!({}) }
     }
 
     /// Turns point-in-time recovery on, without naming a period.
@@ -180,11 +180,7 @@ impl Operation {
 
     /// A restore without overrides, whose copy is only compared.
     pub fn restore(source: RestoreSource) -> Self {
-        Self::Restore {
-            source,
-            name: None,
-            overrides: Overrides::default(),
-        }
+        Self::Restore { source, name: None, overrides: Overrides::default() }
     }
 
     /// A time to live in whole seconds.
@@ -193,21 +189,15 @@ impl Operation {
         Self::DefineExpiry { ahead_s, spelling }
     }
 
-    /// A [`Self::Check`] with a fixed seed. With an `instant_count` of 0, it recovers only the latest state of each table.
+    /// A [`Self::Check`] with a fixed seed. With an `instant_count` of 0, it recovers only the latest state of each
+    /// table.
     pub fn check(instant_count: usize) -> Self {
-        Self::Check {
-            seed: 0,
-            instant_count,
-        }
+        Self::Check { seed: 0, instant_count }
     }
 
     /// Saves an instant with no write for `margin_s` on either side.
     pub fn quiet_instant(margin_s: i64) -> [Self; 3] {
-        [
-            Self::Wait(margin_s),
-            Self::SaveInstant,
-            Self::Wait(margin_s),
-        ]
+        [Self::Wait(margin_s), Self::SaveInstant, Self::Wait(margin_s)]
     }
 }
 
@@ -241,7 +231,8 @@ pub(crate) enum Setting {
 #[derive(Clone, Debug)]
 pub(crate) struct Writers {
     pub writes: Vec<ItemWrite>,
-    /// Whether each write has its own client. Otherwise one client spreads them over the first half second of the request.
+    /// Whether each write has its own client. Otherwise one client spreads them over the first half second of the
+    /// request.
     pub at_once: bool,
 }
 
@@ -292,11 +283,7 @@ pub(crate) struct Overrides {
 
 impl Overrides {
     pub fn keeps(&self, index: &IndexDefinition) -> bool {
-        let kept = if index.is_local {
-            &self.local
-        } else {
-            &self.global
-        };
+        let kept = if index.is_local { &self.local } else { &self.global };
         kept.as_ref().is_none_or(|it| it.contains(&index.name))
     }
 }
@@ -354,11 +341,7 @@ pub(crate) struct IncrementalPeriod {
 impl ExportScope {
     /// The changes between two instants, with old and new images.
     pub fn between(from: Number, to: Number) -> Self {
-        Self::Period(IncrementalPeriod {
-            from,
-            to,
-            has_old_images: true,
-        })
+        Self::Period(IncrementalPeriod { from, to, has_old_images: true })
     }
 
     pub fn is_incremental(self) -> bool {
@@ -387,12 +370,7 @@ pub(crate) struct Import {
 impl Import {
     /// An import without options, whose table is only compared.
     pub fn plain(files: ImportFiles, definition: Definition) -> Self {
-        Self {
-            files,
-            definition,
-            name: None,
-            options: RequestOptions::default(),
-        }
+        Self { files, definition, name: None, options: RequestOptions::default() }
     }
 }
 

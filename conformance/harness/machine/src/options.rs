@@ -61,13 +61,8 @@ impl RequestOptions {
     };
 
     /// No field that can be left out.
-    pub const SHORTEST: Self = Self {
-        defaults: Defaults::Omitted,
-        encryption: None,
-        names_bucket_owner: false,
-        has_maxima: false,
-        offset: 0,
-    };
+    pub const SHORTEST: Self =
+        Self { defaults: Defaults::Omitted, encryption: None, names_bucket_owner: false, has_maxima: false, offset: 0 };
 
     /// For a field that most clients leave out: `default` if this request states all defaults, and otherwise `None`.
     pub fn if_stated<T>(self, default: T) -> Option<T> {
@@ -99,8 +94,8 @@ impl RequestOptions {
         }
     }
 
-    /// The argument of [`maxima`] for the global index at this position. It differs from those of the table and its other indexes:
-    /// if the table's is 3, those of its indexes are 13, 23 and so on.
+    /// The argument of [`maxima`] for the global index at this position. It differs from those of the table and its
+    /// other indexes: if the table's is 3, those of its indexes are 13, 23 and so on.
     pub fn maxima_offset_of_index(self, position: usize) -> u64 {
         OFFSET_STEP_PER_INDEX * (position as u64 + 1) + self.offset
     }

@@ -1,31 +1,30 @@
-//! Decides whether an operation may be added to a program. `Machine::attempt` calls it. An operation is allowed if the behaviour of a
-//! correct service is predictable, so a request that must be rejected is allowed too.
+//! Decides whether an operation may be added to a program. `Machine::attempt` calls it. An operation is allowed if the
+//! behaviour of a correct service is predictable, so a request that must be rejected is allowed too.
 //!
 //! On a real clock, an operation is not allowed if its waits exceed the remaining time.
 
 use crate::Feature;
-use crate::operation::{
-    Export, ExportScope, Import, ImportFiles, Name, Number, Operation, RestoreSource, Setting,
-};
+use crate::operation::{Export, ExportScope, Import, ImportFiles, Name, Number, Operation, RestoreSource, Setting};
 use crate::state::MachineState;
 use crate::state::tables::TableFacts;
 use crate::state::tokens::{SentKind, TokenStatus};
 use crate::time::{BAND_S, INSTANT_S, JOB_S_MAX, TIME_TO_LIVE_CHANGE_S};
 
-/// The class of a table may change twice in 30 days (TABLE-020). Its encryption and its billing mode may do so more often.
+/// The class of a table may change twice in 30 days (TABLE-020). Its encryption and its billing mode may do so more
+/// often.
 const LIMITED_CHANGES_MAX: usize = 2;
 
 pub(crate) fn allows(state: &MachineState, operation: &Operation) -> bool {
     match operation {
         Operation::CreateTable { name, .. } => !state.has_table(name),
         Operation::DeleteTable(name) => allows_deletion(state, name),
-        Operation::Configure(name, setting) => state
-            .table(name)
-            .is_some_and(|table| allows_setting(state, table, setting)),
+        Operation::Configure(name, setting) => {
+            state.table(name).is_some_and(|table| allows_setting(state, table, setting))
+        }
         // The table in the other region or account gets an item under one of this table's keys, so there has to be one.
-        Operation::Namesake(name, _) => state
-            .table(name)
-            .is_some_and(|table| !table.history.present().entries.is_empty()),
+        Operation::Namesake(name, _) => {
+            state.table(name).is_some_and(|table| !table.history.present().entries.is_empty())
+        }
 
         Operation::Write(write) => state.predict_write(write).is_some() && write.has_request(),
         Operation::InvalidWrite(write) => state.is_certain_to_reject(write) && write.has_request(),
@@ -37,9 +36,7 @@ pub(crate) fn allows(state: &MachineState, operation: &Operation) -> bool {
         }
 
         Operation::DeleteBackup(number) => state.on_demand_backups().contains(number),
-        Operation::Restore { source, name, .. } => {
-            is_free(state, *name) && allows_restore(state, *source)
-        }
+        Operation::Restore { source, name, .. } => is_free(state, *name) && allows_restore(state, *source),
         Operation::Export(export) | Operation::FailExport(export) => allows_export(state, *export),
         // A correct service may take such an object for UTF-16, and fail to import it.
         Operation::Upload(object) => !object.begins_like_utf_16(),
@@ -58,36 +55,27 @@ pub(crate) fn allows(state: &MachineState, operation: &Operation) -> bool {
 
         Operation::Wait(seconds) => state.can_wait(*seconds),
         Operation::AwaitRestorable => state.can_wait(state.lag_s()),
-        Operation::SaveInstantAfter {
-            table,
-            from,
-            seconds,
-        } => allows_instant_after(state, table, *from, *seconds),
+        Operation::SaveInstantAfter { table, from, seconds } => allows_instant_after(state, table, *from, *seconds),
 
         // The item must be certain to be gone, so "no item" is the only version that its key may hold.
-        Operation::SeeExpiry { table, key } => state
-            .table(table)
-            .is_some_and(|table| table.history.latest(key) == [None]),
+        Operation::SeeExpiry { table, key } => {
+            state.table(table).is_some_and(|table| table.history.latest(key) == [None])
+        }
         Operation::CheckReportedTime { table, .. } => {
-            allows_restore(state, RestoreSource::Latest(table))
-                && state.can_wait(state.lag_s() + 2 * BAND_S)
+            allows_restore(state, RestoreSource::Latest(table)) && state.can_wait(state.lag_s() + 2 * BAND_S)
         }
 
-        Operation::RecoverWindowEnd { table, .. } => state
-            .window(table)
-            .is_some_and(|window| state.is_restorable(window.since_s + BAND_S)),
-        Operation::LookForBackup(number, _) => {
-            state.has_backup(*number) || state.expired_backups().contains(number)
+        Operation::RecoverWindowEnd { table, .. } => {
+            state.window(table).is_some_and(|window| state.is_restorable(window.since_s + BAND_S))
         }
+        Operation::LookForBackup(number, _) => state.has_backup(*number) || state.expired_backups().contains(number),
 
         Operation::CreateBackup(table)
         | Operation::Stamp { table, .. }
         | Operation::CheckTable(table)
         | Operation::CheckExpiry(table)
         | Operation::ListJobs { table, .. } => state.has_table(table),
-        Operation::ForgetInstant { table, .. } | Operation::CheckPast { table, .. } => {
-            state.window(table).is_some()
-        }
+        Operation::ForgetInstant { table, .. } | Operation::CheckPast { table, .. } => state.window(table).is_some(),
         Operation::ChangeBackupsBetweenPages => state.has(Feature::Backups),
         Operation::Await
         | Operation::ListBackups { .. }
@@ -108,8 +96,8 @@ fn allows_deletion(state: &MachineState, name: Name) -> bool {
     let Some(table) = state.table(name) else {
         return false;
     };
-    // A protected table rejects the request at once. Otherwise the program may need to wait, so that the new SYSTEM backup can be
-    // distinguished from that of an earlier table with the same name.
+    // A protected table rejects the request at once. Otherwise the program may need to wait, so that the new SYSTEM
+    // backup can be distinguished from that of an earlier table with the same name.
     table.is_protected() || state.can_wait_after(state.previous_deletion_s(table), BAND_S)
 }
 
@@ -129,9 +117,7 @@ fn allows_setting(state: &MachineState, table: &TableFacts, setting: &Setting) -
         Setting::ToggleIndex { .. } => table.shape.is_complete,
         // On a real clock, there may be no time to end the protection, or to clean up after it.
         Setting::ToggleProtection => !state.has_real_clock(),
-        Setting::Capacity(new) => {
-            table.shape.is_complete && (new.is_provisioned() || is_within_change_quota)
-        }
+        Setting::Capacity(new) => table.shape.is_complete && (new.is_provisioned() || is_within_change_quota),
         Setting::Field(_) => is_within_change_quota,
     }
 }
@@ -146,9 +132,7 @@ fn allows_restore(state: &MachineState, source: RestoreSource) -> bool {
             let is_past = time.s_min + INSTANT_S <= state.now.s_min;
             state.is_restorable(time.s_min) || (is_past && state.has(Feature::RecentRestores))
         }
-        RestoreSource::Latest(table) => state
-            .window(table)
-            .is_some_and(|window| state.is_restorable(window.since_s)),
+        RestoreSource::Latest(table) => state.window(table).is_some_and(|window| state.is_restorable(window.since_s)),
     }
 }
 
@@ -187,12 +171,8 @@ fn allows_repetition(state: &MachineState, token: Number) -> bool {
         (SentKind::Export(sent), TokenStatus::Remembered) => allows_export(state, sent.export),
 
         // With a forgotten token, the request is a new one.
-        (SentKind::Transaction(write), TokenStatus::Expired) => {
-            state.predict_write(write).is_some()
-        }
-        (SentKind::Export(sent), TokenStatus::Expired) => {
-            !sent.has_failed() && allows_export(state, sent.export)
-        }
+        (SentKind::Transaction(write), TokenStatus::Expired) => state.predict_write(write).is_some(),
+        (SentKind::Export(sent), TokenStatus::Expired) => !sent.has_failed() && allows_export(state, sent.export),
         (SentKind::Transaction(_) | SentKind::Export(_), TokenStatus::Uncertain) => false,
 
         // Even if the service treats the request as a new import, it has no effect while the table name is taken.

@@ -1,8 +1,9 @@
-//! The *probe* of each feature: a short program on simple items that shows whether a service offers the feature, and whether it works at
-//! all. `explore` runs the probes before it draws random programs.
+//! The *probe* of each feature: a short program on simple items that shows whether a service offers the feature, and
+//! whether it works at all. `explore` runs the probes before it draws random programs.
 //!
-//! `operations` lists what each probe does. This file turns that into a script, either for a clock that can be advanced or for a real one.
-//! Some scripts end with a *question*: one more request, whose response shows whether the feature is supported.
+//! `operations` lists what each probe does. This file turns that into a script, either for a clock that can be advanced
+//! or for a real one. Some scripts end with a *question*: one more request, whose response shows whether the feature is
+//! supported.
 //!
 //! | method | clock | waits | question |
 //! | --- | --- | --- | --- |
@@ -29,8 +30,8 @@ use crate::{Api, Feature, Machine, Origin, Path, Script};
 pub const QUICK_PROBE_S: u64 = 3 * INSTANT_S as u64;
 
 impl Feature {
-    /// The feature's probe for a movable clock. With `has_backups`, the probe of a setting also checks that changing it leaves an earlier
-    /// backup intact.
+    /// The feature's probe for a movable clock. With `has_backups`, the probe of a setting also checks that changing it
+    /// leaves an earlier backup intact.
     pub fn script(self, has_backups: bool) -> Script {
         let machine = Machine::new(Purpose::Probe, self.state_of_probe());
         let mut script = machine.run(operations::of(self, has_backups));
@@ -40,7 +41,8 @@ impl Feature {
         script
     }
 
-    /// Its probe for a real clock. That leaves out the long waits, so it may show only that the service offers the feature.
+    /// Its probe for a real clock. That leaves out the long waits, so it may show only that the service offers the
+    /// feature.
     pub fn quick_probe(self) -> Script {
         // Only the features that are about the timing of restores need to wait at all.
         let wait_s_max = match self {
@@ -50,7 +52,8 @@ impl Feature {
         let state = self.state_of_probe().on_real_clock(wait_s_max);
         let mut machine = Machine::new(Purpose::Probe, state);
         if let Self::IncrementalExports | Self::OpenPeriods = self {
-            // There is no time for the period of an incremental export, so only create the table that the question needs.
+            // There is no time for the period of an incremental export, so only create the table that the question
+            // needs.
             machine.advance_where_possible(write_and_capture(Path::Export, []));
             machine.use_bucket();
         } else {
@@ -58,17 +61,15 @@ impl Feature {
         }
         let mut script = machine.into_script();
         // No feature has both kinds of question.
-        let question = self
-            .question_in_place_of_wait()
-            .or_else(|| self.question_about_indexes());
+        let question = self.question_in_place_of_wait().or_else(|| self.question_about_indexes());
         if let Some(question) = question {
             script.append_question(question);
         }
         script
     }
 
-    /// The probe of a recovery feature on a real clock, with as many of its waits as fit into `wait_s_max`. `others` are further features
-    /// of the service that shorten waits, such as [`Self::NoLag`].
+    /// The probe of a recovery feature on a real clock, with as many of its waits as fit into `wait_s_max`. `others`
+    /// are further features of the service that shorten waits, such as [`Self::NoLag`].
     pub fn probe_within(self, wait_s_max: u64, others: impl IntoIterator<Item = Self>) -> Script {
         let features = others.into_iter().chain([self]);
         let state = MachineState::new(features).on_real_clock(wait_s_max.cast_signed());
@@ -82,10 +83,11 @@ impl Feature {
         match finding.kind {
             // The items never came back, or could not be compared.
             Kind::NotReturned | Kind::NotCompared => true,
-            // `Listed` means that an item or a record which a step lists is wrong. Unless the feature is a path, that always counts.
+            // `Listed` means that an item or a record which a step lists is wrong. Unless the feature is a path, that
+            // always counts.
             Kind::Listed { .. } if !self.is_path() => true,
-            // Any other finding counts only if a path is blamed for it. For example, a backup is not broken if it has faithfully copied an
-            // item that was already wrong in its table.
+            // Any other finding counts only if a path is blamed for it. For example, a backup is not broken if it has
+            // faithfully copied an item that was already wrong in its table.
             _ => finding.blamed.path().is_some(),
         }
     }
@@ -105,7 +107,8 @@ impl Feature {
         }
     }
 
-    /// The question of [`Self::SystemIndexes`]. A service without that feature rejects no request, but restores a table without indexes.
+    /// The question of [`Self::SystemIndexes`]. A service without that feature rejects no request, but restores a table
+    /// without indexes.
     fn question_about_indexes(self) -> Option<Call> {
         if self != Self::SystemIndexes {
             return None;
@@ -122,7 +125,8 @@ impl Feature {
         Some(question)
     }
 
-    /// A request that would need a long wait to be valid. Any response but "not implemented" shows that the feature is offered.
+    /// A request that would need a long wait to be valid. Any response but "not implemented" shows that the feature is
+    /// offered.
     fn question_in_place_of_wait(self) -> Option<Call> {
         let request = match self {
             Self::PointInTime => restore_of_latest_time(),
@@ -143,7 +147,8 @@ fn restore_of_latest_time() -> Call {
     call(Api::RestoreTableToPointInTime, input)
 }
 
-/// An incremental export that begins now, and so is too short to be valid. Without an `end`, the request has no ExportToTime.
+/// An incremental export that begins now, and so is too short to be valid. Without an `end`, the request has no
+/// ExportToTime.
 fn export_from_now_until(end: Option<&str>) -> Call {
     let period = without_nulls(json!({ "ExportFromTime": NOW, "ExportToTime": end }));
     let first_table = 0;
@@ -170,10 +175,7 @@ impl Script {
     /// Adds a last step, which counts as an operation of its own.
     fn append_question(&mut self, question: Call) {
         let operation = self.origins.last().map_or(0, |last| last.operation + 1);
-        self.origins.push(Origin {
-            operation,
-            ..Origin::default()
-        });
+        self.origins.push(Origin { operation, ..Origin::default() });
         self.program.steps.push(Action::Call(question));
     }
 }

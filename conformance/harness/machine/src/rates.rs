@@ -1,4 +1,5 @@
-//! Programs that stay within the documented rates and quotas, in drawn patterns. A service may refuse none of their calls for a limit.
+//! Programs that stay within the documented rates and quotas, in drawn patterns. A service may refuse none of their
+//! calls for a limit.
 //!
 //! They need no state machine, because they compare no items.
 
@@ -37,8 +38,8 @@ impl RateKind {
     }
 }
 
-/// The program of a kind, unless the `features` or the time do not suffice. On a real clock, it waits for at most `wait_s_max`, which is
-/// `None` on a movable one.
+/// The program of a kind, unless the `features` or the time do not suffice. On a real clock, it waits for at most
+/// `wait_s_max`, which is `None` on a movable one.
 pub fn rate_program(
     kind: RateKind,
     seed: u64,
@@ -89,9 +90,7 @@ impl Draw {
             items: Vec::new(),
             settle: true,
         };
-        let tables = tables
-            .iter()
-            .map(|it| ((*it).to_owned(), empty_table.clone()));
+        let tables = tables.iter().map(|it| ((*it).to_owned(), empty_table.clone()));
         Program {
             id: format!("rate/drawn-{}", self.kind.name()),
             clauses: vec![clause.to_owned()],
@@ -102,7 +101,8 @@ impl Draw {
         }
     }
 
-    /// Polls until a job has a status. On a real clock, a job that outlasts its share of the time ends the program without a failure.
+    /// Polls until a job has a status. On a real clock, a job that outlasts its share of the time ends the program
+    /// without a failure.
     fn await_job(&self, poll: Call, has_ended: serde_json::Value, job_count: i64) -> Action {
         Action::Call(match self.wait_s_max {
             None => poll.until(body(has_ended), 2 * POLL_S_MAX),

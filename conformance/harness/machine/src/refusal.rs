@@ -1,11 +1,12 @@
-//! Generates a *refusal*: a request that is invalid for exactly one reason, its [`Obstacle`], and that the service must reject.
-//! `Draw::try_apply` calls it just before it adds a valid operation.
+//! Generates a *refusal*: a request that is invalid for exactly one reason, its [`Obstacle`], and that the service must
+//! reject. `Draw::try_apply` calls it just before it adds a valid operation.
 //!
 //! Take a valid CreateBackup of the table `t`, and the obstacle "a missing table". The program then:
 //!
 //! 1. sends the same request for the table `t-missing`, and expects TableNotFoundException;
 //! 2. checks that no table, setting or backup has changed;
-//! 3. sends the valid request. Its success shows that nothing else was wrong, and that the rejected one used up no name or token.
+//! 3. sends the valid request. Its success shows that nothing else was wrong, and that the rejected one used up no name
+//!    or token.
 
 mod edits;
 mod obstacle;
@@ -23,7 +24,8 @@ use crate::step::{call, call_on_table, define, error, no_such_table, status, var
 use crate::time::BAND_S;
 use crate::{Api, Machine};
 
-/// The wish to send an invalid variant of the next request of `operation`. The state of `table` has been prepared for the obstacle.
+/// The wish to send an invalid variant of the next request of `operation`. The state of `table` has been prepared for
+/// the obstacle.
 #[derive(Clone, Copy)]
 pub(crate) struct PlannedRefusal {
     pub table: Name,
@@ -32,8 +34,8 @@ pub(crate) struct PlannedRefusal {
 }
 
 impl Machine {
-    /// If the operation `valid` sends the planned kind of request, sends an invalid version of it and checks that nothing has changed.
-    /// Returns whether it did. It does not perform `valid` itself.
+    /// If the operation `valid` sends the planned kind of request, sends an invalid version of it and checks that
+    /// nothing has changed. Returns whether it did. It does not perform `valid` itself.
     pub fn refuse(&mut self, valid: &Operation, planned: PlannedRefusal) -> bool {
         let Some(refusal) = Refusal::of(planned.obstacle, planned.operation) else {
             return false;
@@ -78,7 +80,8 @@ impl Machine {
         true
     }
 
-    /// The body of the planned request, with its obstacle. `None` if `valid` has no such request, or that has no place for the obstacle.
+    /// The body of the planned request, with its obstacle. `None` if `valid` has no such request, or that has no place
+    /// for the obstacle.
     fn obstructed_input(&mut self, valid: &Operation, planned: PlannedRefusal) -> Option<Value> {
         // Perform the operation on a copy of the machine, to see which requests it would send.
         let mut trial = self.copy_without_steps();
@@ -87,8 +90,8 @@ impl Machine {
         edits::obstruct(input, planned, &self.state)
     }
 
-    /// An edit may leave a time as an expression, such as `{"$add": ["${now}", 86400]}`. The runner evaluates expressions only where it
-    /// defines a variable, so this moves each into such a step.
+    /// An edit may leave a time as an expression, such as `{"$add": ["${now}", 86400]}`. The runner evaluates
+    /// expressions only where it defines a variable, so this moves each into such a step.
     fn define_computed_times(&mut self, input: &mut Value) {
         for pointer in [edits::PERIOD_END, edits::RESTORE_TIME, edits::EXPORT_TIME] {
             if let Some(time) = input.pointer_mut(pointer)
@@ -116,8 +119,8 @@ fn first_input_of(operation: Api, steps: &[Action]) -> Option<Value> {
     None
 }
 
-/// Changes the token of a request that will be rejected, so that it differs from that of the valid request. An export keeps its token,
-/// because only for exports is it known that a rejected request does not use it up (EXPORT-API-004).
+/// Changes the token of a request that will be rejected, so that it differs from that of the valid request. An export
+/// keeps its token, because only for exports is it known that a rejected request does not use it up (EXPORT-API-004).
 fn take_other_token(operation: Api, input: &mut Value) {
     if operation != Api::ExportTableToPointInTime
         && let Some(field) = token_field(operation.name())

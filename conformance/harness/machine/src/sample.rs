@@ -1,4 +1,5 @@
-//! Building blocks for `fixed` and `probes`: their single table, its plain items, and the operations that prepare it for recovery.
+//! Building blocks for `fixed` and `probes`: their single table, its plain items, and the operations that prepare it
+//! for recovery.
 
 use crate::attribute::{Attribute, Scalar, with_attributes};
 use crate::definition::Definition;
@@ -12,10 +13,7 @@ use crate::write::ItemAction;
 use crate::{Item, Path};
 
 pub(crate) const TABLE: Name = "t";
-pub(crate) const KEYS: [Attribute; 2] = [
-    Attribute::new("pk", Scalar::S),
-    Attribute::new("sk", Scalar::N),
-];
+pub(crate) const KEYS: [Attribute; 2] = [Attribute::new("pk", Scalar::S), Attribute::new("sk", Scalar::N)];
 
 pub(crate) fn create_table() -> Operation {
     Operation::create_table(TABLE, Definition::of(&KEYS))
@@ -43,12 +41,9 @@ pub(crate) fn put(item: Item) -> Operation {
     Operation::single_write(TABLE, ItemAction::Put(item))
 }
 
-/// Creates the table, performs `writes`, and captures the result for `path`: by a backup, by deleting the table, or by saving a point in
-/// time. A later check of the invariant recovers it.
-pub(crate) fn write_and_capture(
-    path: Path,
-    writes: impl IntoIterator<Item = Operation>,
-) -> Vec<Operation> {
+/// Creates the table, performs `writes`, and captures the result for `path`: by a backup, by deleting the table, or by
+/// saving a point in time. A later check of the invariant recovers it.
+pub(crate) fn write_and_capture(path: Path, writes: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
     let mut operations = vec![create_table()];
     if path != Path::Backup {
         operations.push(Operation::enable_recovery(TABLE));
@@ -75,10 +70,7 @@ pub(crate) fn object(encoding: &ImportEncoding, items: Vec<Item>) -> Object {
 /// Uploads an [`object`], imports its folder, and compares the new table.
 pub(crate) fn import(object: Object, options: RequestOptions) -> Vec<Operation> {
     let files = ImportFiles::under(folder(&object.encoding), object.encoding.clone());
-    let import = Import {
-        options,
-        ..Import::plain(files, Definition::of(&KEYS))
-    };
+    let import = Import { options, ..Import::plain(files, Definition::of(&KEYS)) };
     vec![Upload(object), Operation::Import(import), Await]
 }
 

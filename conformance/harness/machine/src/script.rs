@@ -1,5 +1,5 @@
-//! The output of the machine: a program, and for each step an [`Origin`] that says what it checks. `explore` runs the program, and uses the
-//! origins to describe failures.
+//! The output of the machine: a program, and for each step an [`Origin`] that says what it checks. `explore` runs the
+//! program, and uses the origins to describe failures.
 
 use lookback_cases::json::Json;
 use lookback_cases::program::{Action, Program, build};
@@ -17,7 +17,8 @@ pub struct Script {
 /// The operation that a step comes from, and what the step checks.
 #[derive(Clone, Debug, Default)]
 pub struct Origin {
-    /// The position of the machine's operation, such as "take a backup", among those of the program. One operation may have many steps.
+    /// The position of the machine's operation, such as "take a backup", among those of the program. One operation may
+    /// have many steps.
     pub operation: usize,
     /// What is checked, such as "SYSTEM backup".
     pub subject: String,
@@ -33,7 +34,8 @@ pub struct Origin {
     pub may_be_empty: bool,
     /// If this step rereads items, the position of the step that first compared them.
     pub first_read: Option<usize>,
-    /// The paths of the request's fields that make no difference to what is expected, such as a bound that excludes nothing.
+    /// The paths of the request's fields that make no difference to what is expected, such as a bound that excludes
+    /// nothing.
     pub idle_fields: Vec<String>,
     /// Whether the request may leave everything as it was, such as the deletion of an item that does not exist.
     pub changes_nothing: bool,
@@ -47,7 +49,8 @@ impl Script {
         file
     }
 
-    /// The JSON of its whole case file. Unless `clause` is empty, it is listed first, so that a failure is reported under it.
+    /// The JSON of its whole case file. Unless `clause` is empty, it is listed first, so that a failure is reported
+    /// under it.
     pub fn case_file(&self, title: &str, clause: &str, why: &str) -> Value {
         let mut file = self.file();
         file.set("title", title);
@@ -94,8 +97,8 @@ impl Script {
         script
     }
 
-    /// The clauses of the steps, each once. They are listed from the last step to the first, because a failing program is cut off at the
-    /// step that fails.
+    /// The clauses of the steps, each once. They are listed from the last step to the first, because a failing program
+    /// is cut off at the step that fails.
     fn clauses(&self) -> Vec<String> {
         let mut clauses = Vec::new();
         for origin in self.origins.iter().rev() {

@@ -1,4 +1,5 @@
-//! Generates the filters, projections and key conditions of reads and exports, and computes their expected result for an item.
+//! Generates the filters, projections and key conditions of reads and exports, and computes their expected result for
+//! an item.
 //!
 //! The expressions come from `lookback_traffic::program`, and are evaluated with the parser of `lookback_protocol`.
 
@@ -22,11 +23,7 @@ const NAMES: &str = "ExpressionAttributeNames";
 const VALUES: &str = "ExpressionAttributeValues";
 
 /// The fields of a request that select items or attributes.
-pub(crate) const EXPRESSION_FIELDS: [&str; 3] = [
-    "KeyConditionExpression",
-    "FilterExpression",
-    "ProjectionExpression",
-];
+pub(crate) const EXPRESSION_FIELDS: [&str; 3] = ["KeyConditionExpression", "FilterExpression", "ProjectionExpression"];
 
 /// The stream of a filter's seed from which its expressions are drawn.
 const FILTER_STREAM: u64 = 0;
@@ -55,11 +52,7 @@ impl ExportFilter {
     pub fn selection(self, definition: &Definition) -> ReadExpressions {
         let keys = &definition.keys;
         let selection = match self.seed {
-            Some(seed) => ReadExpressions::any(
-                &mut SeededRng::new(seed, FILTER_STREAM),
-                self.expressions,
-                keys,
-            ),
+            Some(seed) => ReadExpressions::any(&mut SeededRng::new(seed, FILTER_STREAM), self.expressions, keys),
             None => ReadExpressions::plain(self.expressions).also_projecting(keys),
         };
         if !self.has_key_condition {
@@ -87,10 +80,7 @@ struct KeyPartition {
 
 impl ReadExpressions {
     fn of(input: Value) -> Self {
-        Self {
-            input,
-            partition: None,
-        }
+        Self { input, partition: None }
     }
 
     /// It has no expression, and so returns every item whole.
@@ -106,8 +96,8 @@ impl ReadExpressions {
         Self::of(input)
     }
 
-    /// Draws expressions. The filter names none of the `keys`, since a Query forbids that. The projection keeps them, so that items
-    /// can be told apart.
+    /// Draws expressions. The filter names none of the `keys`, since a Query forbids that. The projection keeps them,
+    /// so that items can be told apart.
     pub fn any(rng: &mut SeededRng, expressions: Expressions, keys: &[Attribute]) -> Self {
         loop {
             let input = read_expressions(rng, expressions.has_filter, expressions.has_projection);
@@ -137,14 +127,12 @@ impl ReadExpressions {
         self.input.set("KeyConditionExpression", "#k = :k");
         self.define(NAMES, "#k", json!(key_name));
         self.define(VALUES, ":k", value.clone());
-        self.partition = Some(KeyPartition {
-            key_name,
-            canonical_value: canonical(value),
-        });
+        self.partition = Some(KeyPartition { key_name, canonical_value: canonical(value) });
         self
     }
 
-    /// Extends the condition of [`Self::in_partition`] by one on the sort key. [`Self::view`] does not evaluate that part.
+    /// Extends the condition of [`Self::in_partition`] by one on the sort key. [`Self::view`] does not evaluate that
+    /// part.
     pub fn compare_sort_key(&mut self, key_name: &str, comparator: &str, bound: Value) {
         let condition = format!("#k = :k AND #r {comparator} :r");
         self.input.set("KeyConditionExpression", condition);
@@ -159,17 +147,14 @@ impl ReadExpressions {
         self.input.set(field, meanings);
     }
 
-    /// Those of the [`EXPRESSION_FIELDS`] that make no difference to what it returns of these items. If it returns none of them, a service
-    /// that never finds anything would pass, so all count as idle.
+    /// Those of the [`EXPRESSION_FIELDS`] that make no difference to what it returns of these items. If it returns none
+    /// of them, a service that never finds anything would pass, so all count as idle.
     pub fn idle_expressions(&self, items: &[&Item]) -> Vec<&'static str> {
-        let views_by = |selection: &Self| -> Vec<Item> {
-            items.iter().filter_map(|it| selection.view(it)).collect()
-        };
+        let views_by = |selection: &Self| -> Vec<Item> { items.iter().filter_map(|it| selection.view(it)).collect() };
         let views = views_by(self);
         let mut idle = Vec::new();
         for field in EXPRESSION_FIELDS {
-            if views.is_empty() || !self.input.has(field) || views_by(&self.without(field)) == views
-            {
+            if views.is_empty() || !self.input.has(field) || views_by(&self.without(field)) == views {
                 idle.push(field);
             }
         }
@@ -193,12 +178,11 @@ impl ReadExpressions {
                 return None;
             }
         }
-        self.with_parsed(|parsed| parsed.view(item))
-            .known("a valid expression")
+        self.with_parsed(|parsed| parsed.view(item)).known("a valid expression")
     }
 
-    /// Parses the filter and the projection, and calls `read` with them. `None` if either is invalid. It takes a closure because the
-    /// parsed expressions borrow from local variables, and so cannot be returned.
+    /// Parses the filter and the projection, and calls `read` with them. `None` if either is invalid. It takes a
+    /// closure because the parsed expressions borrow from local variables, and so cannot be returned.
     fn with_parsed<T>(&self, read: impl FnOnce(Parsed<'_>) -> T) -> Option<T> {
         let mut names = BTreeMap::new();
         for (placeholder, name) in self.input.fields(NAMES) {
@@ -246,7 +230,8 @@ impl Parsed<'_> {
         projected.any(|it| it == name)
     }
 
-    /// Those attributes of an item that the expressions name, as a service gets them. One that depends on a response is left out.
+    /// Those attributes of an item that the expressions name, as a service gets them. One that depends on a response is
+    /// left out.
     fn mentioned_attributes(&self, item: &Item) -> Attributes {
         item.iter()
             .filter(|(name, _)| self.filters_by(name) || self.projects(name))
@@ -267,7 +252,8 @@ impl Parsed<'_> {
         };
         let mut view = Item::new();
         for (name, part) in projection.project(&mentioned) {
-            // If the whole value is projected, keep its original text, including templates, because other steps compare by that text.
+            // If the whole value is projected, keep its original text, including templates, because other steps compare
+            // by that text.
             let value = match item.get(&name) {
                 Some(whole) if mentioned.get(&name) == Some(&part) => whole.clone(),
                 _ => json!(part),

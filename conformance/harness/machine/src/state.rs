@@ -36,13 +36,15 @@ pub(crate) struct MachineState {
     /// The optional features of the service that operations may use.
     pub features: BTreeSet<Feature>,
     pub now: Time,
-    /// How long the program may still wait. `None` if the runner can move the service's clock, so that waits take no real time.
+    /// How long the program may still wait. `None` if the runner can move the service's clock, so that waits take no
+    /// real time.
     pub wait_s_left: Option<i64>,
     /// Up to this time, the past is known to be restorable.
     pub restorable_s: Option<i64>,
     /// The times that the program has saved, in order to restore or export them later.
     pub instants: Vec<Time>,
-    /// The times that items can have as their time to live, by the text that stands for each in an item, such as `${expiry0}`.
+    /// The times that items can have as their time to live, by the text that stands for each in an item, such as
+    /// `${expiry0}`.
     pub expiries: BTreeMap<String, Time>,
     /// All tables in the order of their creation. Deleted ones stay, since their backups and exports do.
     pub tables: Vec<TableFacts>,
@@ -61,10 +63,7 @@ pub(crate) struct MachineState {
 impl MachineState {
     /// The state of an empty service on a movable clock.
     pub fn new(features: impl IntoIterator<Item = Feature>) -> Self {
-        Self {
-            features: features.into_iter().collect(),
-            ..Self::default()
-        }
+        Self { features: features.into_iter().collect(), ..Self::default() }
     }
 
     /// The same state on a real clock, with this much time for all waits.
@@ -102,11 +101,7 @@ impl MachineState {
 
     /// How long it takes until the present is restorable.
     pub fn lag_s(&self) -> i64 {
-        if self.has(Feature::NoLag) {
-            NO_LAG_WAIT_S
-        } else {
-            LAG_WAIT_S
-        }
+        if self.has(Feature::NoLag) { NO_LAG_WAIT_S } else { LAG_WAIT_S }
     }
 
     /// The time from now until `gap_s` after an event. It is 0 if that has passed, or if there was no such event.
@@ -122,8 +117,8 @@ impl MachineState {
         self.can_wait(self.remaining_s(event_s, gap_s))
     }
 
-    /// Advances the time by at least `certain_s`, and by up to `possible_s` more. Old instants leave their recovery windows, and items
-    /// expire.
+    /// Advances the time by at least `certain_s`, and by up to `possible_s` more. Old instants leave their recovery
+    /// windows, and items expire.
     pub fn advance_time(&mut self, certain_s: i64, possible_s: i64) {
         let before = self.now;
         self.now = before.plus(certain_s);

@@ -1,7 +1,8 @@
-//! Builders for the names, requests and assertions of a program's steps. The modules under `apply` use them to turn operations into steps.
+//! Builders for the names, requests and assertions of a program's steps. The modules under `apply` use them to turn
+//! operations into steps.
 //!
-//! Much is unknown until a program runs, such as the prefix of its names or the ARN of a backup. So its strings hold templates, such as
-//! `${case}` or `${backup0}`, which the runner expands when it executes the step.
+//! Much is unknown until a program runs, such as the prefix of its names or the ARN of a backup. So its strings hold
+//! templates, such as `${case}` or `${backup0}`, which the runner expands when it executes the step.
 
 use lookback_cases::case::{Expectation, ExportStep, ItemsStep, OneOrMany};
 pub(crate) use lookback_cases::program::build::{body, status};
@@ -94,18 +95,15 @@ pub(crate) fn no_such_table() -> Expectation {
     error("ResourceNotFoundException")
 }
 
-/// Follows a Query or a Scan to its last page. If there is a `pattern`, the items of all pages together have to match it.
+/// Follows a Query or a Scan to its last page. If there is a `pattern`, the items of all pages together have to match
+/// it.
 pub(crate) fn pages_of_items(operation: Api, input: Value, pattern: Option<Value>) -> Action {
     build::pages(operation.name(), input, build::PAGES_OF_ITEMS, pattern)
 }
 
 /// Scans a table or one of its indexes, and compares the items.
 pub(crate) fn scan(table: &str, index: Option<&str>, expected: ExpectedRead) -> Action {
-    let mut step = ItemsStep {
-        items: table.to_owned(),
-        index: index.map(str::to_owned),
-        ..ItemsStep::default()
-    };
+    let mut step = ItemsStep { items: table.to_owned(), index: index.map(str::to_owned), ..ItemsStep::default() };
     match expected {
         ExpectedRead::Exactly(items) => step.are = Some(items),
         ExpectedRead::Partly { contain, lack } => {
@@ -116,10 +114,8 @@ pub(crate) fn scan(table: &str, index: Option<&str>, expected: ExpectedRead) -> 
     Action::Items(step)
 }
 
-/// Reads the files of the export with this number, and checks that they are well formed. It does not compare their items.
+/// Reads the files of the export with this number, and checks that they are well formed. It does not compare their
+/// items.
 pub(crate) fn read_export_files(export: Number) -> ExportStep {
-    ExportStep {
-        export: variable("export", export),
-        ..ExportStep::default()
-    }
+    ExportStep { export: variable("export", export), ..ExportStep::default() }
 }

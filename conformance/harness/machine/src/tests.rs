@@ -27,10 +27,7 @@ const FULL_DATA: bool = false;
 fn machine_after(state: MachineState, operations: impl IntoIterator<Item = Operation>) -> Machine {
     let mut machine = Machine::new(Purpose::Fixed, state);
     for operation in std::iter::once(create_table()).chain(operations) {
-        assert!(
-            machine.attempt_and_count(&operation),
-            "{operation:?} is not possible"
-        );
+        assert!(machine.attempt_and_count(&operation), "{operation:?} is not possible");
     }
     machine
 }

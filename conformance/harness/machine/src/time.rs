@@ -53,9 +53,6 @@ pub(crate) struct Time {
 
 impl Time {
     pub fn plus(self, seconds: i64) -> Self {
-        Self {
-            s_min: self.s_min + seconds,
-            s_max: self.s_max + seconds,
-        }
+        Self { s_min: self.s_min + seconds, s_max: self.s_max + seconds }
     }
 }

@@ -1,4 +1,5 @@
-//! The state machine's description of a write, and the item that results from it. The module `request` turns a write into an API call.
+//! The state machine's description of a write, and the item that results from it. The module `request` turns a write
+//! into an API call.
 
 mod edit;
 mod request;
@@ -10,10 +11,11 @@ pub(crate) use edit::AttributeEdit;
 use crate::Item;
 use crate::operation::Name;
 
-/// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its size.
+/// The attribute that makes an item large. No update is possible on such an item, which may be at the limit of its
+/// size.
 pub(crate) const LARGE: &str = "value";
-/// The attribute that most conditions test. No item has it, so the outcome of a condition does not depend on whether the service has
-/// corrupted the item.
+/// The attribute that most conditions test. No item has it, so the outcome of a condition does not depend on whether
+/// the service has corrupted the item.
 pub(crate) const ABSENT: &str = "absent";
 /// An attribute that updates name by a placeholder, although it needs none.
 pub(crate) const ALIASED: &str = "c";
@@ -59,10 +61,7 @@ impl Route {
     pub const TRANSACTION_WITH_TOKEN: Self = Self::Transaction { has_token: true };
 
     pub fn is_partiql(self) -> bool {
-        matches!(
-            self,
-            Self::Statement | Self::StatementBatch | Self::StatementTransaction
-        )
+        matches!(self, Self::Statement | Self::StatementBatch | Self::StatementTransaction)
     }
 }
 
@@ -102,16 +101,8 @@ pub(crate) struct Unpredictable;
 
 impl ItemWrite {
     pub fn new(route: Route, table: Name, actions: impl IntoIterator<Item = ItemAction>) -> Self {
-        let changes = actions
-            .into_iter()
-            .map(|action| ItemChange { table, action });
-        Self {
-            route,
-            changes: changes.collect(),
-            by_arn: false,
-            condition: None,
-            return_values: None,
-        }
+        let changes = actions.into_iter().map(|action| ItemChange { table, action });
+        Self { route, changes: changes.collect(), by_arn: false, condition: None, return_values: None }
     }
 
     pub fn single(table: Name, action: ItemAction) -> Self {
@@ -120,10 +111,7 @@ impl ItemWrite {
 
     /// As few BatchWriteItem requests as hold these actions.
     pub fn batches(table: Name, actions: &[ItemAction]) -> Vec<Self> {
-        actions
-            .chunks(BATCH_SIZE_MAX)
-            .map(|chunk| Self::new(Route::Batch, table, chunk.to_vec()))
-            .collect()
+        actions.chunks(BATCH_SIZE_MAX).map(|chunk| Self::new(Route::Batch, table, chunk.to_vec())).collect()
     }
 
     pub fn changes_table(&self, table: Name) -> bool {
@@ -131,18 +119,12 @@ impl ItemWrite {
     }
 
     pub fn fails_its_condition(&self) -> bool {
-        matches!(
-            self.condition,
-            Some(WriteCondition::Fails | WriteCondition::OnKey { holds: false, .. })
-        )
+        matches!(self.condition, Some(WriteCondition::Fails | WriteCondition::OnKey { holds: false, .. }))
     }
 }
 
 impl ItemAction {
-    pub fn update(
-        key: Item,
-        edits: impl IntoIterator<Item = (&'static str, AttributeEdit)>,
-    ) -> Self {
+    pub fn update(key: Item, edits: impl IntoIterator<Item = (&'static str, AttributeEdit)>) -> Self {
         let edits = edits.into_iter().collect();
         Self::Update { key, edits }
     }

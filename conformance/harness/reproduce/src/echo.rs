@@ -1,9 +1,10 @@
 //! Strengthens the final check of a shrunk sequence, if that only asserts success or rejection.
 //!
-//! An emulator that wrongly rejects an option could be "fixed" by ignoring the option. Lookback's runner would notice, because it
-//! compares responses with requests, but a generated pytest file would not. So the final check also asserts that the response *echoes* the
-//! options and indexes that remain after shrinking. For example, a service rejects an export with `"ExportFormat": "ION"`. The test then
-//! demands not only that the export is accepted, but also that its `ExportDescription` has that format.
+//! An emulator that wrongly rejects an option could be "fixed" by ignoring the option. Lookback's runner would notice,
+//! because it compares responses with requests, but a generated pytest file would not. So the final check also asserts
+//! that the response *echoes* the options and indexes that remain after shrinking. For example, a service rejects an
+//! export with `"ExportFormat": "ION"`. The test then demands not only that the export is accepted, but also that its
+//! `ExportDescription` has that format.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +25,8 @@ const TABLE_DESCRIPTION: &str = "TableDescription";
 const ECHOED_BY_EXPORT: [&str; 3] = ["ExportFormat", "ExportType", "S3Prefix"];
 const ECHOED_BY_IMPORT: [&str; 3] = ["InputFormat", "InputCompressionType", "InputFormatOptions"];
 
-/// Makes the final check assert that the response repeats its options or indexes, provided that the reference model passes that assertion.
+/// Makes the final check assert that the response repeats its options or indexes, provided that the reference model
+/// passes that assertion.
 pub async fn expect_echo(sequence: &mut Sequence) {
     let check = sequence.check();
     if check.polls() || check.fault().is_some() || !check.has_only_to_succeed() {
@@ -50,8 +52,9 @@ pub async fn expect_echo(sequence: &mut Sequence) {
     }
 }
 
-/// If the final check is a request for one item, such as a PutItem, that accepts any HTTP 400, makes it expect the specific error that the
-/// reference model returns. Two errors are tried on the model, and the final check stays as it is if it returns neither.
+/// If the final check is a request for one item, such as a PutItem, that accepts any HTTP 400, makes it expect the
+/// specific error that the reference model returns. Two errors are tried on the model, and the final check stays as it
+/// is if it returns neither.
 pub async fn expect_error(sequence: &mut Sequence) {
     let check = sequence.check();
     if check.item().is_none() || check.expected_once() != Some(&build::status(400)) {
@@ -73,8 +76,8 @@ fn expecting(sequence: &Sequence, description: &str, pattern: &Value) -> Sequenc
     sequence.with_check(|check| check.set_expectation(Some(expectation)))
 }
 
-/// The pattern that says which of the sequence's indexes the restored table has. A restore may leave indexes out, so the reference model
-/// is asked about each one.
+/// The pattern that says which of the sequence's indexes the restored table has. A restore may leave indexes out, so
+/// the reference model is asked about each one.
 async fn pattern_of_restored_indexes(sequence: &Sequence) -> Value {
     let mut pattern = json!({});
     for kind in ["GlobalSecondaryIndex", "LocalSecondaryIndex"] {
@@ -105,8 +108,9 @@ async fn pattern_of_restored_indexes(sequence: &Sequence) -> Value {
     pattern
 }
 
-/// Adds the names of the indexes that a request defines, creates or overrides. They are in fields that begin with `kind`, at any depth,
-/// such as `GlobalSecondaryIndexes`, `GlobalSecondaryIndexUpdates` and `GlobalSecondaryIndexOverride`.
+/// Adds the names of the indexes that a request defines, creates or overrides. They are in fields that begin with
+/// `kind`, at any depth, such as `GlobalSecondaryIndexes`, `GlobalSecondaryIndexUpdates` and
+/// `GlobalSecondaryIndexOverride`.
 fn collect_index_names<'v>(value: &'v Value, kind: &str, names: &mut BTreeSet<&'v str>) {
     for (field, inner) in value.fields("") {
         if field.starts_with(kind) {

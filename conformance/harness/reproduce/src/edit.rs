@@ -1,8 +1,9 @@
 //! The edits by which `shrink` simplifies a failing [`Sequence`], and the order in which it tries them.
 //!
-//! A [`Pass`] generates all edits of one kind, such as one edit for each write that could be removed. The shrinker applies several of them
-//! at once, a *chunk*, and halves the chunks when that does not work. An edit need not be valid: the shrinker keeps it only if the
-//! reference model passes the result, and the service still fails the last step, the *final check*.
+//! A [`Pass`] generates all edits of one kind, such as one edit for each write that could be removed. The shrinker
+//! applies several of them at once, a *chunk*, and halves the chunks when that does not work. An edit need not be
+//! valid: the shrinker keeps it only if the reference model passes the result, and the service still fails the last
+//! step, the *final check*.
 //!
 //! The passes are in the submodules. The small functions at the end of this file are what they build their edits from.
 
@@ -40,8 +41,8 @@ pub use items::{Item, sent_attributes, sent_items};
 pub use statements::as_transaction;
 pub use values::{is_plain, plain_values_like};
 
-/// Changes a sequence, and adds the positions of the steps to remove to the set. Removal is deferred until all edits of a chunk are
-/// applied, so that it does not shift the positions that the other edits use.
+/// Changes a sequence, and adds the positions of the steps to remove to the set. Removal is deferred until all edits of
+/// a chunk are applied, so that it does not shift the positions that the other edits use.
 pub type Edit = Box<dyn Fn(&mut Sequence, &mut BTreeSet<usize>) + Send + Sync>;
 
 /// A `Halves` pass ends once a chunk would be smaller than the number of its edits divided by this.
@@ -61,7 +62,8 @@ enum Fate {
 pub enum Pass {
     /// Edits that can be applied together, ordered by their position in the sequence.
     Chunks(fn(&Sequence) -> Vec<Edit>),
-    /// Like `Chunks`, but starts with half of the edits, and is never tried in small chunks, because a later pass does that better.
+    /// Like `Chunks`, but starts with half of the edits, and is never tried in small chunks, because a later pass does
+    /// that better.
     Halves(fn(&Sequence) -> Vec<Edit>),
     /// Alternatives that are tried one at a time, the best first.
     Each(fn(&Sequence) -> Vec<Edit>),
@@ -103,8 +105,8 @@ pub const PASSES: [Pass; 31] = [
 ];
 
 impl Pass {
-    /// The edits of this pass. The shrinker tries the last of the list first, so the alternatives of `Each` are reversed to put the best
-    /// one there.
+    /// The edits of this pass. The shrinker tries the last of the list first, so the alternatives of `Each` are
+    /// reversed to put the best one there.
     pub fn edits(self, sequence: &Sequence) -> Vec<Edit> {
         match self {
             Self::Chunks(edits) | Self::Halves(edits) => edits(sequence),
@@ -130,19 +132,21 @@ impl Pass {
     }
 }
 
-/// Applies the edits, and removes what they leave unused. `None` if they remove the final check, or all source files of an import.
+/// Applies the edits, and removes what they leave unused. `None` if they remove the final check, or all source files of
+/// an import.
 pub fn applied(sequence: &Sequence, edits: &[Edit]) -> Option<Sequence> {
     let mut edited = sequence.clone();
     let mut removed = BTreeSet::new();
-    // Apply the edits from last to first, so that one which inserts or removes an element does not shift the targets of the others.
+    // Apply the edits from last to first, so that one which inserts or removes an element does not shift the targets of
+    // the others.
     for edit in edits.iter().rev() {
         edit(&mut edited, &mut removed);
     }
     let mut edited = edited.without(&removed)?;
     mirror_repetitions(sequence, &mut edited);
     let edited = tidied(edited, &sequence.tables());
-    // An import without source files tests another behaviour than the original failure did, and less is known about what DynamoDB does
-    // then.
+    // An import without source files tests another behaviour than the original failure did, and less is known about
+    // what DynamoDB does then.
     if imports_nothing(&edited) && !imports_nothing(sequence) {
         return None;
     }
@@ -158,8 +162,8 @@ fn token_of(step: &Step) -> Option<&Value> {
     input.get("ClientRequestToken").or(input.get("ClientToken"))
 }
 
-/// Requests that were identical and had the same idempotency token have to stay identical. So if an edit has changed one of them, this
-/// copies its new input to the others.
+/// Requests that were identical and had the same idempotency token have to stay identical. So if an edit has changed
+/// one of them, this copies its new input to the others.
 fn mirror_repetitions(original: &Sequence, edited: &mut Sequence) {
     for first in original.iter().filter(|step| token_of(step).is_some()) {
         let has_same_token = |step: &Step| token_of(step) == token_of(first);
@@ -215,10 +219,7 @@ fn delete_step(position: usize) -> Edit {
 }
 
 /// An edit that applies `change` to a step, which also decides whether the step stays.
-fn edit_or_delete(
-    position: usize,
-    change: impl Fn(&mut Step) -> Fate + Send + Sync + 'static,
-) -> Edit {
+fn edit_or_delete(position: usize, change: impl Fn(&mut Step) -> Fate + Send + Sync + 'static) -> Edit {
     Box::new(move |sequence, removed| {
         if let Some(step) = sequence.steps.get_mut(position)
             && change(step) == Fate::Delete
@@ -228,8 +229,8 @@ fn edit_or_delete(
     })
 }
 
-/// Removes the part of a step's input at this JSON pointer. In an upload to S3, the pointer names a line, as in `/3`. Containers that
-/// become empty are removed too, up to the step itself.
+/// Removes the part of a step's input at this JSON pointer. In an upload to S3, the pointer names a line, as in `/3`.
+/// Containers that become empty are removed too, up to the step itself.
 fn remove_part(position: usize, pointer: &str) -> Edit {
     let pointer = pointer.to_owned();
     edit_or_delete(position, move |step| {
@@ -237,11 +238,7 @@ fn remove_part(position: usize, pointer: &str) -> Edit {
             && let Some(lines) = &mut put.lines
         {
             remove_line(lines, &pointer);
-            return if lines.is_empty() {
-                Fate::Delete
-            } else {
-                Fate::Keep
-            };
+            return if lines.is_empty() { Fate::Delete } else { Fate::Keep };
         }
         remove_from_input(step, &pointer)
     })
@@ -255,8 +252,8 @@ fn remove_line(lines: &mut Vec<Value>, pointer: &str) {
     }
 }
 
-/// Removes the value at `pointer`, and then the lists and objects that have become empty. If nothing of the input is left, the step has to
-/// be deleted.
+/// Removes the value at `pointer`, and then the lists and objects that have become empty. If nothing of the input is
+/// left, the step has to be deleted.
 fn remove_from_input(step: &mut Step, mut pointer: &str) -> Fate {
     while let Some((parent, _)) = pointer.rsplit_once('/') {
         step.unset(pointer);

@@ -11,8 +11,8 @@ use lookback_command::{CommandError, quote};
 use crate::pytest::{ENDPOINT_VARIABLE, HELPERS_MODULE, helpers_and_mark, snake_case};
 use crate::reproduction::Reproduction;
 
-/// The subfolder for differences from the reference model that violate no *clause*, that is, no known rule of DynamoDB. Its `.skip` suffix
-/// excludes it from runs of the parent folder.
+/// The subfolder for differences from the reference model that violate no *clause*, that is, no known rule of DynamoDB.
+/// Its `.skip` suffix excludes it from runs of the parent folder.
 pub(crate) const UNCONFIRMED: &str = "unconfirmed.skip";
 /// The file name prefix of tests that pytest collects automatically.
 const COLLECTED: &str = "test";
@@ -32,36 +32,28 @@ pub struct Folder {
 impl Folder {
     /// A folder that the user has named, whose tests pytest collects.
     pub fn of_tests(path: PathBuf) -> Self {
-        Self {
-            path,
-            prefix: COLLECTED,
-        }
+        Self { path, prefix: COLLECTED }
     }
 
-    /// The default folder, `traces`, for a run in which the user has named none. Its tests get a prefix that pytest does not collect, so
-    /// that they do not become part of the user's own test suite unasked.
+    /// The default folder, `traces`, for a run in which the user has named none. Its tests get a prefix that pytest
+    /// does not collect, so that they do not become part of the user's own test suite unasked.
     pub fn of_traces(path: PathBuf) -> Self {
-        Self {
-            path,
-            prefix: UNASKED,
-        }
+        Self { path, prefix: UNASKED }
     }
 
     /// Its subfolder [`UNCONFIRMED`].
     #[must_use]
     pub fn unconfirmed(&self) -> Self {
-        Self {
-            path: self.path.join(UNCONFIRMED),
-            prefix: UNCONFIRMED_PREFIX,
-        }
+        Self { path: self.path.join(UNCONFIRMED), prefix: UNCONFIRMED_PREFIX }
     }
 
     fn file_name(&self, test_name: &str) -> String {
         format!("{}_{test_name}.py", self.prefix)
     }
 
-    /// Whether a new `file` in this folder would have the same name as one in another direct subfolder of the working directory. pytest
-    /// cannot collect two test files with the same name. Always false for a folder that is given by an absolute path.
+    /// Whether a new `file` in this folder would have the same name as one in another direct subfolder of the working
+    /// directory. pytest cannot collect two test files with the same name. Always false for a folder that is given by
+    /// an absolute path.
     fn has_namesake(&self, file: &str) -> bool {
         if !self.path.is_relative() || self.path.join(file).exists() {
             return false;
@@ -69,12 +61,11 @@ impl Folder {
         let Ok(entries) = Path::new(".").read_dir() else {
             return false;
         };
-        entries
-            .flatten()
-            .any(|folder| folder.path().join(file).exists())
+        entries.flatten().any(|folder| folder.path().join(file).exists())
     }
 
-    /// Writes the file of helpers that its tests share, unless it has one that serves them. Returns the name by which they import it.
+    /// Writes the file of helpers that its tests share, unless it has one that serves them. Returns the name by which
+    /// they import it.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -91,8 +82,8 @@ impl Folder {
         Ok(format!("{}{module}", if is_package { "." } else { "" }))
     }
 
-    /// Writes the test of a reproduction, unless a file of that name already has the same test body. `text` returns the file's contents
-    /// for a given test name. Returns the path and the contents of the new or existing file.
+    /// Writes the test of a reproduction, unless a file of that name already has the same test body. `text` returns the
+    /// file's contents for a given test name. Returns the path and the contents of the new or existing file.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -110,8 +101,7 @@ impl Folder {
         if self.has_namesake(&self.file_name(&name)) {
             name += &format!("_in_{}", snake_case(&self.path.to_string_lossy()));
         }
-        let [usual_import, import] =
-            [HELPERS_MODULE, &self.add_helpers()?].map(|it| format!("from {it} import"));
+        let [usual_import, import] = [HELPERS_MODULE, &self.add_helpers()?].map(|it| format!("from {it} import"));
         let candidate = |number| {
             let name = numbered(&name, '_', number);
             let text = text(&name).replacen(&usual_import, &import, 1);
@@ -126,13 +116,12 @@ pub fn accompanies_cases(path: &Path) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let has_test_prefix = matches!(name.split_once('_'), Some((COLLECTED | UNASKED, _)));
     let is_test = (has_test_prefix || name.starts_with(HELPERS_MODULE)) && name.ends_with(".py");
-    let is_cache_of_python =
-        name == ".pytest_cache" || path.parent().is_some_and(|it| it.ends_with("__pycache__"));
+    let is_cache_of_python = name == ".pytest_cache" || path.parent().is_some_and(|it| it.ends_with("__pycache__"));
     is_test || is_cache_of_python || name == UNCONFIRMED
 }
 
-/// Writes a case to `path`, and returns the path that it has used. If `a.json` exists with other contents, it tries `a-2.json`, `a-3.json`
-/// and so on. If one of them already has this text, it returns that path and writes nothing.
+/// Writes a case to `path`, and returns the path that it has used. If `a.json` exists with other contents, it tries
+/// `a-2.json`, `a-3.json` and so on. If one of them already has this text, it returns that path and writes nothing.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -154,8 +143,8 @@ fn numbered(name: &str, separator: char, number: u32) -> String {
     }
 }
 
-/// Tries the candidates with the numbers 1, 2 and so on, each a path and a text, and writes the first whose path is free. If it first meets
-/// an existing file whose text `is_equivalent`, it returns that file and writes nothing.
+/// Tries the candidates with the numbers 1, 2 and so on, each a path and a text, and writes the first whose path is
+/// free. If it first meets an existing file whose text `is_equivalent`, it returns that file and writes nothing.
 fn write_first_free(
     candidate: impl Fn(u32) -> (PathBuf, String),
     is_equivalent: impl Fn(&str) -> bool,
@@ -180,22 +169,14 @@ fn write_first_free(
 }
 
 fn unwritable(path: &Path, why: &io::Error) -> CommandError {
-    CommandError(format!(
-        "cannot write {}: {why}; give another folder",
-        path.display()
-    ))
+    CommandError(format!("cannot write {}: {why}; give another folder", path.display()))
 }
 
 /// Creates a file atomically. Returns `false` if the path already exists.
 fn create(path: &Path, text: &str) -> io::Result<bool> {
-    let folder = path
-        .parent()
-        .filter(|it| !it.as_os_str().is_empty())
-        .unwrap_or(Path::new("."));
+    let folder = path.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
     std::fs::create_dir_all(folder)?;
-    let mut new = tempfile::Builder::new()
-        .prefix(".lookback-")
-        .make_in(folder, |it| File::create_new(it))?;
+    let mut new = tempfile::Builder::new().prefix(".lookback-").make_in(folder, |it| File::create_new(it))?;
     new.write_all(lookback_command::hide_secrets(text).as_bytes())?;
     new.as_file().sync_all()?;
     match new.persist_noclobber(path) {
@@ -205,15 +186,10 @@ fn create(path: &Path, text: &str) -> io::Result<bool> {
     }
 }
 
-/// The shell command that runs a test. `endpoint` is `None` for a service that Lookback has started, whose port is gone after the run.
-/// The command then has a placeholder.
+/// The shell command that runs a test. `endpoint` is `None` for a service that Lookback has started, whose port is gone
+/// after the run. The command then has a placeholder.
 pub fn pytest_command(test: &Path, endpoint: Option<&str>, s3_endpoint: Option<&str>) -> String {
-    let s3 = s3_endpoint
-        .map(|it| format!("S3_ENDPOINT={} ", quote(it)))
-        .unwrap_or_default();
+    let s3 = s3_endpoint.map(|it| format!("S3_ENDPOINT={} ", quote(it))).unwrap_or_default();
     let endpoint = quote(endpoint.unwrap_or("http://127.0.0.1:PORT"));
-    format!(
-        "{s3}{ENDPOINT_VARIABLE}={endpoint} pytest {}",
-        quote(&test.to_string_lossy())
-    )
+    format!("{s3}{ENDPOINT_VARIABLE}={endpoint} pytest {}", quote(&test.to_string_lossy()))
 }

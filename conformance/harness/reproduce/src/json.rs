@@ -1,4 +1,5 @@
-//! Helpers for the JSON in steps, used throughout this crate: pointers, traversal of strings, and substitution of `${name}` variables.
+//! Helpers for the JSON in steps, used throughout this crate: pointers, traversal of strings, and substitution of
+//! `${name}` variables.
 
 use lookback_cases::bind::text::{Piece, pieces};
 pub use lookback_cases::json::{Json, child, is_operator, only_field, operator, repetition};
@@ -61,9 +62,7 @@ pub fn map_strings(value: &Value, map: &dyn Fn(&str) -> Value) -> Value {
         Value::String(text) => map(text),
         Value::Array(list) => list.iter().map(|it| map_strings(it, map)).collect(),
         Value::Object(fields) => {
-            let fields = fields
-                .iter()
-                .map(|(name, it)| (as_text(&map(name)), map_strings(it, map)));
+            let fields = fields.iter().map(|(name, it)| (as_text(&map(name)), map_strings(it, map)));
             Map::from_iter(fields).into()
         }
         other => other.clone(),
@@ -72,9 +71,7 @@ pub fn map_strings(value: &Value, map: &dyn Fn(&str) -> Value) -> Value {
 
 /// A string without its quotes, or the JSON of any other value.
 pub fn as_text(value: &Value) -> String {
-    value
-        .as_str()
-        .map_or_else(|| value.to_string(), str::to_owned)
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
 /// The text by which a case refers to a variable: `${name}`.
@@ -82,8 +79,9 @@ pub fn template(name: &str) -> String {
     format!("${{{name}}}")
 }
 
-/// Replaces the variables of a text for which `value_of` has a value, and leaves the others as they are. A text that is only a variable
-/// takes the type of that value: if `n` is the number 5, `${n}` gives that number, and `key-${n}` gives the string `key-5`.
+/// Replaces the variables of a text for which `value_of` has a value, and leaves the others as they are. A text that is
+/// only a variable takes the type of that value: if `n` is the number 5, `${n}` gives that number, and `key-${n}` gives
+/// the string `key-5`.
 pub fn substituted(text: &str, value_of: &dyn Fn(&str) -> Option<Value>) -> Value {
     if !text.contains('$') {
         return text.into();
@@ -101,8 +99,8 @@ pub fn substituted(text: &str, value_of: &dyn Fn(&str) -> Option<Value>) -> Valu
     String::from_iter(parts.iter().map(as_text)).into()
 }
 
-/// Escapes a text, so that a case sees no variable in it. Cases have no escape character, so the `$` of each `${` is written as
-/// `${repeat:$:1}`, which expands to one dollar sign.
+/// Escapes a text, so that a case sees no variable in it. Cases have no escape character, so the `$` of each `${` is
+/// written as `${repeat:$:1}`, which expands to one dollar sign.
 pub fn escaped(text: &str) -> String {
     text.replace("${", "${repeat:$:1}{")
 }

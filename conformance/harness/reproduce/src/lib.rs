@@ -1,16 +1,17 @@
 //! Turns a failure of the command `lookback check` or `lookback explore` into a short test.
 //!
-//! A *sequence* is a case as a flat list of steps, with its loops and generated items spelled out. Its last step is the one that fails.
-//! That step is the *final check*, and the other steps are its *setup*. A *handwritten case* is
-//! one that somebody has written for one rule of DynamoDB. Shrinking keeps the calls and options that its author has chosen, because the
-//! rule might not apply without them.
+//! A *sequence* is a case as a flat list of steps, with its loops and generated items spelled out. Its last step is the
+//! one that fails. That step is the *final check*, and the other steps are its *setup*. A *handwritten case* is one
+//! that somebody has written for one rule of DynamoDB. Shrinking keeps the calls and options that its author has
+//! chosen, because the rule might not apply without them.
 //!
-//! The shrinker keeps an edit of the sequence if the service still fails in the same way, for the same item. After each edit, the reference
-//! model recomputes the expected items. The model then has to pass the sequence under several ways of deciding what DynamoDB leaves open,
-//! so that the test demands only what is promised.
+//! The shrinker keeps an edit of the sequence if the service still fails in the same way, for the same item. After each
+//! edit, the reference model recomputes the expected items. The model then has to pass the sequence under several ways
+//! of deciding what DynamoDB leaves open, so that the test demands only what is promised.
 //!
-//! The test is written in Python, and so cannot use the Rust code that runs a case. To verify that it judges in the same way,
-//! `conformance/tests/mutants/written.rs` runs such tests on deliberately wrong models and on correct services.
+//! The test is written in Python, and so cannot use the Rust code that runs a case. To verify that it judges in the
+//! same way, `conformance/tests/mutants/written.rs` runs such tests on deliberately wrong models and on correct
+//! services.
 //!
 //! | module | job |
 //! | --- | --- |

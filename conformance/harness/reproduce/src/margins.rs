@@ -1,19 +1,19 @@
 //! Keeps the shrinker from shortening waits so much that the expected result is no longer guaranteed.
 //!
-//! A *capture* is a step that records a table's state, such as a backup. A *change* is a restart or any call that is not a read, such as a
-//! write. The *gap* between two steps is the sum of the waits between them.
+//! A *capture* is a step that records a table's state, such as a backup. A *change* is a restart or any call that is
+//! not a read, such as a write. The *gap* between two steps is the sum of the waits between them.
 //!
-//! A capture's *margin* is the gap from a write that DynamoDB needs to guarantee whether the write is included. The reference model is
-//! exact, so it would not notice a gap that is too short. A gap must therefore keep its margin, or its length in the original case if that
-//! was shorter.
+//! A capture's *margin* is the gap from a write that DynamoDB needs to guarantee whether the write is included. The
+//! reference model is exact, so it would not notice a gap that is too short. A gap must therefore keep its margin, or
+//! its length in the original case if that was shorter.
 //!
-//! For example, a backup has a margin of 61 s. A wait of 5000 s between a write and the backup may shrink to 61 s, and one of 30 s may not
-//! shrink at all. The failing last step, the *final check*, has a margin too, because a read may be stale.
+//! For example, a backup has a margin of 61 s. A wait of 5000 s between a write and the backup may shrink to 61 s, and
+//! one of 30 s may not shrink at all. The failing last step, the *final check*, has a margin too, because a read may be
+//! stale.
 
 use lookback_cases::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
 use lookback_protocol::wire::Operation::{
-    CreateBackup, DeleteTable, ExportTableToPointInTime, ListBackups, RestoreTableToPointInTime,
-    UpdateTimeToLive,
+    CreateBackup, DeleteTable, ExportTableToPointInTime, ListBackups, RestoreTableToPointInTime, UpdateTimeToLive,
 };
 
 use crate::json::{Json, has_string};
@@ -34,30 +34,26 @@ struct Margins {
 
 impl Margins {
     fn around(seconds: f64) -> Self {
-        Self {
-            from_earlier_write_s: seconds,
-            to_later_write_s: seconds,
-        }
+        Self { from_earlier_write_s: seconds, to_later_write_s: seconds }
     }
 
-    /// The margins of `step`, or `None` if it captures no state. `BAND_S` is just over the minute by which the items of a backup or an
-    /// export may be older or newer than its time.
+    /// The margins of `step`, or `None` if it captures no state. `BAND_S` is just over the minute by which the items of
+    /// a backup or an export may be older or newer than its time.
     fn of(sequence: &Sequence, step: &Step) -> Option<Self> {
         match step.known_operation() {
             Some(CreateBackup) => Some(Self::around(BAND_S)),
             // The deletion leaves a SYSTEM backup, which matters only if the sequence looks for it with ListBackups.
-            Some(DeleteTable) if sequence.calls(ListBackups) => Some(Self {
-                from_earlier_write_s: BAND_S,
-                to_later_write_s: 0.0,
-            }),
+            Some(DeleteTable) if sequence.calls(ListBackups) => {
+                Some(Self { from_earlier_write_s: BAND_S, to_later_write_s: 0.0 })
+            }
             Some(ExportTableToPointInTime) if !step.names_time() => Some(Self::around(BAND_S)),
             // This restores the latest restorable time, which lags behind the clock.
-            Some(RestoreTableToPointInTime) if !step.names_time() => Some(Self {
-                from_earlier_write_s: LAG_WAIT_S,
-                to_later_write_s: BAND_S,
-            }),
-            // If a restore or an export names its time, the capture is the step that stores that time. An export is accurate to a minute,
-            // and a restore to a second. `INSTANT_S` covers that second, and the error in the estimate of the service's clock.
+            Some(RestoreTableToPointInTime) if !step.names_time() => {
+                Some(Self { from_earlier_write_s: LAG_WAIT_S, to_later_write_s: BAND_S })
+            }
+            // If a restore or an export names its time, the capture is the step that stores that time. An export is
+            // accurate to a minute, and a restore to a second. `INSTANT_S` covers that second, and the error in the
+            // estimate of the service's clock.
             _ if !step.stores_time() => None,
             _ if sequence.calls(ExportTableToPointInTime) => Some(Self::around(BAND_S)),
             _ => Some(Self::around(INSTANT_S)),
@@ -68,8 +64,8 @@ impl Margins {
 /// The least time, in seconds, between any change and the final check.
 fn margin_of_check_s(sequence: &Sequence) -> f64 {
     let check = sequence.check();
-    // A restart with `keeps` sends some requests, such as DescribeTable, before and after it, and demands equal responses. Just after a
-    // change, the responses before the restart may still be stale.
+    // A restart with `keeps` sends some requests, such as DescribeTable, before and after it, and demands equal
+    // responses. Just after a change, the responses before the restart may still be stale.
     if matches!(&check.action, Action::Restart(restart) if restart.input.keeps.is_some()) {
         return BAND_S;
     }
@@ -78,7 +74,8 @@ fn margin_of_check_s(sequence: &Sequence) -> f64 {
     if check.wants_only_success() || check.writes_items() || is_consistent_read {
         return 0.0;
     }
-    // The pattern `$any` only demands that a field is present. In the response to a change, that does not depend on eventual consistency.
+    // The pattern `$any` only demands that a field is present. In the response to a change, that does not depend on
+    // eventual consistency.
     let is_single_change = !check.is_read() && !check.polls();
     if is_single_change && has_string(check.expected_body(), "$any") {
         return 0.0;
@@ -117,11 +114,11 @@ fn timed_steps(sequence: &Sequence) -> Vec<TimedStep<'_>> {
 /// The properties of a whole sequence that affect its margins.
 struct Circumstances {
     has_items: bool,
-    /// The sequence has items and calls UpdateTimeToLive. For days after an item expires, it may or may not be there (clause TTL-006), so
-    /// the gap after a write or after that call may not shrink.
+    /// The sequence has items and calls UpdateTimeToLive. For days after an item expires, it may or may not be there
+    /// (clause TTL-006), so the gap after a write or after that call may not shrink.
     has_expiry: bool,
-    /// The sequence restores or exports at a time that it computes with the function `$add`, such as a stored time plus 30 s. No step runs
-    /// at that time, so its distance from the writes is unknown, and no gap to a write may shrink.
+    /// The sequence restores or exports at a time that it computes with the function `$add`, such as a stored time plus
+    /// 30 s. No step runs at that time, so its distance from the writes is unknown, and no gap to a write may shrink.
     has_computed_instant: bool,
 }
 
@@ -136,14 +133,10 @@ impl Circumstances {
         }
     }
 
-    /// The seconds that have to lie between a change and a capture with these margins. The first rule that applies decides: a gap that
-    /// may not shrink at all, then the margins of a write, and last the distance of a stored time from any other change.
-    fn needed_gap_s(
-        &self,
-        change: &TimedStep<'_>,
-        capture: &TimedStep<'_>,
-        margins: Margins,
-    ) -> f64 {
+    /// The seconds that have to lie between a change and a capture with these margins. The first rule that applies
+    /// decides: a gap that may not shrink at all, then the margins of a write, and last the distance of a stored time
+    /// from any other change.
+    fn needed_gap_s(&self, change: &TimedStep<'_>, capture: &TimedStep<'_>, margins: Margins) -> f64 {
         let is_earlier = change.position < capture.position;
         // An earlier restore or import counts as a write of all its items.
         let fills_table = self.has_items && change.step.created_copy().is_some();
@@ -156,14 +149,11 @@ impl Circumstances {
             return AS_IN_ORIGINAL;
         }
         if is_write {
-            return if is_earlier {
-                margins.from_earlier_write_s
-            } else {
-                margins.to_later_write_s
-            };
+            return if is_earlier { margins.from_earlier_write_s } else { margins.to_later_write_s };
         }
-        // A capture that is a `let` or a read is one that stores a time. That time must also fall clearly before or after any other change,
-        // such as enabling point-in-time recovery. It needs at most `INSTANT_S` for that, and has equal margins on both sides.
+        // A capture that is a `let` or a read is one that stores a time. That time must also fall clearly before or
+        // after any other change, such as enabling point-in-time recovery. It needs at most `INSTANT_S` for that, and
+        // has equal margins on both sides.
         let only_stores_time = capture.step.is_let() || capture.step.is_read();
         if only_stores_time {
             return margins.from_earlier_write_s.min(INSTANT_S);
@@ -189,8 +179,8 @@ pub fn are_kept(sequence: &Sequence) -> bool {
         let own_margins = Margins::of(sequence, capture.step);
         let is_check = capture.position == sequence.check_position();
         let (margins, gap_s_min) = if is_check {
-            // The final check always counts as a capture, if need be with margins of zero, so that the rules of `Circumstances` that keep a
-            // gap as it was apply to it too. It also has a least gap from every change.
+            // The final check always counts as a capture, if need be with margins of zero, so that the rules of
+            // `Circumstances` that keep a gap as it was apply to it too. It also has a least gap from every change.
             (own_margins.unwrap_or_default(), margin_of_check_s(sequence))
         } else if let Some(margins) = own_margins {
             (margins, 0.0)

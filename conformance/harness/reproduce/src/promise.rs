@@ -1,9 +1,9 @@
-//! Chooses the *clause* that a shrunk failure breaks: a rule of DynamoDB with an id such as ITEM-007. The report of the failure and the
-//! docstring of its test cite it.
+//! Chooses the *clause* that a shrunk failure breaks: a rule of DynamoDB with an id such as ITEM-007. The report of the
+//! failure and the docstring of its test cite it.
 //!
-//! Usually [`lookback_cases::knowledge`] chooses it, from a table that has a rule for each field and each error of the API. This file adds
-//! what only the values and waits of a shrunk case can show: that the failure needs a long number, or a key such as `1e2` for `100`, or
-//! that a missing SYSTEM backup cannot have expired.
+//! Usually [`lookback_cases::knowledge`] chooses it, from a table that has a rule for each field and each error of the
+//! API. This file adds what only the values and waits of a shrunk case can show: that the failure needs a long number,
+//! or a key such as `1e2` for `100`, or that a missing SYSTEM backup cannot have expired.
 //!
 //! A failure *needs* whatever is left in a *minimal* case, because the shrinker has tried to remove all of it.
 
@@ -41,10 +41,11 @@ fn has_long_number(value: &Value) -> bool {
 }
 
 impl Reproduction {
-    /// The id of the clause that the failing assertion breaks, if one is known. `reported` is the id under which the failure was reported
-    /// before shrinking, or is empty.
+    /// The id of the clause that the failing assertion breaks, if one is known. `reported` is the id under which the
+    /// failure was reported before shrinking, or is empty.
     pub fn clause<'c>(&'c self, reported: &'c str) -> Option<&'c str> {
-        // The failure is one wrong field of a response. It was reported under the rule of that field, which shrinking cannot change.
+        // The failure is one wrong field of a response. It was reported under the rule of that field, which shrinking
+        // cannot change.
         if self.check().marks.field.is_some() {
             return Some(reported).filter(|it| !it.is_empty());
         }
@@ -52,8 +53,7 @@ impl Reproduction {
         if self.has_failed_job && self.finding().shows_wrong_items() {
             return Some(reported).filter(|it| it.starts_with("IMPORT-"));
         }
-        let is_rejection_unexplained =
-            self.finding().is_wrong_rejection() && !self.needs_its_options();
+        let is_rejection_unexplained = self.finding().is_wrong_rejection() && !self.needs_its_options();
         if !self.is_minimal || is_rejection_unexplained {
             return rule_of_finding(self.finding(), &[reported]);
         }
@@ -76,11 +76,11 @@ impl Reproduction {
         rule_of_shrunk(self.finding(), &calls)
     }
 
-    /// Whether a listing lacks the SYSTEM backup of a table that was deleted so recently that the backup cannot have expired.
+    /// Whether a listing lacks the SYSTEM backup of a table that was deleted so recently that the backup cannot have
+    /// expired.
     fn lacks_new_system_backup(&self) -> bool {
         let check = self.check();
-        let lists_system_backups =
-            check.calls(ListBackups) && check.input().is("BackupType", "SYSTEM");
+        let lists_system_backups = check.calls(ListBackups) && check.input().is("BackupType", "SYSTEM");
         lists_system_backups
             && matches!(&self.finding().got, Got::Value(got) if got.json == "[]")
             && self.sequence.calls(DeleteTable)
@@ -107,8 +107,8 @@ impl Reproduction {
         self.is_minimal && self.has_wrong_live_items() && has_long_number(&self.check().file())
     }
 
-    /// The compression of the imported files, if the failure needs one. `None` if the case has an export: its files are always compressed,
-    /// so the shrinker could not have removed the compression.
+    /// The compression of the imported files, if the failure needs one. `None` if the case has an export: its files are
+    /// always compressed, so the shrinker could not have removed the compression.
     pub(crate) fn compression(&self) -> Option<&'static str> {
         if self.sequence.calls(ExportTableToPointInTime) {
             return None;
@@ -124,11 +124,6 @@ impl Reproduction {
             let mut numbers = names.iter().filter_map(|name| item.get(name)?.text("N"));
             numbers.any(is_respelled)
         };
-        self.is_minimal
-            && self
-                .sequence
-                .iter()
-                .filter_map(Step::item)
-                .any(has_such_key)
+        self.is_minimal && self.sequence.iter().filter_map(Step::item).any(has_such_key)
     }
 }

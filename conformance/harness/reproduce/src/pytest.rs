@@ -1,5 +1,5 @@
-//! Writes a sequence, the flat list of a case's steps, as a pytest file that needs only boto3, and the file of helpers that the
-//! tests of its folder share.
+//! Writes a sequence, the flat list of a case's steps, as a pytest file that needs only boto3, and the file of helpers
+//! that the tests of its folder share.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -42,15 +42,12 @@ pub use loops::is_one_loop;
 pub use steps::needs_movable_clock;
 
 pub const ENDPOINT_VARIABLE: &str = "DYNAMODB_ENDPOINT";
-/// The fixtures of `helpers.py` that are boto3 clients. The only other one is `prefix`, with which the names of resources begin.
+/// The fixtures of `helpers.py` that are boto3 clients. The only other one is `prefix`, with which the names of
+/// resources begin.
 const CLIENT_FIXTURES: [&str; 4] = ["ddb", "other_account_ddb", "other_region_ddb", "s3"];
 /// The facts of a story that a test repeats, each with its heading there.
-const FACTS_OF_DOCSTRING: [(&str, &str); 4] = [
-    ("expected", "Expected"),
-    ("got", "Got"),
-    ("seen", "Seen"),
-    ("because", "The reference model says"),
-];
+const FACTS_OF_DOCSTRING: [(&str, &str); 4] =
+    [("expected", "Expected"), ("got", "Got"), ("seen", "Seen"), ("because", "The reference model says")];
 
 /// `BackupArn` and `backup-arn` become `backup_arn`.
 pub fn snake_case(text: &str) -> String {
@@ -78,7 +75,8 @@ pub fn test_of_whole_case(case: &Case) -> Option<String> {
     Some(file(&case.id, paragraphs, &body, runs))
 }
 
-/// The `def` line of a test function, with a parameter for each fixture that its body uses. If `runs` is above 1, a decorator repeats it.
+/// The `def` line of a test function, with a parameter for each fixture that its body uses. If `runs` is above 1, a
+/// decorator repeats it.
 fn head(name: &str, body: &TestBody, runs: u16) -> String {
     let used = helpers::identifiers(&body.text);
     let mut parameters = Vec::new();
@@ -95,11 +93,7 @@ fn head(name: &str, body: &TestBody, runs: u16) -> String {
         head += &format!("@pytest.mark.parametrize(\"run\", range({runs}))\n");
         parameters.push("run: int".to_owned());
     }
-    let signature = format!(
-        "def test_{}({}) -> None:",
-        snake_case(name),
-        parameters.join(", ")
-    );
+    let signature = format!("def test_{}({}) -> None:", snake_case(name), parameters.join(", "));
     head + &layout::wrapped(&signature, layout::TOP_LEVEL)
 }
 
@@ -110,7 +104,8 @@ fn file(name: &str, paragraphs: &[String], body: &TestBody, runs: u16) -> String
     if !body.settings.is_empty() {
         head += &format!("\n{}", body.settings);
     }
-    // A linter takes an imported fixture for an unused name, which the parameter then hides. Sorted imports would take a line for each helper.
+    // A linter takes an imported fixture for an unused name, which the parameter then hides. Sorted imports would take
+    // a line for each helper.
     format!(
         "\"\"\"A regression test that Lookback has written. Set {ENDPOINT_VARIABLE} to the URL of your emulator.\"\"\"\n\n\
          # ruff: noqa: F401, F811\n# isort: skip_file\n{head}\n\n{test}"
@@ -118,8 +113,8 @@ fn file(name: &str, paragraphs: &[String], body: &TestBody, runs: u16) -> String
 }
 
 impl Reproduction {
-    /// The text of its pytest file. `clause` is the id of the rule of DynamoDB in `corpus` that the service breaks. It is empty if only the
-    /// reference model says what is right. `origin` says what has found the failure.
+    /// The text of its pytest file. `clause` is the id of the rule of DynamoDB in `corpus` that the service breaks. It
+    /// is empty if only the reference model says what is right. `origin` says what has found the failure.
     pub fn pytest(&self, name: &str, corpus: &Corpus, clause: &str, origin: &str) -> String {
         let story = self.story(None);
         let mut failure = format!("Failure: {}.\n", story.title);
@@ -135,26 +130,17 @@ impl Reproduction {
         file(name, &paragraphs, &body, self.runs)
     }
 
-    /// The paragraph that says why the test is right: the statement of the clause `id`, and a link to its source. If the corpus has no such
-    /// clause, as for an empty `id`, the paragraph appeals to the reference model instead.
+    /// The paragraph that says why the test is right: the statement of the clause `id`, and a link to its source. If
+    /// the corpus has no such clause, as for an empty `id`, the paragraph appeals to the reference model instead.
     fn justification(&self, corpus: &Corpus, id: &str) -> String {
         let Some(clause) = corpus.clauses.get(id) else {
             let link = self.link(&[]);
-            return format!(
-                "No documented promise is cited. Lookback's reference model passes this test.\n{link}"
-            );
+            return format!("No documented promise is cited. Lookback's reference model passes this test.\n{link}");
         };
-        let lead = if clause.strength.is_weak() {
-            "Probable behaviour"
-        } else {
-            "Promise"
-        };
-        let mut text = format!(
-            "{lead} ({id}, {}): {}",
-            clause.strength.words(),
-            clause.statement
-        );
-        // A statement may mention other clauses by their ids. The reader of the test cannot look those up, so quote them too.
+        let lead = if clause.strength.is_weak() { "Probable behaviour" } else { "Promise" };
+        let mut text = format!("{lead} ({id}, {}): {}", clause.strength.words(), clause.statement);
+        // A statement may mention other clauses by their ids. The reader of the test cannot look those up, so quote
+        // them too.
         for word in clause.statement.split([' ', '.', ',', '(', ')']) {
             if let Some(cited) = corpus.clauses.get(word) {
                 text += &format!(" {word}: {}", cited.statement);
@@ -182,27 +168,22 @@ impl Reproduction {
         }
         let program = self.sequence.program(None);
         if program.is_some_and(|it| relies_on_transient_status(&it.steps)) {
-            paragraphs.push(
-                "It relies on a short-lived status, such as CREATING, lasting until its last call."
-                    .to_owned(),
-            );
+            paragraphs
+                .push("It relies on a short-lived status, such as CREATING, lasting until its last call.".to_owned());
         }
         paragraphs
     }
 
-    /// The URL of the first AWS documentation page among a clause's sources, or else of the page about the last operation. Empty if
-    /// there is neither.
+    /// The URL of the first AWS documentation page among a clause's sources, or else of the page about the last
+    /// operation. Empty if there is neither.
     fn link(&self, sources: &[String]) -> String {
         let mut sources = sources.to_vec();
         if let Some(operation) = self.sequence.iter().rev().find_map(|it| it.operation()) {
             // This is how a clause cites the API reference of an operation.
             sources.push(format!("DOC {operation}"));
         }
-        let mut urls = sources
-            .iter()
-            .filter_map(|source| links::source_url(source));
-        let is_of_aws =
-            |url: &String| url.contains("docs.aws.amazon.com") || url.contains("/awsdocs/");
+        let mut urls = sources.iter().filter_map(|source| links::source_url(source));
+        let is_of_aws = |url: &String| url.contains("docs.aws.amazon.com") || url.contains("/awsdocs/");
         urls.find(is_of_aws).unwrap_or_default()
     }
 }

@@ -24,7 +24,8 @@ pub enum ReplayOutcome {
 /// One line of a [`ReplayListing`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Replayed {
-    /// The file or the id of a case. For a new failure that has no case, it is its *cause*: the symptom by which failures are grouped.
+    /// The file or the id of a case. For a new failure that has no case, it is its *cause*: the symptom by which
+    /// failures are grouped.
     pub name: String,
     pub outcome: ReplayOutcome,
     /// What is wrong now, if that has changed.
@@ -33,13 +34,7 @@ pub struct Replayed {
 }
 
 impl ReplayOutcome {
-    const ALL: [Self; 5] = [
-        Self::Passes,
-        Self::StillFails,
-        Self::FailsDifferently,
-        Self::NotJudged,
-        Self::New,
-    ];
+    const ALL: [Self; 5] = [Self::Passes, Self::StillFails, Self::FailsDifferently, Self::NotJudged, Self::New];
 
     fn singular(self) -> &'static str {
         match self {

@@ -1,7 +1,8 @@
-//! [`Reproduction`], the result of shrinking. `check` and `explore` make their reports, case files and pytest files from it.
+//! [`Reproduction`], the result of shrinking. `check` and `explore` make their reports, case files and pytest files
+//! from it.
 //!
-//! This file has its fields, and its texts for reports and case files. The modules `title`, `pytest`, `defect` and `promise` add the
-//! methods for their own purposes.
+//! This file has its fields, and its texts for reports and case files. The modules `title`, `pytest`, `defect` and
+//! `promise` add the methods for their own purposes.
 
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Clause;
@@ -39,8 +40,8 @@ pub enum ShrinkEnding {
     Minimal,
     /// It has reached the limit on tries. A try is one run of an edited case on the service.
     OutOfTries,
-    /// A signal or a time limit stopped it, so the result may differ between runs. The unshrunk cases in [`Reproduction::others`] have this
-    /// ending too.
+    /// A signal or a time limit stopped it, so the result may differ between runs. The unshrunk cases in
+    /// [`Reproduction::others`] have this ending too.
     Stopped,
 }
 
@@ -53,14 +54,14 @@ pub struct TimesOfDay {
 
 impl TimesOfDay {
     fn words(self) -> String {
-        let [failing, passing] = [self.failing_s, self.passing_s]
-            .map(|it| format!("{:02}:{:02}", it / 3_600, it / 60 % 60));
+        let [failing, passing] =
+            [self.failing_s, self.passing_s].map(|it| format!("{:02}:{:02}", it / 3_600, it / 60 % 60));
         format!("it fails if it begins at {failing} UTC, and passes at {passing}")
     }
 }
 
-/// A case that fails on a service at its last step, and passes on the reference model. It is *literal*: its loops and generated data are
-/// expanded into plain steps.
+/// A case that fails on a service at its last step, and passes on the reference model. It is *literal*: its loops and
+/// generated data are expanded into plain steps.
 #[derive(Clone, Debug)]
 pub struct Reproduction {
     /// The steps of its case file.
@@ -107,17 +108,14 @@ impl Reproduction {
         self.failure.finding()
     }
 
-    /// The name of the operation whose response is wrong. A step that compares a table's items, waits for a table or reads an export is not
-    /// a single call, and counts as the operation that it mainly uses.
+    /// The name of the operation whose response is wrong. A step that compares a table's items, waits for a table or
+    /// reads an export is not a single call, and counts as the operation that it mainly uses.
     pub(crate) fn operation(&self) -> &str {
         match self.check().action {
             Action::Items(_) => Scan.name(),
             Action::Table(_) => DescribeTable.name(),
             Action::Export(_) => DescribeExport.name(),
-            _ => self
-                .check()
-                .operation()
-                .unwrap_or(self.finding().operation()),
+            _ => self.check().operation().unwrap_or(self.finding().operation()),
         }
     }
 
@@ -125,7 +123,8 @@ impl Reproduction {
         Operation::from_name(self.operation())
     }
 
-    /// Whether the failure is known to need this field name or string. That is so if the case is minimal and still contains it.
+    /// Whether the failure is known to need this field name or string. That is so if the case is minimal and still
+    /// contains it.
     pub(crate) fn needs(&self, text: &str) -> bool {
         self.is_minimal && self.sequence.mentions(text)
     }
@@ -159,9 +158,7 @@ impl Reproduction {
                 "it needs hours or days to pass, and pytest cannot advance this service's clock"
             }
             ShrinkEnding::OutOfTries => "shrinking has used up its tries",
-            ShrinkEnding::AsFound | ShrinkEnding::Minimal => {
-                "it needs too many calls for a readable test"
-            }
+            ShrinkEnding::AsFound | ShrinkEnding::Minimal => "it needs too many calls for a readable test",
         }
     }
 
@@ -170,8 +167,8 @@ impl Reproduction {
         self.has_forced_clock && pytest::needs_movable_clock(&self.test)
     }
 
-    /// The FailureCode of an import or an export that has ended as FAILED although it should have completed. `None` if the failure is of
-    /// another kind.
+    /// The FailureCode of an import or an export that has ended as FAILED although it should have completed. `None` if
+    /// the failure is of another kind.
     pub(crate) fn failure_code(&self) -> Option<&str> {
         if self.has_failed_job || self.failure.job_failure().is_none() {
             return None;
@@ -190,13 +187,13 @@ impl Reproduction {
         self.rejection.as_deref()
     }
 
-    /// The description of the failure for a report, without the commands to rerun it. `clause` is the rule that it violates.
+    /// The description of the failure for a report, without the commands to rerun it. `clause` is the rule that it
+    /// violates.
     pub fn story(&self, clause: Option<&Clause>) -> Story {
         let mut story = lookback_cases::story::of(self.finding());
         story.title = self.title();
         // The message of a failed condition adds nothing to the name of its error.
-        let is_failed_condition =
-            |it: &String| it == ErrorCode::ConditionalCheckFailedException.name();
+        let is_failed_condition = |it: &String| it == ErrorCode::ConditionalCheckFailedException.name();
         let is_obvious = matches!(&self.finding().wanted, Wanted::Error(it) if it.iter().all(is_failed_condition));
         if let Some(message) = self.missed_rejection().filter(|_| !is_obvious) {
             story.fact("because", &plain::names(message));
@@ -233,16 +230,13 @@ impl Reproduction {
         self.sequence.program(clause)
     }
 
-    /// The JSON of its case file, to which the calling command may add fields. `clause` is the id of the rule of DynamoDB that the case
-    /// cites, and `origin` says what has found the failure.
+    /// The JSON of its case file, to which the calling command may add fields. `clause` is the id of the rule of
+    /// DynamoDB that the case cites, and `origin` says what has found the failure.
     pub fn case_file(&self, clause: Option<&str>, origin: &str) -> Value {
         let mut file = self.calls();
         file.set("title", self.title());
         file.set("clauses", Vec::from_iter(clause));
-        file.set(
-            "why",
-            format!("Found by `{origin}`: {}", self.observation()),
-        );
+        file.set("why", format!("Found by `{origin}`: {}", self.observation()));
         file
     }
 
@@ -267,7 +261,8 @@ impl Reproduction {
         self.repeatable(&parts.join("; "))
     }
 
-    /// Error messages contain names that are unique to this run. This masks them, so that every run writes the same file.
+    /// Error messages contain names that are unique to this run. This masks them, so that every run writes the same
+    /// file.
     pub(crate) fn repeatable(&self, text: &str) -> String {
         if self.finding().got.is_error() || self.failure.job_failure().is_some() {
             return mask_volatile(text);
@@ -275,15 +270,17 @@ impl Reproduction {
         text.to_owned()
     }
 
-    /// Up to three parts: how the response differs from the expected one, the runner's explanation of that (its *insight*, such as what the
-    /// wrong items have in common), and the message with which the model rejects the request.
+    /// Up to three parts: how the response differs from the expected one, the runner's explanation of that (its
+    /// *insight*, such as what the wrong items have in common), and the message with which the model rejects the
+    /// request.
     fn parts_of_observation(&self) -> Vec<String> {
         let finding = self.finding();
         let has_import_failed = matches!(finding.insight, Some(Insight::FailedImport { .. }));
         let has_import_failed_wrongly = has_import_failed && self.failure_code().is_some();
         // An import has failed, but it was meant to, or its failure does not explain the wrong items.
         let is_import_irrelevant = has_import_failed && !has_import_failed_wrongly;
-        // A *harm* is damage that an injected fault has done, such as a table that a restart has lost. The title already describes it.
+        // A *harm* is damage that an injected fault has done, such as a table that a restart has lost. The title
+        // already describes it.
         let is_explained_by_title = finding.harm().is_some();
 
         let mut parts = Vec::new();
@@ -297,10 +294,7 @@ impl Reproduction {
         if let Some(message) = self.missed_rejection()
             && !message.is_empty()
         {
-            parts.push(format!(
-                "the reference model says: {}",
-                mask_volatile(message)
-            ));
+            parts.push(format!("the reference model says: {}", mask_volatile(message)));
         }
         parts
     }
@@ -308,18 +302,12 @@ impl Reproduction {
     /// The body of its test, for display in a report. The middle of a long one is omitted.
     pub fn outline(&self) -> String {
         let body = self.body();
-        let mut lines = Vec::from_iter(
-            body.lines()
-                .map(|it| shortened(it, OUTLINE_LINE_CHARS_MAX) + "\n"),
-        );
+        let mut lines = Vec::from_iter(body.lines().map(|it| shortened(it, OUTLINE_LINE_CHARS_MAX) + "\n"));
         let excess = lines.len().saturating_sub(OUTLINE_LINES_MAX);
         // The note takes a line itself, so omitting a single line would gain nothing.
         if excess > 1 {
             let middle = OUTLINE_LINES_MAX / 2;
-            lines.splice(
-                middle..middle + excess,
-                [format!("    ({excess} more lines)\n")],
-            );
+            lines.splice(middle..middle + excess, [format!("    ({excess} more lines)\n")]);
         }
         lines.concat()
     }

@@ -1,14 +1,18 @@
-//! Makes a generated test stricter than its shrunk case, so that an incomplete fix does not pass. Called by `Shrinker::prepare_test`.
+//! Makes a generated test stricter than its shrunk case, so that an incomplete fix does not pass. Called by
+//! `Shrinker::prepare_test`.
 //!
-//! A case ends at the service's first wrong response, in the step that is its [check](Sequence::check). Two additions are possible:
+//! A case ends at the service's first wrong response, in the step that is its [check](Sequence::check). Two additions
+//! are possible:
 //!
-//! - The *sequel* is reads after the final check. If a service wrongly rejects a PutItem, a "fix" could report success and store nothing.
-//!   So the test goes on to scan the table. Imports and filtered exports are read back likewise.
-//! - A *companion* is an item that is written before the final check, only to expose a wrong fix. For example, a "fix" could leave an index
-//!   empty, which no read of an empty table would notice. Shrinking removes such items, because the failure does not need them.
+//! - The *sequel* is reads after the final check. If a service wrongly rejects a PutItem, a "fix" could report success
+//!   and store nothing. So the test goes on to scan the table. Imports and filtered exports are read back likewise.
+//! - A *companion* is an item that is written before the final check, only to expose a wrong fix. For example, a "fix"
+//!   could leave an index empty, which no read of an empty table would notice. Shrinking removes such items, because
+//!   the failure does not need them.
 //!
-//! The [`oracle`] computes what the new steps have to return, by running them on the reference model. `oracle::completed` returns the
-//! sequence with those expectations filled in, or `None` if the sequence is not valid on the model.
+//! The [`oracle`] computes what the new steps have to return, by running them on the reference model.
+//! `oracle::completed` returns the sequence with those expectations filled in, or `None` if the sequence is not valid
+//! on the model.
 
 use lookback_cases::margins::BAND_S;
 use lookback_cases::program::build;
@@ -29,9 +33,7 @@ const ACTIVE_WITHIN_S: i64 = 1800;
 const SHORT_WAIT_S: f64 = 1.0;
 
 /// The sequence with a companion before its final check, or with reads after it. `None` if neither would tell anything.
-pub async fn with_companion_or_sequel(
-    sequence: &Sequence,
-) -> Result<Option<Sequence>, OracleError> {
+pub async fn with_companion_or_sequel(sequence: &Sequence) -> Result<Option<Sequence>, OracleError> {
     if let Some(accompanied) = with_companion(sequence) {
         let completed = oracle::completed(accompanied).await?;
         return Ok(completed.map(|it| it.sequence));
@@ -53,11 +55,12 @@ async fn with_sequel(sequence: &Sequence) -> Result<Option<Sequence>, OracleErro
     let Some(completed) = oracle::completed(followed_by(&reads)).await? else {
         return Ok(None);
     };
-    // `check()` is always the last step, which is now the last added read. Its list `are` has all items that the model has returned.
+    // `check()` is always the last step, which is now the last added read. Its list `are` has all items that the model
+    // has returned.
     let last_read = completed.sequence.check();
     let finds_items = last_read.lists().are.is_some_and(|it| !it.is_empty());
-    // A read that expects no item would not expose a fix that stores nothing. It is only useful after a filtered export, where it shows
-    // that the filter leaves an item out.
+    // A read that expects no item would not expose a fix that stores nothing. It is only useful after a filtered
+    // export, where it shows that the filter leaves an item out.
     if !finds_items && !sequence.has_filter() {
         return Ok(None);
     }
@@ -70,8 +73,8 @@ async fn with_sequel(sequence: &Sequence) -> Result<Option<Sequence>, OracleErro
     Ok(Some(followed_by(&reads)))
 }
 
-/// Makes each wait for an import require the status COMPLETED. A case continues after a failed import to see which items are lost, but a
-/// test should report the failed import itself.
+/// Makes each wait for an import require the status COMPLETED. A case continues after a failed import to see which
+/// items are lost, but a test should report the failed import itself.
 pub fn demand_completion(sequence: &mut Sequence) {
     for step in &mut sequence.steps {
         let accepts_several_ends = step.expected_body().at(IMPORT_STATUS).has("$one_of");
@@ -79,7 +82,8 @@ pub fn demand_completion(sequence: &mut Sequence) {
             poll_until_completed(step);
         }
     }
-    // If the poll before the final check now demands the same as the final check, the final check is redundant, and the poll takes its place.
+    // If the poll before the final check now demands the same as the final check, the final check is redundant, and the
+    // poll takes its place.
     if check_repeats_poll_of_import(sequence) {
         sequence.steps.pop();
     }
@@ -116,13 +120,11 @@ fn after_last_action(sequence: &Sequence, end: usize) -> Option<usize> {
     Some(last_action + 1)
 }
 
-/// Adds a PutItem before a filtered export of an empty table, so that the sequel can show whether the filter is applied. The final check
-/// alone only shows that the response repeats the filter. `None` if the sequence is of another kind.
+/// Adds a PutItem before a filtered export of an empty table, so that the sequel can show whether the filter is
+/// applied. The final check alone only shows that the response repeats the filter. `None` if the sequence is of another
+/// kind.
 fn with_filtered_item(sequence: &Sequence) -> Option<Sequence> {
-    if sequence.writes_items()
-        || sequence.mentions("INCREMENTAL_EXPORT")
-        || !describes_export(sequence.check())
-    {
+    if sequence.writes_items() || sequence.mentions("INCREMENTAL_EXPORT") || !describes_export(sequence.check()) {
         return None;
     }
     let is_filtered = |it: &Step| it.input().has("FilterSpecification") && !it.wants_error();
@@ -140,14 +142,15 @@ fn with_filtered_item(sequence: &Sequence) -> Option<Sequence> {
     Some(longer)
 }
 
-/// Adds a companion: a write before the period of an incremental export, or before an index is read. Without it, an export that ignores its
-/// period would pass, and so would an index that is never filled. `None` if the final check reads neither, or if an earlier write already
-/// serves as a companion.
+/// Adds a companion: a write before the period of an incremental export, or before an index is read. Without it, an
+/// export that ignores its period would pass, and so would an index that is never filled. `None` if the final check
+/// reads neither, or if an earlier write already serves as a companion.
 fn with_companion(sequence: &Sequence) -> Option<Sequence> {
     let check = sequence.check();
     let setup = sequence.setup();
     let position = if check.checks_records() {
-        // The final check reads an incremental export. Its period starts at the first time that the sequence stores in a variable.
+        // The final check reads an incremental export. Its period starts at the first time that the sequence stores in
+        // a variable.
         let start_of_period = setup.iter().position(Step::stores_time)?;
         after_last_action(sequence, start_of_period)?
     } else if check.index().is_some() && !sequence.writes_items() {
@@ -163,13 +166,12 @@ fn with_companion(sequence: &Sequence) -> Option<Sequence> {
         return None;
     }
     let mut accompanied = sequence.clone();
-    accompanied
-        .steps
-        .splice(position..position, put_and_wait(sequence)?);
+    accompanied.steps.splice(position..position, put_and_wait(sequence)?);
     Some(accompanied)
 }
 
-/// A PutItem of a new item with every index key, and a wait long enough that any later backup or export must include it.
+/// A PutItem of a new item with every index key, and a wait long enough that any later backup or export must include
+/// it.
 fn put_and_wait(sequence: &Sequence) -> Option<[Step; 2]> {
     let table = sequence.definitions().next()?;
     let used = Vec::from_iter(edit::sent_attributes(sequence).map(|(_, value)| value));
@@ -178,10 +180,7 @@ fn put_and_wait(sequence: &Sequence) -> Option<[Step; 2]> {
         let value = unused_value(attribute.text("AttributeType")?, &used)?;
         item.set(attribute.text("AttributeName")?, value);
     }
-    let put = step::call(
-        PutItem,
-        json!({ "TableName": table.at("TableName"), "Item": item }),
-    );
+    let put = step::call(PutItem, json!({ "TableName": table.at("TableName"), "Item": item }));
     let mut wait = step::wait(BAND_S);
     wait.marks.timing.short_s = Some(SHORT_WAIT_S);
     Some([put, wait])
@@ -194,8 +193,8 @@ fn unused_value(attribute_type: &str, used: &[Value]) -> Option<Value> {
     simplest_first.find(|value| !used.contains(value))
 }
 
-/// The steps that read what the final check has waited for or written. The last one expects an empty list, which the oracle later replaces
-/// by the right items.
+/// The steps that read what the final check has waited for or written. The last one expects an empty list, which the
+/// oracle later replaces by the right items.
 fn reads_after(sequence: &Sequence) -> Option<Vec<Step>> {
     let check = sequence.check();
     if check.writes_items() {
@@ -224,7 +223,8 @@ fn reads_after_export(sequence: &Sequence) -> Option<Vec<Step>> {
     Some(vec![step::export(&template(arn_variable), Some(no_items))])
 }
 
-/// Scans the table of the last import, if the final check is that the import completes or that its table becomes active.
+/// Scans the table of the last import, if the final check is that the import completes or that its table becomes
+/// active.
 fn reads_after_import(sequence: &Sequence) -> Option<Vec<Step>> {
     let check = sequence.check();
     let import = sequence.iter().rfind(|it| it.input().has("InputFormat"))?;

@@ -1,5 +1,5 @@
-//! [`Sequence`]: a case as a flat list of literal steps, with loops and generated data expanded. The shrinker edits sequences, and
-//! `pytest` writes them as tests.
+//! [`Sequence`]: a case as a flat list of literal steps, with loops and generated data expanded. The shrinker edits
+//! sequences, and `pytest` writes them as tests.
 
 use std::collections::BTreeSet;
 
@@ -24,11 +24,11 @@ pub struct Sequence {
     pub steps: Vec<Step>,
     /// The variables that hold the names of its S3 buckets.
     pub buckets: Vec<String>,
-    /// Whether it comes from a case that was written by hand to test one rule of DynamoDB. The rule might not apply without
-    /// the calls and options that its author chose, so many edits leave such a case alone.
+    /// Whether it comes from a case that was written by hand to test one rule of DynamoDB. The rule might not apply
+    /// without the calls and options that its author chose, so many edits leave such a case alone.
     pub is_handwritten: bool,
-    /// The wrong item that the original failure reported, if there is one. An edit counts only if the final check still finds this item
-    /// wrong, so that shrinking does not drift to another defect.
+    /// The wrong item that the original failure reported, if there is one. An edit counts only if the final check still
+    /// finds this item wrong, so that shrinking does not drift to another defect.
     pub subject: Option<TrackedItem>,
 }
 
@@ -78,25 +78,18 @@ impl Sequence {
     }
 
     /// Like `select`, but excludes the final check.
-    pub fn select_setup(
-        &self,
-        holds: impl Fn(&Step) -> bool,
-    ) -> impl Iterator<Item = (usize, &Step)> {
-        self.select(holds)
-            .filter(|(position, _)| *position < self.check_position())
+    pub fn select_setup(&self, holds: impl Fn(&Step) -> bool) -> impl Iterator<Item = (usize, &Step)> {
+        self.select(holds).filter(|(position, _)| *position < self.check_position())
     }
 
     /// The last step that defines one of these variables, with its position.
     pub fn last_step_defining(&self, variables: &BTreeSet<String>) -> Option<(usize, &Step)> {
-        let defines = |step: &Step| {
-            step.defined_variables()
-                .any(|name| variables.contains(name))
-        };
+        let defines = |step: &Step| step.defined_variables().any(|name| variables.contains(name));
         self.select(defines).last()
     }
 
-    /// The first position after `position` whose step neither waits for a time nor polls for the end of earlier work, such as a restore. It
-    /// is the number of steps if there is none.
+    /// The first position after `position` whose step neither waits for a time nor polls for the end of earlier work,
+    /// such as a restore. It is the number of steps if there is none.
     pub fn after_polls(&self, position: usize) -> usize {
         let is_idle = |it: &&Step| it.awaits_work() || it.is_wait();
         position + 1 + self.iter().skip(position + 1).take_while(is_idle).count()
@@ -179,10 +172,7 @@ impl Sequence {
     pub fn tables(&self) -> Vec<String> {
         let mut seen = BTreeSet::new();
         let created = self.steps.iter().filter_map(Step::created_table);
-        created
-            .filter(|it| seen.insert(*it))
-            .map(str::to_owned)
-            .collect()
+        created.filter(|it| seen.insert(*it)).map(str::to_owned).collect()
     }
 
     /// For each table that it creates or imports, the JSON that defines the table, with fields such as `KeySchema`.
@@ -192,9 +182,7 @@ impl Sequence {
 
     /// The declared type of an attribute that is in the key of a table or an index.
     pub fn key_type(&self, name: &str) -> Option<&str> {
-        let mut attributes = self
-            .definitions()
-            .flat_map(|it| it.list("AttributeDefinitions"));
+        let mut attributes = self.definitions().flat_map(|it| it.list("AttributeDefinitions"));
         let attribute = attributes.find(|it| it.is("AttributeName", name))?;
         attribute.text("AttributeType")
     }
@@ -207,8 +195,7 @@ impl Sequence {
 
     /// Splits the steps into groups that are sent concurrently. A sequential step is a group of one.
     pub fn groups(&self) -> impl Iterator<Item = &[Step]> {
-        self.steps
-            .chunk_by(|one, next| one.group().is_some() && one.group() == next.group())
+        self.steps.chunk_by(|one, next| one.group().is_some() && one.group() == next.group())
     }
 
     /// The JSON of its case file, without a title.
@@ -216,14 +203,13 @@ impl Sequence {
         self.unchecked_program(None).file()
     }
 
-    /// The program that runs it, which may be invalid. If a step calls as another account or in another region, the program declares that
-    /// it needs one.
+    /// The program that runs it, which may be invalid. If a step calls as another account or in another region, the
+    /// program declares that it needs one.
     fn unchecked_program(&self, clause: Option<&str>) -> Program {
         let mut needs = Vec::new();
-        for (caller, need) in [
-            (OtherCaller::OtherAccount, Need::TwoAccounts),
-            (OtherCaller::OtherRegion, Need::TwoRegions),
-        ] {
+        for (caller, need) in
+            [(OtherCaller::OtherAccount, Need::TwoAccounts), (OtherCaller::OtherRegion, Need::TwoRegions)]
+        {
             if self.any(|step| step.caller() == Some(caller)) {
                 needs.push(need);
             }
@@ -236,14 +222,16 @@ impl Sequence {
             buckets: self.used_buckets().into_iter().cloned().collect(),
             steps: self
                 .iter()
-                // The shrinker edits the source file of an import as items. `encoded` turns them back into the text to upload.
+                // The shrinker edits the source file of an import as items. `encoded` turns them back into the text to
+                // upload.
                 .map(|it| crate::source::encoded(it).action)
                 .collect(),
             ..Program::default()
         }
     }
 
-    /// The program that runs it. `clause` is the id of the rule of DynamoDB that it cites. `None` if an edit has made it invalid.
+    /// The program that runs it. `clause` is the id of the rule of DynamoDB that it cites. `None` if an edit has made
+    /// it invalid.
     pub fn program(&self, clause: Option<&str>) -> Option<Program> {
         let program = self.unchecked_program(clause);
         program.problems().is_empty().then_some(program)

@@ -1,12 +1,12 @@
 //! Shrinks a failing case to the calls that its failure needs. `check` and `explore` call [`reproduce`].
 //!
-//! The case becomes a [`Sequence`], a flat list of *literal* steps: its loops and generated data are expanded. The sequence ends with the
-//! failing step, the *final check*. Each edit of it gives a *candidate*. The reference model (the [`oracle`]) computes what the candidate
-//! must return, and the service then runs it, which counts as a *try*. A candidate that still fails in the same way becomes the new *best*
-//! case.
+//! The case becomes a [`Sequence`], a flat list of *literal* steps: its loops and generated data are expanded. The
+//! sequence ends with the failing step, the *final check*. Each edit of it gives a *candidate*. The reference model
+//! (the [`oracle`]) computes what the candidate must return, and the service then runs it, which counts as a *try*. A
+//! candidate that still fails in the same way becomes the new *best* case.
 //!
-//! For example, 200 writes, a backup, a restore and a Scan that misses one item shrink to the write of that item, the backup, the restore
-//! and the Scan.
+//! For example, 200 writes, a backup, a restore and a Scan that misses one item shrink to the write of that item, the
+//! backup, the restore and the Scan.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -16,10 +16,11 @@
 //! | `chance` | measures how often a case fails |
 //! | `service` | runs one candidate |
 //!
-//! DynamoDB leaves some things open, such as the duration of a restore, and each *variant* of the model decides them differently. A
-//! candidate must pass on several variants, so that it demands only what DynamoDB guarantees.
+//! DynamoDB leaves some things open, such as the duration of a restore, and each *variant* of the model decides them
+//! differently. A candidate must pass on several variants, so that it demands only what DynamoDB guarantees.
 //!
-//! The budget counts tries, restarts and the nominal lengths of waits, not elapsed time, so a busy machine arrives at the same case.
+//! The budget counts tries, restarts and the nominal lengths of waits, not elapsed time, so a busy machine arrives at
+//! the same case.
 
 mod chance;
 mod first;
@@ -63,7 +64,8 @@ pub struct Limits<'a> {
     pub has_movable_clock: bool,
     /// Whether only Lookback can move that clock, so that a test which needs days to pass would always be skipped.
     pub has_forced_clock: bool,
-    /// Returns true when shrinking must end early, as after a signal. The smallest case so far then gets no pytest file.
+    /// Returns true when shrinking must end early, as after a signal. The smallest case so far then gets no pytest
+    /// file.
     pub stops: &'a (dyn Fn() -> bool + Sync),
     /// Called with the number of tries so far, and the number of steps in the current candidate.
     pub progress: &'a (dyn Fn(u32, usize) + Sync),
@@ -87,13 +89,13 @@ pub enum NotReproduced {
 impl std::fmt::Display for NotReproduced {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str(match self {
-            Self::ByModel => "the reference model does not serve its calls, such as PartiQL, or does not confirm what they expect",
+            Self::ByModel => {
+                "the reference model does not serve its calls, such as PartiQL, or does not confirm what they expect"
+            }
             Self::Internal(why) => why,
             Self::NeedsCompany => "it fails only beside the other programs that its case keeps",
             Self::OutOfTime => "the run was stopped, or its time ran out",
-            Self::ByService => {
-                "its calls alone did not fail again, so it may be flaky or need other traffic"
-            }
+            Self::ByService => "its calls alone did not fail again, so it may be flaky or need other traffic",
         })
     }
 }
@@ -103,10 +105,11 @@ impl std::fmt::Display for NotReproduced {
 struct Failing {
     sequence: Sequence,
     failure: TrackedFailure,
-    /// The message with which the model rejects the final check, and whether an import fails on the model. An edit must neither change that
-    /// rejection nor make an import fail, or the case would test something else.
+    /// The message with which the model rejects the final check, and whether an import fails on the model. An edit must
+    /// neither change that rejection nor make an import fail, or the case would test something else.
     rejections: Rejections,
-    /// What the service gets wrong before the final check. A generated test would stop at the first of these, so fewer are better.
+    /// What the service gets wrong before the final check. A generated test would stop at the first of these, so fewer
+    /// are better.
     earlier: Vec<TrackedFailure>,
 }
 
@@ -127,10 +130,11 @@ struct Shrinker<'a, S> {
     spent: Spent,
     /// The hashes of the candidates that need not be tried again.
     tried: BTreeSet<u64>,
-    /// The [variants](oracle::VARIANTS) of the model that every candidate has to pass: those that the first failing sequence passed.
+    /// The [variants](oracle::VARIANTS) of the model that every candidate has to pass: those that the first failing
+    /// sequence passed.
     variants: Vec<u64>,
-    /// How many runs on the service a candidate gets to show the failure before it is discarded. This is more than 1 only for a flaky
-    /// failure.
+    /// How many runs on the service a candidate gets to show the failure before it is discarded. This is more than 1
+    /// only for a flaky failure.
     runs_per_candidate: u32,
     /// Whether candidates run with shortened waits and timeouts.
     shortens_waits: bool,
@@ -142,7 +146,8 @@ struct Shrinker<'a, S> {
     oracle_error: OnceLock<OracleError>,
 }
 
-/// Shrinks a case to the calls that one of its failures needs. `service` runs a program, and returns `None` if it cannot.
+/// Shrinks a case to the calls that one of its failures needs. `service` runs a program, and returns `None` if it
+/// cannot.
 ///
 /// # Errors
 /// No literal case fails on the service and passes on the model.
@@ -152,23 +157,22 @@ pub async fn reproduce<F: Future<Output = Option<CaseResult>>>(
     limits: Limits<'_>,
     service: impl Fn(Program) -> F,
 ) -> Result<Reproduction, NotReproduced> {
-    let unshrunk =
-        literal::sequence(case, first::last_needed_step(failure)).ok_or(NotReproduced::ByModel)?;
+    let unshrunk = literal::sequence(case, first::last_needed_step(failure)).ok_or(NotReproduced::ByModel)?;
     let clause = case.clauses.first().map(String::as_str);
     let mut with_short_waits = Shrinker::new(&service, limits, clause);
-    // Shortened waits can cause a false failure, so a shrunk case is confirmed with full waits at the end. With `tries_max` 0 there is no
-    // such confirmation. Shortening is then safe only with a movable clock, where the same time still passes on the service.
+    // Shortened waits can cause a false failure, so a shrunk case is confirmed with full waits at the end. With
+    // `tries_max` 0 there is no such confirmation. Shortening is then safe only with a movable clock, where the same
+    // time still passes on the service.
     with_short_waits.shortens_waits = limits.tries_max > 0 || limits.has_movable_clock;
     let mut result = with_short_waits.attempt(&unshrunk, failure).await;
     // Shortened waits can hide a failure or cause a false one, so start again with full waits.
-    if matches!(result, Err(NotReproduced::ByService))
-        && with_short_waits.has_shortened_waits.into_inner()
-    {
+    if matches!(result, Err(NotReproduced::ByService)) && with_short_waits.has_shortened_waits.into_inner() {
         let mut with_full_waits = Shrinker::new(&service, limits, clause);
         result = with_full_waits.attempt(&unshrunk, failure).await;
     }
-    // Find out which side to blame. The candidates expect the model's results, not those written in the case. If the model fails the
-    // original case too, the service may have passed the candidates only because a wrong expectation was corrected.
+    // Find out which side to blame. The candidates expect the model's results, not those written in the case. If the
+    // model fails the original case too, the service may have passed the candidates only because a wrong expectation
+    // was corrected.
     if matches!(result, Err(NotReproduced::ByService))
         && let Some(on_model) = oracle::on_model(case).await
         && on_model.failure.is_some()
@@ -196,11 +200,7 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
     }
 
     /// Runs `shrink_and_confirm`. If the oracle has failed meanwhile, returns that error instead of the result.
-    async fn attempt(
-        &mut self,
-        unshrunk: &Sequence,
-        failure: &TrackedFailure,
-    ) -> Result<Reproduction, NotReproduced> {
+    async fn attempt(&mut self, unshrunk: &Sequence, failure: &TrackedFailure) -> Result<Reproduction, NotReproduced> {
         let result = Box::pin(self.shrink_and_confirm(unshrunk, failure)).await;
         match self.oracle_error.take() {
             Some(OracleError(why)) => Err(NotReproduced::Internal(why)),
@@ -218,10 +218,7 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
         let mut best = Box::pin(self.first_failing(unshrunk, failure)).await?;
         if self.limits.tries_max == 0 {
             let test = self.prepare_test(&mut best).await;
-            return Ok(Reproduction {
-                test,
-                ..self.report(best, ShrinkEnding::AsFound, Rate::UNMEASURED)
-            });
+            return Ok(Reproduction { test, ..self.report(best, ShrinkEnding::AsFound, Rate::UNMEASURED) });
         }
         // The runs that have confirmed the failure do not count against the limits.
         self.spent = Spent::default();
@@ -229,20 +226,12 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
         let others = self.report_other_defects(rate).await;
         self.confirm_with_full_waits(&best).await?;
         let test = self.prepare_test(&mut best).await;
-        let ending = if self.is_stopped() {
-            ShrinkEnding::Stopped
-        } else {
-            ending
-        };
-        Ok(Reproduction {
-            test,
-            others,
-            ..self.report(best, ending, rate)
-        })
+        let ending = if self.is_stopped() { ShrinkEnding::Stopped } else { ending };
+        Ok(Reproduction { test, others, ..self.report(best, ending, rate) })
     }
 
-    /// Reports the other defects that edits have shown, without shrinking them further. `rate` is that of the main failure. If that is
-    /// flaky, none is reported, because each was seen only once.
+    /// Reports the other defects that edits have shown, without shrinking them further. `rate` is that of the main
+    /// failure. If that is flaky, none is reported, because each was seen only once.
     async fn report_other_defects(&mut self, rate: Rate) -> Vec<Reproduction> {
         let mut reports = Vec::new();
         for other in std::mem::take(&mut self.other_defects) {
@@ -254,12 +243,11 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
         reports
     }
 
-    /// Makes `best` as small as the limits allow. Returns why that has ended, and how often `best` fails. The search starts again, at most
-    /// once for each reason, if an earlier step turns out to be the real failure, or if the failure turns out to be flaky.
+    /// Makes `best` as small as the limits allow. Returns why that has ended, and how often `best` fails. The search
+    /// starts again, at most once for each reason, if an earlier step turns out to be the real failure, or if the
+    /// failure turns out to be flaky.
     async fn shrink(&mut self, best: &mut Failing) -> Result<(ShrinkEnding, Rate), NotReproduced> {
-        let first_rate = self
-            .measure(best, chance::FAILURES_BEFORE_SHRINKING)
-            .await?;
+        let first_rate = self.measure(best, chance::FAILURES_BEFORE_SHRINKING).await?;
         self.runs_per_candidate = first_rate.runs_per_candidate();
         let mut has_root_cause = false;
         loop {
@@ -280,24 +268,17 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
         }
     }
 
-    /// Returns the steps of the pytest file for `best`, which may check more than its case file. Also changes `best.sequence`: it records
-    /// how far each wait may be shortened, and may make the final check stricter.
+    /// Returns the steps of the pytest file for `best`, which may check more than its case file. Also changes
+    /// `best.sequence`: it records how far each wait may be shortened, and may make the final check stricter.
     async fn prepare_test(&self, best: &mut Failing) -> Sequence {
         let failure = &best.failure;
         let earlier_count = best.earlier.len();
         let fails_as_before = |sequence: Sequence| async move {
-            let seen = self
-                .run_until_failing(&sequence, failure, Likeness::Same)
-                .await;
+            let seen = self.run_until_failing(&sequence, failure, Likeness::Same).await;
             seen.matching.is_some() && seen.earlier.len() <= earlier_count
         };
         // Record how far the test may shorten each wait and still fail.
-        let marking = timing::mark(
-            &mut best.sequence,
-            self.limits,
-            self.service,
-            fails_as_before,
-        );
+        let marking = timing::mark(&mut best.sequence, self.limits, self.service, fails_as_before);
         Box::pin(marking).await;
         // Assert that the response repeats the options of the request, so that a fix which ignores them does not pass.
         Box::pin(echo::expect_echo(&mut best.sequence)).await;
@@ -305,11 +286,13 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
         let mut test = best.sequence.clone();
         // Where a write accepts any HTTP 400, expect the specific error.
         Box::pin(echo::expect_error(&mut test)).await;
-        // Unless an import is meant to fail, require each to complete, so that the test reports a failed import and not its lost items.
+        // Unless an import is meant to fail, require each to complete, so that the test reports a failed import and not
+        // its lost items.
         if !best.rejections.has_failed_job {
             sequel::demand_completion(&mut test);
         }
-        // Add reads of what was stored, or an item that exposes a wrong fix, so that merely reporting success does not pass.
+        // Add reads of what was stored, or an item that exposes a wrong fix, so that merely reporting success does not
+        // pass.
         let extended = Box::pin(sequel::with_companion_or_sequel(&test)).await;
         match self.unless_oracle_failed(extended).flatten() {
             Some(longer) if self.expects_only_guarantees(&longer).await => longer,
@@ -319,8 +302,9 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
 
     /// Describes a failing sequence for the caller of [`reproduce`]. `rate` decides how often its test runs.
     fn report(&self, mut failing: Failing, ending: ShrinkEnding, rate: Rate) -> Reproduction {
-        // The run that saw the failure may have had a different number of wait steps, and so the final check at another position. Set the
-        // failure's step index to the position in this sequence, because a replay of the case relies on it.
+        // The run that saw the failure may have had a different number of wait steps, and so the final check at another
+        // position. Set the failure's step index to the position in this sequence, because a replay of the case relies
+        // on it.
         let finding = &mut failing.failure.finding;
         if finding.step.index.is_some() {
             finding.step.index = Some(failing.sequence.check_position());
@@ -357,7 +341,8 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
         self.oracle_error.get().is_some() || (self.limits.stops)()
     }
 
-    /// Whether no more edits may be tried. The runs that confirm the result may still start, unless [`Self::is_stopped`].
+    /// Whether no more edits may be tried. The runs that confirm the result may still start, unless
+    /// [`Self::is_stopped`].
     fn is_out_of_budget(&self) -> bool {
         self.tries() >= self.limits.tries_max
             || self.spent.waited_s.load(Ordering::Relaxed) >= WAITS_S_MAX
@@ -367,11 +352,7 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
 
     /// How many tries run concurrently for a sequence like this one.
     fn concurrency(&self, sequence: &Sequence) -> usize {
-        if self.limits.has_movable_clock || sequence.waits_s() == 0.0 {
-            1
-        } else {
-            REAL_CLOCK_CONCURRENCY
-        }
+        if self.limits.has_movable_clock || sequence.waits_s() == 0.0 { 1 } else { REAL_CLOCK_CONCURRENCY }
     }
 
     /// Unwraps a result of the oracle. The first error is recorded in `oracle_error`, which stops shrinking.
@@ -385,7 +366,8 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
         }
     }
 
-    /// Whether a program passes on one variant of the model. If it is not [worth checking](is_worth_checking) there, it counts as passing.
+    /// Whether a program passes on one variant of the model. If it is not [worth checking](is_worth_checking) there, it
+    /// counts as passing.
     async fn passes_on_variant(&self, variant: u64, program: &Program) -> bool {
         if !is_worth_checking(variant, program) {
             return true;
@@ -394,13 +376,14 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
         self.unless_oracle_failed(answer) == Some(true)
     }
 
-    /// Fills in a candidate's expectations from the model. `None` if the candidate is invalid, or the oracle has failed.
+    /// Fills in a candidate's expectations from the model. `None` if the candidate is invalid, or the oracle has
+    /// failed.
     async fn with_expectations(&self, candidate: Sequence) -> Option<Completed> {
         self.unless_oracle_failed(oracle::completed(candidate).await)?
     }
 
-    /// Whether the sequence expects only what DynamoDB guarantees. It must pass on the model's variants, and no matter which of its
-    /// concurrent writes takes effect first or last.
+    /// Whether the sequence expects only what DynamoDB guarantees. It must pass on the model's variants, and no matter
+    /// which of its concurrent writes takes effect first or last.
     async fn expects_only_guarantees(&self, sequence: &Sequence) -> bool {
         let Some(program) = sequence.program(self.clause) else {
             return false;
@@ -414,8 +397,8 @@ impl<'a, S: ServiceUnderTest> Shrinker<'a, S> {
     }
 }
 
-/// Whether to run a program on this variant of the model. A large program is slow and will shrink further anyway, so it runs only on the
-/// exact variant and on the first of the adversarial ones, which make their choices from a seed.
+/// Whether to run a program on this variant of the model. A large program is slow and will shrink further anyway, so it
+/// runs only on the exact variant and on the first of the adversarial ones, which make their choices from a seed.
 fn is_worth_checking(variant: u64, program: &Program) -> bool {
     matches!(variant, oracle::EXACT | oracle::FIRST_ADVERSARIAL)
         || program.file().to_string().len() < SMALL_PROGRAM_BYTES

@@ -1,12 +1,12 @@
-//! Decodes the lines of an import's source file into items, and encodes them again. The shrinker's edits of items then work for CSV, Ion
-//! and JSON alike.
+//! Decodes the lines of an import's source file into items, and encodes them again. The shrinker's edits of items then
+//! work for CSV, Ion and JSON alike.
 //!
 //! A `put` is the step that uploads such a file. [`decoded`] turns its CSV lines `pk,v` and `a,b` into the one line
 //! `{"Item": {"pk": {"S": "a"}, "v": {"S": "b"}}}`, and records the format and the columns in the step's
 //! [marks](crate::step::Marks). [`encoded`] restores the text before the step is run or written as a test.
 //!
-//! [`Step::sent`] gives the lines of a `put`. Each is a JSON value: a string is a line of text, and an object is a decoded item or a
-//! [`FLUSH`], which starts another gzip member or Zstandard frame.
+//! [`Step::sent`] gives the lines of a `put`. Each is a JSON value: a string is a line of text, and an object is a
+//! decoded item or a [`FLUSH`], which starts another gzip member or Zstandard frame.
 
 pub use lookback_cases::case::files::FLUSH;
 use lookback_cases::case::ion_line;
@@ -33,16 +33,13 @@ pub fn rows(text: &str, is_csv: bool) -> Vec<&str> {
 
 /// The cells of one row of CSV, without their quotes.
 fn cells(row: &str, delimiter: u8) -> Option<Vec<String>> {
-    let mut reader = csv::ReaderBuilder::new()
-        .has_headers(false)
-        .delimiter(delimiter)
-        .from_reader(row.as_bytes());
+    let mut reader = csv::ReaderBuilder::new().has_headers(false).delimiter(delimiter).from_reader(row.as_bytes());
     let record = reader.records().next()?.ok()?;
     Some(record.iter().map(str::to_owned).collect())
 }
 
-/// Decodes the text lines of a `put` into items. `None` if it has no text, or if any line is not in the format that the ImportTable
-/// request `import` specifies.
+/// Decodes the text lines of a `put` into items. `None` if it has no text, or if any line is not in the format that the
+/// ImportTable request `import` specifies.
 pub fn decoded(put: &Step, import: &Value) -> Option<Step> {
     if !put.sent().iter().any(Value::is_string) {
         return None;
@@ -55,8 +52,8 @@ pub fn decoded(put: &Step, import: &Value) -> Option<Step> {
         "DYNAMODB_JSON" => decoded_lines(put.sent(), from_json)?,
         _ => return None,
     };
-    // If the step has a format mark, `encoded` writes `é` in JSON as `\u00e9`. Without the mark, `é` is uploaded as it is. The failure
-    // may depend on that spelling, so JSON whose original text has such a character gets no mark.
+    // If the step has a format mark, `encoded` writes `é` in JSON as `\u00e9`. Without the mark, `é` is uploaded as it
+    // is. The failure may depend on that spelling, so JSON whose original text has such a character gets no mark.
     let mut texts = put.sent().iter().filter_map(Value::as_str);
     let has_unescaped_json = format == "DYNAMODB_JSON" && !texts.all(str::is_ascii);
     if !has_unescaped_json {
@@ -77,7 +74,8 @@ fn decoded_lines(lines: &[Value], decode: impl Fn(&str) -> Option<Value>) -> Opt
 
 /// Like [`decoded`], for CSV. The columns are the `HeaderList` of the import's `options`, or else the first line.
 ///
-/// [`encoded`] always writes commas and a header line, so whoever uses the result has to remove those options from the import.
+/// [`encoded`] always writes commas and a header line, so whoever uses the result has to remove those options from the
+/// import.
 fn with_csv_decoded(mut put: Step, options: &Value) -> Option<Step> {
     put.marks.format = Some("CSV".to_owned());
     let delimiter = options.text("Delimiter").and_then(|it| it.bytes().next());
@@ -116,8 +114,8 @@ fn from_csv(row: &str, columns: &[String], delimiter: u8) -> Option<Value> {
 }
 
 fn from_ion(line: &str) -> Option<Value> {
-    // A line that starts like this is JSON, which is valid Ion too. A case that imports JSON as Ion is about that wrong format, and
-    // decoding the line would turn it into proper Ion.
+    // A line that starts like this is JSON, which is valid Ion too. A case that imports JSON as Ion is about that wrong
+    // format, and decoding the line would turn it into proper Ion.
     if line.starts_with("{\"") {
         return None;
     }
@@ -137,15 +135,15 @@ pub fn encoded(step: &Step) -> Step {
     let lines = match step.marks.format.as_deref() {
         Some("CSV") => csv_lines(step),
         Some("ION") => encoded_lines(step, |item, _| ion_line(item).into()),
-        Some(_dynamodb_json) => {
-            encoded_lines(step, |_, line| escape_non_ascii(&line.to_string()).into())
-        }
-        // `has_open_end` says that the file's last line has no line feed. These lines need no encoding, but have to be joined below.
+        Some(_dynamodb_json) => encoded_lines(step, |_, line| escape_non_ascii(&line.to_string()).into()),
+        // `has_open_end` says that the file's last line has no line feed. These lines need no encoding, but have to be
+        // joined below.
         None if step.marks.has_open_end => step.sent().to_vec(),
         None => return encoded,
     };
     match &mut encoded.action {
-        // The runner ends each element of `put.lines` with a line feed. A file without a final one can only be given as `put.text`.
+        // The runner ends each element of `put.lines` with a line feed. A file without a final one can only be given as
+        // `put.text`.
         Action::Put(put) if step.marks.has_open_end => {
             put.lines = None;
             put.text = Some(Vec::from_iter(lines.iter().map(as_text)).join("\n"));
@@ -164,8 +162,8 @@ fn encoded_lines(step: &Step, encode: impl Fn(&Value, &Value) -> Value) -> Vec<V
     lines.collect()
 }
 
-/// The lines of a CSV file: a header, and a row for each item. The header has the attributes that shrinking has left in the items, in
-/// the order of the original header.
+/// The lines of a CSV file: a header, and a row for each item. The header has the attributes that shrinking has left in
+/// the items, in the order of the original header.
 fn csv_lines(step: &Step) -> Vec<Value> {
     let attributes = step.sent().iter().flat_map(|line| line.fields("Item"));
     let mut columns = Vec::from_iter(attributes.map(|(name, _)| name.as_str()));
@@ -174,9 +172,7 @@ fn csv_lines(step: &Step) -> Vec<Value> {
     columns.dedup();
     let header = csv_row(columns.iter().copied());
     let mut lines = vec![header];
-    lines.extend(encoded_lines(step, |item, _| {
-        csv_row_of_item(item, &columns)
-    }));
+    lines.extend(encoded_lines(step, |item, _| csv_row_of_item(item, &columns)));
     lines
 }
 

@@ -1,13 +1,14 @@
-//! [`Step`], the element of a [`Sequence`](crate::sequence::Sequence): one [`Action`] of a program, and the [`Marks`] that shrinking keeps
-//! about it. A step dereferences to its action, which has further methods. For example, `polls` says that a call is repeated until it gets
-//! the expected response, and `wants_error` that only an error is a correct response.
+//! [`Step`], the element of a [`Sequence`](crate::sequence::Sequence): one [`Action`] of a program, and the [`Marks`]
+//! that shrinking keeps about it. A step dereferences to its action, which has further methods. For example, `polls`
+//! says that a call is repeated until it gets the expected response, and `wants_error` that only an error is a correct
+//! response.
 //!
-//! Any string in an action may contain `${name}` variables. A step *binds* a variable by storing a part of its response in it, and a `let`
-//! step computes variables. For example, a CreateBackup binds `arn` to the JSON pointer `/BackupDetails/BackupArn`, and a later restore
-//! sends `"BackupArn": "${arn}"`.
+//! Any string in an action may contain `${name}` variables. A step *binds* a variable by storing a part of its response
+//! in it, and a `let` step computes variables. For example, a CreateBackup binds `arn` to the JSON pointer
+//! `/BackupDetails/BackupArn`, and a later restore sends `"BackupArn": "${arn}"`.
 //!
-//! This file makes steps, and tells their kinds apart. The submodules read and change what a step sends (`request`) and what it expects
-//! (`checks`, `lists`).
+//! This file makes steps, and tells their kinds apart. The submodules read and change what a step sends (`request`) and
+//! what it expects (`checks`, `lists`).
 
 mod checks;
 mod lists;
@@ -80,7 +81,8 @@ pub fn call(operation: Operation, input: Value) -> Step {
     call_by_name(operation.name(), input)
 }
 
-/// Like [`call`], for an operation that is given by its name. [`Operation`] does not list every name that a case may send.
+/// Like [`call`], for an operation that is given by its name. [`Operation`] does not list every name that a case may
+/// send.
 pub fn call_by_name(operation: &str, input: Value) -> Step {
     Action::Call(Call::new(operation, input)).into()
 }
@@ -96,12 +98,8 @@ pub fn wait(seconds: f64) -> Step {
 
 /// The step that scans a table or an index, and expects exactly the items `are`.
 pub fn items(table: &str, index: Option<&str>, are: Vec<Value>) -> Step {
-    let step = ItemsStep {
-        items: table.to_owned(),
-        index: index.map(str::to_owned),
-        are: Some(are),
-        ..ItemsStep::default()
-    };
+    let step =
+        ItemsStep { items: table.to_owned(), index: index.map(str::to_owned), are: Some(are), ..ItemsStep::default() };
     Action::Items(step).into()
 }
 
@@ -112,11 +110,7 @@ pub fn items_from_oracle(table: &str) -> Step {
 
 /// The step that waits for an export, reads its files, and expects the items `are` in them.
 pub fn export(arn: &str, are: Option<Value>) -> Step {
-    let step = ExportStep {
-        export: arn.to_owned(),
-        are,
-        ..ExportStep::default()
-    };
+    let step = ExportStep { export: arn.to_owned(), are, ..ExportStep::default() };
     Action::Export(step).into()
 }
 
@@ -137,18 +131,21 @@ impl Step {
         self
     }
 
-    /// Gives this step the [time](Marks::at_s) that `other` had in the original case. An edit calls this when it replaces `other`.
+    /// Gives this step the [time](Marks::at_s) that `other` had in the original case. An edit calls this when it
+    /// replaces `other`.
     pub fn at_time_of(mut self, other: &Self) -> Self {
         self.marks.at_s = other.marks.at_s;
         self
     }
 
-    /// Takes a call out of its *group*, the calls that are sent concurrently. It is then sent by itself, like any other step.
+    /// Takes a call out of its *group*, the calls that are sent concurrently. It is then sent by itself, like any other
+    /// step.
     pub fn leave_group(&mut self) {
         self.change_call(|call| call.group = None);
     }
 
-    /// Removes the injected fault, such as a lost response, from a call. A restart step is left unchanged, because it is itself the fault.
+    /// Removes the injected fault, such as a lost response, from a call. A restart step is left unchanged, because it
+    /// is itself the fault.
     pub fn remove_fault(&mut self) {
         self.change_call(|call| call.fault = None);
     }
@@ -172,7 +169,8 @@ impl Step {
         }
     }
 
-    /// Makes the step store the part of its response at `pointer` in the variable `name`. This replaces all its other bindings.
+    /// Makes the step store the part of its response at `pointer` in the variable `name`. This replaces all its other
+    /// bindings.
     pub fn binding(mut self, name: &str, pointer: &str) -> Self {
         self.change_bindings(|it| *it = [(name.to_owned(), pointer.to_owned())].into());
         self
@@ -231,9 +229,7 @@ impl Step {
 
     /// Whether it stores a time in a variable: the present one, or a timestamp from its response.
     pub fn stores_time(&self) -> bool {
-        let reads_clock = self
-            .computed()
-            .any(|(_, value)| variables(value).contains("now"));
+        let reads_clock = self.computed().any(|(_, value)| variables(value).contains("now"));
         // DynamoDB's timestamps have names such as `BackupCreationDateTime` and `ExportTime`.
         let binds_timestamp = self.bound().any(|(_, pointer)| pointer.ends_with("Time"));
         reads_clock || binds_timestamp
@@ -272,8 +268,9 @@ impl Step {
         matches!(&self.action, Action::Restart(it) if it.input.load.is_some())
     }
 
-    /// Whether it is one of several concurrent writes to the same item. Any of them may be applied last, and so *win* the race. A later
-    /// GetItem stores the value that has won in a variable, whose name is the mark [`winner`](Marks::winner).
+    /// Whether it is one of several concurrent writes to the same item. Any of them may be applied last, and so *win*
+    /// the race. A later GetItem stores the value that has won in a variable, whose name is the mark
+    /// [`winner`](Marks::winner).
     pub fn is_racing_write(&self) -> bool {
         self.marks.winner.is_some()
     }
@@ -284,10 +281,8 @@ impl Step {
 
     pub fn is_read(&self) -> bool {
         use Action::{Export, Items, Object, Objects, Table};
-        matches!(
-            self.action,
-            Items(_) | Table(_) | Export(_) | Object(_) | Objects(_)
-        ) || self.access().is_some_and(Access::is_read)
+        matches!(self.action, Items(_) | Table(_) | Export(_) | Object(_) | Objects(_))
+            || self.access().is_some_and(Access::is_read)
     }
 
     /// Whether it may change the state of the service: it is a restart, or any call other than a read.
@@ -295,8 +290,8 @@ impl Step {
         self.is_restart() || (self.call().is_some() && !self.is_read())
     }
 
-    /// Whether it waits for work that an earlier call has started, such as a table becoming ACTIVE or an export ending. A correct service
-    /// may need this wait even where the reference model finishes the work at once.
+    /// Whether it waits for work that an earlier call has started, such as a table becoming ACTIVE or an export ending.
+    /// A correct service may need this wait even where the reference model finishes the work at once.
     pub fn awaits_work(&self) -> bool {
         let polls_job = self.polls() && self.access() == Some(Access::Description);
         polls_job || matches!(self.action, Action::Table(_) | Action::Export(_))
@@ -323,8 +318,8 @@ impl Step {
         self.index().is_some() || self.input().has("IndexName")
     }
 
-    /// The seconds that it waits. `"wait_s": "lag"`, which lets the latest restorable time catch up, counts as [`LAG_WAIT_S`]. The result
-    /// is 0 for a wait whose length is computed at run time, and for any other kind of step.
+    /// The seconds that it waits. `"wait_s": "lag"`, which lets the latest restorable time catch up, counts as
+    /// [`LAG_WAIT_S`]. The result is 0 for a wait whose length is computed at run time, and for any other kind of step.
     pub fn wait_length_s(&self) -> f64 {
         match &self.action {
             Action::Wait(it) => it.length_s(LAG_WAIT_S),
@@ -358,7 +353,8 @@ pub fn split_name(text: &str) -> (&str, &str) {
     text.split_at(end.unwrap_or(text.len()))
 }
 
-/// The names in a value that begin with [`TABLE_PREFIX`], also within ARNs and statements. Most are tables, but a backup may have such a name too.
+/// The names in a value that begin with [`TABLE_PREFIX`], also within ARNs and statements. Most are tables, but a
+/// backup may have such a name too.
 pub fn tables(value: &impl Strings) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     value.each_string(&mut |text| {

@@ -1,8 +1,8 @@
 //! The *subject*: the wrong item that was reported. Shrinking tracks it, so that it does not drift to another defect.
 //!
-//! If the service returned other items correctly, one of them must stay as a *companion*. For example, a restore loses the item `b`, and
-//! keeps `a`. If it loses `a` too after an edit, the edit has probably exposed another defect, such as one that loses everything. No right
-//! item is then left as a companion, so the edit is rejected.
+//! If the service returned other items correctly, one of them must stay as a *companion*. For example, a restore loses
+//! the item `b`, and keeps `a`. If it loses `a` too after an edit, the edit has probably exposed another defect, such
+//! as one that loses everything. No right item is then left as a companion, so the edit is rejected.
 //!
 //! Items are compared with `item::has(part, item)`, which says whether `item` has at least the attributes of `part`.
 
@@ -17,8 +17,8 @@ use crate::sequence::Sequence;
 use crate::step::ItemLists;
 use crate::symptom::TrackedFailure;
 
-/// The tracked item. Its key and its wrong attribute both have the type [`Item`], so that edits which rename attributes or change values in
-/// the items of a sequence can be applied to them too.
+/// The tracked item. Its key and its wrong attribute both have the type [`Item`], so that edits which rename attributes
+/// or change values in the items of a sequence can be applied to them too.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TrackedItem {
     /// The item's key, as the sequence spells it.
@@ -53,25 +53,18 @@ fn key_in_sequence(sequence: &Sequence, wrong_key: &Value) -> Option<Item> {
     None
 }
 
-/// Whether the failure lists no wrong item with this key. False if that cannot be told, because the key has a run-time variable.
+/// Whether the failure lists no wrong item with this key. False if that cannot be told, because the key has a run-time
+/// variable.
 fn is_right(key: &Item, failure: &TrackedFailure) -> bool {
     let Some(key) = resolved(key) else {
         return false;
     };
-    !failure
-        .wrong_keys()
-        .iter()
-        .any(|wrong| item::has(wrong, &key))
+    !failure.wrong_keys().iter().any(|wrong| item::has(wrong, &key))
 }
 
 /// The items, or the keys of the records, that the failing last step (the [check](Sequence::check)) expects.
 fn expected_items(sequence: &Sequence) -> impl Iterator<Item = &Item> {
-    let ItemLists {
-        are,
-        contain,
-        changes,
-        ..
-    } = sequence.check().lists();
+    let ItemLists { are, contain, changes, .. } = sequence.check().lists();
     let records = changes.into_iter().flatten().map(|it| it.at("keys"));
     let items = are.into_iter().chain(contain).flatten();
     items.chain(records).filter_map(Value::as_object)
@@ -81,10 +74,10 @@ impl TrackedItem {
     /// `None` if the failure is about no item that the sequence names.
     pub fn of(sequence: &Sequence, failure: &TrackedFailure) -> Option<Self> {
         let wrong_key = failure.key()?;
-        let is_missing_or_changed =
-            matches!(failure.mismatch()?, Mismatch::Missing | Mismatch::Changed);
+        let is_missing_or_changed = matches!(failure.mismatch()?, Mismatch::Missing | Mismatch::Changed);
         let key = key_in_sequence(sequence, wrong_key)?;
-        // Without a companion, a service that loses every item, or ignores the whole filter, would fail in the same way.
+        // Without a companion, a service that loses every item, or ignores the whole filter, would fail in the same
+        // way.
         let may_drift = is_missing_or_changed || sequence.has_filter();
         let wrong_name = failure.attributes().next();
         Some(Self {
@@ -99,8 +92,8 @@ impl TrackedItem {
         resolved(&self.key).is_some_and(|it| item::has(&it, key))
     }
 
-    /// Whether a failure is about the subject's item and attribute. If the subject needs a companion, the failing read must also have
-    /// returned some item correctly.
+    /// Whether a failure is about the subject's item and attribute. If the subject needs a companion, the failing read
+    /// must also have returned some item correctly.
     pub fn is_shown_by(&self, failure: &TrackedFailure) -> bool {
         let Some(key) = failure.key() else {
             // The failure of a read by key does not report a key, so there is nothing to compare.
@@ -115,9 +108,7 @@ impl TrackedItem {
         let Some(attribute) = &self.attribute else {
             return true;
         };
-        failure
-            .attributes()
-            .any(|name| attribute.contains_key(&escaped(name)))
+        failure.attributes().any(|name| attribute.contains_key(&escaped(name)))
     }
 
     /// Whether the subject is the only wrong item of the failing read.
@@ -125,8 +116,8 @@ impl TrackedItem {
         failure.wrong_keys().iter().all(|it| self.has_key(it))
     }
 
-    /// The keys of the items that a smaller sequence has to keep: the subject's and, if it needs a companion, those of the
-    /// `companion_count` smallest items that the service has returned correctly.
+    /// The keys of the items that a smaller sequence has to keep: the subject's and, if it needs a companion, those of
+    /// the `companion_count` smallest items that the service has returned correctly.
     pub fn keys_with_companions(
         &self,
         sequence: &Sequence,

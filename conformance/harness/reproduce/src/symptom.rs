@@ -1,11 +1,11 @@
 //! Decides whether two failures show the same defect, so that the shrinker does not turn one bug into another.
 //!
-//! A [`TrackedFailure`] wraps a [`Finding`], which is one difference that the runner reports. The finding's [`Insight`] is the runner's
-//! explanation, such as a failed job. The [`FailureSymptom`] is the part that must stay the same during shrinking: "an item is missing" stays,
-//! while the names of the item and its table may change.
+//! A [`TrackedFailure`] wraps a [`Finding`], which is one difference that the runner reports. The finding's [`Insight`]
+//! is the runner's explanation, such as a failed job. The [`FailureSymptom`] is the part that must stay the same during
+//! shrinking: "an item is missing" stays, while the names of the item and its table may change.
 //!
-//! A case has two ways to state its items. It *lists* them one by one, or has many of them *generated*. The runner reports wrong items of
-//! the two kinds differently, as `Kind::Listed` and `Kind::Generated`.
+//! A case has two ways to state its items. It *lists* them one by one, or has many of them *generated*. The runner
+//! reports wrong items of the two kinds differently, as `Kind::Listed` and `Kind::Generated`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{Discriminant, discriminant};
@@ -21,7 +21,8 @@ use serde_json::Value;
 const WORDS_COMPARED: usize = 8;
 /// Shorter words are not compared, because they may be the names that shrinking gives to tables and attributes.
 const WORD_LETTERS_MIN: usize = 3;
-/// For an item that was returned twice, the runner puts this word where it would otherwise say which part of the item is wrong.
+/// For an item that was returned twice, the runner puts this word where it would otherwise say which part of the item
+/// is wrong.
 const REPEATED_PATH: &str = "once";
 
 /// One finding of a case with the insight of its step, and all items that the same read has got wrong.
@@ -44,9 +45,7 @@ impl WrongItems {
     fn add(&mut self, finding: &Finding) {
         let keys = finding.items.iter().map(|item| item.key.clone());
         self.wrong_keys.extend(keys.filter(Value::is_object));
-        if let Kind::Generated {
-            mismatch, count, ..
-        } = finding.kind
+        if let Kind::Generated { mismatch, count, .. } = finding.kind
             && matches!(mismatch, Mismatch::Missing | Mismatch::Changed)
         {
             self.lost_count += count;
@@ -58,21 +57,13 @@ impl WrongItems {
 #[derive(Debug, PartialEq)]
 pub(crate) enum FailureSymptom<'f> {
     /// A request has succeeded or failed where it should not have.
-    Outcome {
-        status: u16,
-        error: Option<&'f str>,
-        wording: Vec<&'f str>,
-    },
+    Outcome { status: u16, error: Option<&'f str>, wording: Vec<&'f str> },
     /// A comparison of a table or an export has found a wrong item.
     Items(Mismatch),
     /// The response to a single call has wrong items.
     ItemsOfCall { are_absent: bool },
     /// Any other difference: where it is, and the kinds of what was wanted and got, without their values.
-    Other {
-        place: Place,
-        wanted: Discriminant<Wanted>,
-        got: Discriminant<Got>,
-    },
+    Other { place: Place, wanted: Discriminant<Wanted>, got: Discriminant<Got> },
 }
 
 /// What has kept a whole job from delivering its items.
@@ -86,10 +77,7 @@ pub(crate) struct JobFailure<'f> {
 /// The first words of a message, without names and numbers.
 fn wording(message: &str) -> Vec<&str> {
     let words = message.split([' ', ':', ',']);
-    words
-        .filter(|word| is_ordinary_word(word))
-        .take(WORDS_COMPARED)
-        .collect()
+    words.filter(|word| is_ordinary_word(word)).take(WORDS_COMPARED).collect()
 }
 
 fn is_ordinary_word(word: &str) -> bool {
@@ -109,10 +97,7 @@ fn read_of(finding: &Finding) -> ReadId<'_> {
         Place::Read(read) => Some(read),
         _ => None,
     };
-    ReadId {
-        step: finding.step.index,
-        further_read,
-    }
+    ReadId { step: finding.step.index, further_read }
 }
 
 fn wrong_items_by_read<'f>(findings: &[&'f Finding]) -> BTreeMap<ReadId<'f>, Arc<WrongItems>> {
@@ -120,14 +105,11 @@ fn wrong_items_by_read<'f>(findings: &[&'f Finding]) -> BTreeMap<ReadId<'f>, Arc
     for &finding in findings {
         by_read.entry(read_of(finding)).or_default().add(finding);
     }
-    by_read
-        .into_iter()
-        .map(|(read, items)| (read, Arc::new(items)))
-        .collect()
+    by_read.into_iter().map(|(read, items)| (read, Arc::new(items))).collect()
 }
 
-/// A copy of `finding` with the insight of its step. The runner attaches an insight only to the first finding of a step, although it
-/// explains the others too. `explained` are the findings that have an insight.
+/// A copy of `finding` with the insight of its step. The runner attaches an insight only to the first finding of a
+/// step, although it explains the others too. `explained` are the findings that have an insight.
 fn with_insight_of_step(finding: &Finding, explained: &[&Finding]) -> Finding {
     // An edit needs the place of a list that no element fits, and not that of the element.
     let mut finding = match finding.is_wrong_status_or_error() {
@@ -135,9 +117,7 @@ fn with_insight_of_step(finding: &Finding, explained: &[&Finding]) -> Finding {
         false => finding.clone(),
     };
     if finding.insight.is_none() {
-        let first = explained
-            .iter()
-            .find(|it| it.step == finding.step && it.blamed == finding.blamed);
+        let first = explained.iter().find(|it| it.step == finding.step && it.blamed == finding.blamed);
         finding.insight = first.and_then(|it| it.insight.clone());
     }
     finding
@@ -152,22 +132,21 @@ impl TrackedFailure {
 
         let mut failures = Vec::new();
         for &finding in &counted {
-            // A finding without a tier only says that something could not be checked. `NotReturned` says that a restore, an export or an
-            // import gave no items, which merely follows from a failed step that has a finding of its own.
+            // A finding without a tier only says that something could not be checked. `NotReturned` says that a
+            // restore, an export or an import gave no items, which merely follows from a failed step that has a finding
+            // of its own.
             if finding.tier().is_none() || finding.kind == Kind::NotReturned {
                 continue;
             }
             let wrong_items = by_read.get(&read_of(finding)).cloned().unwrap_or_default();
-            failures.push(Self {
-                finding: with_insight_of_step(finding, &explained),
-                wrong_items,
-            });
+            failures.push(Self { finding: with_insight_of_step(finding, &explained), wrong_items });
         }
         failures
     }
 
-    /// Keeps the failures up to the first step that leaves the service in a wrong state, because later ones may be its consequences. A
-    /// later failure stays only if it blames another *recovery path*, a way to recover items, such as an export instead of a backup.
+    /// Keeps the failures up to the first step that leaves the service in a wrong state, because later ones may be its
+    /// consequences. A later failure stays only if it blames another *recovery path*, a way to recover items, such as
+    /// an export instead of a backup.
     pub fn without_consequences(mut failures: Vec<Self>) -> Vec<Self> {
         let harmful = failures.iter().filter(|it| it.leaves_wrong_state());
         let Some(first_harmful) = harmful.filter_map(Self::position).min() else {
@@ -249,13 +228,10 @@ impl TrackedFailure {
         &self.wrong_items.wrong_keys
     }
 
-    /// The names of the wrong attributes. The place of a difference is like `["item", "colour", ...]`, so each is the second segment.
+    /// The names of the wrong attributes. The place of a difference is like `["item", "colour", ...]`, so each is the
+    /// second segment.
     pub(crate) fn attributes(&self) -> impl Iterator<Item = &String> {
-        let paths = self
-            .finding()
-            .parts
-            .iter()
-            .map(|part| part.within.as_slice());
+        let paths = self.finding().parts.iter().map(|part| part.within.as_slice());
         paths.filter_map(|path| match path {
             [_, attribute, ..] => Some(attribute),
             _ => None,
@@ -265,10 +241,7 @@ impl TrackedFailure {
     /// Whether the read that this failure comes from has returned at least one correct item.
     pub(crate) fn has_right_item(&self) -> bool {
         match self.finding().kind {
-            Kind::Listed {
-                counts: Some(counts),
-                ..
-            } => counts.read > counts.extra + counts.changed,
+            Kind::Listed { counts: Some(counts), .. } => counts.read > counts.extra + counts.changed,
             Kind::Generated { expected_count, .. } => expected_count > self.wrong_items.lost_count,
             _ => false,
         }
@@ -305,17 +278,11 @@ impl TrackedFailure {
         let insight = self.finding().insight.as_ref()?;
         let wording = match insight {
             // A failed import explains only why items are missing.
-            Insight::FailedImport { .. }
-                if self.mismatch().is_some_and(|it| it != Mismatch::Missing) =>
-            {
+            Insight::FailedImport { .. } if self.mismatch().is_some_and(|it| it != Mismatch::Missing) => {
                 return None;
             }
-            Insight::FailedImport { message, .. } | Insight::Failure { message, .. } => {
-                wording(message)
-            }
-            Insight::NoDataFile | Insight::UnreadableFile(_) | Insight::UnreadableManifest(_) => {
-                Vec::new()
-            }
+            Insight::FailedImport { message, .. } | Insight::Failure { message, .. } => wording(message),
+            Insight::NoDataFile | Insight::UnreadableFile(_) | Insight::UnreadableManifest(_) => Vec::new(),
             _ => return None,
         };
         let kind = discriminant(insight);
@@ -325,7 +292,8 @@ impl TrackedFailure {
     /// Whether two failures of the same kind of step show the same defect.
     pub fn is_like(&self, other: &Self) -> bool {
         let (own, theirs) = (self.finding(), other.finding());
-        // A harm is the damage that an injected fault has done, such as a lost table. If either failure is one, only harms are compared.
+        // A harm is the damage that an injected fault has done, such as a lost table. If either failure is one, only
+        // harms are compared.
         match (own.harm(), theirs.harm()) {
             (Some(own_harm), Some(their_harm)) => return own_harm.is_like(their_harm),
             (Some(_), None) | (None, Some(_)) => return false,
@@ -335,14 +303,12 @@ impl TrackedFailure {
         let may_have_same_culprit = own.blamed == Blamed::Unjudged
             || theirs.blamed == Blamed::Unjudged
             || own.recovery_path() == theirs.recovery_path();
-        may_have_same_culprit
-            && self.symptom() == other.symptom()
-            && self.job_failure() == other.job_failure()
+        may_have_same_culprit && self.symptom() == other.symptom() && self.job_failure() == other.job_failure()
     }
 
-    /// A looser comparison than `is_like`, for failures that different kinds of step have seen. If both requests have wrongly succeeded
-    /// or failed, their replies have to be alike. If neither has, it is enough that the tiers are equal, or that `other` is about a field
-    /// of a response that differs from the reference model's.
+    /// A looser comparison than `is_like`, for failures that different kinds of step have seen. If both requests have
+    /// wrongly succeeded or failed, their replies have to be alike. If neither has, it is enough that the tiers are
+    /// equal, or that `other` is about a field of a response that differs from the reference model's.
     pub(crate) fn resembles(&self, other: &Self) -> bool {
         match (self.finding().got.reply(), other.finding().got.reply()) {
             (Some(one), Some(other)) => one.is_like(other),

@@ -1,7 +1,8 @@
 //! Cleans up a [`Sequence`] after an edit by the shrinker, so that each edit needs to make only its own change.
 //!
-//! For example, an edit removes a CreateBackup. The restore that uses the backup's ARN then goes too, and so does the poll for the restored
-//! table. If two waits have become neighbours, they merge. The failing last step, the *final check*, is never removed.
+//! For example, an edit removes a CreateBackup. The restore that uses the backup's ARN then goes too, and so does the
+//! poll for the restored table. If two waits have become neighbours, they merge. The failing last step, the *final
+//! check*, is never removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,8 +24,8 @@ pub fn without(sequence: Sequence, positions: &BTreeSet<usize>) -> Option<Sequen
 
 /// Cleans up an edited sequence. `tables` are those that it created before the edit.
 pub fn tidied(mut sequence: Sequence, tables: &[String]) -> Sequence {
-    // Set the final check aside, so that none of the next three `remove_` calls can remove it. Its *bindings*, the variables that it sets
-    // from its response, are dropped, because no step follows that could use them.
+    // Set the final check aside, so that none of the next three `remove_` calls can remove it. Its *bindings*, the
+    // variables that it sets from its response, are dropped, because no step follows that could use them.
     let Some(mut check) = sequence.steps.pop() else {
         return sequence;
     };
@@ -39,8 +40,9 @@ pub fn tidied(mut sequence: Sequence, tables: &[String]) -> Sequence {
     sequence
 }
 
-/// Removes concurrent writes whose result is no longer known. Such writes are followed by a read that stores the value of the write which
-/// has won in a variable, and their `marks.winner` names that variable. If an edit has removed the read, the writes go too.
+/// Removes concurrent writes whose result is no longer known. Such writes are followed by a read that stores the value
+/// of the write which has won in a variable, and their `marks.winner` names that variable. If an edit has removed the
+/// read, the writes go too.
 fn remove_races_without_winner(steps: &mut Vec<Step>) {
     let defined = steps.iter().flat_map(|step| step.defined_variables());
     let defined = BTreeSet::from_iter(defined.cloned());
@@ -60,9 +62,7 @@ fn remove_orphans(sequence: &mut Sequence, tables: &[String]) {
         // A step that expects an error may name a missing table on purpose.
         let lacks_table = !step.wants_error() && !needed_tables(step).is_disjoint(&uncreated);
         // The values that one `let` step computes may refer to each other.
-        let is_known = |name: &String| {
-            bound.contains(name) || step.computed().any(|(own_name, _)| own_name == name)
-        };
+        let is_known = |name: &String| bound.contains(name) || step.computed().any(|(own_name, _)| own_name == name);
         if lacks_table || !step::variables(step).iter().all(is_known) {
             return false;
         }
@@ -92,7 +92,8 @@ fn needed_tables(step: &Step) -> BTreeSet<String> {
     tables
 }
 
-/// For the name of each table and the ARN of each job, as steps write them, the states that earlier polls have waited for.
+/// For the name of each table and the ARN of each job, as steps write them, the states that earlier polls have waited
+/// for.
 type ReachedStates = BTreeMap<String, Vec<Value>>;
 
 /// Removes a poll if an earlier one has waited for the same state, and nothing has changed the table or the job since.
@@ -104,8 +105,8 @@ fn remove_redundant_polls(steps: &mut Vec<Step>) {
             return true;
         };
         let states = reached.entry(resource.to_owned()).or_default();
-        // A poll for "GONE" waits for a table's deletion. If an earlier poll has found the table, and no DeleteTable lies between them, it
-        // would wait forever.
+        // A poll for "GONE" waits for a table's deletion. If an earlier poll has found the table, and no DeleteTable
+        // lies between them, it would wait forever.
         let waits_in_vain = state == "GONE" && !states.is_empty();
         let is_redundant = states.contains(&state) || waits_in_vain;
         states.push(state);
@@ -157,29 +158,28 @@ fn dissolve_broken_groups(steps: &mut [Step]) {
     }
 }
 
-/// Whether a concurrent group is still meaningful. It needs at least two steps. That is enough if they are all sent at once
-/// (`Overlap::Together`). Otherwise the later steps are sent while the first one waits for its response, so the first must still be the
-/// call that led the group in the original case.
+/// Whether a concurrent group is still meaningful. It needs at least two steps. That is enough if they are all sent at
+/// once (`Overlap::Together`). Otherwise the later steps are sent while the first one waits for its response, so the
+/// first must still be the call that led the group in the original case.
 fn is_intact_group(steps: &[Step]) -> bool {
     let [first, _, ..] = steps else {
         return false;
     };
-    first.group().is_some_and(|group| {
-        group.overlap == Overlap::Together || first.marks.origin == Some(group.first)
-    })
+    first.group().is_some_and(|group| group.overlap == Overlap::Together || first.marks.origin == Some(group.first))
 }
 
-/// Removes the definitions of variables that no later step uses, and the `let` steps which that leaves empty. The variable that records
-/// which concurrent write has won always counts as used.
+/// Removes the definitions of variables that no later step uses, and the `let` steps which that leaves empty. The
+/// variable that records which concurrent write has won always counts as used.
 ///
-/// It walks backwards. A definition that is kept takes its name out of `used`, because it hides any earlier definition of that name.
+/// It walks backwards. A definition that is kept takes its name out of `used`, because it hides any earlier definition
+/// of that name.
 fn remove_unused_variables(steps: &mut Vec<Step>) {
     let mut used = BTreeSet::from_iter(steps.iter().filter_map(|it| it.marks.winner.clone()));
     for step in steps.iter_mut().rev() {
         if let Action::Let(definitions) = &mut step.action {
             let values = &mut definitions.values;
-            // The values of one `let` may refer to each other. Each round follows at least one more link of such a chain, and no chain has
-            // more links than there are values.
+            // The values of one `let` may refer to each other. Each round follows at least one more link of such a
+            // chain, and no chain has more links than there are values.
             for _ in 0..values.len() {
                 for (name, value) in values.iter() {
                     if used.contains(name) {

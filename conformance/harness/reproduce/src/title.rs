@@ -26,8 +26,8 @@ use request::Trigger;
 /// The most characters in the name of a test.
 const NAME_CHARS_MAX: usize = 80;
 
-/// Turns a phrase into a Python identifier. To keep it short, drops articles, "HTTP 400", and all but the last field of a path: "a wrong
-/// /Table/Keys/*" becomes `wrong_keys`.
+/// Turns a phrase into a Python identifier. To keep it short, drops articles, "HTTP 400", and all but the last field of
+/// a path: "a wrong /Table/Keys/*" becomes `wrong_keys`.
 fn identifier(text: &str) -> String {
     let text = text.replace("with HTTP 400 ", "with ");
     let mut words = Vec::new();
@@ -66,16 +66,17 @@ impl Reproduction {
         }
     }
 
-    /// Names its test after the case that it comes from, if that is handwritten and a request has the wrong outcome. Only the case says
-    /// what is special about the request.
+    /// Names its test after the case that it comes from, if that is handwritten and a request has the wrong outcome.
+    /// Only the case says what is special about the request.
     pub fn name_after(&mut self, case: &Case) {
         if self.sequence.is_handwritten && self.finding().is_wrong_status_or_error() {
             self.name_of_case = Some(snake_case(&case.id));
         }
     }
 
-    /// The title as a Python name. It is the first of these that fits into [`NAME_CHARS_MAX`]: the symptom with the trigger, the symptom
-    /// with the error, the symptom, and as many words as fit of the symptom without the features of its request.
+    /// The title as a Python name. It is the first of these that fits into [`NAME_CHARS_MAX`]: the symptom with the
+    /// trigger, the symptom with the error, the symptom, and as many words as fit of the symptom without the features
+    /// of its request.
     pub fn name(&self) -> String {
         if let Some(name) = &self.name_of_case {
             return first_words(name).to_owned();
@@ -94,7 +95,8 @@ impl Reproduction {
         }
     }
 
-    /// The error of a request, or the FailureCode of a job, that should have succeeded. `None` if there is none, or the symptom names it.
+    /// The error of a request, or the FailureCode of a job, that should have succeeded. `None` if there is none, or the
+    /// symptom names it.
     fn error(&self) -> Option<String> {
         if let Some(code) = self.failure_code() {
             return (!code.is_empty()).then(|| code.to_owned());
@@ -107,18 +109,19 @@ impl Reproduction {
         self.finding().got.reply().map(words::outcome)
     }
 
-    /// Whether the service rejected the failing step's own valid request, as opposed to one that the runner sends to poll or to read items.
+    /// Whether the service rejected the failing step's own valid request, as opposed to one that the runner sends to
+    /// poll or to read items.
     fn rejects_call(&self) -> bool {
-        self.finding().is_wrong_rejection()
-            && (self.check().operation().is_some() || self.check().is_restart())
+        self.finding().is_wrong_rejection() && (self.check().operation().is_some() || self.check().is_restart())
     }
 
-    /// The symptom. If it starts with the failing operation, the triggers in the request are inserted, as in `Query with Limit`.
+    /// The symptom. If it starts with the failing operation, the triggers in the request are inserted, as in
+    /// `Query with Limit`.
     fn symptom_with_features(&self) -> String {
         let symptom = self.symptom();
         let check = self.check();
-        // In a minimal case, the shrinker has removed every option that the failure does not need, so those that are left are triggers.
-        // In any other case they may be incidental. A wrong field has a complete title already.
+        // In a minimal case, the shrinker has removed every option that the failure does not need, so those that are
+        // left are triggers. In any other case they may be incidental. A wrong field has a complete title already.
         if !self.needs_its_options() || check.marks.field.is_some() {
             return symptom;
         }

@@ -15,17 +15,12 @@ use lookback_rehearsal::{Choices, Rehearsal};
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), runbook::StepError> {
     let noticed_after_days = match std::env::args().nth(1) {
-        Some(days) => days
-            .parse()
-            .map_err(|_| "give a number of days, such as 34")?,
+        Some(days) => days.parse().map_err(|_| "give a number of days, such as 34")?,
         None => 34,
     };
-    // Run against three service behaviours: idealised, as recorded from AWS, and the worst that the documentation allows.
-    for choices in [
-        Choices::exact(),
-        Choices::typical(),
-        Choices::adversarial(7),
-    ] {
+    // Run against three service behaviours: idealised, as recorded from AWS, and the worst that the documentation
+    // allows.
+    for choices in [Choices::exact(), Choices::typical(), Choices::adversarial(7)] {
         let mode = choices.mode;
         let rehearsal = Rehearsal::with(choices);
         let report = scenario::play(&rehearsal, noticed_after_days).await?;

@@ -27,11 +27,7 @@ pub struct Report {
 }
 
 /// Restores the table to a minute before the deploy, copies the newer orders, and switches the shop over.
-pub async fn recover(
-    client: &Client,
-    damaged_table: &str,
-    deployed_at: SystemTime,
-) -> Result<Report, StepError> {
+pub async fn recover(client: &Client, damaged_table: &str, deployed_at: SystemTime) -> Result<Report, StepError> {
     let table = format!("{damaged_table}-restored");
     let restore_point = deployed_at - Duration::from_secs(60);
     let source = describe(client, damaged_table).await?;
@@ -42,21 +38,13 @@ pub async fn recover(
         .restore_date_time(DateTime::from(restore_point))
         .send()
         .await?;
-    client
-        .wait_until_table_exists()
-        .table_name(&table)
-        .wait(RESTORE_TIMEOUT)
-        .await?;
+    client.wait_until_table_exists().table_name(&table).wait(RESTORE_TIMEOUT).await?;
     reapply_settings(client, &source, &table).await?;
     let (carried_over, needs_manual_repair) =
         copy_newer_orders(client, damaged_table, &table, restore_point, deployed_at).await?;
     switch_shop_to_table(client, damaged_table, &table).await?;
     back_up_and_delete(client, damaged_table).await?;
-    Ok(Report {
-        table,
-        carried_over,
-        needs_manual_repair,
-    })
+    Ok(Report { table, carried_over, needs_manual_repair })
 }
 
 async fn describe(client: &Client, table: &str) -> Result<TableDescription, StepError> {
@@ -65,43 +53,24 @@ async fn describe(client: &Client, table: &str) -> Result<TableDescription, Step
 }
 
 /// A restored table comes without tags, without point-in-time recovery and without deletion protection.
-async fn reapply_settings(
-    client: &Client,
-    source: &TableDescription,
-    table: &str,
-) -> Result<(), StepError> {
-    let pitr_enabled = PointInTimeRecoverySpecification::builder()
-        .point_in_time_recovery_enabled(true)
-        .build()?;
+async fn reapply_settings(client: &Client, source: &TableDescription, table: &str) -> Result<(), StepError> {
+    let pitr_enabled = PointInTimeRecoverySpecification::builder().point_in_time_recovery_enabled(true).build()?;
     client
         .update_continuous_backups()
         .table_name(table)
         .point_in_time_recovery_specification(pitr_enabled)
         .send()
         .await?;
-    let tags = client
-        .list_tags_of_resource()
-        .resource_arn(source.table_arn().unwrap_or_default())
-        .send()
-        .await?;
+    let tags = client.list_tags_of_resource().resource_arn(source.table_arn().unwrap_or_default()).send().await?;
     let restored = describe(client, table).await?;
-    client
-        .tag_resource()
-        .resource_arn(restored.table_arn().unwrap_or_default())
-        .set_tags(tags.tags)
-        .send()
-        .await?;
+    client.tag_resource().resource_arn(restored.table_arn().unwrap_or_default()).set_tags(tags.tags).send().await?;
     client
         .update_table()
         .table_name(table)
         .set_deletion_protection_enabled(source.deletion_protection_enabled)
         .send()
         .await?;
-    client
-        .wait_until_table_exists()
-        .table_name(table)
-        .wait(RESTORE_TIMEOUT)
-        .await?;
+    client.wait_until_table_exists().table_name(table).wait(RESTORE_TIMEOUT).await?;
     Ok(())
 }
 
@@ -117,10 +86,7 @@ async fn copy_newer_orders(
         .scan()
         .table_name(damaged_table)
         .filter_expression("placed >= :cut")
-        .expression_attribute_values(
-            ":cut",
-            AttributeValue::N(seconds(restore_point).to_string()),
-        )
+        .expression_attribute_values(":cut", AttributeValue::N(seconds(restore_point).to_string()))
         .consistent_read(true)
         .into_paginator()
         .items()
@@ -128,16 +94,9 @@ async fn copy_newer_orders(
     let (mut carried_over, mut needs_manual_repair) = (0, Vec::new());
     while let Some(item) = items.next().await {
         let item = item?;
-        let placed_s = item
-            .get("placed")
-            .and_then(|value| value.as_n().ok()?.parse::<u64>().ok());
+        let placed_s = item.get("placed").and_then(|value| value.as_n().ok()?.parse::<u64>().ok());
         if placed_s >= Some(seconds(deployed_at)) {
-            client
-                .put_item()
-                .table_name(table)
-                .set_item(Some(item))
-                .send()
-                .await?;
+            client.put_item().table_name(table).set_item(Some(item)).send().await?;
             carried_over += 1;
         } else {
             needs_manual_repair.extend(item.get("id").and_then(|id| id.as_s().ok()).cloned());
@@ -147,13 +106,9 @@ async fn copy_newer_orders(
     Ok((carried_over, needs_manual_repair))
 }
 
-/// Points the shop at the restored table, unless it was switched to a third table. The update is idempotent, because the
-/// SDK retries after a lost response.
-async fn switch_shop_to_table(
-    client: &Client,
-    damaged_table: &str,
-    table: &str,
-) -> Result<(), StepError> {
+/// Points the shop at the restored table, unless it was switched to a third table. The update is idempotent, because
+/// the SDK retries after a lost response.
+async fn switch_shop_to_table(client: &Client, damaged_table: &str, table: &str) -> Result<(), StepError> {
     client
         .update_item()
         .table_name(SETTINGS_TABLE)
@@ -170,33 +125,11 @@ async fn switch_shop_to_table(
 
 /// Keeps the damaged table as evidence, in a backup, and deletes it.
 async fn back_up_and_delete(client: &Client, damaged_table: &str) -> Result<(), StepError> {
-    client
-        .create_backup()
-        .table_name(damaged_table)
-        .backup_name("evidence")
-        .send()
-        .await?;
-    client
-        .update_table()
-        .table_name(damaged_table)
-        .deletion_protection_enabled(false)
-        .send()
-        .await?;
-    client
-        .wait_until_table_exists()
-        .table_name(damaged_table)
-        .wait(RESTORE_TIMEOUT)
-        .await?;
-    client
-        .delete_table()
-        .table_name(damaged_table)
-        .send()
-        .await?;
-    client
-        .wait_until_table_not_exists()
-        .table_name(damaged_table)
-        .wait(RESTORE_TIMEOUT)
-        .await?;
+    client.create_backup().table_name(damaged_table).backup_name("evidence").send().await?;
+    client.update_table().table_name(damaged_table).deletion_protection_enabled(false).send().await?;
+    client.wait_until_table_exists().table_name(damaged_table).wait(RESTORE_TIMEOUT).await?;
+    client.delete_table().table_name(damaged_table).send().await?;
+    client.wait_until_table_not_exists().table_name(damaged_table).wait(RESTORE_TIMEOUT).await?;
     Ok(())
 }
 

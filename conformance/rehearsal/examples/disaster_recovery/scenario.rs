@@ -33,14 +33,9 @@ pub async fn play(rehearsal: &Rehearsal, noticed_after_days: u32) -> Result<Repo
 
     let report = recover(&client, "orders", deployed_at).await?;
     let recovered = shop.orders().await?;
-    let is_correct = |order: &Order| {
-        acknowledged
-            .iter()
-            .any(|original| original.id == order.id && original.cents == order.cents)
-    };
-    if !recovered.iter().all(is_correct)
-        || recovered.len() + report.needs_manual_repair.len() != acknowledged.len()
-    {
+    let is_correct =
+        |order: &Order| acknowledged.iter().any(|original| original.id == order.id && original.cents == order.cents);
+    if !recovered.iter().all(is_correct) || recovered.len() + report.needs_manual_repair.len() != acknowledged.len() {
         return Err(format!(
             "{} of {} orders are back",
             recovered.iter().filter(|order| is_correct(order)).count(),
@@ -66,17 +61,9 @@ async fn run_business_days(
     Ok(())
 }
 
-async fn place_order(
-    rehearsal: &Rehearsal,
-    shop: &Shop<'_>,
-    number: usize,
-) -> Result<Order, StepError> {
+async fn place_order(rehearsal: &Rehearsal, shop: &Shop<'_>, number: usize) -> Result<Order, StepError> {
     let id = u32::try_from(number)?;
-    let order = Order {
-        id,
-        cents: u64::from(1_000 + 7 * id),
-        placed_s: seconds(rehearsal.now()),
-    };
+    let order = Order { id, cents: u64::from(1_000 + 7 * id), placed_s: seconds(rehearsal.now()) };
     shop.order(order).await?;
     Ok(order)
 }

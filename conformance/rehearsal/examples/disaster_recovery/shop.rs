@@ -5,8 +5,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use aws_sdk_dynamodb::Client;
 use aws_sdk_dynamodb::client::Waiters;
 use aws_sdk_dynamodb::types::{
-    AttributeDefinition, AttributeValue, BillingMode, KeySchemaElement, KeyType,
-    PointInTimeRecoverySpecification, ScalarAttributeType, Tag,
+    AttributeDefinition, AttributeValue, BillingMode, KeySchemaElement, KeyType, PointInTimeRecoverySpecification,
+    ScalarAttributeType, Tag,
 };
 
 use crate::runbook::{StepError, text};
@@ -30,9 +30,7 @@ impl Shop<'_> {
     pub async fn open(&self) -> Result<(), StepError> {
         self.create_table(SETTINGS_TABLE, false).await?;
         self.create_table("orders", true).await?;
-        let pitr_enabled = PointInTimeRecoverySpecification::builder()
-            .point_in_time_recovery_enabled(true)
-            .build()?;
+        let pitr_enabled = PointInTimeRecoverySpecification::builder().point_in_time_recovery_enabled(true).build()?;
         self.0
             .update_continuous_backups()
             .table_name("orders")
@@ -55,45 +53,23 @@ impl Shop<'_> {
             .table_name(table)
             .billing_mode(BillingMode::PayPerRequest)
             .attribute_definitions(
-                AttributeDefinition::builder()
-                    .attribute_name("id")
-                    .attribute_type(ScalarAttributeType::S)
-                    .build()?,
+                AttributeDefinition::builder().attribute_name("id").attribute_type(ScalarAttributeType::S).build()?,
             )
-            .key_schema(
-                KeySchemaElement::builder()
-                    .attribute_name("id")
-                    .key_type(KeyType::Hash)
-                    .build()?,
-            )
+            .key_schema(KeySchemaElement::builder().attribute_name("id").key_type(KeyType::Hash).build()?)
             .deletion_protection_enabled(is_protected)
             .tags(Tag::builder().key("team").value("shop").build()?)
             .send()
             .await?;
-        self.0
-            .wait_until_table_exists()
-            .table_name(table)
-            .wait(Duration::from_secs(600))
-            .await?;
+        self.0.wait_until_table_exists().table_name(table).wait(Duration::from_secs(600)).await?;
         Ok(())
     }
 
     /// The table that holds the orders now.
     pub async fn orders_table_name(&self) -> Result<String, StepError> {
-        let setting = self
-            .0
-            .get_item()
-            .table_name(SETTINGS_TABLE)
-            .key("id", text("orders"))
-            .consistent_read(true)
-            .send()
-            .await?;
+        let setting =
+            self.0.get_item().table_name(SETTINGS_TABLE).key("id", text("orders")).consistent_read(true).send().await?;
         let item = setting.item.ok_or("no such setting")?;
-        Ok(item
-            .get("table")
-            .and_then(|name| name.as_s().ok())
-            .ok_or("no name")?
-            .clone())
+        Ok(item.get("table").and_then(|name| name.as_s().ok()).ok_or("no name")?.clone())
     }
 
     /// Stores a new order.
@@ -123,13 +99,8 @@ impl Shop<'_> {
         let mut orders = Vec::new();
         while let Some(item) = items.next().await {
             let item = item?;
-            let read_number = |name: &str| {
-                item.get(name)
-                    .and_then(|value| value.as_n().ok()?.parse().ok())
-            };
-            let id = item
-                .get("id")
-                .and_then(|value| value.as_s().ok()?.parse().ok());
+            let read_number = |name: &str| item.get(name).and_then(|value| value.as_n().ok()?.parse().ok());
+            let id = item.get("id").and_then(|value| value.as_s().ok()?.parse().ok());
             orders.push(Order {
                 id: id.ok_or("no id")?,
                 cents: read_number("cents").ok_or("no price")?,

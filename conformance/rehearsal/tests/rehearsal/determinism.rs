@@ -45,46 +45,24 @@ fn transcript_lines(seed: u64, steps: &[Step]) -> Vec<String> {
 }
 
 fn run(seed: u64, steps: &[Step]) -> Vec<Exchange> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .build()
-        .unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     runtime.block_on(async {
-        let rehearsal = Rehearsal::setup()
-            .choices(Choices::adversarial(seed))
-            .recorded()
-            .begin();
+        let rehearsal = Rehearsal::setup().choices(Choices::adversarial(seed)).recorded().begin();
         let client = rehearsal.client();
         notes::create(&client).await;
         for step in steps {
             match step {
                 Step::Write(id) => drop(notes::write(&client, &id.to_string(), "a").await),
                 Step::Transact(id) => {
-                    let put = Put::builder()
-                        .table_name("notes")
-                        .item("id", notes::text(&id.to_string()));
-                    let write = TransactWriteItem::builder()
-                        .put(put.build().unwrap())
-                        .build();
+                    let put = Put::builder().table_name("notes").item("id", notes::text(&id.to_string()));
+                    let write = TransactWriteItem::builder().put(put.build().unwrap()).build();
                     // No token is set, so the SDK generates one.
-                    let _ = client
-                        .transact_write_items()
-                        .transact_items(write)
-                        .send()
-                        .await;
+                    let _ = client.transact_write_items().transact_items(write).send().await;
                 }
                 Step::BackUp => {
-                    let _ = client
-                        .create_backup()
-                        .table_name("notes")
-                        .backup_name("nightly")
-                        .send()
-                        .await;
+                    let _ = client.create_backup().table_name("notes").backup_name("nightly").send().await;
                 }
-                Step::Wait(seconds) => {
-                    rehearsal
-                        .sleep(Duration::from_secs(u64::from(*seconds)))
-                        .await
-                }
+                Step::Wait(seconds) => rehearsal.sleep(Duration::from_secs(u64::from(*seconds))).await,
                 Step::Fail(nth, fault) => {
                     for operation in ["PutItem", "TransactWriteItems", "CreateBackup"] {
                         rehearsal.fail_nth(operation, u64::from(*nth), fault.clone());
@@ -110,9 +88,7 @@ fn retry_jitter_depends_on_the_seed() {
     let steps = [Step::Fail(1, Fault::ServerError), Step::Write(1)];
     let retry_delay = |seed| {
         let exchanges = run(seed, &steps);
-        let [.., first, second] = exchanges.as_slice() else {
-            panic!("expected a failed attempt and its retry")
-        };
+        let [.., first, second] = exchanges.as_slice() else { panic!("expected a failed attempt and its retry") };
         second.at.duration_since(first.at).unwrap()
     };
     assert_eq!(retry_delay(1), retry_delay(1));
@@ -127,11 +103,7 @@ fn transactions_get_distinct_tokens() {
         .filter(|exchange| exchange.operation == "TransactWriteItems")
         .map(|exchange| {
             // Skips `":"` after the member name, and takes the 36 characters of the UUID.
-            String::from_utf8_lossy(&exchange.request)
-                .split("ClientRequestToken")
-                .nth(1)
-                .unwrap()[3..39]
-                .to_owned()
+            String::from_utf8_lossy(&exchange.request).split("ClientRequestToken").nth(1).unwrap()[3..39].to_owned()
         })
         .collect();
     assert_eq!(tokens.len(), 2);

@@ -11,10 +11,7 @@ use crate::shop::{Order, Shop, seconds};
 const HOUR: Duration = Duration::from_secs(3_600);
 const DAY: Duration = Duration::from_secs(86_400);
 
-async fn recover_after_days(
-    days: u32,
-    choices: Choices,
-) -> Result<crate::runbook::Report, crate::runbook::StepError> {
+async fn recover_after_days(days: u32, choices: Choices) -> Result<crate::runbook::Report, crate::runbook::StepError> {
     scenario::play(&Rehearsal::with(choices), days).await
 }
 
@@ -24,22 +21,12 @@ async fn all_orders_are_recovered_after_thirty_four_days() {
     assert_eq!(report.table, "orders-restored");
     // Ten orders were placed on each of the 34 days after the deploy.
     assert_eq!(report.carried_over, 340);
-    assert_eq!(
-        report.needs_manual_repair,
-        ["20"],
-        "order 20 was placed between the restore point and the deploy"
-    );
+    assert_eq!(report.needs_manual_repair, ["20"], "order 20 was placed between the restore point and the deploy");
 }
 
 #[tokio::test]
 async fn recovery_works_with_behaviour_recorded_from_aws() {
-    assert_eq!(
-        recover_after_days(34, Choices::typical())
-            .await
-            .unwrap()
-            .carried_over,
-        340
-    );
+    assert_eq!(recover_after_days(34, Choices::typical()).await.unwrap().carried_over, 340);
 }
 
 #[tokio::test]
@@ -58,11 +45,7 @@ async fn recovery_fails_beyond_the_thirty_five_day_window() {
             aws_sdk_dynamodb::operation::restore_table_to_point_in_time::RestoreTableToPointInTimeError,
         >>()
         .unwrap();
-    assert!(
-        error
-            .into_service_error()
-            .is_invalid_restore_time_exception()
-    );
+    assert!(error.into_service_error().is_invalid_restore_time_exception());
 }
 
 /// The example in docs/tools/recovery.md.
@@ -74,11 +57,7 @@ async fn the_runbook_brings_the_orders_back() {
     shop.open().await.unwrap();
     for id in 0..20 {
         let placed_s = seconds(rehearsal.now());
-        let order = Order {
-            id,
-            cents: 995,
-            placed_s,
-        };
+        let order = Order { id, cents: 995, placed_s };
         shop.order(order).await.unwrap();
         rehearsal.advance(HOUR);
     }

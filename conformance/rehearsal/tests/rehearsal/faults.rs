@@ -14,11 +14,7 @@ use crate::notes;
 async fn setup_without_retries() -> (Rehearsal, Client) {
     let rehearsal = Rehearsal::new();
     notes::create(&rehearsal.client()).await;
-    let config = rehearsal
-        .client()
-        .config()
-        .to_builder()
-        .retry_config(RetryConfig::disabled());
+    let config = rehearsal.client().config().to_builder().retry_config(RetryConfig::disabled());
     (rehearsal, Client::from_conf(config.build()))
 }
 
@@ -60,39 +56,20 @@ async fn a_conditional_put_retried_after_a_lost_response_fails_its_condition() {
     let client = rehearsal.client();
     notes::create(&client).await;
     rehearsal.fail_nth("PutItem", 1, Fault::LoseAnswer);
-    let put = client
-        .put_item()
-        .table_name("notes")
-        .item("id", notes::text("1"));
-    let error = put
-        .condition_expression("attribute_not_exists(id)")
-        .send()
-        .await
-        .unwrap_err();
-    assert!(
-        error
-            .into_service_error()
-            .is_conditional_check_failed_exception()
-    );
+    let put = client.put_item().table_name("notes").item("id", notes::text("1"));
+    let error = put.condition_expression("attribute_not_exists(id)").send().await.unwrap_err();
+    assert!(error.into_service_error().is_conditional_check_failed_exception());
 }
 
 #[tokio::test]
 async fn the_throttling_error_depends_on_the_operation() {
     let (rehearsal, client) = setup_without_retries().await;
     rehearsal.fail_nth("PutItem", 1, Fault::Throttle);
-    let put = client
-        .put_item()
-        .table_name("notes")
-        .item("id", notes::text("1"));
+    let put = client.put_item().table_name("notes").item("id", notes::text("1"));
     let error = put.send().await.unwrap_err().into_service_error();
     assert!(error.is_provisioned_throughput_exceeded_exception());
     rehearsal.fail_nth("ListTables", 1, Fault::Throttle);
-    let error = client
-        .list_tables()
-        .send()
-        .await
-        .unwrap_err()
-        .into_service_error();
+    let error = client.list_tables().send().await.unwrap_err().into_service_error();
     assert_eq!(error.meta().code(), Some("ThrottlingException"));
 }
 
@@ -134,19 +111,9 @@ async fn a_slow_response_advances_the_clock_by_its_delay() {
 /// Makes a call whose response takes a minute, and returns whether it timed out.
 async fn slow_call_with_timeouts(timeouts: TimeoutConfig) -> (Rehearsal, bool) {
     let (rehearsal, client) = setup_without_retries().await;
-    let client = Client::from_conf(
-        client
-            .config()
-            .to_builder()
-            .timeout_config(timeouts)
-            .build(),
-    );
+    let client = Client::from_conf(client.config().to_builder().timeout_config(timeouts).build());
     rehearsal.fail_nth("PutItem", 1, Fault::Slow(Duration::from_secs(60)));
-    let put = client
-        .put_item()
-        .table_name("notes")
-        .item("id", notes::text("1"))
-        .item("words", notes::text("late"));
+    let put = client.put_item().table_name("notes").item("id", notes::text("1")).item("words", notes::text("late"));
     let timed_out = match put.send().await {
         Err(SdkError::TimeoutError(_)) => true,
         Err(SdkError::DispatchFailure(failure)) => failure.is_timeout(),
@@ -167,13 +134,9 @@ async fn timeouts_expire_in_virtual_time() {
         let (rehearsal, timed_out) = slow_call_with_timeouts(timeouts.clone()).await;
         assert!(timed_out, "{timeouts:?}");
         // The write took effect despite the timeout.
-        assert_eq!(
-            notes::read(&rehearsal.client(), "1").await.as_deref(),
-            Some("late")
-        );
+        assert_eq!(notes::read(&rehearsal.client(), "1").await.as_deref(), Some("late"));
     }
-    let (_, timed_out) =
-        slow_call_with_timeouts(builder().operation_timeout(Duration::from_secs(61)).build()).await;
+    let (_, timed_out) = slow_call_with_timeouts(builder().operation_timeout(Duration::from_secs(61)).build()).await;
     assert!(!timed_out);
 }
 

@@ -42,9 +42,7 @@ where
     T: Send + 'static,
     F: Future<Output = T>,
 {
-    let run = move || {
-        Runtime::with_seed_and_config(seed, madsim::Config::default()).block_on(simulation())
-    };
+    let run = move || Runtime::with_seed_and_config(seed, madsim::Config::default()).block_on(simulation());
     std::thread::spawn(run).join().unwrap()
 }
 
@@ -77,8 +75,7 @@ fn waiters_wait_in_simulated_time() {
         let rehearsal = rehearsal(2);
         let started = TimeHandle::current().elapsed();
         let client = rehearsal.client();
-        let waiter =
-            aws_sdk_dynamodb::client::Waiters::wait_until_table_exists(&client).table_name("never");
+        let waiter = aws_sdk_dynamodb::client::Waiters::wait_until_table_exists(&client).table_name("never");
         assert!(waiter.wait(10 * notes::MINUTE).await.is_err());
         assert!(TimeHandle::current().elapsed() - started >= 9 * notes::MINUTE);
     });
@@ -91,9 +88,7 @@ fn run_clients(seed: u64) -> Vec<String> {
         notes::create(&rehearsal.client()).await;
         rehearsal.fail_when(|call| (call.number % 5 == 0).then_some(Fault::LoseAnswer));
         let attempted_writes = Arc::new(Mutex::new(0));
-        let nodes: Vec<_> = (0..3)
-            .map(|_| Handle::current().create_node().build())
-            .collect();
+        let nodes: Vec<_> = (0..3).map(|_| Handle::current().create_node().build()).collect();
         for (number, node) in nodes.iter().enumerate() {
             let (rehearsal, attempted_writes) = (rehearsal.clone(), Arc::clone(&attempted_writes));
             node.spawn(async move {
@@ -109,11 +104,7 @@ fn run_clients(seed: u64) -> Vec<String> {
         sleep(notes::MINUTE).await;
         // The two surviving nodes make ten writes each.
         assert!(*attempted_writes.lock().unwrap() >= 20);
-        rehearsal
-            .transcript()
-            .iter()
-            .map(ToString::to_string)
-            .collect()
+        rehearsal.transcript().iter().map(ToString::to_string).collect()
     })
 }
 

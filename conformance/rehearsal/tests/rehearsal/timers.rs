@@ -19,10 +19,7 @@ async fn tasks_wake_in_deadline_order() {
         let (rehearsal, order) = (rehearsal.clone(), Arc::clone(&order));
         async move {
             rehearsal.sleep(Duration::from_secs(seconds)).await;
-            order
-                .lock()
-                .unwrap()
-                .push((seconds, seconds_since(&rehearsal, started)));
+            order.lock().unwrap().push((seconds, seconds_since(&rehearsal, started)));
         }
     });
     join_all(sleepers).await;
@@ -40,11 +37,7 @@ async fn spawned_tasks_share_the_clock() {
             seconds_since(&rehearsal, started)
         })
     });
-    let woke_after_s: Vec<u64> = join_all(tasks)
-        .await
-        .into_iter()
-        .map(Result::unwrap)
-        .collect();
+    let woke_after_s: Vec<u64> = join_all(tasks).await.into_iter().map(Result::unwrap).collect();
     assert_eq!(woke_after_s, [3_600, 60]);
 }
 
@@ -61,10 +54,7 @@ async fn the_clock_does_not_jump_while_a_task_is_busy() {
         seconds_since(&rehearsal, started)
     };
     let (_, worked_s) = tokio::join!(rehearsal.sleep(Duration::from_secs(3_600)), working);
-    assert_eq!(
-        worked_s, 0,
-        "200 calls of 1 ms each take less than a second"
-    );
+    assert_eq!(worked_s, 0, "200 calls of 1 ms each take less than a second");
     assert_eq!(seconds_since(&rehearsal, started), 3_600);
 }
 

@@ -5,23 +5,11 @@ use lookback_rehearsal::{Fault, Outcome, Rehearsal};
 #[tokio::test]
 async fn a_recorded_call_is_displayed_as_one_line() {
     let rehearsal = Rehearsal::setup().recorded().begin();
-    rehearsal
-        .client()
-        .list_tables()
-        .limit(3)
-        .send()
-        .await
-        .unwrap();
-    let lines: Vec<String> = rehearsal
-        .transcript()
-        .iter()
-        .map(ToString::to_string)
-        .collect();
+    rehearsal.client().list_tables().limit(3).send().await.unwrap();
+    let lines: Vec<String> = rehearsal.transcript().iter().map(ToString::to_string).collect();
     assert_eq!(
         lines,
-        [
-            r#"2026-01-01T00:00:00.001Z 111122223333 us-east-1 ListTables {"Limit":3} -> 200 {"TableNames":[]}"#
-        ]
+        [r#"2026-01-01T00:00:00.001Z 111122223333 us-east-1 ListTables {"Limit":3} -> 200 {"TableNames":[]}"#]
     );
 }
 
@@ -36,14 +24,7 @@ async fn lost_requests_and_lost_responses_are_distinguished() {
         .into_iter()
         .map(|exchange| (exchange.outcome == Outcome::NotReached, exchange.fault))
         .collect();
-    assert_eq!(
-        exchanges,
-        [
-            (true, Some(Fault::LoseRequest)),
-            (false, Some(Fault::LoseAnswer)),
-            (false, None)
-        ]
-    );
+    assert_eq!(exchanges, [(true, Some(Fault::LoseRequest)), (false, Some(Fault::LoseAnswer)), (false, None)]);
 }
 
 #[tokio::test]

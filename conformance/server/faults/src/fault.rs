@@ -17,14 +17,16 @@ pub enum Fault {
     LoseAnswer,
     /// The request is rejected with its operation's throttling error and has no effect.
     Throttle,
-    /// HTTP 500, InternalServerError. The request has no effect; for a failure with an effect, use [`Fault::LoseAnswer`].
+    /// HTTP 500, InternalServerError. The request has no effect; for a failure with an effect, use
+    /// [`Fault::LoseAnswer`].
     ServerError,
     /// The request is executed immediately, but the response is delayed. This can trigger the client's timeouts.
     Slow(Duration),
-    /// Part of a batch is returned in UnprocessedItems or UnprocessedKeys. Other operations and one-item batches are unaffected.
+    /// Part of a batch is returned in UnprocessedItems or UnprocessedKeys. Other operations and one-item batches are
+    /// unaffected.
     Unprocessed,
-    /// A page of a Scan, a Query or a listing ends after its first entry, with a cursor. If a filter rejects that item, the page
-    /// is empty. Other operations are unaffected.
+    /// A page of a Scan, a Query or a listing ends after its first entry, with a cursor. If a filter rejects that item,
+    /// the page is empty. Other operations are unaffected.
     ShortPage,
     /// An export or import is accepted, and ends FAILED with S3AccessDenied. Other operations are unaffected.
     AccessDenied,
@@ -80,10 +82,9 @@ impl Fault {
         match self {
             Self::LoseRequest => None,
             Self::Throttle => Some(Answer::of_error(&throttling_error(operation))),
-            Self::ServerError => Some(Answer::of_error(&ServiceError::new(
-                ErrorCode::InternalServerError,
-                "Internal server error",
-            ))),
+            Self::ServerError => {
+                Some(Answer::of_error(&ServiceError::new(ErrorCode::InternalServerError, "Internal server error")))
+            }
             _ if Self::partial(operation).as_ref() == Some(self) => Some(execute(Extent::Part)),
             _ => Some(execute(Extent::Whole)),
         }
@@ -111,7 +112,8 @@ impl Fault {
         }
     }
 
-    /// Whether DynamoDB may do this to a valid and permitted request, so that `check` and `explore` must not hold it against a service.
+    /// Whether DynamoDB may do this to a valid and permitted request, so that `check` and `explore` must not hold it
+    /// against a service.
     pub fn is_lawful(&self) -> bool {
         match self {
             Self::LoseRequest
@@ -144,9 +146,7 @@ impl Fault {
 
 /// The throttling error: item operations exceed the table's throughput, all others the account's request rate.
 fn throttling_error(operation: &str) -> ServiceError {
-    let is_item_operation = ["Item", "Items", "Query", "Scan"]
-        .iter()
-        .any(|end| operation.ends_with(end));
+    let is_item_operation = ["Item", "Items", "Query", "Scan"].iter().any(|end| operation.ends_with(end));
     if is_item_operation {
         ServiceError::new(
             ErrorCode::ProvisionedThroughputExceededException,

@@ -1,8 +1,8 @@
 //! Fault injection between a client and the service, shared by the reference server, the proxy of the soak test and
 //! `lookback-rehearsal`.
 //!
-//! A [`Plan`] selects a [`Fault`] for each call, and [`Fault::apply`] computes the response. Neither does I/O: the caller
-//! closes the connection or delays the response.
+//! A [`Plan`] selects a [`Fault`] for each call, and [`Fault::apply`] computes the response. Neither does I/O: the
+//! caller closes the connection or delays the response.
 
 mod fault;
 mod placed;

@@ -28,12 +28,7 @@ pub struct PlacedFault {
 impl PlacedFault {
     /// A fault in the `nth` call of an operation.
     pub fn new(operation: &str, nth: u64, fault: Fault) -> Self {
-        Self {
-            operation: operation.to_owned(),
-            nth,
-            fault,
-            test: None,
-        }
+        Self { operation: operation.to_owned(), nth, fault, test: None }
     }
 
     /// Picks the fault, if any, that `seed` assigns to a call. The result does not depend on the
@@ -41,17 +36,13 @@ impl PlacedFault {
     ///
     /// Delays are never chosen: they cost real time, and one that exceeds a timeout acts like a lost response.
     pub fn draw(seed: u64, operation: &str, nth: u64) -> Option<Self> {
-        let seeded_rng =
-            |key: u64, number: u64| Rand64::new((u128::from(key) << 64) | u128::from(number));
+        let seeded_rng = |key: u64, number: u64| Rand64::new((u128::from(key) << 64) | u128::from(number));
         let rate = RATES.get(seeded_rng(seed, 0).rand_range(0..RATES.len() as u64) as usize)?;
-        let key = operation
-            .bytes()
-            .fold(seed, |key, byte| seeded_rng(key, byte.into()).rand_u64());
+        let key = operation.bytes().fold(seed, |key, byte| seeded_rng(key, byte.into()).rand_u64());
         let mut rng = seeded_rng(key, nth);
         let decay = (FULL_RATE_CALLS / nth as f64).min(1.0);
         if is_scheduled_job(operation) {
-            return (rng.rand_float() < rate * decay)
-                .then(|| Self::new(operation, nth, Fault::FailJob));
+            return (rng.rand_float() < rate * decay).then(|| Self::new(operation, nth, Fault::FailJob));
         }
         // Only the first transfer or job of a kind fails, so that one more try is enough.
         let is_failure = |it: &Fault| matches!(it, Fault::AccessDenied | Fault::FailJob);
@@ -63,8 +54,8 @@ impl PlacedFault {
                 0 => Fault::LoseRequest,
                 1 => Fault::Throttle,
                 2 => Fault::ServerError,
-                // Losing this response would make the client repeat the request. The reference server rejects the repeat,
-                // but real S3 is not known to do so, so the failure could be spurious.
+                // Losing this response would make the client repeat the request. The reference server rejects the
+                // repeat, but real S3 is not known to do so, so the failure could be spurious.
                 _ if operation == "CompleteMultipartUpload" => Fault::LoseRequest,
                 // A lost response is the most frequent fault, because an SDK's retry does not hide it.
                 _ => Fault::LoseAnswer,
@@ -106,9 +97,7 @@ impl fmt::Display for PlacedFault {
             Fault::FailJob => write!(f, "the job of {call} ended FAILED"),
             Fault::StaleRead => write!(f, "{call} missed the writes of the last second"),
         }?;
-        self.test
-            .iter()
-            .try_for_each(|test| write!(f, ", in {test}"))
+        self.test.iter().try_for_each(|test| write!(f, ", in {test}"))
     }
 }
 
@@ -118,13 +107,7 @@ mod tests {
 
     #[test]
     fn positions_are_english_ordinals() {
-        for (nth, ordinal) in [
-            (1, "1st"),
-            (2, "2nd"),
-            (23, "23rd"),
-            (4, "4th"),
-            (112, "112th"),
-        ] {
+        for (nth, ordinal) in [(1, "1st"), (2, "2nd"), (23, "23rd"), (4, "4th"), (112, "112th")] {
             let text = PlacedFault::new("Scan", nth, Fault::LoseAnswer).to_string();
             assert_eq!(text, format!("the answer to the {ordinal} Scan was lost"));
         }
@@ -132,22 +115,10 @@ mod tests {
 
     #[test]
     fn two_hundred_seeds_cover_every_fault_kind_on_the_first_call() {
-        for operation in [
-            "CreateBackup",
-            "GetObject",
-            "BatchWriteItem",
-            "Scan",
-            "ImportTable",
-        ] {
-            let faults: Vec<Fault> = (1..=200)
-                .filter_map(|seed| Some(PlacedFault::draw(seed, operation, 1)?.fault))
-                .collect();
-            for fault in [
-                Fault::LoseRequest,
-                Fault::LoseAnswer,
-                Fault::Throttle,
-                Fault::ServerError,
-            ] {
+        for operation in ["CreateBackup", "GetObject", "BatchWriteItem", "Scan", "ImportTable"] {
+            let faults: Vec<Fault> =
+                (1..=200).filter_map(|seed| Some(PlacedFault::draw(seed, operation, 1)?.fault)).collect();
+            for fault in [Fault::LoseRequest, Fault::LoseAnswer, Fault::Throttle, Fault::ServerError] {
                 assert!(faults.contains(&fault), "{operation}: {fault:?}");
             }
             assert_eq!(faults.contains(&Fault::StaleRead), operation == "Scan");
@@ -164,12 +135,7 @@ mod tests {
     #[test]
     fn a_bulk_load_gets_few_faults() {
         for seed in 0..8 {
-            assert!(
-                (1..5_000)
-                    .filter_map(|nth| PlacedFault::draw(seed, "PutItem", nth))
-                    .count()
-                    < 30
-            );
+            assert!((1..5_000).filter_map(|nth| PlacedFault::draw(seed, "PutItem", nth)).count() < 30);
         }
     }
 }

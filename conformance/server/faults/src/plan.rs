@@ -99,34 +99,17 @@ impl Plan {
 
     /// Counts a call and returns its fault. Rules take precedence over hooks, and earlier hooks over later ones.
     /// Every hook sees every call.
-    pub fn next_fault(
-        &mut self,
-        operation: &str,
-        caller: &Caller,
-        at: SystemTime,
-        body: &[u8],
-    ) -> Option<Fault> {
+    pub fn next_fault(&mut self, operation: &str, caller: &Caller, at: SystemTime, body: &[u8]) -> Option<Fault> {
         self.calls += 1;
-        let nth = self
-            .calls_by_operation
-            .entry(operation.to_owned())
-            .or_default();
+        let nth = self.calls_by_operation.entry(operation.to_owned()).or_default();
         *nth += 1;
-        let call = Call {
-            number: self.calls,
-            nth: *nth,
-            operation,
-            caller,
-            at,
-            body,
-        };
+        let call = Call { number: self.calls, nth: *nth, operation, caller, at, body };
         let mut from_hook = None;
         for hook in &mut self.hooks {
             let fault = hook(&call);
             from_hook = from_hook.or(fault);
         }
-        self.trigger_rules(|rule| rule.operation.as_ref().is_none_or(|name| name == operation))
-            .or(from_hook)
+        self.trigger_rules(|rule| rule.operation.as_ref().is_none_or(|name| name == operation)).or(from_hook)
     }
 
     /// Like [`Plan::next_fault`] for a call to a service other than DynamoDB: only rules that name
@@ -137,9 +120,8 @@ impl Plan {
 
     /// Counts a job of a backup plan, which only the rules of [`Fault::FailJob`] see.
     pub fn fails_next_job(&mut self, operation: &str) -> bool {
-        let matches = |rule: &Rule| {
-            rule.fault == Fault::FailJob && rule.operation.as_ref().is_none_or(|it| it == operation)
-        };
+        let matches =
+            |rule: &Rule| rule.fault == Fault::FailJob && rule.operation.as_ref().is_none_or(|it| it == operation);
         self.trigger_rules(matches).is_some()
     }
 
@@ -175,23 +157,15 @@ mod tests {
     use super::*;
 
     fn rule(operation: Option<&str>, when: When, fault: Fault) -> Rule {
-        Rule {
-            operation: operation.map(str::to_owned),
-            when,
-            fault,
-        }
+        Rule { operation: operation.map(str::to_owned), when, fault }
     }
 
     fn caller() -> Caller {
-        Caller {
-            account: "111122223333".to_owned(),
-            region: "us-east-1".to_owned(),
-        }
+        Caller { account: "111122223333".to_owned(), region: "us-east-1".to_owned() }
     }
 
     fn faults_for(plan: &mut Plan, operations: &[&str]) -> Vec<Option<Fault>> {
-        let next_fault =
-            |operation: &&str| plan.next_fault(operation, &caller(), SystemTime::UNIX_EPOCH, b"{}");
+        let next_fault = |operation: &&str| plan.next_fault(operation, &caller(), SystemTime::UNIX_EPOCH, b"{}");
         operations.iter().map(next_fault).collect()
     }
 
@@ -214,11 +188,7 @@ mod tests {
         let triggered = |seed| {
             let mut plan = Plan::default();
             faults_for(&mut plan, &["GetItem"; 5]);
-            plan.add(rule(
-                None,
-                When::Rate { rate: 0.25, seed },
-                Fault::ServerError,
-            ));
+            plan.add(rule(None, When::Rate { rate: 0.25, seed }, Fault::ServerError));
             faults_for(&mut plan, &["GetItem"; 400])
         };
         let count = triggered(7).iter().flatten().count();
@@ -228,13 +198,7 @@ mod tests {
         for (rate, expected_count) in [(0.0, 0), (1.0, 50)] {
             let mut plan = Plan::default();
             plan.add(rule(None, When::Rate { rate, seed: 1 }, Fault::ServerError));
-            assert_eq!(
-                faults_for(&mut plan, &["Scan"; 50])
-                    .iter()
-                    .flatten()
-                    .count(),
-                expected_count
-            );
+            assert_eq!(faults_for(&mut plan, &["Scan"; 50]).iter().flatten().count(), expected_count);
         }
     }
 
@@ -244,9 +208,6 @@ mod tests {
         plan.hook(|call| (call.nth == 2).then_some(Fault::ServerError));
         plan.add(rule(Some("Scan"), When::Nth(1), Fault::Throttle));
         let triggered = faults_for(&mut plan, &["Scan", "Scan", "Query"]);
-        assert_eq!(
-            triggered,
-            [Some(Fault::Throttle), Some(Fault::ServerError), None]
-        );
+        assert_eq!(triggered, [Some(Fault::Throttle), Some(Fault::ServerError), None]);
     }
 }

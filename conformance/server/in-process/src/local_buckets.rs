@@ -29,11 +29,7 @@ pub(crate) struct LocalBuckets {
 
 impl Buckets for LocalBuckets {
     fn create<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>> {
-        Box::pin(async move {
-            self.store
-                .create_bucket(bucket, Some(&self.owner))
-                .map_err(s3_error)
-        })
+        Box::pin(async move { self.store.create_bucket(bucket, Some(&self.owner)).map_err(s3_error) })
     }
 
     fn names(&self) -> BoxFuture<'_, Result<Vec<String>, S3Error>> {
@@ -53,21 +49,13 @@ impl Buckets for LocalBuckets {
                 listed => listed.map_err(s3_error)?,
             };
             for object in listed {
-                self.store
-                    .delete(bucket, &object.key)
-                    .await
-                    .map_err(s3_error)?;
+                self.store.delete(bucket, &object.key).await.map_err(s3_error)?;
             }
             self.store.delete_bucket(bucket).await.map_err(s3_error)
         })
     }
 
-    fn put<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-        bytes: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
+    fn put<'a>(&'a self, bucket: &'a str, key: &'a str, bytes: Vec<u8>) -> BoxFuture<'a, Result<(), S3Error>> {
         self.put_encrypted(bucket, key, bytes, None)
     }
 
@@ -85,22 +73,14 @@ impl Buckets for LocalBuckets {
         })
     }
 
-    fn encryption<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
+    fn encryption<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
         Box::pin(async move {
             let encryption = self.store.encryption(bucket, key).await.map_err(s3_error)?;
             Ok(encryption.map(|(algorithm, _)| algorithm))
         })
     }
 
-    fn put_policy<'a>(
-        &'a self,
-        bucket: &'a str,
-        policy: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
+    fn put_policy<'a>(&'a self, bucket: &'a str, policy: Vec<u8>) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async move {
             let policy = AccessPolicy::parse(&String::from_utf8_lossy(&policy));
             let policy = policy.ok_or_else(|| S3Error::Refused("MalformedPolicy".to_owned()))?;
@@ -111,11 +91,7 @@ impl Buckets for LocalBuckets {
         })
     }
 
-    fn get<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
+    fn get<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
         Box::pin(async move {
             let etag = self.store.head(bucket, key).await.map_err(s3_error)?.etag;
             let bytes = self.store.read(bucket, key).await.map_err(s3_error)?;
@@ -127,19 +103,14 @@ impl Buckets for LocalBuckets {
         Box::pin(async move { self.store.delete(bucket, key).await.map_err(s3_error) })
     }
 
-    fn list<'a>(
-        &'a self,
-        bucket: &'a str,
-        prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
+    fn list<'a>(&'a self, bucket: &'a str, prefix: &'a str) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
         Box::pin(async move {
             let listed = self.store.list(bucket, prefix).await.map_err(s3_error)?;
-            let to_listed_object =
-                |object: lookback_reference_server::storage::ObjectInfo| ListedObject {
-                    key: object.key,
-                    size: object.size,
-                    etag: object.etag,
-                };
+            let to_listed_object = |object: lookback_reference_server::storage::ObjectInfo| ListedObject {
+                key: object.key,
+                size: object.size,
+                etag: object.etag,
+            };
             Ok(listed.into_iter().map(to_listed_object).collect())
         })
     }

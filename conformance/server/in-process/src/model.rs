@@ -1,4 +1,5 @@
-//! The reference model as an in-process target. It uses no sockets and a simulated clock, and responds alike in every run.
+//! The reference model as an in-process target. It uses no sockets and a simulated clock, and responds alike in every
+//! run.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -8,13 +9,9 @@ use lookback_client::fault::Shutdown;
 use lookback_client::s3::Buckets;
 use lookback_client::tokens::Tokens;
 use lookback_client::{Description, Identities, RawAnswer, Request, Target, Unreachable};
-use lookback_reference::{
-    Buckets as BucketMode, Caller as ModelCaller, Choices, Service, Settings,
-};
+use lookback_reference::{Buckets as BucketMode, Caller as ModelCaller, Choices, Service, Settings};
 use lookback_reference_server::server::backend::Backend;
-use lookback_reference_server::storage::{
-    ModelHandle, Store, has_due_transfers, run_due_transfers,
-};
+use lookback_reference_server::storage::{ModelHandle, Store, has_due_transfers, run_due_transfers};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
@@ -64,10 +61,7 @@ impl Model {
         };
         Self {
             description,
-            state: Arc::new(Mutex::new(State {
-                backend,
-                now_us: START_US,
-            })),
+            state: Arc::new(Mutex::new(State { backend, now_us: START_US })),
             transfers: Arc::default(),
             tokens: Tokens::numbered(0),
             local_buckets,
@@ -83,10 +77,7 @@ impl Model {
             keeps_system_backups_35_days: true,
             ..Choices::exact()
         };
-        let model = Self::new(Settings {
-            choices,
-            ..Settings::default()
-        });
+        let model = Self::new(Settings { choices, ..Settings::default() });
         lock(&model.state).now_us = (now_s * 1e6) as i64;
         model.with_identities(identities)
     }
@@ -107,8 +98,8 @@ impl Model {
         self
     }
 
-    /// Runs the exports and imports that are due, on a blocking thread. Also waits for those that another caller is running, or this one
-    /// could use up all its virtual time before their files are written.
+    /// Runs the exports and imports that are due, on a blocking thread. Also waits for those that another caller is
+    /// running, or this one could use up all its virtual time before their files are written.
     async fn run_due_exports_and_imports(&self) -> Result<(), Unreachable> {
         let shared = SharedState(Arc::clone(&self.state));
         if !has_due_transfers(&shared) && self.transfers.try_lock().is_ok() {
@@ -120,8 +111,7 @@ impl Model {
             let _running = lock(&transfers);
             run_due_transfers(&shared, &store, &runtime);
         });
-        work.await
-            .map_err(|error| Unreachable::Broken(error.to_string()))
+        work.await.map_err(|error| Unreachable::Broken(error.to_string()))
     }
 
     fn answer(&self, request: &Request) -> RawAnswer {
@@ -131,10 +121,7 @@ impl Model {
         let mut state = lock(&self.state);
         state.now_us += CLOCK_STEP_PER_CALL_US;
         let now_us = state.now_us;
-        let answer =
-            state
-                .backend
-                .answer(now_us, &caller, request.target.as_deref(), &request.body);
+        let answer = state.backend.answer(now_us, &caller, request.target.as_deref(), &request.body);
         RawAnswer {
             status: answer.status,
             headers: Vec::new(),

@@ -1,4 +1,5 @@
-//! The mutants that the handwritten cases and the fixed scenarios have to catch, with one file for each group of clauses.
+//! The mutants that the handwritten cases and the fixed scenarios have to catch, with one file for each group of
+//! clauses.
 
 pub mod backups;
 pub mod content;

@@ -1,5 +1,5 @@
-//! Mutants for recovered data. Each defect (wrong items, wrong reads, lost writes) is put into each recovery *mechanism*: a kind of
-//! restore, export or import.
+//! Mutants for recovered data. Each defect (wrong items, wrong reads, lost writes) is put into each recovery
+//! *mechanism*: a kind of restore, export or import.
 
 pub mod defects;
 mod tracking;
@@ -22,13 +22,7 @@ pub const MECHANISMS: [&str; 10] = [
 ];
 
 /// The ways in which a source table can have been created, other than by a first CreateTable.
-pub const SOURCE_ORIGINS: [&str; 5] = [
-    "backup",
-    "system-backup",
-    "pitr",
-    "import-json",
-    "re-creation",
-];
+pub const SOURCE_ORIGINS: [&str; 5] = ["backup", "system-backup", "pitr", "import-json", "re-creation"];
 
 /// A way of corrupting recovered data.
 #[derive(Clone, Copy)]
@@ -37,8 +31,9 @@ pub enum Defect {
     Items(fn(&mut Vec<Value>, usize)),
     /// Changes the response to a read, given its operation and request.
     Read(fn(&str, &Value, &mut Value)),
-    /// Given a write's operation and request, returns `None` to leave it alone, `Some(None)` to drop it, or `Some(Some(request))` to
-    /// apply a second request after it. Unlike the other defects, it acts on every table, whichever mechanism is selected.
+    /// Given a write's operation and request, returns `None` to leave it alone, `Some(None)` to drop it, or
+    /// `Some(Some(request))` to apply a second request after it. Unlike the other defects, it acts on every table,
+    /// whichever mechanism is selected.
     Write(fn(&str, &Value) -> Option<Option<Value>>),
 }
 
@@ -82,16 +77,11 @@ impl Damage {
         for (name, dataset_kind, defect) in defects::all() {
             let applies = match defect {
                 // CSV cannot represent binary values or nested documents.
-                Defect::Items(_) => {
-                    mechanism != "import-csv" || !["bytes", "documents"].contains(&dataset_kind)
-                }
+                Defect::Items(_) => mechanism != "import-csv" || !["bytes", "documents"].contains(&dataset_kind),
                 Defect::Read(_) => yields_table,
                 Defect::Write(_) => has_own_source,
             };
-            damages.extend(applies.then(|| Self {
-                dataset_kind: Some(dataset_kind),
-                ..damage(name, defect)
-            }));
+            damages.extend(applies.then(|| Self { dataset_kind: Some(dataset_kind), ..damage(name, defect) }));
         }
         if !has_own_source {
             return damages;
@@ -113,9 +103,11 @@ impl Damage {
             Defect::Read(_) => "The tables of one kind of restore or import are read wrongly.",
             Defect::Write(_) => "One kind of write has the wrong effect.",
         };
-        mutant(self.name().leak(), "CONSISTENCY-001")
-            .does(description)
-            .behaves(damaging(self.mechanism, self.source_origin, self.defect))
+        mutant(self.name().leak(), "CONSISTENCY-001").does(description).behaves(damaging(
+            self.mechanism,
+            self.source_origin,
+            self.defect,
+        ))
     }
 }
 

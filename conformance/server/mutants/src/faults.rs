@@ -1,5 +1,5 @@
-//! Mutants that are right until a fault strikes: a crash, a lost or repeated request, or a wrong clock. Only the simulation runs them, so
-//! they are not among [`crate::all`].
+//! Mutants that are right until a fault strikes: a crash, a lost or repeated request, or a wrong clock. Only the
+//! simulation runs them, so they are not among [`crate::all`].
 //!
 //! A crash reaches a mutant as a call of [`CRASH`]. Saved plans name their mutant, so the names have to stay.
 
@@ -248,10 +248,7 @@ fn key_of(model: &mut Model, table: &str, item: &Value) -> Value {
 /// Forwards a call about an export. A forgotten token starts a new export, which reports that token all the same.
 fn forward_export(model: &mut Model, call: &Call, is_forgotten: bool) -> Reply {
     let reply = match is_forgotten {
-        true => model.forward(&call.with(
-            "ClientToken",
-            format!("{FORGOTTEN}{}", call.text("ClientToken")),
-        )),
+        true => model.forward(&call.with("ClientToken", format!("{FORGOTTEN}{}", call.text("ClientToken")))),
         false => model.forward(call),
     };
     reply.rewritten(|text| text.replace(FORGOTTEN, ""))

@@ -1,7 +1,9 @@
-//! Mutants: the reference model with one named defect each. They judge the tests, because a test that no mutant fails proves nothing.
+//! Mutants: the reference model with one named defect each. They judge the tests, because a test that no mutant fails
+//! proves nothing.
 //!
-//! A mutant stands in front of the model, so the model has no wrong code. All are written with one builder, [`mod@mutant`], and
-//! [`Mutated`] runs any of them. It has no clock and does no I/O, so the same mutant serves the harness, the server and the simulation.
+//! A mutant stands in front of the model, so the model has no wrong code. All are written with one builder,
+//! [`mod@mutant`], and [`Mutated`] runs any of them. It has no clock and does no I/O, so the same mutant serves the
+//! harness, the server and the simulation.
 //!
 //! | module | what has to catch its mutants |
 //! | --- | --- |
@@ -42,13 +44,8 @@ pub use mutated::{Mutated, Sender};
 /// Every mutant.
 pub fn all() -> &'static [Mutant] {
     static ALL: LazyLock<Vec<Mutant>> = LazyLock::new(|| {
-        let families = [
-            catalogue::mutants(),
-            data::mutants(),
-            situations::mutants(),
-            promises::mutants(),
-            simulation::mutants(),
-        ];
+        let families =
+            [catalogue::mutants(), data::mutants(), situations::mutants(), promises::mutants(), simulation::mutants()];
         families.concat()
     });
     &ALL

@@ -54,11 +54,7 @@ pub struct Call {
 impl Call {
     /// Wraps a raw request.
     pub fn new(target: Option<String>, raw: Vec<u8>) -> Self {
-        Self {
-            target,
-            body: serde_json::from_slice(&raw).unwrap_or_default(),
-            raw,
-        }
+        Self { target, body: serde_json::from_slice(&raw).unwrap_or_default(), raw }
     }
 
     /// A well-formed request for this operation.
@@ -202,10 +198,7 @@ impl Reply {
     /// The response with its raw text rewritten.
     pub fn rewritten(&self, rewrite: impl FnOnce(&str) -> String) -> Self {
         let body = serde_json::from_str(&rewrite(&self.body.to_string())).unwrap();
-        Self {
-            body,
-            ..self.clone()
-        }
+        Self { body, ..self.clone() }
     }
 }
 
@@ -238,19 +231,12 @@ impl Model<'_> {
             return (next.behaviour)(&mut model, call.clone());
         }
         let now_us = self.now_us + self.common.ahead_us;
-        let answer = self
-            .service
-            .answer(now_us, &self.caller, call.target.as_deref(), &call.raw);
+        let answer = self.service.answer(now_us, &self.caller, call.target.as_deref(), &call.raw);
         if call.operation().starts_with("RestoreTable") && answer.status == 200 {
             let target = call.text("TargetTableName");
-            self.common
-                .restores
-                .insert(target.to_owned(), call.body.clone());
+            self.common.restores.insert(target.to_owned(), call.body.clone());
         }
-        Reply {
-            status: answer.status,
-            body: serde_json::from_slice(&answer.body).unwrap_or_default(),
-        }
+        Reply { status: answer.status, body: serde_json::from_slice(&answer.body).unwrap_or_default() }
     }
 
     /// Forwards a request as if its ClientToken had never been seen. Without any, an export would be rejected.
@@ -333,16 +319,10 @@ impl Model<'_> {
         }
     }
 
-    /// Changes the records of a completed export, given its `ExportDescription`, before the client gets the current response.
-    pub(crate) fn edit_export(
-        &mut self,
-        description: &Value,
-        change: impl FnOnce(&mut Vec<Value>) + Send + 'static,
-    ) {
-        self.common.export_edits.push(ExportEdit {
-            description: description.clone(),
-            change: Box::new(change),
-        });
+    /// Changes the records of a completed export, given its `ExportDescription`, before the client gets the current
+    /// response.
+    pub(crate) fn edit_export(&mut self, description: &Value, change: impl FnOnce(&mut Vec<Value>) + Send + 'static) {
+        self.common.export_edits.push(ExportEdit { description: description.clone(), change: Box::new(change) });
     }
 }
 
@@ -422,8 +402,8 @@ impl Model<'_> {
         restore.map(|(table, _)| table.clone())
     }
 
-    /// Whether a restore is in progress that matches the predicate. The predicate gets the restore's request body and the
-    /// description of its target table.
+    /// Whether a restore is in progress that matches the predicate. The predicate gets the restore's request body and
+    /// the description of its target table.
     pub fn has_running_restore(&mut self, predicate: impl Fn(&Value, &Value) -> bool) -> bool {
         self.common.restores.clone().iter().any(|(name, request)| {
             let target = self.describe_table(name.as_str());

@@ -79,24 +79,14 @@ pub struct MutantBuilder {
 
 /// Begins a mutant with its name and the id of the clause that it violates, such as `WIRE-015`.
 pub fn mutant(name: &'static str, clause: &'static str) -> MutantBuilder {
-    MutantBuilder {
-        name,
-        clause,
-        description: "",
-        operations: None,
-        conditions: Vec::new(),
-        on_error: None,
-    }
+    MutantBuilder { name, clause, description: "", operations: None, conditions: Vec::new(), on_error: None }
 }
 
 /// Selecting the affected calls.
 impl MutantBuilder {
     /// Sets the one-sentence description of the defect.
     pub fn does(self, description: &'static str) -> Self {
-        Self {
-            description,
-            ..self
-        }
+        Self { description, ..self }
     }
 
     /// Only calls of one of these space-separated operations.
@@ -120,9 +110,7 @@ impl MutantBuilder {
 
     /// Only while the table named by the request member `member` has this status.
     pub fn while_table(self, member: &'static str, status: &'static str) -> Self {
-        self.when(move |model, call| {
-            model.describe_table(call.text(member))["TableStatus"] == status
-        })
+        self.when(move |model, call| model.describe_table(call.text(member))["TableStatus"] == status)
     }
 
     /// Only restores of backups, and calls on the restored tables.
@@ -161,21 +149,14 @@ impl MutantBuilder {
     }
 
     /// If a request member has the value `original`, the model sees `replacement` instead.
-    pub fn treats_as(
-        self,
-        member: &'static str,
-        original: &'static str,
-        replacement: &'static str,
-    ) -> Mutant {
+    pub fn treats_as(self, member: &'static str, original: &'static str, replacement: &'static str) -> Mutant {
         self.when(move |_, call| call.text(member) == original)
             .handles(move |model, call| model.forward(&call.with(member, replacement)))
     }
 
     /// Replaces text anywhere in the request.
     pub fn replaces_in_request(self, original: &'static str, replacement: &'static str) -> Mutant {
-        self.handles(move |model, call| {
-            model.forward(&call.rewritten(|text| text.replace(original, replacement)))
-        })
+        self.handles(move |model, call| model.forward(&call.rewritten(|text| text.replace(original, replacement))))
     }
 
     /// Edits the item of each PutItem.
@@ -187,8 +168,7 @@ impl MutantBuilder {
 
     /// Edits the items that a backup captures.
     pub fn edits_backup_items(self, change: impl Fn(&mut Value) + ThreadSafe) -> Mutant {
-        self.on("CreateBackup")
-            .handles(move |model, call| backup_with_edited_items(model, &call, &change))
+        self.on("CreateBackup").handles(move |model, call| backup_with_edited_items(model, &call, &change))
     }
 
     /// Runs an action when DescribeTable first reports a table that was restored from a backup as ACTIVE. The action
@@ -235,18 +215,12 @@ impl MutantBuilder {
 
     /// Removes the response members at these space-separated JSON pointers.
     pub fn hides(self, pointers: &'static str) -> Mutant {
-        self.edits_response(move |_, _, body| {
-            split_list(pointers).for_each(|pointer| body.remove_at(pointer))
-        })
+        self.edits_response(move |_, _, body| split_list(pointers).for_each(|pointer| body.remove_at(pointer)))
     }
 
     /// Replaces text anywhere in the response.
     pub fn replaces_in_response(self, original: &'static str, reported: &'static str) -> Mutant {
-        self.handles(move |model, call| {
-            model
-                .forward(&call)
-                .rewritten(|text| text.replace(original, reported))
-        })
+        self.handles(move |model, call| model.forward(&call).rewritten(|text| text.replace(original, reported)))
     }
 
     /// Replaces text in responses, and reverses the replacement in requests.
@@ -274,10 +248,7 @@ impl MutantBuilder {
     }
 
     /// Edits the body of a successful response.
-    pub fn edits_response(
-        self,
-        change: impl Fn(&mut Model, &Call, &mut Value) + ThreadSafe,
-    ) -> Mutant {
+    pub fn edits_response(self, change: impl Fn(&mut Model, &Call, &mut Value) + ThreadSafe) -> Mutant {
         self.handles(move |model, call| {
             let mut reply = model.forward(&call);
             if reply.is_ok() {
@@ -335,10 +306,7 @@ impl MutantBuilder {
     }
 
     /// Replaces an error message if `change` returns one.
-    pub fn edits_error_message(
-        self,
-        change: impl Fn(&str) -> Option<String> + ThreadSafe,
-    ) -> Mutant {
+    pub fn edits_error_message(self, change: impl Fn(&str) -> Option<String> + ThreadSafe) -> Mutant {
         self.edits_errors(move |error| {
             if let Some(message) = change(error.message()) {
                 error.body.put("/message", message);
@@ -393,15 +361,14 @@ impl MutantBuilder {
 
     /// Edits the records of each export, which `change` gets after the `ExportDescription`. The manifests follow.
     pub(crate) fn edits_export_records(self, change: fn(&Value, &mut Vec<Value>)) -> Mutant {
-        self.on("DescribeExport")
-            .edits_response(move |model, call, body| {
-                let (arn, export) = (call.text("ExportArn"), &body["ExportDescription"]);
-                if export["ExportStatus"] == "COMPLETED" && !model.memory.contains_key(arn) {
-                    model.remember(arn, true);
-                    let description = export.clone();
-                    model.edit_export(export, move |records| change(&description, records));
-                }
-            })
+        self.on("DescribeExport").edits_response(move |model, call, body| {
+            let (arn, export) = (call.text("ExportArn"), &body["ExportDescription"]);
+            if export["ExportStatus"] == "COMPLETED" && !model.memory.contains_key(arn) {
+                model.remember(arn, true);
+                let description = export.clone();
+                model.edit_export(export, move |records| change(&description, records));
+            }
+        })
     }
 
     /// Edits the text that an import reads.

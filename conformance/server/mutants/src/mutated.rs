@@ -59,19 +59,15 @@ impl Mutated {
             memory: BTreeMap::new(),
             state: None,
         });
-        Self {
-            stages: stages.collect(),
-            ..Self::default()
-        }
+        Self { stages: stages.collect(), ..Self::default() }
     }
 
     /// The behaviour of one mutant. A defect in another [`Layer`] is left to the caller.
     pub fn of(mutant: &Mutant) -> Self {
         match &mutant.layer {
-            Layer::Model(behaviour) => Self {
-                operations: mutant.operations,
-                ..Self::stacked(&[Arc::clone(behaviour)])
-            },
+            Layer::Model(behaviour) => {
+                Self { operations: mutant.operations, ..Self::stacked(&[Arc::clone(behaviour)]) }
+            }
             Layer::Http(_) | Layer::ExportFiles(_) | Layer::ImportSources(_) => Self::default(),
         }
     }
@@ -105,12 +101,7 @@ impl Mutated {
     /// Tells a mutant that asks for [`CRASH`] that the service crashes now.
     pub fn crash(&mut self, service: &mut Service, now_us: i64, caller: &Caller) {
         if self.operations.is_some() && self.sees(CRASH) {
-            self.reply(
-                service,
-                now_us,
-                caller,
-                &Call::of(CRASH, &Value::Object(Default::default())),
-            );
+            self.reply(service, now_us, caller, &Call::of(CRASH, &Value::Object(Default::default())));
         }
     }
 
@@ -119,8 +110,8 @@ impl Mutated {
         std::mem::take(&mut self.common.export_edits)
     }
 
-    /// Whether the calls of an operation have to pass through the mutants, which costs more than the model itself. Restores always
-    /// do, because a mutant may ask where a table came from.
+    /// Whether the calls of an operation have to pass through the mutants, which costs more than the model itself.
+    /// Restores always do, because a mutant may ask where a table came from.
     pub(crate) fn sees(&self, operation: &str) -> bool {
         if self.stages.is_empty() {
             return false;
@@ -131,13 +122,7 @@ impl Mutated {
         operation.starts_with("RestoreTable") || split_list(operations).any(|it| it == operation)
     }
 
-    pub(crate) fn reply(
-        &mut self,
-        service: &mut Service,
-        now_us: i64,
-        caller: &Caller,
-        call: &Call,
-    ) -> Reply {
+    pub(crate) fn reply(&mut self, service: &mut Service, now_us: i64, caller: &Caller, call: &Call) -> Reply {
         let mut outermost = Model {
             service,
             now_us,

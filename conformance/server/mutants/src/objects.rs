@@ -41,11 +41,7 @@ pub fn edit_data_lines(change: impl Fn(&str) -> Vec<String>) -> impl Fn(&mut Obj
     move |objects| {
         for (_, object) in objects.iter_mut().filter(|(key, _)| key.ends_with(".gz")) {
             let text = gunzip(&object.bytes);
-            let lines: String = text
-                .lines()
-                .flat_map(&change)
-                .map(|line| line + "\n")
-                .collect();
+            let lines: String = text.lines().flat_map(&change).map(|line| line + "\n").collect();
             object.bytes = gzip(lines.as_bytes());
         }
     }
@@ -53,9 +49,7 @@ pub fn edit_data_lines(change: impl Fn(&str) -> Vec<String>) -> impl Fn(&mut Obj
 
 pub fn gunzip(bytes: &[u8]) -> String {
     let mut text = String::new();
-    MultiGzDecoder::new(bytes)
-        .read_to_string(&mut text)
-        .unwrap();
+    MultiGzDecoder::new(bytes).read_to_string(&mut text).unwrap();
     text
 }
 
@@ -87,8 +81,8 @@ impl ExportEdit {
         parts.next().unwrap_or_default()
     }
 
-    /// Given the objects under [`Self::prefix`], returns the keys and contents of those to overwrite. All records move into the last
-    /// data file, and the manifests follow.
+    /// Given the objects under [`Self::prefix`], returns the keys and contents of those to overwrite. All records move
+    /// into the last data file, and the manifests follow.
     pub fn apply(self, objects: &Objects) -> Vec<(String, Vec<u8>)> {
         let format = Format::from_name(self.description.text("/ExportFormat")).unwrap();
         let summary_key = self.description.text("/ExportManifest");
@@ -128,9 +122,7 @@ impl ExportEdit {
 
 /// The content of a data file, and its entry in the manifest.
 fn data_file(key: &str, records: &[Value], format: Format) -> (Vec<u8>, Value) {
-    let lines = records
-        .iter()
-        .map(|record| convert(&record.to_string(), Format::DynamoDbJson, format));
+    let lines = records.iter().map(|record| convert(&record.to_string(), Format::DynamoDbJson, format));
     let bytes = gzip(&Vec::from_iter(lines).concat());
     let md5 = Md5::of(&bytes);
     let entry = json!({ "itemCount": records.len(), "md5Checksum": md5.to_base64(), "etag": part_etag(md5), "dataFileS3Key": key });

@@ -6,33 +6,24 @@ use crate::objects::{gunzip, gzip};
 use crate::prelude::*;
 
 pub(crate) fn mutants() -> Vec<Mutant> {
-    let groups = [
-        of_the_minute(),
-        of_survival(),
-        of_system_backups(),
-        of_recovery(),
-        of_exports(),
-        of_other_paths().into(),
-    ];
+    let groups =
+        [of_the_minute(), of_survival(), of_system_backups(), of_recovery(), of_exports(), of_other_paths().into()];
     groups.concat()
 }
 
 pub fn of_the_minute() -> Vec<Mutant> {
     vec![
-        mutant(
-            "backup-from-before-an-index-is-rejected",
-            "BACKUP-CREATE-017",
-        )
-        .does("After a change of indexes, no backup can be restored.")
-        .handles(|model, call| {
-            if call.has("GlobalSecondaryIndexUpdates") {
-                model.remember("has changed an index", true);
-            }
-            match call.is(RESTORE_FROM_BACKUP) && model.recall("has changed an index") == true {
-                true => Reply::error("ValidationException", "unknown attribute"),
-                false => model.forward(&call),
-            }
-        }),
+        mutant("backup-from-before-an-index-is-rejected", "BACKUP-CREATE-017")
+            .does("After a change of indexes, no backup can be restored.")
+            .handles(|model, call| {
+                if call.has("GlobalSecondaryIndexUpdates") {
+                    model.remember("has changed an index", true);
+                }
+                match call.is(RESTORE_FROM_BACKUP) && model.recall("has changed an index") == true {
+                    true => Reply::error("ValidationException", "unknown attribute"),
+                    false => model.forward(&call),
+                }
+            }),
     ]
 }
 
@@ -51,9 +42,7 @@ pub fn of_survival() -> Vec<Mutant> {
         mutant("name-of-the-table-stays-taken", "SURVIVAL-002")
             .does("A backup cannot be restored under the name of its deleted table.")
             .when(has_lost_its_table)
-            .when(|_, call| {
-                source_table_arn(call.backup_arn()).ends_with(call.text("TargetTableName"))
-            })
+            .when(|_, call| source_table_arn(call.backup_arn()).ends_with(call.text("TargetTableName")))
             .rejects("TableAlreadyExistsException"),
         mutant("backup-goes-a-month-after-its-table", "SURVIVAL-001")
             .does("A backup whose table is gone cannot be restored once it is 30 days old.")
@@ -76,8 +65,7 @@ pub fn of_system_backups() -> Vec<Mutant> {
             .rejects("BackupNotFoundException")
     };
     let stays_for = |name, days: f64| {
-        let builder = mutant(name, "SYSTEM-BACKUP-006")
-            .does("A SYSTEM backup is described after its expiry.");
+        let builder = mutant(name, "SYSTEM-BACKUP-006").does("A SYSTEM backup is described after its expiry.");
         builder.handles(move |model, call| {
             if call.is("ListBackups") {
                 for backup in model.forward(&call).body.list("/BackupSummaries") {
@@ -86,8 +74,7 @@ pub fn of_system_backups() -> Vec<Mutant> {
                 }
             }
             let kept = model.recall(call.backup_arn());
-            match call.is("DescribeBackup") && !kept.is_null() && age_s(model, &call) < days * DAY_S
-            {
+            match call.is("DescribeBackup") && !kept.is_null() && age_s(model, &call) < days * DAY_S {
                 true => Reply::ok(json!({ "BackupDescription": kept })),
                 false => model.forward(&call),
             }
@@ -108,10 +95,7 @@ pub fn of_system_backups() -> Vec<Mutant> {
                 for item in model.items(call.table_name()) {
                     let schema = model.describe_table(call.table_name()).list("/KeySchema");
                     let key = content::key_of(&item, &schema);
-                    model.call(
-                        "DeleteItem",
-                        json!({ "TableName": call.table_name(), "Key": key }),
-                    );
+                    model.call("DeleteItem", json!({ "TableName": call.table_name(), "Key": key }));
                 }
                 model.forward(&call)
             }),
@@ -150,9 +134,8 @@ fn shifted(name: &'static str, field: &'static str, by_s: f64) -> Mutant {
         "ExportTime" => "EXPORT-FULL-007",
         _ => "PITR-RESTORE-011",
     };
-    let mutant = mutant(name, clause)
-        .does("The items are those of another time than the requested one.")
-        .with_members(field);
+    let mutant =
+        mutant(name, clause).does("The items are those of another time than the requested one.").with_members(field);
     mutant.handles(move |model, call| {
         let requested_s = call.body[field].as_f64();
         let Some(requested_s) = requested_s.filter(|it| *it <= model.now_s()) else {
@@ -160,11 +143,7 @@ fn shifted(name: &'static str, field: &'static str, by_s: f64) -> Mutant {
         };
         let time_s = requested_s + by_s;
         let reply = model.forward(&call.with(field, time_s.min(model.now_s())));
-        if reply.is_ok() {
-            reply
-        } else {
-            model.forward(&call)
-        }
+        if reply.is_ok() { reply } else { model.forward(&call) }
     })
 }
 
@@ -174,26 +153,16 @@ fn accepts(name: &'static str, field: &'static str, error: &'static str) -> Muta
         "ExportTime" => "ERRORS-010",
         _ => "PITR-RESTORE-004",
     };
-    let mutant = mutant(name, clause)
-        .does("A time outside the window is replaced by the present.")
-        .on_error(error);
+    let mutant = mutant(name, clause).does("A time outside the window is replaced by the present.").on_error(error);
     mutant.handles(move |model, call| model.forward(&call.with(field, model.now_s() - 1.0)))
 }
 
 pub fn of_recovery() -> Vec<Mutant> {
     vec![
-        shifted(
-            "restore-takes-the-present",
-            "RestoreDateTime",
-            100.0 * DAY_S,
-        ),
+        shifted("restore-takes-the-present", "RestoreDateTime", 100.0 * DAY_S),
         shifted("restore-is-over-a-second-late", "RestoreDateTime", 1.25),
         shifted("restore-is-six-seconds-early", "RestoreDateTime", -6.0),
-        accepts(
-            "a-time-before-the-window-is-accepted",
-            "RestoreDateTime",
-            "InvalidRestoreTimeException",
-        ),
+        accepts("a-time-before-the-window-is-accepted", "RestoreDateTime", "InvalidRestoreTimeException"),
         mutant("recovery-need-not-be-on", "PITR-RESTORE-005")
             .does("A restore of a table without recovery is acknowledged.")
             .on(RESTORE_TO_TIME)
@@ -202,9 +171,7 @@ pub fn of_recovery() -> Vec<Mutant> {
         mutant("the-window-has-34-days", "PITR-CFG-015")
             .does("A time of more than 34 days ago is rejected.")
             .with_members("RestoreDateTime")
-            .when(|model, call| {
-                call.body["RestoreDateTime"].as_f64() < Some(model.now_s() - 34.0 * DAY_S)
-            })
+            .when(|model, call| call.body["RestoreDateTime"].as_f64() < Some(model.now_s() - 34.0 * DAY_S))
             .rejects("InvalidRestoreTimeException"),
     ]
 }
@@ -221,24 +188,13 @@ fn without_first_line(name: &'static str, clause: &'static str) -> Mutant {
 
 pub fn of_exports() -> Vec<Mutant> {
     vec![
-        shifted(
-            "export-of-an-earlier-time-is-over-a-minute-early",
-            "ExportTime",
-            -62.0,
-        ),
-        shifted(
-            "export-of-an-earlier-time-is-over-a-minute-late",
-            "ExportTime",
-            62.0,
-        ),
-        mutant(
-            "export-of-the-present-is-over-a-minute-early",
-            "EXPORT-FULL-009",
-        )
-        .does("An export without a time has the items of 62 seconds before.")
-        .on(EXPORT)
-        .without_members("ExportTime")
-        .handles(|model, call| model.forward(&call.with("ExportTime", model.now_s() - 62.0))),
+        shifted("export-of-an-earlier-time-is-over-a-minute-early", "ExportTime", -62.0),
+        shifted("export-of-an-earlier-time-is-over-a-minute-late", "ExportTime", 62.0),
+        mutant("export-of-the-present-is-over-a-minute-early", "EXPORT-FULL-009")
+            .does("An export without a time has the items of 62 seconds before.")
+            .on(EXPORT)
+            .without_members("ExportTime")
+            .handles(|model, call| model.forward(&call.with("ExportTime", model.now_s() - 62.0))),
         mutant("export-includes-the-next-write", "EXPORT-FULL-009")
             .does("An export without a time has the next PutItem too.")
             .handles(|model, call| {
@@ -260,18 +216,12 @@ pub fn of_exports() -> Vec<Mutant> {
                     && let [request, first] = &model.recall("export").list("")[..]
                 {
                     model.advance(1.0);
-                    let again = model
-                        .forward_with_new_token(&Call::of(EXPORT, request))
-                        .body;
+                    let again = model.forward_with_new_token(&Call::of(EXPORT, request)).body;
                     model.remember(first.text(""), again.text(arn));
                 }
                 reply
             }),
-        accepts(
-            "an-export-before-the-window-is-accepted",
-            "ExportTime",
-            "InvalidExportTimeException",
-        ),
+        accepts("an-export-before-the-window-is-accepted", "ExportTime", "InvalidExportTimeException"),
         without_first_line("export-files-lack-an-item", "EXPORT-FULL-010"),
     ]
 }
@@ -289,26 +239,16 @@ pub fn of_other_paths() -> [Mutant; 2] {
 /// Defects of the live table, wrong details, and missing operations. They must break no promise.
 pub fn of_no_promise() -> Vec<Mutant> {
     vec![
-        mutant("updates-are-dropped", "")
-            .on("UpdateItem")
-            .returns(json!({})),
-        mutant("scans-add-an-attribute", "")
-            .on("Scan")
-            .edits_response(|_, _, body| {
-                for item in body.children_mut("/Items") {
-                    item["_version"] = json!({ "N": "1" });
-                }
-            }),
-        mutant("puts-are-rejected", "")
-            .on("PutItem")
-            .rejects("ValidationException"),
-        mutant("listings-ignore-the-type", "")
-            .on("ListBackups")
-            .edits_request(|it| it["BackupType"] = json!("ALL")),
+        mutant("updates-are-dropped", "").on("UpdateItem").returns(json!({})),
+        mutant("scans-add-an-attribute", "").on("Scan").edits_response(|_, _, body| {
+            for item in body.children_mut("/Items") {
+                item["_version"] = json!({ "N": "1" });
+            }
+        }),
+        mutant("puts-are-rejected", "").on("PutItem").rejects("ValidationException"),
+        mutant("listings-ignore-the-type", "").on("ListBackups").edits_request(|it| it["BackupType"] = json!("ALL")),
         mutant("an-expired-backup-has-another-error", "")
             .remaps_error("BackupNotFoundException", "ResourceNotFoundException"),
-        mutant("exports-are-not-implemented", "")
-            .on(EXPORT)
-            .rejects("UnknownOperationException"),
+        mutant("exports-are-not-implemented", "").on(EXPORT).rejects("UnknownOperationException"),
     ]
 }

@@ -120,10 +120,7 @@ fn of_recovery() -> Vec<Mutant> {
             .does("A restored table has the infrequent-access class.")
             .on("DescribeTable")
             .when(|model, call| model.restore_request(call.table_name()).is_object())
-            .sets(
-                "/Table/TableClassSummary",
-                json!({ "TableClass": "STANDARD_INFREQUENT_ACCESS" }),
-            ),
+            .sets("/Table/TableClassSummary", json!({ "TableClass": "STANDARD_INFREQUENT_ACCESS" })),
         mutant("index-entry-lost", "CONSISTENCY-008")
             .does("An index lacks its last entry.")
             .on("Scan")

@@ -1,7 +1,7 @@
 //! For each situation, a defect that no other situation on the same path brings out.
 //!
-//! Most of them return a *stale* backup: the items of the table's previous one. That shows only because a crossing gives the same keys
-//! other values before, during and after its situation.
+//! Most of them return a *stale* backup: the items of the table's previous one. That shows only because a crossing
+//! gives the same keys other values before, during and after its situation.
 
 use lookback_traffic::recovery::situation::{Pair, Path, Situation};
 
@@ -28,14 +28,10 @@ pub fn mutant_of(situation: Situation) -> (Pair, Mutant) {
             call.is(WRITES) && model.has_running_restore(|_, _| true)
         }),
         Neighbour => stale_after("stale-after-deletion-of-a-neighbour", |model, call, _| {
-            call.is("DeleteTable")
-                && model.caller() == &home(model)
-                && model.backups(call.table_name()).len() == 1
+            call.is("DeleteTable") && model.caller() == &home(model) && model.backups(call.table_name()).len() == 1
         }),
         NameReused => stale_after("stale-after-deletion-without-a-backup", |model, call, _| {
-            call.is("DeleteTable")
-                && model.caller() == &home(model)
-                && model.backups(call.table_name()).is_empty()
+            call.is("DeleteTable") && model.caller() == &home(model) && model.backups(call.table_name()).is_empty()
         }),
         SourceReplaced => (
             Path::Backup,
@@ -43,8 +39,7 @@ pub fn mutant_of(situation: Situation) -> (Pair, Mutant) {
                 .does("A backup whose table was replaced restores the new table.")
                 .on(RESTORE_FROM_BACKUP)
                 .when(|model, call| {
-                    let source =
-                        model.describe_backup(call.backup_arn())["SourceTableDetails"].take();
+                    let source = model.describe_backup(call.backup_arn())["SourceTableDetails"].take();
                     let present = model.describe_table(source.text("/TableName"));
                     present.is_object() && present["TableId"] != source["TableId"]
                 })
@@ -52,67 +47,43 @@ pub fn mutant_of(situation: Situation) -> (Pair, Mutant) {
         ),
         RecoveredBefore => stale_after("stale-after-third-restore", |model, call, _| {
             let restores = model.recall("restores").list("");
-            restores
-                .iter()
-                .filter(|it| *it == call.backup_arn())
-                .count()
-                == 2
-                && call.is(RESTORE_FROM_BACKUP)
+            restores.iter().filter(|it| *it == call.backup_arn()).count() == 2 && call.is(RESTORE_FROM_BACKUP)
         }),
         RequestRepeated => stale_after("stale-after-repeated-restore", |model, call, _| {
-            model
-                .restore_request(call.text("TargetTableName"))
-                .is_object()
+            model.restore_request(call.text("TargetTableName")).is_object()
         }),
-        BackupRunning => stale_after(
-            "stale-after-restore-beside-a-backup",
-            |_, call, previous| call.is(RESTORE_FROM_BACKUP) && previous.is("CreateBackup"),
-        ),
-        RestoreRunning => stale_after(
-            "stale-after-backup-beside-a-restore",
-            |_, call, previous| call.is("CreateBackup") && previous.is(RESTORE_FROM_BACKUP),
-        ),
-        EarlierBackupDeleted => stale_after("stale-after-deletion-of-a-backup", |_, call, _| {
-            call.is("DeleteBackup")
+        BackupRunning => stale_after("stale-after-restore-beside-a-backup", |_, call, previous| {
+            call.is(RESTORE_FROM_BACKUP) && previous.is("CreateBackup")
         }),
+        RestoreRunning => stale_after("stale-after-backup-beside-a-restore", |_, call, previous| {
+            call.is("CreateBackup") && previous.is(RESTORE_FROM_BACKUP)
+        }),
+        EarlierBackupDeleted => stale_after("stale-after-deletion-of-a-backup", |_, call, _| call.is("DeleteBackup")),
         ManyBackups => stale_after("stale-after-tenth-backup", |model, call, _| {
             call.is("CreateBackup") && model.recall("backups").list("").len() == 10
         }),
-        ExportRunning => stale_after(
-            "stale-after-backup-beside-an-export",
-            |_, call, previous| call.is("CreateBackup") && previous.is("ExportTableToPointInTime"),
-        ),
-        ImportRunning => stale_after(
-            "stale-after-backup-beside-an-import",
-            |_, call, previous| call.is("CreateBackup") && previous.is("ImportTable"),
-        ),
-        IndexBackfilling => stale_after(
-            "stale-after-backup-during-a-backfill",
-            |_, call, previous| {
-                call.is("CreateBackup") && previous.has("GlobalSecondaryIndexUpdates")
-            },
-        ),
-        WrittenDuringBackfill => stale_after(
-            "stale-after-write-during-a-backfill",
-            |_, call, previous| call.is(WRITES) && previous.has("GlobalSecondaryIndexUpdates"),
-        ),
-        IndexDeleted => stale_after(
-            "stale-after-deletion-of-an-original-index",
-            |model, call, _| {
-                let update = &call.body["GlobalSecondaryIndexUpdates"][0];
-                let first = update.is_object().then(|| {
-                    model.remember_first(
-                        format!("first index update of {}", call.table_name()),
-                        update.clone(),
-                    )
-                });
-                first.is_some_and(|it| it["Delete"].is_object())
-            },
-        ),
-        TableUpdating => stale_after(
-            "stale-after-backup-during-an-update",
-            |_, call, previous| call.is("CreateBackup") && previous.has("StreamSpecification"),
-        ),
+        ExportRunning => stale_after("stale-after-backup-beside-an-export", |_, call, previous| {
+            call.is("CreateBackup") && previous.is("ExportTableToPointInTime")
+        }),
+        ImportRunning => stale_after("stale-after-backup-beside-an-import", |_, call, previous| {
+            call.is("CreateBackup") && previous.is("ImportTable")
+        }),
+        IndexBackfilling => stale_after("stale-after-backup-during-a-backfill", |_, call, previous| {
+            call.is("CreateBackup") && previous.has("GlobalSecondaryIndexUpdates")
+        }),
+        WrittenDuringBackfill => stale_after("stale-after-write-during-a-backfill", |_, call, previous| {
+            call.is(WRITES) && previous.has("GlobalSecondaryIndexUpdates")
+        }),
+        IndexDeleted => stale_after("stale-after-deletion-of-an-original-index", |model, call, _| {
+            let update = &call.body["GlobalSecondaryIndexUpdates"][0];
+            let first = update
+                .is_object()
+                .then(|| model.remember_first(format!("first index update of {}", call.table_name()), update.clone()));
+            first.is_some_and(|it| it["Delete"].is_object())
+        }),
+        TableUpdating => stale_after("stale-after-backup-during-an-update", |_, call, previous| {
+            call.is("CreateBackup") && previous.has("StreamSpecification")
+        }),
         OtherRegion => stale_after("stale-after-write-in-another-region", |model, call, _| {
             call.is(WRITES) && home(model).region != model.caller().region
         }),
@@ -122,15 +93,11 @@ pub fn mutant_of(situation: Situation) -> (Pair, Mutant) {
         LowCapacity => stale_after("stale-after-change-of-capacity", |_, call, _| {
             call.is("UpdateTable") && call.has("ProvisionedThroughput")
         }),
-        RecoveryEnabledAgain => stale_after("stale-after-gap-in-recovery", |_, call, _| {
-            call.sets_pitr_enabled(false)
-        }),
+        RecoveryEnabledAgain => stale_after("stale-after-gap-in-recovery", |_, call, _| call.sets_pitr_enabled(false)),
         PeriodChanged => stale_after("stale-after-shorter-period", |_, call, _| {
             call.body["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] == 7
         }),
-        ItemsExpired => stale_after("stale-after-expiry", |_, call, _| {
-            call.is("UpdateTimeToLive")
-        }),
+        ItemsExpired => stale_after("stale-after-expiry", |_, call, _| call.is("UpdateTimeToLive")),
         ManyChanges => (
             Path::PointInTime,
             mutant("log-keeps-5000-changes", "CONSISTENCY-001")
@@ -140,9 +107,7 @@ pub fn mutant_of(situation: Situation) -> (Pair, Mutant) {
         TokenReplayed => (
             Path::PointInTime,
             mutant("replayed-transaction-is-logged", "CONSISTENCY-001")
-                .does(
-                    "A transaction that is repeated with its token is applied again in a restore.",
-                )
+                .does("A transaction that is repeated with its token is applied again in a restore.")
                 .handles(log_replayed_transactions),
         ),
         EndOfRetention => (
@@ -170,13 +135,11 @@ fn home(model: &Model) -> lookback_reference::Caller {
     lookback_reference::Caller::new(home.text("/0"), home.text("/1"))
 }
 
-/// Once a call meets the condition, which also gets the call before it, each further backup of a table repeats its previous one.
-fn stale_after(
-    name: &'static str,
-    condition: fn(&mut Model, &Call, &Call) -> bool,
-) -> (Path, Mutant) {
-    let builder = mutant(name, "CONSISTENCY-001")
-        .does("After one situation, each backup repeats the previous one of its table.");
+/// Once a call meets the condition, which also gets the call before it, each further backup of a table repeats its
+/// previous one.
+fn stale_after(name: &'static str, condition: fn(&mut Model, &Call, &Call) -> bool) -> (Path, Mutant) {
+    let builder =
+        mutant(name, "CONSISTENCY-001").does("After one situation, each backup repeats the previous one of its table.");
     let mutant = builder.handles(move |model, call| {
         let caller = json!([model.caller().account, model.caller().region]);
         model.remember_first("home", caller);
@@ -210,18 +173,11 @@ fn stale_after(
 }
 
 fn loses_old_images(name: &'static str, period_s: f64) -> (Path, Mutant) {
-    let builder = mutant(name, "EXPORT-INCR-013")
-        .does("An incremental export of one length has no old images.");
+    let builder = mutant(name, "EXPORT-INCR-013").does("An incremental export of one length has no old images.");
     let mutant = builder.edits_request(move |body| {
         let time_s = |end| body.number(&format!("/IncrementalExportSpecification/Export{end}Time"));
-        if time_s("From")
-            .zip(time_s("To"))
-            .is_some_and(|(from_s, to_s)| (to_s - from_s - period_s).abs() < 0.01)
-        {
-            body.put(
-                "/IncrementalExportSpecification/ExportViewType",
-                "NEW_IMAGE",
-            );
+        if time_s("From").zip(time_s("To")).is_some_and(|(from_s, to_s)| (to_s - from_s - period_s).abs() < 0.01) {
+            body.put("/IncrementalExportSpecification/ExportViewType", "NEW_IMAGE");
         }
     });
     (Path::Incremental, mutant)
@@ -252,12 +208,7 @@ fn keep_a_bounded_log(model: &mut Model, call: Call) -> Reply {
         model.append_remembered("batches", json!(model.now_s()));
     }
     if call.is(RESTORE_TO_TIME)
-        && let Some(oldest_s) = model
-            .recall("batches")
-            .list("")
-            .iter()
-            .rev()
-            .nth(LOG_CHANGES_MAX / BATCH_CHANGES)
+        && let Some(oldest_s) = model.recall("batches").list("").iter().rev().nth(LOG_CHANGES_MAX / BATCH_CHANGES)
         && oldest_s.as_f64() > call.body["RestoreDateTime"].as_f64()
     {
         return model.forward(&call.with("RestoreDateTime", oldest_s.clone()));

@@ -1,12 +1,12 @@
-//! The faults and choices of one run of `lookback rehearse`, which tests a user's program against a troublesome server, and the
-//! file that `lookback serve --replay` reads.
+//! The faults and choices of one run of `lookback rehearse`, which tests a user's program against a troublesome server,
+//! and the file that `lookback serve --replay` reads.
 //!
-//! A *choice* is a behaviour that DynamoDB's documentation leaves open. It is either *exact* (the simplest behaviour) or
-//! *adversarial* (the worst legal one).
+//! A *choice* is a behaviour that DynamoDB's documentation leaves open. It is either *exact* (the simplest behaviour)
+//! or *adversarial* (the worst legal one).
 //!
-//! In that file, `nth` counts the calls of an operation since the server started, retries included. A fault with a member
-//! `test` applies to the server of that test, and `description` is ignored. A file of version 1 replays as it was recorded: all
-//! tests share one server, and polling skips the delay of `backups_enabling`.
+//! In that file, `nth` counts the calls of an operation since the server started, retries included. A fault with a
+//! member `test` applies to the server of that test, and `description` is ignored. A file of version 1 replays as it
+//! was recorded: all tests share one server, and polling skips the delay of `backups_enabling`.
 
 mod choice;
 mod session;
@@ -44,7 +44,8 @@ pub struct Scenario {
     pub choices: Vec<Choice>,
     /// The faults to inject, each at the nth call of an operation.
     pub faults: Vec<PlacedFault>,
-    /// Whether it is from a file of version 1. Its calls were counted on one server for all tests, and on a clock that skipped more.
+    /// Whether it is from a file of version 1. Its calls were counted on one server for all tests, and on a clock that
+    /// skipped more.
     is_of_version_1: bool,
 }
 
@@ -81,8 +82,7 @@ impl Exclusion {
 
     /// Whether this exclusion names the fault's operation or its kind.
     fn covers(&self, planned_fault: &PlacedFault) -> bool {
-        self.0 == planned_fault.operation
-            || faults::KINDS.contains(&(self.name(), planned_fault.fault.clone()))
+        self.0 == planned_fault.operation || faults::KINDS.contains(&(self.name(), planned_fault.fault.clone()))
     }
 }
 
@@ -110,12 +110,7 @@ impl TryFrom<Entry> for ValidFault {
 
     fn try_from(mut entry: Entry) -> Result<Self, String> {
         let test = entry.test.take();
-        let Rule {
-            operation: Some(operation),
-            when: When::Nth(nth),
-            fault,
-        } = faults::rule(entry)?
-        else {
+        let Rule { operation: Some(operation), when: When::Nth(nth), fault } = faults::rule(entry)? else {
             return Err("a fault needs \"operation\" and \"nth\"".to_owned());
         };
         if !fault.affects(&operation) {
@@ -133,10 +128,7 @@ impl TryFrom<Entry> for ValidFault {
 impl Scenario {
     /// A scenario with the simplest behaviour throughout and no faults.
     pub fn empty(seed: u64) -> Self {
-        Self {
-            seed,
-            ..Self::default()
-        }
+        Self { seed, ..Self::default() }
     }
 
     /// Reads a saved scenario.
@@ -154,18 +146,11 @@ impl Scenario {
     }
 
     fn parse(text: &str) -> Result<Self, String> {
-        let file: File<ValidFault> =
-            lookback_files::read(text, VERSION).map_err(|error| error.to_string())?;
+        let file: File<ValidFault> = lookback_files::read(text, VERSION).map_err(|error| error.to_string())?;
         let faults: Vec<PlacedFault> = file.faults.into_iter().map(|valid| valid.0).collect();
         let mut calls = std::collections::BTreeSet::new();
-        if let Some(duplicate) = faults
-            .iter()
-            .find(|it| !calls.insert((&it.test, &it.operation, it.nth)))
-        {
-            return Err(format!(
-                "call {} of {} has two faults",
-                duplicate.nth, duplicate.operation
-            ));
+        if let Some(duplicate) = faults.iter().find(|it| !calls.insert((&it.test, &it.operation, it.nth))) {
+            return Err(format!("call {} of {} has two faults", duplicate.nth, duplicate.operation));
         }
         Ok(Self {
             seed: file.seed,
@@ -196,8 +181,7 @@ impl Scenario {
             choices: self.choices.clone(),
             faults: self.faults.iter().filter_map(entry).collect(),
         };
-        let text =
-            serde_json::to_string_pretty(&file).map_err(|error| CommandError(error.to_string()))?;
+        let text = serde_json::to_string_pretty(&file).map_err(|error| CommandError(error.to_string()))?;
         lookback_command::write(path, &(text + "\n"))
     }
 
@@ -207,9 +191,7 @@ impl Scenario {
             Some(zone) if *choice == TIME_ZONE => format!("{choice}: TZ={zone}"),
             _ => choice.to_string(),
         });
-        choices
-            .chain(self.faults.iter().map(ToString::to_string))
-            .collect()
+        choices.chain(self.faults.iter().map(ToString::to_string)).collect()
     }
 
     /// The number of faults and choices.
@@ -224,20 +206,14 @@ impl Scenario {
 
     /// The value of `TZ` for the client, unless it keeps the user's.
     pub fn time_zone(&self) -> Option<&'static str> {
-        self.choices
-            .contains(&TIME_ZONE)
-            .then(|| time_zone::of_seed(self.seed))
+        self.choices.contains(&TIME_ZONE).then(|| time_zone::of_seed(self.seed))
     }
 
     /// The reference model's configuration for this scenario.
     pub(crate) fn model_choices(&self) -> Choices {
         Choices {
             // Only these kinds of behaviour are adversarial; the others stay exact.
-            applies_to: self
-                .choices
-                .iter()
-                .filter_map(|choice| choice.kind)
-                .collect(),
+            applies_to: self.choices.iter().filter_map(|choice| choice.kind).collect(),
             has_long_restores: self.has_long_waits(),
             keeps_system_backups_35_days: self.choices.contains(&SYSTEM_BACKUP_35_DAYS),
             ..Choices::adversarial(self.seed)
@@ -256,11 +232,8 @@ mod tests {
         let fault = PlacedFault::new("GetObject", 2, Fault::Throttle);
         let mut of_a_test = fault.clone();
         of_a_test.test = Some("test_restore".to_owned());
-        let scenario = Scenario {
-            choices: Choice::random_subset(3),
-            faults: vec![fault, of_a_test],
-            ..Scenario::empty(u64::MAX)
-        };
+        let scenario =
+            Scenario { choices: Choice::random_subset(3), faults: vec![fault, of_a_test], ..Scenario::empty(u64::MAX) };
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("found.json");
         scenario.save(&path).unwrap();
@@ -286,34 +259,16 @@ mod tests {
         let scan = r#"{"operation":"Scan","nth":1,"kind":"throttle"}"#;
         for (choices, faults, expected) in [
             (r#""backup_cat""#, "", "backup_cut"),
-            (
-                "",
-                scan.replace("Scan", "Scam").as_str(),
-                "\"Scam\" at line 1",
-            ),
-            (
-                "",
-                scan.replace("nth", "rate").as_str(),
-                "needs \"operation\" and \"nth\"",
-            ),
-            (
-                "",
-                scan.replace("throttle", "unprocessed").as_str(),
-                "batch operation",
-            ),
+            ("", scan.replace("Scan", "Scam").as_str(), "\"Scam\" at line 1"),
+            ("", scan.replace("nth", "rate").as_str(), "needs \"operation\" and \"nth\""),
+            ("", scan.replace("throttle", "unprocessed").as_str(), "batch operation"),
             ("", format!("{scan},{scan}").as_str(), "two faults"),
         ] {
-            let error = Scenario::parse(&format!(
-                r#"{{"seed":1,"choices":[{choices}],"faults":[{faults}]}}"#
-            ))
-            .unwrap_err();
+            let error =
+                Scenario::parse(&format!(r#"{{"seed":1,"choices":[{choices}],"faults":[{faults}]}}"#)).unwrap_err();
             assert!(error.contains(expected), "{error}");
         }
         assert!(Scenario::parse("{}").is_err());
-        assert!(
-            Scenario::parse(r#"{"version":3}"#)
-                .unwrap_err()
-                .contains("newer")
-        );
+        assert!(Scenario::parse(r#"{"version":3}"#).unwrap_err().contains("newer"));
     }
 }

@@ -11,9 +11,9 @@
 //!
 //! The Authorization header identifies the caller, but **signatures are not verified**.
 //!
-//! One lock protects the model, the in-memory DynamoDB implementation. Restores, exports and imports hold it for one batch at
-//! a time (`scheduler`), and a request waits only for the work that it could observe (`dependencies`). `lookback serve` pins
-//! each connection to one of its `threads`; an embedded server uses its host program's runtime.
+//! One lock protects the model, the in-memory DynamoDB implementation. Restores, exports and imports hold it for one
+//! batch at a time (`scheduler`), and a request waits only for the work that it could observe (`dependencies`).
+//! `lookback serve` pins each connection to one of its `threads`; an embedded server uses its host program's runtime.
 
 pub(crate) mod accounts;
 pub mod backend;
@@ -69,8 +69,8 @@ pub struct Config {
     pub listen: SocketAddr,
     /// How the clock runs. Default: [`ClockKind::Real`].
     pub clock: ClockKind,
-    /// How the model behaves where DynamoDB's documentation allows several behaviours, and whether it throttles. Default: the
-    /// simplest behaviour, no throttling.
+    /// How the model behaves where DynamoDB's documentation allows several behaviours, and whether it throttles.
+    /// Default: the simplest behaviour, no throttling.
     pub settings: Settings,
     /// Where the clock starts, in microseconds since the Unix epoch. Default: this machine's time.
     pub start_us: Option<i64>,
@@ -100,17 +100,13 @@ impl Default for Config {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// Another process is listening on the port.
-    #[error(
-        "cannot listen on {0}: the port is in use; choose another one, or port 0 for any free one"
-    )]
+    #[error("cannot listen on {0}: the port is in use; choose another one, or port 0 for any free one")]
     PortInUse(SocketAddr),
     /// The port is reserved for privileged users: choose one above 1023.
     #[error("cannot listen on {0}: not permitted; choose a port above 1023")]
     NotPermitted(SocketAddr),
     /// The address is not local, or binding failed for another reason.
-    #[error(
-        "cannot listen on {addr}: {source}; choose an address of this machine, such as 127.0.0.1"
-    )]
+    #[error("cannot listen on {addr}: {source}; choose an address of this machine, such as 127.0.0.1")]
     Listen {
         /// The requested address.
         addr: SocketAddr,
@@ -134,10 +130,7 @@ impl Error {
 
 /// A reference model whose exports, imports and restores are driven by the server's scheduler.
 pub fn new_service(settings: Settings) -> Service {
-    Service::new(settings)
-        .with_buckets(Buckets::Served)
-        .with_deferred_restores()
-        .with_staged_exports()
+    Service::new(settings).with_buckets(Buckets::Served).with_deferred_restores().with_staged_exports()
 }
 
 /// Starts reference servers.
@@ -163,19 +156,19 @@ impl Server {
         mut backend: Box<dyn Backend>,
         session: Option<Arc<Session>>,
     ) -> Result<Running, Error> {
-        // Export ids can collide with those of an earlier run only if the start time is fixed. `files()` is the backend's model.
+        // Export ids can collide with those of an earlier run only if the start time is fixed. `files()` is the
+        // backend's model.
         if let (Some(_), Location::Folder(folder)) = (config.start_us, &config.s3)
             && let Some(service) = backend.files()
         {
             service.reserve_export_ids(FolderStore(folder.clone()).export_ids());
         }
-        let listener = TcpListener::bind(config.listen)
-            .await
-            .map_err(|error| Error::listen(config.listen, error))?;
+        let listener = TcpListener::bind(config.listen).await.map_err(|error| Error::listen(config.listen, error))?;
         Self::serve(listener, threads, config, backend, session)
     }
 
-    /// Not `async`, so that the server is compiled here, with this crate's optimisation, and not in each crate that awaits it.
+    /// Not `async`, so that the server is compiled here, with this crate's optimisation, and not in each crate that
+    /// awaits it.
     fn serve(
         listener: TcpListener,
         threads: Option<Threads>,
@@ -183,30 +176,18 @@ impl Server {
         backend: Box<dyn Backend>,
         session: Option<Arc<Session>>,
     ) -> Result<Running, Error> {
-        let addr = listener
-            .local_addr()
-            .map_err(|error| Error::listen(config.listen, error))?;
+        let addr = listener.local_addr().map_err(|error| Error::listen(config.listen, error))?;
         let patience = (config.has_long_waits && config.clock == ClockKind::Auto)
             .then(|| session.as_ref().map(|it| it.patience()).unwrap_or_default());
         let state = Arc::new(
-            http::State::new(
-                Clock::new(config.clock, config.start_us),
-                backend,
-                Arc::new(Store::open(&config.s3)?),
-            )
-            .with_accounts(config.accounts)
-            .with_session(session, patience),
+            http::State::new(Clock::new(config.clock, config.start_us), backend, Arc::new(Store::open(&config.s3)?))
+                .with_accounts(config.accounts)
+                .with_session(session, patience),
         );
-        tokio::spawn(scheduler::run_background_work(Arc::downgrade(
-            &state.scheduler,
-        )));
+        tokio::spawn(scheduler::run_background_work(Arc::downgrade(&state.scheduler)));
         let (stop, stopped) = oneshot::channel::<()>();
         let task = tokio::spawn(connections::serve(listener, state, threads, stopped));
-        Ok(Running {
-            addr,
-            stop: Some(stop),
-            task,
-        })
+        Ok(Running { addr, stop: Some(stop), task })
     }
 }
 
@@ -242,10 +223,7 @@ impl Running {
         if let Some(stop) = self.stop.take() {
             let _ = stop.send(());
         }
-        if tokio::time::timeout(SHUTDOWN_GRACE, &mut self.task)
-            .await
-            .is_err()
-        {
+        if tokio::time::timeout(SHUTDOWN_GRACE, &mut self.task).await.is_err() {
             self.task.abort();
         }
     }

@@ -1,7 +1,7 @@
 //! Object storage for exports and imports: buckets in memory, in a folder or at an S3 endpoint.
 //!
-//! Open a [`Store`] at a [`Location`]. [`run_due_transfers`] then runs the [`export`]s and [`import`]s that are due in the
-//! DynamoDB model against that store. Both stream their data, so memory use is bounded.
+//! Open a [`Store`] at a [`Location`]. [`run_due_transfers`] then runs the [`export`]s and [`import`]s that are due in
+//! the DynamoDB model against that store. Both stream their data, so memory use is bounded.
 
 mod annotations;
 mod error;

@@ -26,9 +26,9 @@ pub struct AwsArgs {
     pub profile_name: Option<String>,
     /// With --aws: an existing bucket for the files of exports and imports [default: buckets that the run creates]
     ///
-    /// The bucket has to be in the same region. Each case gets a folder below the prefix, and nothing outside those folders is
-    /// touched. The few cases that send no valid S3 prefix are not judged. A versioned bucket keeps the deleted files until a
-    /// lifecycle rule removes them.
+    /// The bucket has to be in the same region. Each case gets a folder below the prefix, and nothing outside those
+    /// folders is touched. The few cases that send no valid S3 prefix are not judged. A versioned bucket keeps the
+    /// deleted files until a lifecycle rule removes them.
     #[arg(long, value_name = "NAME[/PREFIX]", requires = "aws", help_heading = AWS)]
     pub bucket: Option<BucketLocation>,
 }
@@ -36,23 +36,14 @@ pub struct AwsArgs {
 impl AwsArgs {
     /// `--profile-name` and `--bucket`, if set, as text to append to a printed command. Each starts with a space.
     pub(crate) fn command_options(&self) -> String {
-        let values = [
-            ("profile-name", self.profile_name.clone()),
-            ("bucket", self.bucket.as_ref().map(ToString::to_string)),
-        ];
-        values
-            .iter()
-            .filter_map(|(name, value)| Some(format!(" --{name} {}", quote(value.as_ref()?))))
-            .collect()
+        let values =
+            [("profile-name", self.profile_name.clone()), ("bucket", self.bucket.as_ref().map(ToString::to_string))];
+        values.iter().filter_map(|(name, value)| Some(format!(" --{name} {}", quote(value.as_ref()?)))).collect()
     }
 
     /// The AWS options to append to a printed command that reruns this one; empty without `--aws`.
     pub fn rerun_options(&self) -> String {
-        if self.aws {
-            format!("{} --aws --i-accept-costs", self.command_options())
-        } else {
-            String::new()
-        }
+        if self.aws { format!("{} --aws --i-accept-costs", self.command_options()) } else { String::new() }
     }
 }
 
@@ -62,9 +53,9 @@ impl AwsArgs {
 pub struct BudgetArgs {
     /// With --aws: do not start if the estimated cost exceeds this many US dollars, such as 2 or 0.50
     ///
-    /// The estimate comes from running the same work on the reference model, at the prices of us-east-1; most regions cost
-    /// more. It leaves out the free tier, tax, KMS, CloudWatch, AWS Config and repeated cases, and has never been compared with
-    /// a bill.
+    /// The estimate comes from running the same work on the reference model, at the prices of us-east-1; most regions
+    /// cost more. It leaves out the free tier, tax, KMS, CloudWatch, AWS Config and repeated cases, and has never been
+    /// compared with a bill.
     #[arg(long, value_name = "USD", requires = "aws", help_heading = AWS)]
     pub budget: Option<Dollars>,
 }

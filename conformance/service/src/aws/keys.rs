@@ -18,11 +18,7 @@ pub(super) fn expiry(args: &AwsArgs) -> Option<Timestamp> {
     std::env::var(EXPIRY_VARIABLE).ok()?.parse().ok()
 }
 
-pub(super) fn check_lifetime(
-    expiry: Timestamp,
-    now: Timestamp,
-    run: Duration,
-) -> Result<(), CommandError> {
+pub(super) fn check_lifetime(expiry: Timestamp, now: Timestamp, run: Duration) -> Result<(), CommandError> {
     let left = Duration::try_from(expiry.duration_since(now)).unwrap_or_default();
     if left >= run {
         return Ok(());
@@ -43,17 +39,9 @@ mod tests {
     fn keys_have_to_last_for_the_whole_run() {
         let now: Timestamp = "2027-01-01T12:00:00Z".parse().unwrap();
         let run = Duration::from_secs(50 * 60);
-        for (expiry, is_accepted) in [
-            ("12:50:00+00:00", true),
-            ("12:49:00Z", false),
-            ("11:00:00Z", false),
-        ] {
+        for (expiry, is_accepted) in [("12:50:00+00:00", true), ("12:49:00Z", false), ("11:00:00Z", false)] {
             let expiry = format!("2027-01-01T{expiry}").parse().unwrap();
-            assert_eq!(
-                check_lifetime(expiry, now, run).is_ok(),
-                is_accepted,
-                "{expiry}"
-            );
+            assert_eq!(check_lifetime(expiry, now, run).is_ok(), is_accepted, "{expiry}");
         }
     }
 }

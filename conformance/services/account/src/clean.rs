@@ -1,12 +1,12 @@
 //! Deletes the tables, backups and buckets that test runs have left behind.
 //!
-//! Resources are found through the service's listings, which are read until two consecutive listings are empty. No state of the
-//! run is needed, so this also works after a run was killed.
+//! Resources are found through the service's listings, which are read until two consecutive listings are empty. No
+//! state of the run is needed, so this also works after a run was killed.
 //!
-//! The clean-up switches off deletion protection, and waits for running restores. With `--bucket` it also waits for exports,
-//! which would still write files. It covers the other region and account that cases use. In a sweep, a failed listing gives
-//! status 2, with two exceptions that are only printed: the search for the exports of drills, and a listing of the other region
-//! or of the buckets if access is denied or the region is not enabled.
+//! The clean-up switches off deletion protection, and waits for running restores. With `--bucket` it also waits for
+//! exports, which would still write files. It covers the other region and account that cases use. In a sweep, a failed
+//! listing gives status 2, with two exceptions that are only printed: the search for the exports of drills, and a
+//! listing of the other region or of the buckets if access is denied or the region is not enabled.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -31,11 +31,7 @@ const EMULATOR_PATIENCE: Duration = Duration::from_secs(10);
 /// The retry policy of the clean-up at the end of a run, which may take `limit` in all.
 pub fn backoff(target: &dyn Target, limit: Duration) -> Backoff {
     let is_aws = target.describe().name == "aws";
-    let patience = if is_aws {
-        AWS_PATIENCE
-    } else {
-        EMULATOR_PATIENCE
-    };
+    let patience = if is_aws { AWS_PATIENCE } else { EMULATOR_PATIENCE };
     Backoff::default().with_patience(patience.min(limit))
 }
 
@@ -52,10 +48,11 @@ pub struct CleanupReport {
     pub held: usize,
     /// How many SYSTEM backups remain. They cannot be deleted and expire by themselves.
     pub system: usize,
-    /// A message for each listing that failed without ending the clean-up: of the second region, of the buckets, or of a
-    /// restore drill's exports.
+    /// A message for each listing that failed without ending the clean-up: of the second region, of the buckets, or of
+    /// a restore drill's exports.
     pub unseen: Vec<String>,
-    /// Whether the listing of the second region or of the buckets failed other than by a denial, which an account may intend.
+    /// Whether the listing of the second region or of the buckets failed other than by a denial, which an account may
+    /// intend.
     pub has_failed_listing: bool,
 }
 
@@ -79,22 +76,16 @@ impl CleanupReport {
 ///
 /// # Errors
 /// The listings cannot be read.
-pub async fn dry_run(
-    target: &dyn Target,
-    filter: &ResourceFilter,
-) -> Result<(Vec<String>, CleanupReport), String> {
+pub async fn dry_run(target: &dyn Target, filter: &ResourceFilter) -> Result<(Vec<String>, CleanupReport), String> {
     let inventory = list(target, filter, &Backoff::default()).await?;
-    let resources = inventory
-        .resources
-        .iter()
-        .map(ToString::to_string)
-        .collect();
+    let resources = inventory.resources.iter().map(ToString::to_string).collect();
     let mut report = CleanupReport::default();
     report.update_kept_counts(inventory);
     Ok((resources, report))
 }
 
-/// Deletes the selected resources and waits up to `limit` until they are gone. `on_progress` receives progress messages.
+/// Deletes the selected resources and waits up to `limit` until they are gone. `on_progress` receives progress
+/// messages.
 ///
 /// # Errors
 /// The listings cannot be read: what is left is unknown.
@@ -105,10 +96,7 @@ pub async fn clean(
     mut on_progress: impl FnMut(&str),
 ) -> Result<CleanupReport, String> {
     let wait = Wait::new(limit).with_virtual_limit(limit);
-    let (mut wait, backoff) = (
-        wait.with_pauses(PAUSES.0, 0.5, PAUSES.1),
-        backoff(target, limit),
-    );
+    let (mut wait, backoff) = (wait.with_pauses(PAUSES.0, 0.5, PAUSES.1), backoff(target, limit));
     let mut report = CleanupReport::default();
     let (mut deleted, mut left) = (BTreeSet::new(), BTreeSet::new());
     let mut empty_listings = 0;
@@ -117,33 +105,23 @@ pub async fn clean(
         let mut resources = std::mem::take(&mut inventory.resources);
         report.update_kept_counts(inventory);
         resources.retain(|resource| !left.contains(resource));
-        empty_listings = if resources.is_empty() {
-            empty_listings + 1
-        } else {
-            0
-        };
+        empty_listings = if resources.is_empty() { empty_listings + 1 } else { 0 };
         if empty_listings >= EMPTY_LISTINGS_REQUIRED {
             break;
         }
-        // The filter has decided that these are the run's. A table that is DELETING needs no second request, but a bucket
-        // that is listed again has been written to.
+        // The filter has decided that these are the run's. A table that is DELETING needs no second request, but a
+        // bucket that is listed again has been written to.
         let mut ledger = Ledger::default();
-        let undeleted = resources
-            .iter()
-            .filter(|it| matches!(it, Resource::Bucket(_)) || !deleted.contains(*it));
+        let undeleted = resources.iter().filter(|it| matches!(it, Resource::Bucket(_)) || !deleted.contains(*it));
         undeleted.for_each(|resource| ledger.adopt(resource.clone()));
-        let cleanup = ledger
-            .clean_up(target, &mut wait, &backoff, &mut on_progress)
-            .await;
+        let cleanup = ledger.clean_up(target, &mut wait, &backoff, &mut on_progress).await;
         report.left.extend(cleanup.leftovers());
         left.extend(cleanup.left.into_iter().map(|(resource, _)| resource));
         resources.retain(|resource| deleted.contains(resource));
         deleted.extend(cleanup.deleted);
         if let Err(timed_out) = wait.pause(target).await {
             for resource in resources {
-                report
-                    .left
-                    .push(format!("{resource}: deleted, and still listed {timed_out}"));
+                report.left.push(format!("{resource}: deleted, and still listed {timed_out}"));
                 deleted.remove(&resource);
             }
             break;

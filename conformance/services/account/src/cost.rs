@@ -1,7 +1,7 @@
 //! Estimates the bill of a run by running it on the reference model first, and counting what AWS charges for.
 //!
-//! Request units are those that the model reports. Sizes are upper bounds: each backup, restore, export and import is assumed to
-//! hold everything that its case has written so far.
+//! Request units are those that the model reports. Sizes are upper bounds: each backup, restore, export and import is
+//! assumed to hold everything that its case has written so far.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,7 +16,8 @@ use serde_json::value::RawValue;
 
 use crate::timetable::{CaseTime, Timetable};
 
-/// The S3 requests of one export or import, apart from its source objects: manifests, data files, listings and the bucket.
+/// The S3 requests of one export or import, apart from its source objects: manifests, data files, listings and the
+/// bucket.
 const S3_REQUESTS_PER_EXPORT_OR_IMPORT: f64 = 20.0;
 
 /// A line of the bill.
@@ -64,7 +65,8 @@ pub struct Estimate(Arc<(Mutex<Charges>, Mutex<Timetable>)>);
 type Charges = BTreeMap<Charge, (f64, f64)>;
 
 impl Estimate {
-    /// Says that the cases which were metered since the last call run together, `jobs` at a time, and before any later ones.
+    /// Says that the cases which were metered since the last call run together, `jobs` at a time, and before any later
+    /// ones.
     pub fn end_batch(&self, jobs: usize) {
         self.timetable().end_batch(jobs);
     }
@@ -88,8 +90,8 @@ impl Estimate {
         Dollars(self.lines().values().map(|(_, dollars)| dollars).sum())
     }
 
-    /// Wraps a fresh reference model so that the price of each call is added to this estimate. Like AWS, the returned target has
-    /// one account and a clock that cannot be advanced, but its waits take no time.
+    /// Wraps a fresh reference model so that the price of each call is added to this estimate. Like AWS, the returned
+    /// target has one account and a clock that cannot be advanced, but its waits take no time.
     pub fn meter(&self, model: impl Target + 'static) -> Arc<dyn Target> {
         let description = Description {
             movable_clock: false,
@@ -97,12 +99,7 @@ impl Estimate {
             lacks: [Need::MovableClock, Need::TwoAccounts].into(),
             ..model.describe().clone()
         };
-        Arc::new(Meter {
-            model: Box::new(model),
-            description,
-            estimate: self.clone(),
-            hourly: Mutex::default(),
-        })
+        Arc::new(Meter { model: Box::new(model), description, estimate: self.clone(), hourly: Mutex::default() })
     }
 
     /// Extrapolates from the estimate of a short trial workload: adds the charges of `sample`, each multiplied by
@@ -110,25 +107,19 @@ impl Estimate {
     pub fn add_sample(&self, sample: &Self, factor: f64) {
         let lines = sample.lines().clone();
         for (charge, (count, dollars)) in lines {
-            let factor = if charge == Charge::Tables {
-                1.0
-            } else {
-                factor
-            };
+            let factor = if charge == Charge::Tables { 1.0 } else { factor };
             self.add(charge, count * factor, dollars * factor);
         }
     }
 
-    /// Adds the cost of verifying a table of `bytes` bytes `count` times. Each verification is priced as the worst case: a
-    /// backup, a restore and a Scan, plus the S3 requests of an export.
+    /// Adds the cost of verifying a table of `bytes` bytes `count` times. Each verification is priced as the worst
+    /// case: a backup, a restore and a Scan, plus the S3 requests of an export.
     pub fn add_restores(&self, count: f64, bytes: u64) {
         let units = count * bytes.div_ceil(prices::READ_UNIT_BYTES) as f64;
         self.add(
             Charge::Restores,
             count,
-            count
-                * gigabytes(bytes)
-                * (prices::RESTORE_GB + prices::BACKUP_GB_MONTH / prices::MONTH_HOURS),
+            count * gigabytes(bytes) * (prices::RESTORE_GB + prices::BACKUP_GB_MONTH / prices::MONTH_HOURS),
         );
         self.add(Charge::Reads, units, units * prices::READ_REQUEST_UNIT);
         self.add_s3_requests(count * S3_REQUESTS_PER_EXPORT_OR_IMPORT);
@@ -136,19 +127,11 @@ impl Estimate {
     }
 
     fn add_s3_requests(&self, count: f64) {
-        self.add(
-            Charge::S3,
-            count,
-            count * (prices::S3_WRITE_REQUEST + prices::S3_READ_REQUEST),
-        );
+        self.add(Charge::S3, count, count * (prices::S3_WRITE_REQUEST + prices::S3_READ_REQUEST));
     }
 
     fn add_download(&self, bytes: u64) {
-        self.add(
-            Charge::Transfer,
-            gigabytes(bytes) * 1024.0,
-            gigabytes(bytes) * prices::TRANSFER_OUT_GB,
-        );
+        self.add(Charge::Transfer, gigabytes(bytes) * 1024.0, gigabytes(bytes) * prices::TRANSFER_OUT_GB);
     }
 
     fn add(&self, charge: Charge, count: f64, dollars: f64) {
@@ -165,22 +148,11 @@ impl Estimate {
 
 impl fmt::Display for Estimate {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (charge, (count, dollars)) in self.lines().iter().filter(|(_, (count, _))| *count > 0.0)
-        {
-            writeln!(
-                formatter,
-                "{:>10} {:<27} ${dollars:.4}",
-                count.ceil(),
-                charge.unit(count.ceil())
-            )?;
+        for (charge, (count, dollars)) in self.lines().iter().filter(|(_, (count, _))| *count > 0.0) {
+            writeln!(formatter, "{:>10} {:<27} ${dollars:.4}", count.ceil(), charge.unit(count.ceil()))?;
         }
         writeln!(formatter, "{}", self.timetable())?;
-        writeln!(
-            formatter,
-            "estimate: {} ({})",
-            self.total(),
-            prices::source()
-        )
+        writeln!(formatter, "estimate: {} ({})", self.total(), prices::source())
     }
 }
 
@@ -234,21 +206,16 @@ impl Meter {
         let injects_capacity_flag = request.body.starts_with(b"{\"")
             && !String::from_utf8_lossy(&request.body).contains("ReturnConsumedCapacity");
         if injects_capacity_flag {
-            request
-                .body
-                .splice(1..1, *br#""ReturnConsumedCapacity":"TOTAL","#);
+            request.body.splice(1..1, *br#""ReturnConsumedCapacity":"TOTAL","#);
         }
         let mut answer = self.model.call(&request).await?;
-        let mut members: BTreeMap<String, &RawValue> =
-            serde_json::from_slice(&answer.body).unwrap_or_default();
-        let consumed = members
-            .remove("ConsumedCapacity")
-            .and_then(|it| serde_json::from_str(it.get()).ok());
+        let mut members: BTreeMap<String, &RawValue> = serde_json::from_slice(&answer.body).unwrap_or_default();
+        let consumed = members.remove("ConsumedCapacity").and_then(|it| serde_json::from_str(it.get()).ok());
         // A failed condition is billed too, but its response does not report the consumed capacity.
-        let units = consumed.as_ref().map_or(
-            (request.body.len() as u64).div_ceil(prices::WRITE_UNIT_BYTES) as f64,
-            |it| sum_members_named(it, "CapacityUnits"),
-        );
+        let units =
+            consumed.as_ref().map_or((request.body.len() as u64).div_ceil(prices::WRITE_UNIT_BYTES) as f64, |it| {
+                sum_members_named(it, "CapacityUnits")
+            });
         if injects_capacity_flag && consumed.is_some() {
             answer.body = serde_json::to_vec(&members).unwrap_or_default();
         }
@@ -265,31 +232,20 @@ impl Meter {
             "CreateTable" => (Charge::Tables, 0.0),
             "UpdateTable" => (Charge::Capacity, 0.0),
             "CreateBackup" => (Charge::Backups, 0.0),
-            "RestoreTableFromBackup" | "RestoreTableToPointInTime" => {
-                (Charge::Restores, prices::RESTORE_GB)
-            }
+            "RestoreTableFromBackup" | "RestoreTableToPointInTime" => (Charge::Restores, prices::RESTORE_GB),
             "ExportTableToPointInTime" => (Charge::Exports, prices::FULL_EXPORT_GB),
             "ImportTable" => (Charge::Imports, prices::IMPORT_GB),
             _ => return,
         };
-        let [input, output] = [&request.body, &answer.body]
-            .map(|it| serde_json::from_slice::<Value>(it).unwrap_or_default());
-        let text = |pointer| {
-            input
-                .pointer(pointer)
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-        };
+        let [input, output] =
+            [&request.body, &answer.body].map(|it| serde_json::from_slice::<Value>(it).unwrap_or_default());
+        let text = |pointer| input.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
         if let (Charge::Imports, Some(s3)) = (charge, self.model.buckets()) {
             let sources = s3
-                .list(
-                    text("/S3BucketSource/S3Bucket"),
-                    text("/S3BucketSource/S3KeyPrefix"),
-                )
+                .list(text("/S3BucketSource/S3Bucket"), text("/S3BucketSource/S3KeyPrefix"))
                 .await
                 .unwrap_or_default();
-            self.estimate
-                .add_s3_requests(S3_REQUESTS_PER_EXPORT_OR_IMPORT + sources.len() as f64);
+            self.estimate.add_s3_requests(S3_REQUESTS_PER_EXPORT_OR_IMPORT + sources.len() as f64);
             self.hourly().bytes += sources.iter().map(|it| it.size).sum::<u64>();
         }
         let mut hourly = self.hourly();
@@ -302,16 +258,14 @@ impl Meter {
             Charge::Capacity => return,
             Charge::Backups => hourly.backups += 1.0,
             Charge::Exports => {
-                self.estimate
-                    .add_s3_requests(S3_REQUESTS_PER_EXPORT_OR_IMPORT);
+                self.estimate.add_s3_requests(S3_REQUESTS_PER_EXPORT_OR_IMPORT);
                 self.estimate.add_download(hourly.bytes);
             }
             _ => hourly.table_count += 1.0,
         }
         let dollars = match text("/ExportType") {
             "INCREMENTAL_EXPORT" => {
-                gigabytes(hourly.bytes.max(prices::INCREMENTAL_EXPORT_BYTES_MIN))
-                    * prices::INCREMENTAL_EXPORT_GB
+                gigabytes(hourly.bytes.max(prices::INCREMENTAL_EXPORT_BYTES_MIN)) * prices::INCREMENTAL_EXPORT_GB
             }
             _ => gigabytes(hourly.bytes) * price_per_gb,
         };
@@ -326,21 +280,13 @@ impl Drop for Meter {
         self.estimate.timetable().add_case(hourly.time);
         let hours = (hourly.time.whole.as_secs_f64() / 3600.0).ceil().max(1.0);
         let gb_months = gigabytes(hourly.bytes) * hours / prices::MONTH_HOURS;
-        self.estimate.add(
-            Charge::Capacity,
-            hourly.capacity_units,
-            hourly.capacity_dollars_per_hour * hours,
-        );
+        self.estimate.add(Charge::Capacity, hourly.capacity_units, hourly.capacity_dollars_per_hour * hours);
         self.estimate.add(
             Charge::Tables,
             0.0,
             hourly.table_count * gb_months * (prices::STORAGE_GB_MONTH + prices::PITR_GB_MONTH),
         );
-        self.estimate.add(
-            Charge::Backups,
-            0.0,
-            hourly.backups * gb_months * prices::BACKUP_GB_MONTH,
-        );
+        self.estimate.add(Charge::Backups, 0.0, hourly.backups * gb_months * prices::BACKUP_GB_MONTH);
     }
 }
 
@@ -358,12 +304,10 @@ impl lookback_client::wrapper::Wrapper for Meter {
             self.hourly().time.add_call();
             let answer = match request.operation.as_str() {
                 "GetItem" | "BatchGetItem" | "TransactGetItems" | "Query" | "Scan" => {
-                    self.call_item_operation(request, Charge::Reads, prices::READ_REQUEST_UNIT)
-                        .await?
+                    self.call_item_operation(request, Charge::Reads, prices::READ_REQUEST_UNIT).await?
                 }
                 name if name.contains("Item") => {
-                    self.call_item_operation(request, Charge::Writes, prices::WRITE_REQUEST_UNIT)
-                        .await?
+                    self.call_item_operation(request, Charge::Writes, prices::WRITE_REQUEST_UNIT).await?
                 }
                 _ => self.model.call(request).await?,
             };
@@ -399,17 +343,8 @@ mod tests {
                 {"call": "PutItem", "in": {"TableName": "${t}", "Item": {"pk": {"S": "${key}"}, "v": {"S": "${repeat:x:2500}"}}},
                  "expect": {"absent": ["/ConsumedCapacity"]}}]}, {"wait_s": 4000}]}"#;
         let (case, estimate) = (parse("g/n", "n.json", text).unwrap(), Estimate::default());
-        let options = Options {
-            wait_s_max: 7200.0,
-            ..Options::new()
-        };
-        let run = judge_case(
-            estimate.meter(Model::new(Default::default())).as_ref(),
-            &case,
-            0,
-            &options,
-        )
-        .await;
+        let options = Options { wait_s_max: 7200.0, ..Options::new() };
+        let run = judge_case(estimate.meter(Model::new(Default::default())).as_ref(), &case, 0, &options).await;
         assert_eq!(run.unwrap().verdict, Verdict::Pass);
         // Two items of 2.5 kB cost three write units each.
         assert_eq!(estimate.lines()[&Charge::Writes].0, 6.0);

@@ -20,7 +20,8 @@ pub(super) struct Inventory {
     pub resources: Vec<Resource>,
     /// For each run that may still be going, the number of its tables, USER backups and buckets.
     pub young: BTreeMap<String, usize>,
-    /// The number of resources that are kept because a `--resume` run, which spans several invocations, may still need them.
+    /// The number of resources that are kept because a `--resume` run, which spans several invocations, may still need
+    /// them.
     pub held: usize,
     /// The number of SYSTEM backups of selected tables. They cannot be deleted.
     pub system: usize,
@@ -55,11 +56,7 @@ impl Inventory {
 /// Lists the selected resources, in the run's region, and in the second region and account that cases use.
 ///
 /// Errors: the run's own region cannot be listed or, with `--bucket`, its exports or the folders in that bucket.
-pub(super) async fn list(
-    target: &dyn Target,
-    filter: &ResourceFilter,
-    backoff: &Backoff,
-) -> Result<Inventory, String> {
+pub(super) async fn list(target: &dyn Target, filter: &ResourceFilter, backoff: &Backoff) -> Result<Inventory, String> {
     let mut inventory = Inventory::default();
     let description = target.describe();
     let identities = &description.identities;
@@ -71,14 +68,8 @@ pub(super) async fn list(
         .chain(second_account.then_some(Caller::OtherAccount))
     {
         // A region that the account cannot reach is not worth the patience.
-        let backoff = if caller == Caller::Own {
-            backoff
-        } else {
-            &Backoff::default()
-        };
-        if let Err(error) =
-            list_tables_and_backups(target, caller, filter, backoff, &mut inventory).await
-        {
+        let backoff = if caller == Caller::Own { backoff } else { &Backoff::default() };
+        if let Err(error) = list_tables_and_backups(target, caller, filter, backoff, &mut inventory).await {
             let (_, _, region) = identities.of(caller);
             let why = format!("cannot list what is in {region}: {error}");
             match caller {
@@ -89,16 +80,9 @@ pub(super) async fn list(
             }
         }
     }
-    if target
-        .buckets()
-        .is_some_and(|buckets| buckets.are_prefixes())
-    {
-        list_running_exports(target, filter, backoff, &mut inventory)
-            .await
-            .map_err(|error| error.to_string())?;
-        list_buckets(target, filter, &mut inventory)
-            .await
-            .map_err(|why| format!("cannot list --bucket: {why}"))?;
+    if target.buckets().is_some_and(|buckets| buckets.are_prefixes()) {
+        list_running_exports(target, filter, backoff, &mut inventory).await.map_err(|error| error.to_string())?;
+        list_buckets(target, filter, &mut inventory).await.map_err(|why| format!("cannot list --bucket: {why}"))?;
     } else if let Err(why) = list_buckets(target, filter, &mut inventory).await {
         let error = ListingError::from(why);
         inventory.add_unseen(format!("cannot list the buckets: {error}"), &error);
@@ -113,41 +97,26 @@ pub(super) async fn list(
     Ok(inventory)
 }
 
-/// Adds the exports that are still running. The user's bucket (`--bucket`) is not deleted, so their files would appear in it
-/// after the clean-up.
+/// Adds the exports that are still running. The user's bucket (`--bucket`) is not deleted, so their files would appear
+/// in it after the clean-up.
 async fn list_running_exports(
     target: &dyn Target,
     filter: &ResourceFilter,
     backoff: &Backoff,
     inventory: &mut Inventory,
 ) -> Result<(), ListingError> {
-    for export in offered(
-        Listing::EXPORTS
-            .read(target, Caller::Own, json!({ "MaxResults": 25 }), backoff)
-            .await,
-    )? {
-        let text = |member: &str| {
-            export
-                .get(member)
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-        };
+    for export in offered(Listing::EXPORTS.read(target, Caller::Own, json!({ "MaxResults": 25 }), backoff).await)? {
+        let text = |member: &str| export.get(member).and_then(Value::as_str).unwrap_or_default();
         let table = text("ExportArn").split('/').nth(1).unwrap_or_default();
         if text("ExportStatus") == "IN_PROGRESS" && filter.classify(table) == Disposition::Wanted {
-            inventory
-                .resources
-                .push(Resource::RunningExport(text("ExportArn").to_owned()));
+            inventory.resources.push(Resource::RunningExport(text("ExportArn").to_owned()));
         }
     }
     Ok(())
 }
 
 /// Adds the buckets that test runs have created. A target without S3 has none.
-async fn list_buckets(
-    target: &dyn Target,
-    filter: &ResourceFilter,
-    inventory: &mut Inventory,
-) -> Result<(), S3Error> {
+async fn list_buckets(target: &dyn Target, filter: &ResourceFilter, inventory: &mut Inventory) -> Result<(), S3Error> {
     let Some(buckets) = target.buckets() else {
         return Ok(());
     };
@@ -168,29 +137,19 @@ async fn list_tables_and_backups(
     backoff: &Backoff,
     inventory: &mut Inventory,
 ) -> Result<(), ListingError> {
-    for name in offered(
-        Listing::TABLES
-            .read(target, caller, json!({ "Limit": 100 }), backoff)
-            .await,
-    )? {
+    for name in offered(Listing::TABLES.read(target, caller, json!({ "Limit": 100 }), backoff).await)? {
         let Some(name) = name.as_str() else { continue };
         let table = Resource::Table(caller, name.to_owned());
         inventory.add(filter, name, table);
     }
     let all_backups = json!({ "Limit": 100, "BackupType": "ALL" });
-    for backup in offered(
-        Listing::BACKUPS
-            .read(target, caller, all_backups, backoff)
-            .await,
-    )? {
+    for backup in offered(Listing::BACKUPS.read(target, caller, all_backups, backoff).await)? {
         let text = |member: &str| backup.get(member).and_then(Value::as_str);
         let (Some(table), Some(arn)) = (text("TableName"), text("BackupArn")) else {
             continue;
         };
         match text("BackupType") {
-            Some("SYSTEM") => {
-                inventory.system += usize::from(filter.classify(table) == Disposition::Wanted)
-            }
+            Some("SYSTEM") => inventory.system += usize::from(filter.classify(table) == Disposition::Wanted),
             _ => inventory.add(filter, table, Resource::Backup(caller, arn.to_owned())),
         }
     }
@@ -202,9 +161,7 @@ fn offered(listed: Result<Vec<Value>, ListError>) -> Result<Vec<Value>, ListingE
     match listed {
         Ok(entries) => Ok(entries),
         Err(ListError::Unsupported(_)) => Ok(Vec::new()),
-        Err(ListError::Rejected(operation, answer)) => {
-            Err(ListingError::rejected(operation, &answer))
-        }
+        Err(ListError::Rejected(operation, answer)) => Err(ListingError::rejected(operation, &answer)),
         Err(ListError::Unreachable(error)) => Err(error.into()),
         Err(error @ ListError::Endless(..)) => Err(ListingError::without_code(error.to_string())),
     }

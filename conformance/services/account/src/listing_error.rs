@@ -4,8 +4,8 @@ use lookback_client::Answer;
 use lookback_client::Unreachable;
 use lookback_client::s3::S3Error;
 
-/// The error codes with which a policy, a region that the account has not enabled, or a service with only one region denies a
-/// listing.
+/// The error codes with which a policy, a region that the account has not enabled, or a service with only one region
+/// denies a listing.
 const DENIAL_CODES: [&str; 5] = [
     "AccessDenied",
     "AccessDeniedException",
@@ -25,17 +25,11 @@ pub(super) struct ListingError {
 
 impl ListingError {
     pub fn rejected(operation: &str, answer: &Answer) -> Self {
-        Self {
-            message: format!("{operation}: {}", answer.outline()),
-            code: answer.error().map(str::to_owned),
-        }
+        Self { message: format!("{operation}: {}", answer.outline()), code: answer.error().map(str::to_owned) }
     }
 
     pub fn without_code(message: String) -> Self {
-        Self {
-            message,
-            code: None,
-        }
+        Self { message, code: None }
     }
 
     /// Whether another attempt would fail in the same way.
@@ -51,10 +45,7 @@ impl From<Unreachable> for ListingError {
             Unreachable::Denied { code, .. } => code.as_deref(),
             _ => None,
         };
-        Self {
-            message: error.to_string(),
-            code: code.map(str::to_owned),
-        }
+        Self { message: error.to_string(), code: code.map(str::to_owned) }
     }
 }
 
@@ -64,10 +55,7 @@ impl From<S3Error> for ListingError {
             S3Error::Refused(body) => code_in_xml(body),
             _ => None,
         };
-        Self {
-            message: error.to_string(),
-            code: code.map(str::to_owned),
-        }
+        Self { message: error.to_string(), code: code.map(str::to_owned) }
     }
 }
 
@@ -95,19 +83,11 @@ mod tests {
             (500, "InternalServerError", false),
         ] {
             let body = json!({ "__type": format!("x#{code}"), "message": message });
-            let answer = Answer::new(RawAnswer {
-                status,
-                body: body.to_string().into_bytes(),
-                ..RawAnswer::default()
-            });
+            let answer = Answer::new(RawAnswer { status, body: body.to_string().into_bytes(), ..RawAnswer::default() });
             let xml = format!("<Error><Code>{code}</Code><Message>{message}</Message></Error>");
             for error in [
                 ListingError::rejected("ListTables", &answer),
-                Unreachable::Denied {
-                    code: Some(code.to_owned()),
-                    why: answer.outline(),
-                }
-                .into(),
+                Unreachable::Denied { code: Some(code.to_owned()), why: answer.outline() }.into(),
                 S3Error::Refused(format!("HTTP {status} for the buckets: {xml}")).into(),
             ] {
                 assert_eq!(error.is_denial(), is_denial, "{error}");

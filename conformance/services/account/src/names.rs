@@ -1,8 +1,9 @@
 //! Recognises the names of the resources that Lookback's test runs create: `lb-<run id>-<number of the case>...`.
 //!
-//! The run id is the run's start time in milliseconds, in base 36, which distinguishes leftovers from the resources of a run in
-//! progress. Deleting by name must be conservative, so a name only matches if its id is a plausible time since 2026. The ids of
-//! `--resume` runs start with `r`. Their cases may wait for weeks, so their resources are kept unless selected explicitly.
+//! The run id is the run's start time in milliseconds, in base 36, which distinguishes leftovers from the resources of
+//! a run in progress. Deleting by name must be conservative, so a name only matches if its id is a plausible time
+//! since 2026. The ids of `--resume` runs start with `r`. Their cases may wait for weeks, so their resources are kept
+//! unless selected explicitly.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -25,17 +26,14 @@ const EARLIEST_RUN_MS: u64 = 1_767_225_600_000;
 /// The tolerated clock skew between machines.
 const CLOCK_SKEW_MS_MAX: u64 = 86_400_000;
 
-/// For how long a run may be going, unless the user says otherwise. One on AWS takes hours, and `--minutes` reaches to a day.
-/// Nothing at the service shows whether a run is alive, and what it leaves costs little, so the margin is wide.
+/// For how long a run may be going, unless the user says otherwise. One on AWS takes hours, and `--minutes` reaches to
+/// a day. Nothing at the service shows whether a run is alive, and what it leaves costs little, so the margin is wide.
 const RUN_TIME_MAX: Duration = Duration::from_hours(7 * 24);
 
 /// This machine's time in milliseconds since the Unix epoch.
 pub fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);
-    since
-        .ok()
-        .and_then(|since| u64::try_from(since.as_millis()).ok())
-        .unwrap_or(0)
+    since.ok().and_then(|since| u64::try_from(since.as_millis()).ok()).unwrap_or(0)
 }
 
 /// The prefix of the names of a run that starts now.
@@ -64,30 +62,19 @@ fn run_id() -> String {
     String::from_iter(digits.iter().rev()) + ID_SUFFIX
 }
 
-/// The start time in a resource name, in milliseconds since the Unix epoch. `None` if it is not a name that runs create.
+/// The start time in a resource name, in milliseconds since the Unix epoch. `None` if it is not a name that runs
+/// create.
 pub fn started_ms(name: &str, now_ms: u64) -> Option<u64> {
     let rest = name.strip_prefix(PREFIX)?;
-    let (id, rest) = rest
-        .strip_prefix(RESUMABLE_MARKER)
-        .unwrap_or(rest)
-        .split_once('-')?;
+    let (id, rest) = rest.strip_prefix(RESUMABLE_MARKER).unwrap_or(rest).split_once('-')?;
     let after_case_number = rest.trim_start_matches(|letter: char| letter.is_ascii_digit());
     let has_case_number = after_case_number.len() < rest.len()
         && !after_case_number.starts_with(|letter: char| letter.is_ascii_alphanumeric());
-    let is_base_36 = id
-        .bytes()
-        .all(|byte| byte.is_ascii_digit() || byte.is_ascii_lowercase());
+    let is_base_36 = id.bytes().all(|byte| byte.is_ascii_digit() || byte.is_ascii_lowercase());
     // Some releases create ids of eight characters without the suffix; such an id may end in `0q` by chance.
-    let time = id
-        .strip_suffix(ID_SUFFIX)
-        .filter(|_| id.len() > 8)
-        .unwrap_or(id);
-    let started = u64::from_str_radix(time, 36)
-        .ok()
-        .filter(|_| is_base_36 && has_case_number)?;
-    (EARLIEST_RUN_MS..=now_ms.saturating_add(CLOCK_SKEW_MS_MAX))
-        .contains(&started)
-        .then_some(started)
+    let time = id.strip_suffix(ID_SUFFIX).filter(|_| id.len() > 8).unwrap_or(id);
+    let started = u64::from_str_radix(time, 36).ok().filter(|_| is_base_36 && has_case_number)?;
+    (EARLIEST_RUN_MS..=now_ms.saturating_add(CLOCK_SKEW_MS_MAX)).contains(&started).then_some(started)
 }
 
 /// The rules for the clock of a service that outlives the run.
@@ -96,9 +83,7 @@ pub fn clock_rules(usage: ClockUse) -> ClockRules {
         usage,
         // Every run leaves SYSTEM backups, which cannot be deleted. Only a run with `--resume` comes back for them.
         is_of_a_run: |name| {
-            let is_resumable = name
-                .strip_prefix(PREFIX)
-                .is_some_and(|it| it.starts_with(RESUMABLE_MARKER));
+            let is_resumable = name.strip_prefix(PREFIX).is_some_and(|it| it.starts_with(RESUMABLE_MARKER));
             started_ms(name, now_ms()).is_some() && !is_resumable
         },
     }
@@ -136,12 +121,7 @@ pub enum Disposition {
 impl ResourceFilter {
     /// Selects all resources of the run with this prefix (`lb-<run id>`).
     pub fn of_run(prefix: &str) -> Self {
-        Self {
-            prefix: format!("{prefix}-"),
-            older_than: Some(Duration::ZERO),
-            now_ms: now_ms(),
-            ..Self::default()
-        }
+        Self { prefix: format!("{prefix}-"), older_than: Some(Duration::ZERO), now_ms: now_ms(), ..Self::default() }
     }
 
     /// Classifies a table or bucket by its name.
@@ -156,11 +136,7 @@ impl ResourceFilter {
                     true => Duration::ZERO,
                     false => RUN_TIME_MAX,
                 };
-                if age >= self.older_than.unwrap_or(default_age_min) {
-                    Disposition::Wanted
-                } else {
-                    Disposition::Young
-                }
+                if age >= self.older_than.unwrap_or(default_age_min) { Disposition::Wanted } else { Disposition::Young }
             }
         }
     }
@@ -177,12 +153,11 @@ impl ResourceFilter {
         !run_of(name).trim_end_matches(is_digit).contains(is_digit) && !self.is_named(name)
     }
 
-    /// Whether a resource belongs to a suspended case, or to a `--resume` run that was not selected. Such a run may go on for
-    /// any time, so a prefix that fits several selects them only together with an age.
+    /// Whether a resource belongs to a suspended case, or to a `--resume` run that was not selected. Such a run may go
+    /// on for any time, so a prefix that fits several selects them only together with an age.
     fn is_held(&self, name: &str) -> bool {
         let is_resumable = |text: &str| text.starts_with(&format!("{PREFIX}{RESUMABLE_MARKER}"));
-        let is_selected =
-            self.is_named(name) || (is_resumable(&self.prefix) && self.older_than.is_some());
+        let is_selected = self.is_named(name) || (is_resumable(&self.prefix) && self.older_than.is_some());
         self.held.iter().any(|case| has_prefix(name, case)) || (is_resumable(name) && !is_selected)
     }
 }
@@ -208,20 +183,13 @@ mod tests {
             id.push(char::from_digit((remaining_ms % 36) as u32, 36).unwrap());
             remaining_ms /= 36;
         }
-        format!(
-            "lb-{}{ID_SUFFIX}-{rest}",
-            id.iter().rev().collect::<String>()
-        )
+        format!("lb-{}{ID_SUFFIX}-{rest}", id.iter().rev().collect::<String>())
     }
 
     #[test]
     fn a_name_contains_the_start_time_of_its_run() {
         for rest in ["7", "7-music", "12.restored", "12_x"] {
-            assert_eq!(
-                started_ms(&name(5, rest), NOW_MS),
-                Some(NOW_MS - 5),
-                "{rest}"
-            );
+            assert_eq!(started_ms(&name(5, rest), NOW_MS), Some(NOW_MS - 5), "{rest}");
         }
     }
 
@@ -231,10 +199,7 @@ mod tests {
         let name = format!("{prefix}-0-music");
         let age = now_ms().abs_diff(started_ms(&name, now_ms()).unwrap());
         assert!(age < 60_000);
-        assert_eq!(
-            ResourceFilter::of_run(&prefix).classify(&name),
-            Disposition::Wanted
-        );
+        assert_eq!(ResourceFilter::of_run(&prefix).classify(&name), Disposition::Wanted);
     }
 
     #[test]
@@ -261,25 +226,12 @@ mod tests {
 
     #[test]
     fn a_run_id_that_looks_like_a_word_is_deleted_only_if_selected() {
-        let classify = |run, name| {
-            ResourceFilter {
-                now_ms: 1_900_000_000_000,
-                ..ResourceFilter::of_run(run)
-            }
-            .classify(name)
-        };
-        for name in [
-            "lb-monitors-2024",
-            "lb-mobility-1-logs",
-            "lb-mobile01-2",
-            "lb-networks-1",
-        ] {
+        let classify =
+            |run, name| ResourceFilter { now_ms: 1_900_000_000_000, ..ResourceFilter::of_run(run) }.classify(name);
+        for name in ["lb-monitors-2024", "lb-mobility-1-logs", "lb-mobile01-2", "lb-networks-1"] {
             assert_eq!(classify("lb", name), Disposition::Foreign, "{name}");
         }
-        assert_eq!(
-            classify("lb-monitors", "lb-monitors-2024"),
-            Disposition::Wanted
-        );
+        assert_eq!(classify("lb-monitors", "lb-monitors-2024"), Disposition::Wanted);
         for name in ["lb-monitors0q-1", "lb-mlz5s0ao-1", "lb-mlzxsa0q-1"] {
             assert_eq!(classify("lb", name), Disposition::Wanted, "{name}");
         }
@@ -294,21 +246,14 @@ mod tests {
             ..ResourceFilter::default()
         };
         assert_eq!(filter.classify(&name(3_599_999, "1-t")), Disposition::Young);
-        assert_eq!(
-            filter.classify(&name(3_600_000, "1-t")),
-            Disposition::Wanted
-        );
+        assert_eq!(filter.classify(&name(3_600_000, "1-t")), Disposition::Wanted);
         assert_eq!(filter.classify("music"), Disposition::Foreign);
     }
 
     #[test]
     fn by_default_a_run_that_may_be_going_is_kept_unless_it_is_named() {
         let classify = |prefix: &str, name: &str| {
-            let filter = ResourceFilter {
-                prefix: prefix.to_owned(),
-                now_ms: NOW_MS,
-                ..ResourceFilter::default()
-            };
+            let filter = ResourceFilter { prefix: prefix.to_owned(), now_ms: NOW_MS, ..ResourceFilter::default() };
             filter.classify(name)
         };
         let day_ms = 86_400_000;
@@ -325,10 +270,7 @@ mod tests {
     fn the_filter_of_one_run_ignores_other_runs() {
         let own_name = name(1_000, "1-t");
         let prefix = own_name.trim_end_matches("-1-t");
-        let filter = ResourceFilter {
-            now_ms: NOW_MS,
-            ..ResourceFilter::of_run(prefix)
-        };
+        let filter = ResourceFilter { now_ms: NOW_MS, ..ResourceFilter::of_run(prefix) };
         assert_eq!(filter.classify(&own_name), Disposition::Wanted);
         assert_eq!(filter.classify(&name(1_001, "1-t")), Disposition::Foreign);
     }
@@ -337,22 +279,12 @@ mod tests {
     fn a_resumable_run_is_kept_unless_selected() {
         let table_name = name(5, "1-t").replacen("lb-", "lb-r", 1);
         let run = table_name.trim_end_matches("-1-t").to_owned();
-        let filter = ResourceFilter {
-            prefix: PREFIX.to_owned(),
-            now_ms: NOW_MS,
-            ..ResourceFilter::default()
-        };
+        let filter = ResourceFilter { prefix: PREFIX.to_owned(), now_ms: NOW_MS, ..ResourceFilter::default() };
         assert_eq!(started_ms(&table_name, NOW_MS), Some(NOW_MS - 5));
         assert_eq!(filter.classify(&table_name), Disposition::Held);
-        let by_prefix = ResourceFilter {
-            prefix: format!("{run}-"),
-            ..filter.clone()
-        };
+        let by_prefix = ResourceFilter { prefix: format!("{run}-"), ..filter.clone() };
         assert_eq!(by_prefix.classify(&table_name), Disposition::Wanted);
-        let by_resumable_set = ResourceFilter {
-            ended: [run].into(),
-            ..filter
-        };
+        let by_resumable_set = ResourceFilter { ended: [run].into(), ..filter };
         assert_eq!(by_resumable_set.classify(&table_name), Disposition::Wanted);
     }
 

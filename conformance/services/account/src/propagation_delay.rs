@@ -11,8 +11,8 @@ use lookback_client::{RawAnswer, Request, Target, Unreachable};
 
 /// The time within which a write usually reaches replicas and global indexes. DynamoDB does not guarantee it.
 const PROPAGATION: Duration = Duration::from_secs(1);
-/// The factor by which waits are lengthened. It extends polling for an ACTIVE table from about a minute to half an hour,
-/// which a new index may need.
+/// The factor by which waits are lengthened. It extends polling for an ACTIVE table from about a minute to half an
+/// hour, which a new index may need.
 const POLL_FACTOR: u32 = 25;
 
 /// Wraps the target of one item program: delays an eventually consistent read that follows a write,
@@ -26,10 +26,7 @@ pub struct PropagationDelayTarget {
 impl PropagationDelayTarget {
     /// Wraps `inner`, which is assumed to have no recent write.
     pub fn new(inner: Arc<dyn Target>) -> Self {
-        Self {
-            inner,
-            has_recent_write: AtomicBool::new(false),
-        }
+        Self { inner, has_recent_write: AtomicBool::new(false) }
     }
 }
 
@@ -41,9 +38,7 @@ impl lookback_client::wrapper::Wrapper for PropagationDelayTarget {
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
             let operation = request.operation.as_str();
-            let is_read = ["Get", "Query", "Scan", "List", "Describe"]
-                .iter()
-                .any(|it| operation.contains(it));
+            let is_read = ["Get", "Query", "Scan", "List", "Describe"].iter().any(|it| operation.contains(it));
             // BatchGetItem sets ConsistentRead for each table separately, so it is treated as eventually consistent.
             let is_consistent = operation != "BatchGetItem"
                 && String::from_utf8_lossy(&request.body).contains(r#""ConsistentRead":true"#);
@@ -51,8 +46,7 @@ impl lookback_client::wrapper::Wrapper for PropagationDelayTarget {
                 self.inner.wait(PROPAGATION).await?;
             }
             let answer = self.inner.call(request).await?;
-            self.has_recent_write
-                .fetch_or(!is_read && answer.status == 200, Ordering::Relaxed);
+            self.has_recent_write.fetch_or(!is_read && answer.status == 200, Ordering::Relaxed);
             Ok(answer)
         })
     }

@@ -38,9 +38,7 @@ impl FromStr for BucketLocation {
 
     fn from_str(text: &str) -> Result<Self, String> {
         match split_bucket_location(text) {
-            Some((name, root))
-                if (3..=63).contains(&name.len()) && root.len() <= ROOT_BYTES_MAX =>
-            {
+            Some((name, root)) if (3..=63).contains(&name.len()) && root.len() <= ROOT_BYTES_MAX => {
                 let name = name.to_owned();
                 Ok(Self { name, root })
             }
@@ -51,8 +49,8 @@ impl FromStr for BucketLocation {
     }
 }
 
-/// The name and the prefix in `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`, if all their segments are plain. The prefix is
-/// empty, or ends with a slash.
+/// The name and the prefix in `NAME`, `NAME/PREFIX` or `s3://NAME/PREFIX`, if all their segments are plain. The prefix
+/// is empty, or ends with a slash.
 pub fn split_bucket_location(text: &str) -> Option<(&str, String)> {
     let text = text.strip_prefix("s3://").unwrap_or(text);
     let text = text.trim_end_matches('/');
@@ -87,16 +85,8 @@ pub fn needs_own_bucket(request: &Request) -> bool {
         return false;
     };
     let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-    let text = |pointer| {
-        body.pointer(pointer)
-            .and_then(Value::as_str)
-            .unwrap_or_default()
-    };
-    let chars_min = if request.operation == "ImportTable" {
-        1
-    } else {
-        EXPORT_PREFIX_CHARS_MIN
-    };
+    let text = |pointer| body.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
+    let chars_min = if request.operation == "ImportTable" { 1 } else { EXPORT_PREFIX_CHARS_MIN };
     text(bucket).starts_with(PREFIX)
         && (text(prefix).chars().count() < chars_min
             || text(prefix).starts_with(['/', '.'])
@@ -119,11 +109,7 @@ pub struct SharedBucket {
 impl SharedBucket {
     /// Wraps a target that has S3.
     pub fn new(inner: Arc<dyn Target>, location: BucketLocation) -> Self {
-        Self {
-            inner,
-            location,
-            import_folders: Mutex::default(),
-        }
+        Self { inner, location, import_folders: Mutex::default() }
     }
 
     /// The folder that a description of an export or an import is about, if it is one of a run.
@@ -143,18 +129,13 @@ impl SharedBucket {
     }
 
     fn real_s3(&self) -> Result<&dyn Buckets, S3Error> {
-        self.inner
-            .buckets()
-            .ok_or_else(|| S3Error::NoS3(self.location.to_string()))
+        self.inner.buckets().ok_or_else(|| S3Error::NoS3(self.location.to_string()))
     }
 
     /// The key in the real bucket for an object of one of the run's buckets.
     fn real_key(&self, bucket: &str, key: &str) -> Result<String, S3Error> {
         if !bucket.starts_with(PREFIX) || bucket.contains('/') || escapes_folder(key) {
-            return Err(S3Error::Refused(format!(
-                "{bucket}/{key} is outside the run's folders in {}",
-                self.location
-            )));
+            return Err(S3Error::Refused(format!("{bucket}/{key} is outside the run's folders in {}", self.location)));
         }
         Ok(format!("{}{bucket}/{key}", self.location.root))
     }
@@ -164,9 +145,7 @@ impl SharedBucket {
         let BucketLocation { name, root } = &self.location;
         let prefix = format!("{root}{PREFIX}");
         let listed = self.real_s3()?.list(name, &prefix).await?;
-        let folders = listed
-            .iter()
-            .filter_map(|object| Some(object.key.strip_prefix(root)?.split_once('/')?.0));
+        let folders = listed.iter().filter_map(|object| Some(object.key.strip_prefix(root)?.split_once('/')?.0));
         let folders = BTreeSet::from_iter(folders).into_iter();
         Ok(folders.map(str::to_owned).collect())
     }
@@ -174,108 +153,70 @@ impl SharedBucket {
     /// Lists a folder, including its marker, with keys relative to it.
     async fn list_folder(&self, bucket: &str, prefix: &str) -> Result<Vec<ListedObject>, S3Error> {
         let folder = self.real_key(bucket, "")?;
-        let listed = self
-            .real_s3()?
-            .list(&self.location.name, &self.real_key(bucket, prefix)?)
-            .await?;
-        let relative = |object: ListedObject| {
-            Some(ListedObject {
-                key: object.key.strip_prefix(&folder)?.to_owned(),
-                ..object
-            })
-        };
+        let listed = self.real_s3()?.list(&self.location.name, &self.real_key(bucket, prefix)?).await?;
+        let relative =
+            |object: ListedObject| Some(ListedObject { key: object.key.strip_prefix(&folder)?.to_owned(), ..object });
         Ok(listed.into_iter().filter_map(relative).collect())
     }
 
-    /// Rewrites an export or import to use the real bucket and prefix. `None` unless the request can be confined to a folder
-    /// that exists.
+    /// Rewrites an export or import to use the real bucket and prefix. `None` unless the request can be confined to a
+    /// folder that exists.
     async fn translate(&self, request: &Request) -> Result<Option<Request>, S3Error> {
         let Some((bucket_pointer, prefix_pointer)) = location_pointers(&request.operation) else {
             return Ok(None);
         };
         let mut body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-        let text = |pointer| {
-            body.pointer(pointer)
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-        };
+        let text = |pointer| body.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
         let Ok(prefix) = self.real_key(text(bucket_pointer), text(prefix_pointer)) else {
             return Ok(None);
         };
-        if needs_own_bucket(request)
-            || self
-                .list_folder(text(bucket_pointer), FOLDER_MARKER)
-                .await?
-                .is_empty()
-        {
+        if needs_own_bucket(request) || self.list_folder(text(bucket_pointer), FOLDER_MARKER).await?.is_empty() {
             return Ok(None);
         }
-        for (pointer, real) in [
-            (bucket_pointer, self.location.name.clone()),
-            (prefix_pointer, prefix),
-        ] {
+        for (pointer, real) in [(bucket_pointer, self.location.name.clone()), (prefix_pointer, prefix)] {
             if let Some(value) = body.pointer_mut(pointer) {
                 *value = real.into();
             }
         }
-        Ok(Some(Request {
-            body: body.to_string().into_bytes(),
-            ..request.clone()
-        }))
+        Ok(Some(Request { body: body.to_string().into_bytes(), ..request.clone() }))
     }
 
     /// Replaces the real bucket and prefix by the requested ones in each export or import description in `value`.
     fn translate_locations_back(&self, value: &mut Value) {
         if let Some(bucket) = self.folder_of(value) {
-            *value = serde_json::from_str(&self.translate_text_back(&bucket, &value.to_string()))
-                .unwrap_or_default();
+            *value = serde_json::from_str(&self.translate_text_back(&bucket, &value.to_string())).unwrap_or_default();
             return;
         }
         match value {
-            Value::Array(values) => values
-                .iter_mut()
-                .for_each(|it| self.translate_locations_back(it)),
-            Value::Object(members) => members
-                .values_mut()
-                .for_each(|it| self.translate_locations_back(it)),
+            Value::Array(values) => values.iter_mut().for_each(|it| self.translate_locations_back(it)),
+            Value::Object(members) => members.values_mut().for_each(|it| self.translate_locations_back(it)),
             _ => {}
         }
     }
 
-    /// Replaces the real bucket name by `bucket`, and removes the folder from keys. Edits the JSON as text, because test
-    /// cases also check the formatting of manifests.
+    /// Replaces the real bucket name by `bucket`, and removes the folder from keys. Edits the JSON as text, because
+    /// test cases also check the formatting of manifests.
     fn translate_text_back(&self, bucket: &str, text: &str) -> String {
         let BucketLocation { name, root } = &self.location;
         // "3Bucket" matches both `S3Bucket` in responses and `s3Bucket` in manifests.
-        ["3Bucket\":", "3Bucket\": "].iter().fold(
-            text.replace(&format!("\"{root}{bucket}/"), "\""),
-            |text, member| {
-                text.replace(
-                    &format!("{member}\"{name}\""),
-                    &format!("{member}\"{bucket}\""),
-                )
-            },
-        )
+        ["3Bucket\":", "3Bucket\": "].iter().fold(text.replace(&format!("\"{root}{bucket}/"), "\""), |text, member| {
+            text.replace(&format!("{member}\"{name}\""), &format!("{member}\"{bucket}\""))
+        })
     }
 
     fn translate_manifest_back(&self, bucket: &str, bytes: Vec<u8>) -> Vec<u8> {
-        String::from_utf8(bytes).map_or_else(
-            |error| error.into_bytes(),
-            |text| self.translate_text_back(bucket, &text).into_bytes(),
-        )
+        String::from_utf8(bytes)
+            .map_or_else(|error| error.into_bytes(), |text| self.translate_text_back(bucket, &text).into_bytes())
     }
 
     /// Manifests and their checksum files are translated back.
     async fn fetch(&self, bucket: &str, key: &str) -> Result<FetchedObject, S3Error> {
-        let (s3, name, key) = (
-            self.real_s3()?,
-            &self.location.name,
-            self.real_key(bucket, key)?,
-        );
+        let (s3, name, key) = (self.real_s3()?, &self.location.name, self.real_key(bucket, key)?);
         let mut object = s3.get(name, &key).await?;
-        match key.rsplit_once('.').filter(|(stem, _)| {
-            stem.ends_with("/manifest-summary") || stem.ends_with("/manifest-files")
-        }) {
+        match key
+            .rsplit_once('.')
+            .filter(|(stem, _)| stem.ends_with("/manifest-summary") || stem.ends_with("/manifest-files"))
+        {
             Some((_, "json")) => object.bytes = self.translate_manifest_back(bucket, object.bytes),
             Some((stem, _)) => {
                 let manifest = match s3.get(name, &format!("{stem}.json")).await {
@@ -283,10 +224,7 @@ impl SharedBucket {
                     other => other?.bytes,
                 };
                 // The checksum is replaced only if it matches the real manifest, so a wrong checksum stays wrong.
-                let (real, translated) = (
-                    Md5::of(&manifest),
-                    Md5::of(self.translate_manifest_back(bucket, manifest)),
-                );
+                let (real, translated) = (Md5::of(&manifest), Md5::of(self.translate_manifest_back(bucket, manifest)));
                 object.bytes = String::from_utf8_lossy(&object.bytes)
                     .replace(&real.to_base64(), &translated.to_base64())
                     .into_bytes();
@@ -304,16 +242,9 @@ impl lookback_client::wrapper::Wrapper for SharedBucket {
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         Box::pin(async move {
-            let translated = self
-                .translate(request)
-                .await
-                .map_err(|error| Unreachable::Broken(error.to_string()))?;
-            let mut answer = self
-                .inner
-                .call(translated.as_ref().unwrap_or(request))
-                .await?;
-            let has_locations =
-                request.operation.contains("Export") || request.operation.contains("Import");
+            let translated = self.translate(request).await.map_err(|error| Unreachable::Broken(error.to_string()))?;
+            let mut answer = self.inner.call(translated.as_ref().unwrap_or(request)).await?;
+            let has_locations = request.operation.contains("Export") || request.operation.contains("Import");
             if has_locations
                 && answer.status == 200
                 && let Ok(mut body) = serde_json::from_slice(&answer.body)
@@ -352,18 +283,9 @@ impl lookback_client::wrapper::Wrapper for SharedBucket {
                     Ok(S3Reply::Done(()))
                 }
                 // It would be the policy of the user's bucket.
-                S3Action::PutPolicy(_) => {
-                    Err(S3Error::Refused("this S3 has no policies".to_owned()))
-                }
-                action @ (S3Action::Put(_)
-                | S3Action::PutEncrypted(..)
-                | S3Action::Encryption
-                | S3Action::Delete) => {
-                    let real = S3Request {
-                        action,
-                        bucket: &self.location.name,
-                        key: &self.real_key(bucket, key)?,
-                    };
+                S3Action::PutPolicy(_) => Err(S3Error::Refused("this S3 has no policies".to_owned())),
+                action @ (S3Action::Put(_) | S3Action::PutEncrypted(..) | S3Action::Encryption | S3Action::Delete) => {
+                    let real = S3Request { action, bucket: &self.location.name, key: &self.real_key(bucket, key)? };
                     real.send(self.inner.as_ref()).await
                 }
             }
@@ -387,34 +309,13 @@ mod tests {
 
     #[tokio::test]
     async fn a_wrong_checksum_of_a_manifest_stays_wrong() {
-        let (shared, manifest) = (
-            shared().await,
-            r#"{"s3Bucket":"ours","s3Prefix":"tests/lb-1/x"}"#,
-        );
-        shared
-            .put("lb-1", "x/manifest-summary.json", manifest.into())
-            .await
-            .unwrap();
-        let read = shared
-            .get("lb-1", "x/manifest-summary.json")
-            .await
-            .unwrap()
-            .bytes;
+        let (shared, manifest) = (shared().await, r#"{"s3Bucket":"ours","s3Prefix":"tests/lb-1/x"}"#);
+        shared.put("lb-1", "x/manifest-summary.json", manifest.into()).await.unwrap();
+        let read = shared.get("lb-1", "x/manifest-summary.json").await.unwrap().bytes;
         assert_eq!(read, br#"{"s3Bucket":"lb-1","s3Prefix":"x"}"#);
         for (content, is_right) in [(manifest, true), ("other", false)] {
-            shared
-                .put(
-                    "lb-1",
-                    "x/manifest-summary.md5",
-                    Md5::of(content).to_base64().into(),
-                )
-                .await
-                .unwrap();
-            let checksum = shared
-                .get("lb-1", "x/manifest-summary.md5")
-                .await
-                .unwrap()
-                .bytes;
+            shared.put("lb-1", "x/manifest-summary.md5", Md5::of(content).to_base64().into()).await.unwrap();
+            let checksum = shared.get("lb-1", "x/manifest-summary.md5").await.unwrap().bytes;
             assert_eq!(checksum == Md5::of(&read).to_base64().as_bytes(), is_right);
         }
     }
@@ -426,10 +327,7 @@ mod tests {
         for (bucket, key) in [("lb-1", "../payroll"), ("payroll", "x"), ("lb-1/..", "x")] {
             assert!(shared.delete(bucket, key).await.is_err(), "{bucket} {key}");
         }
-        let whole_bucket = Request::of(
-            "ImportTable",
-            &serde_json::json!({ "S3BucketSource": { "S3Bucket": "lb-1" } }),
-        );
+        let whole_bucket = Request::of("ImportTable", &serde_json::json!({ "S3BucketSource": { "S3Bucket": "lb-1" } }));
         assert!(shared.translate(&whole_bucket).await.unwrap().is_none());
         for text in ["", "s3://", "ours/../x", "ours//x", "https://ours"] {
             assert!(text.parse::<BucketLocation>().is_err(), "{text}");

@@ -1,4 +1,5 @@
-//! Estimates how long a run takes on AWS, and how many calls it makes, from the calls and waits of its cases on the model.
+//! Estimates how long a run takes on AWS, and how many calls it makes, from the calls and waits of its cases on the
+//! model.
 
 use std::fmt;
 use std::time::Duration;
@@ -63,14 +64,8 @@ impl Timetable {
             true => busy.saturating_sub(case.busy).div_f64(jobs.max(1) as f64),
             false => Duration::ZERO,
         };
-        let end = cases
-            .iter()
-            .map(|it| begin(it).saturating_add(it.whole))
-            .max();
-        self.add(
-            end.unwrap_or_default(),
-            cases.iter().map(|it| it.calls).sum(),
-        );
+        let end = cases.iter().map(|it| begin(it).saturating_add(it.whole)).max();
+        self.add(end.unwrap_or_default(), cases.iter().map(|it| it.calls).sum());
     }
 
     /// With its last batch, and with the start and the end of the run.

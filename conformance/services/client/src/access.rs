@@ -16,14 +16,10 @@ pub enum Access {
 impl Access {
     pub fn of(operation: &str) -> Self {
         match operation {
-            "PutItem" | "UpdateItem" | "DeleteItem" | "BatchWriteItem" | "TransactWriteItems" => {
-                Self::ItemWrite
-            }
+            "PutItem" | "UpdateItem" | "DeleteItem" | "BatchWriteItem" | "TransactWriteItems" => Self::ItemWrite,
             "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction" => Self::Statement,
             "GetItem" | "BatchGetItem" | "TransactGetItems" | "Query" | "Scan" => Self::ItemRead,
-            _ if operation.starts_with("Describe") || operation.starts_with("Get") => {
-                Self::Description
-            }
+            _ if operation.starts_with("Describe") || operation.starts_with("Get") => Self::Description,
             _ if operation.starts_with("List") => Self::Listing,
             _ => Self::Change,
         }

@@ -21,10 +21,7 @@ impl Answer {
     pub fn new(raw: RawAnswer) -> Self {
         // Unlike `from_slice`, `parse` is compiled in serde_json, which is optimised in every profile.
         let text = str::from_utf8(&raw.body).ok();
-        Self {
-            json: text.and_then(|text| text.parse().ok()),
-            raw,
-        }
+        Self { json: text.and_then(|text| text.parse().ok()), raw }
     }
 
     /// Whether this is a success.
@@ -41,18 +38,12 @@ impl Answer {
     /// The message of an error, from `message` or `Message` (WIRE-007).
     pub fn message(&self) -> Option<&str> {
         let json = self.json.as_ref()?;
-        json.get("message")
-            .or_else(|| json.get("Message"))?
-            .as_str()
+        json.get("message").or_else(|| json.get("Message"))?.as_str()
     }
 
     /// A header's text.
     pub fn header(&self, name: &str) -> Option<&str> {
-        self.raw
-            .headers
-            .iter()
-            .find(|(header_name, _)| header_name == name)
-            .map(|(_, text)| text.as_str())
+        self.raw.headers.iter().find(|(header_name, _)| header_name == name).map(|(_, text)| text.as_str())
     }
 
     /// The value at a JSON pointer.
@@ -62,12 +53,8 @@ impl Answer {
 
     /// Whether the service is throttling or temporarily unavailable.
     pub fn is_throttle(&self) -> bool {
-        let names = [
-            "ThrottlingException",
-            "ProvisionedThroughputExceededException",
-            "RequestLimitExceeded",
-            "Throttling",
-        ];
+        let names =
+            ["ThrottlingException", "ProvisionedThroughputExceededException", "RequestLimitExceeded", "Throttling"];
         matches!(self.raw.status, 429 | 502 | 503 | 504)
             || self.error().is_some_and(|error| names.contains(&error))
             || self.is_throttled_transaction()
@@ -76,10 +63,7 @@ impl Answer {
     /// Whether a transaction was cancelled because one of its items was throttled.
     pub fn is_throttled_transaction(&self) -> bool {
         let reasons = self.at("/CancellationReasons").and_then(Value::as_array);
-        let mut codes = reasons
-            .into_iter()
-            .flatten()
-            .filter_map(|it| it.get("Code"));
+        let mut codes = reasons.into_iter().flatten().filter_map(|it| it.get("Code"));
         codes.any(|it| it == "ThrottlingError" || it == "ProvisionedThroughputExceeded")
     }
 
@@ -99,16 +83,12 @@ impl Answer {
             return None;
         }
         let body = String::from_utf8_lossy(&self.raw.body);
-        let letters: String = body
-            .chars()
-            .filter(|letter| letter.is_alphabetic())
-            .collect();
+        let letters: String = body.chars().filter(|letter| letter.is_alphabetic()).collect();
         if self.error() == Some("UnknownOperationException") {
             Some("UnknownOperationException".to_owned())
         } else if self.raw.status == 501 {
             Some("HTTP 501".to_owned())
-        } else if self.raw.status == 500 && letters.to_ascii_lowercase().contains("notimplemented")
-        {
+        } else if self.raw.status == 500 && letters.to_ascii_lowercase().contains("notimplemented") {
             Some("HTTP 500 that says NotImplemented".to_owned())
         } else {
             None
@@ -119,11 +99,7 @@ impl Answer {
     pub fn outline(&self) -> String {
         match (self.error(), self.message()) {
             (Some(error), message) => {
-                format!(
-                    "HTTP {} {error}: {}",
-                    self.raw.status,
-                    shortened(message.unwrap_or("no message"), 300)
-                )
+                format!("HTTP {} {error}: {}", self.raw.status, shortened(message.unwrap_or("no message"), 300))
             }
             (None, _) => format!("HTTP {}", self.raw.status),
         }
@@ -132,11 +108,7 @@ impl Answer {
     /// Formats the status and the body, truncated if it is long, for a report.
     pub fn shown(&self) -> String {
         let body = String::from_utf8_lossy(&self.raw.body);
-        format!(
-            "HTTP {} {}",
-            self.raw.status,
-            shortened(&body, REPORTED_BODY_CHARS_MAX)
-        )
+        format!("HTTP {} {}", self.raw.status, shortened(&body, REPORTED_BODY_CHARS_MAX))
     }
 }
 
@@ -153,12 +125,8 @@ pub fn shortened(text: &str, limit: usize) -> String {
 pub fn adapt_headers(headers: &mut [(String, String)], old: &[u8], new: &[u8]) {
     for (name, value) in headers {
         match (name.as_str(), value.parse::<u32>()) {
-            ("x-amz-crc32", Ok(crc)) => {
-                *value = (crc ^ crc32fast::hash(old) ^ crc32fast::hash(new)).to_string()
-            }
-            ("content-length", Ok(length)) if length as usize == old.len() => {
-                *value = new.len().to_string()
-            }
+            ("x-amz-crc32", Ok(crc)) => *value = (crc ^ crc32fast::hash(old) ^ crc32fast::hash(new)).to_string(),
+            ("content-length", Ok(length)) if length as usize == old.len() => *value = new.len().to_string(),
             _ => {}
         }
     }

@@ -1,8 +1,9 @@
 //! The REST protocol of AWS Backup, in both directions.
 //!
-//! Inside Lookback, a call of AWS Backup looks like one of DynamoDB: a target that names the operation, one JSON object with all
-//! members, and `__type` in an error. So guards, retries, faults and the model need no second form. A client translates just
-//! before it sends, and the reference server as soon as it has received. "Rule N" cites `corpus/aws-backup.md`.
+//! Inside Lookback, a call of AWS Backup looks like one of DynamoDB: a target that names the operation, one JSON object
+//! with all members, and `__type` in an error. So guards, retries, faults and the model need no second form. A client
+//! translates just before it sends, and the reference server as soon as it has received. "Rule N" cites
+//! `corpus/aws-backup.md`.
 
 use lookback_protocol::wire::OPERATION_NAMES;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
@@ -19,11 +20,7 @@ pub const CONTENT_TYPE: &str = "application/json";
 pub const ERROR_HEADER: &str = "x-amzn-errortype";
 
 /// All but the unreserved characters, so also the slashes and colons of an ARN (rule 1).
-const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
-    .remove(b'-')
-    .remove(b'_')
-    .remove(b'.')
-    .remove(b'~');
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
 
 /// The operation, its method and its path. A segment that begins with a capital stands for that member.
 #[rustfmt::skip]
@@ -119,10 +116,7 @@ pub fn is_operation(name: &str) -> bool {
 
 /// A request for an operation of AWS Backup.
 pub fn request(operation: &str, body: &Value) -> Request {
-    Request {
-        target: Some(format!("{TARGET_PREFIX}{operation}")),
-        ..Request::of(operation, body)
-    }
+    Request { target: Some(format!("{TARGET_PREFIX}{operation}")), ..Request::of(operation, body) }
 }
 
 /// The operation, if this is a [`request`] without further settings.
@@ -138,9 +132,7 @@ pub fn to_http(request: &Request) -> Option<Request> {
     let (_, method, template) = ROUTES.into_iter().find(|it| it.0 == operation)?;
     let mut members: Map<String, Value> = serde_json::from_slice(&request.body).unwrap_or_default();
     let encoded = |value: &Value| {
-        let text = value
-            .as_str()
-            .map_or_else(|| value.to_string(), str::to_owned);
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         utf8_percent_encode(&text, ENCODED).to_string()
     };
     let filled = template.split('/').map(|segment| match is_member(segment) {
@@ -152,14 +144,8 @@ pub fn to_http(request: &Request) -> Option<Request> {
         body = Value::from(members).to_string().into_bytes();
     } else {
         for (number, (member, value)) in members.iter().enumerate() {
-            let name = with_first_letter(
-                member.strip_prefix("By").unwrap_or(member),
-                str::to_ascii_lowercase,
-            );
-            let (separator, name) = (
-                if number == 0 { '?' } else { '&' },
-                utf8_percent_encode(&name, ENCODED),
-            );
+            let name = with_first_letter(member.strip_prefix("By").unwrap_or(member), str::to_ascii_lowercase);
+            let (separator, name) = (if number == 0 { '?' } else { '&' }, utf8_percent_encode(&name, ENCODED));
             path += &format!("{separator}{name}={}", encoded(value));
         }
     }
@@ -173,30 +159,20 @@ pub fn to_http(request: &Request) -> Option<Request> {
     })
 }
 
-/// The operation and the body that an HTTP request stands for. `None` if the route is not known. A body that is no JSON object
-/// stays as it is, for the service to reject.
-pub fn from_http(
-    method: &str,
-    path: &str,
-    query: &str,
-    body: &[u8],
-) -> Option<(&'static str, Vec<u8>)> {
+/// The operation and the body that an HTTP request stands for. `None` if the route is not known. A body that is no JSON
+/// object stays as it is, for the service to reject.
+pub fn from_http(method: &str, path: &str, query: &str, body: &[u8]) -> Option<(&'static str, Vec<u8>)> {
     let fits = |template: &str| {
         let mut pairs = segments(template).zip(segments(path));
         segments(template).count() == segments(path).count()
-            && pairs
-                .all(|(wanted, given)| wanted == given || (is_member(wanted) && !given.is_empty()))
+            && pairs.all(|(wanted, given)| wanted == given || (is_member(wanted) && !given.is_empty()))
     };
     let (operation, _, template) = ROUTES.into_iter().find(|it| it.1 == method && fits(it.2))?;
     let mut members = Map::new();
     if !has_body(method) {
         for (name, value) in url::form_urlencoded::parse(query.as_bytes()) {
             let name = with_first_letter(&name, str::to_ascii_uppercase);
-            let prefix = if PLAIN_MEMBERS.contains(&name.as_str()) {
-                ""
-            } else {
-                "By"
-            };
+            let prefix = if PLAIN_MEMBERS.contains(&name.as_str()) { "" } else { "By" };
             members.insert(format!("{prefix}{name}"), value.into());
         }
     } else if !body.is_empty() {
@@ -205,14 +181,8 @@ pub fn from_http(
             Err(_) => return Some((operation, body.to_vec())),
         }
     }
-    for (member, given) in segments(template)
-        .zip(segments(path))
-        .filter(|it| is_member(it.0))
-    {
-        members.insert(
-            member.to_owned(),
-            percent_decode_str(given).decode_utf8_lossy().into(),
-        );
+    for (member, given) in segments(template).zip(segments(path)).filter(|it| is_member(it.0)) {
+        members.insert(member.to_owned(), percent_decode_str(given).decode_utf8_lossy().into());
     }
     Some((operation, Value::from(members).to_string().into_bytes()))
 }
@@ -246,17 +216,11 @@ mod tests {
         let sent = to_http(&request("ListRecoveryPointsByResource", &body)).unwrap();
         let (path, query) = sent.path.as_ref().unwrap().split_once('?').unwrap();
         assert_eq!(path, "/resources/arn%3Ax%3Atable%2Forders/recovery-points/");
-        assert!(
-            query.contains("createdAfter=2026") && query.contains("maxResults=2"),
-            "{query}"
-        );
+        assert!(query.contains("createdAfter=2026") && query.contains("maxResults=2"), "{query}");
         for path in [path, path.trim_end_matches('/')] {
             let (operation, received) = from_http("GET", path, query, b"").unwrap();
             let received: Value = serde_json::from_slice(&received).unwrap();
-            assert_eq!(
-                (operation, &received),
-                ("ListRecoveryPointsByResource", &body)
-            );
+            assert_eq!((operation, &received), ("ListRecoveryPointsByResource", &body));
         }
     }
 
@@ -264,16 +228,10 @@ mod tests {
     fn an_error_is_named_by_its_header_and_not_by_its_code() {
         let raw = RawAnswer {
             status: 400,
-            headers: vec![(
-                ERROR_HEADER.to_owned(),
-                "InvalidRequestException:http://internal/".to_owned(),
-            )],
+            headers: vec![(ERROR_HEADER.to_owned(), "InvalidRequestException:http://internal/".to_owned())],
             body: br#"{"Code":"ERROR_9101","Message":"no"}"#.to_vec(),
             ..RawAnswer::default()
         };
-        assert_eq!(
-            Answer::new(from_response(raw)).outline(),
-            "HTTP 400 InvalidRequestException: no"
-        );
+        assert_eq!(Answer::new(from_response(raw)).outline(), "HTTP 400 InvalidRequestException: no");
     }
 }

@@ -1,7 +1,8 @@
 //! Reads the body of a request: which tables it names, and which items it writes.
 //!
-//! Bodies stay JSON, because a case may send a wrong one on purpose. Whatever has an unexpected shape is passed over here. The guard
-//! has a reader of its own in [`reach`](crate::ledger::reach), because it has to stop at what it cannot read.
+//! Bodies stay JSON, because a case may send a wrong one on purpose. Whatever has an unexpected shape is passed over
+//! here. The guard has a reader of its own in [`reach`](crate::ledger::reach), because it has to stop at what it cannot
+//! read.
 
 use serde_json::Value;
 
@@ -81,11 +82,7 @@ pub fn entry_lists(body: &Value) -> Vec<EntryList<'_>> {
     let mut lists = Vec::new();
     for (pointer, kind) in places {
         if let Some(Value::Array(entries)) = body.pointer(&pointer) {
-            lists.push(EntryList {
-                pointer,
-                kind,
-                entries,
-            });
+            lists.push(EntryList { pointer, kind, entries });
         }
     }
     lists
@@ -115,11 +112,7 @@ fn first_field(entry: &Value) -> Option<(&String, &Value)> {
     entry.as_object()?.iter().next()
 }
 
-fn item_write<'a>(
-    name: &str,
-    fields: &'a Value,
-    table_of_batch: Option<&'a str>,
-) -> Option<ItemWrite<'a>> {
+fn item_write<'a>(name: &str, fields: &'a Value, table_of_batch: Option<&'a str>) -> Option<ItemWrite<'a>> {
     let table = match table_of_batch {
         Some(table) => table,
         None => fields.get("TableName")?.as_str()?,
@@ -178,11 +171,7 @@ mod tests {
     fn summary<'a>(operation: &str, body: &'a Value) -> Vec<(WriteKind, &'a str, bool)> {
         let writes = item_writes(operation, body);
         assert!(writes.iter().all(|it| *it.item_or_key == key()));
-        Vec::from_iter(
-            writes
-                .iter()
-                .map(|it| (it.kind, it.table, it.is_in_transaction)),
-        )
+        Vec::from_iter(writes.iter().map(|it| (it.kind, it.table, it.is_in_transaction)))
     }
 
     #[test]
@@ -202,13 +191,7 @@ mod tests {
         let put = json!({ "PutRequest": { "Item": key() } });
         let delete = json!({ "DeleteRequest": { "Key": key() } });
         let body = json!({ "RequestItems": { ARN: [put], "t": [delete] } });
-        assert_eq!(
-            summary("BatchWriteItem", &body),
-            [
-                (WriteKind::Put, ARN, false),
-                (WriteKind::Delete, "t", false)
-            ]
-        );
+        assert_eq!(summary("BatchWriteItem", &body), [(WriteKind::Put, ARN, false), (WriteKind::Delete, "t", false)]);
     }
 
     #[test]
@@ -217,10 +200,7 @@ mod tests {
         let body = json!({ "TransactItems": [{ "Update": fields }, { "ConditionCheck": fields }] });
         assert_eq!(
             summary("TransactWriteItems", &body),
-            [
-                (WriteKind::Update, "t", true),
-                (WriteKind::Check, "t", true)
-            ]
+            [(WriteKind::Update, "t", true), (WriteKind::Check, "t", true)]
         );
     }
 

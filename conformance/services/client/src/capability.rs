@@ -17,13 +17,8 @@ struct Feature {
     marker: &'static str,
 }
 
-const TABLE_DEFINING_OPERATIONS: &[&str] = &[
-    "CreateTable",
-    "UpdateTable",
-    "RestoreTableFromBackup",
-    "RestoreTableToPointInTime",
-    "ImportTable",
-];
+const TABLE_DEFINING_OPERATIONS: &[&str] =
+    &["CreateTable", "UpdateTable", "RestoreTableFromBackup", "RestoreTableToPointInTime", "ImportTable"];
 
 const fn feature(
     name: &'static str,
@@ -31,12 +26,7 @@ const fn feature(
     operations: &'static [&'static str],
     marker: &'static str,
 ) -> Feature {
-    Feature {
-        name,
-        groups,
-        operations,
-        marker,
-    }
+    Feature { name, groups, operations, marker }
 }
 
 /// A feature may have several rows. A broader feature precedes a narrower one, so that it is suggested first.
@@ -79,11 +69,7 @@ fn member_names(shape: &Shape) -> Vec<&str> {
     match &shape.kind {
         Kind::Structure(members) => {
             let nested = members.iter().flat_map(|it| member_names(&it.shape));
-            members
-                .iter()
-                .map(|it| it.name.as_str())
-                .chain(nested)
-                .collect()
+            members.iter().map(|it| it.name.as_str()).chain(nested).collect()
         }
         Kind::List { element: inner, .. } | Kind::Map { value: inner, .. } => member_names(inner),
         _ => Vec::new(),
@@ -93,14 +79,9 @@ fn member_names(shape: &Shape) -> Vec<&str> {
 /// The names of the features that a request uses, followed by the name of its operation.
 pub fn capabilities_used(request: &Request) -> impl Iterator<Item = &str> {
     let operation = request.operation.as_str();
-    let uses = move |feature: &&Feature| {
-        feature.operations.contains(&operation) && body_contains(request, feature.marker)
-    };
-    FEATURES
-        .iter()
-        .filter(uses)
-        .map(|feature| feature.name)
-        .chain([operation])
+    let uses =
+        move |feature: &&Feature| feature.operations.contains(&operation) && body_contains(request, feature.marker);
+    FEATURES.iter().filter(uses).map(|feature| feature.name).chain([operation])
 }
 
 /// Whether `name` is a member of this request, written as in `CreateTable.TableClass`.
@@ -124,9 +105,7 @@ pub fn validate(names: &[String], is_other: impl Fn(&str) -> bool) -> Result<(),
     let features = FEATURES.iter().map(|feature| feature.name);
     let features: BTreeSet<&str> = features.chain(NEEDS.map(Need::name)).collect();
     let is_known = |name: &str| {
-        let operation = name
-            .split_once('.')
-            .map_or(name, |(operation, _)| operation);
+        let operation = name.split_once('.').map_or(name, |(operation, _)| operation);
         features.contains(name) || is_known_operation_name(operation) || is_other(name)
     };
     if let Some(name) = names.iter().find(|name| !is_known(name)) {
@@ -138,9 +117,7 @@ pub fn validate(names: &[String], is_other: impl Fn(&str) -> bool) -> Result<(),
     }
     let members = names.iter().filter_map(|name| name.split_once('.'));
     for (operation, member) in members {
-        let shapes = shape::api()
-            .ok()
-            .and_then(|api| api.operations.get(operation));
+        let shapes = shape::api().ok().and_then(|api| api.operations.get(operation));
         let known = shapes.map(|it| member_names(&it.input)).unwrap_or_default();
         if let Some(nearest) = known.into_iter().min_by_key(|it| strsim::levenshtein(it, member))
                 && nearest != member

@@ -1,5 +1,5 @@
-//! Reads and advances an emulator's clock: `GET /_lookback/clock` returns `{"now": seconds}`, and `POST` with `{"advance_s":
-//! n}` or `{"set": seconds}` moves the clock and returns the same shape.
+//! Reads and advances an emulator's clock: `GET /_lookback/clock` returns `{"now": seconds}`, and `POST` with
+//! `{"advance_s": n}` or `{"set": seconds}` moves the clock and returns the same shape.
 
 mod bound;
 pub mod expiring;
@@ -16,8 +16,9 @@ use shared::SharedClock;
 /// The clock's URL path, relative to the service's endpoint.
 pub const PATH: &str = "/_lookback/clock";
 
-/// The request header that asks for an immediate response. Without it, Lookback's reference server may delay its response to a
-/// status poll until the pending operation ends, which suits SDK waiters. Sent only to targets with a movable clock.
+/// The request header that asks for an immediate response. Without it, Lookback's reference server may delay its
+/// response to a status poll until the pending operation ends, which suits SDK waiters. Sent only to targets with a
+/// movable clock.
 pub const AT_ONCE: &str = "x-lookback-at-once";
 
 /// The allowed rounding error of a clock, in seconds.
@@ -39,11 +40,7 @@ impl MovableClock {
 
     pub(crate) async fn probe_with(http: HttpClient, url: &str) -> Option<Self> {
         let url = url.to_owned();
-        let clock = Self {
-            url,
-            http,
-            shared: None,
-        };
+        let clock = Self { url, http, shared: None };
         clock.now().await.ok().map(|_| clock)
     }
 
@@ -96,24 +93,14 @@ impl MovableClock {
         let (status, bytes) = match body {
             Some(body) => self.http.send(&self.url, Some(body.to_string())).await?,
             None => {
-                let answer = self
-                    .http
-                    .request_retried("GET", &self.url, Vec::new(), None)
-                    .await?;
+                let answer = self.http.request_retried("GET", &self.url, Vec::new(), None).await?;
                 (answer.status, answer.body)
             }
         };
         let answer: Value = serde_json::from_slice(&bytes).unwrap_or_default();
-        match answer
-            .get("now")
-            .and_then(Value::as_f64)
-            .filter(|_| status == 200)
-        {
+        match answer.get("now").and_then(Value::as_f64).filter(|_| status == 200) {
             Some(now) => Ok(now),
-            None => Err(Unreachable::Broken(format!(
-                "{} answered HTTP {status}: {answer}",
-                self.url
-            ))),
+            None => Err(Unreachable::Broken(format!("{} answered HTTP {status}: {answer}", self.url))),
         }
     }
 }
@@ -131,9 +118,7 @@ mod tests {
     async fn clock(times: &'static [f64]) -> MovableClock {
         let request_count = std::sync::Arc::new(AtomicUsize::new(0));
         let answer = move || {
-            let index = request_count
-                .fetch_add(1, Ordering::SeqCst)
-                .min(times.len() - 1);
+            let index = request_count.fetch_add(1, Ordering::SeqCst).min(times.len() - 1);
             std::future::ready(json!({ "now": times[index] }).to_string())
         };
         let router = Router::new().route(PATH, get(answer.clone()).post(answer));
@@ -163,15 +148,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_clock_that_goes_backwards_is_reported() {
-        assert!(
-            self_test_error(&[5.0, 5.0, 4.0, 6.0])
-                .await
-                .contains("goes backwards")
-        );
-        assert!(
-            self_test_error(&[5.0, 5.0, 6.0, 5.5])
-                .await
-                .contains("goes backwards")
-        );
+        assert!(self_test_error(&[5.0, 5.0, 4.0, 6.0]).await.contains("goes backwards"));
+        assert!(self_test_error(&[5.0, 5.0, 6.0, 5.5]).await.contains("goes backwards"));
     }
 }

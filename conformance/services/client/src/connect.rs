@@ -10,14 +10,13 @@ use crate::clock::shared::ClockRules;
 use crate::endpoint::Endpoint;
 use crate::http::HttpClient;
 use crate::{
-    Answer, Caller, ChildLink, Identities, Need, RateLimitedTarget, Request, Target, Unreachable,
-    redirect, retry,
+    Answer, Caller, ChildLink, Identities, Need, RateLimitedTarget, Request, Target, Unreachable, redirect, retry,
 };
 
 /// The number of connection attempts: the service may still be starting.
 const CONNECT_ATTEMPTS: u64 = 3;
-/// The errors by which a service says that it does not know a key, or that a signature is wrong. AccessDeniedException is none of
-/// them: a policy may deny one listing.
+/// The errors by which a service says that it does not know a key, or that a signature is wrong. AccessDeniedException
+/// is none of them: a policy may deny one listing.
 const KEY_ERRORS: [&str; 8] = [
     "ExpiredTokenException",
     "IncompleteSignatureException",
@@ -34,7 +33,8 @@ const KEY_ERRORS: [&str; 8] = [
 pub struct ConnectOptions {
     /// The accounts and regions to send requests as.
     pub identities: Identities,
-    /// The URL of the service's [`MovableClock`](crate::clock::MovableClock). By default, the endpoint is probed for one.
+    /// The URL of the service's [`MovableClock`](crate::clock::MovableClock). By default, the endpoint is probed for
+    /// one.
     pub clock_url: Option<String>,
     /// The URL of the service's S3. The default is the DynamoDB endpoint.
     pub s3_endpoint: Option<String>,
@@ -72,14 +72,10 @@ pub enum ConnectError {
     #[error("DynamoDB in {0} does not answer ({1}); check the name of the region")]
     RegionUnreachable(String, Unreachable),
     /// AWS rejects the first request in this region.
-    #[error(
-        "DynamoDB in {0} rejects ListTables ({1}); fix the credentials or their policy (docs/aws.md)"
-    )]
+    #[error("DynamoDB in {0} rejects ListTables ({1}); fix the credentials or their policy (docs/aws.md)")]
     Rejected(String, String),
     /// The service at this URL redirects to another.
-    #[error(
-        "{0} redirects to {1}, which is not followed; if the service is there, give that address as --endpoint"
-    )]
+    #[error("{0} redirects to {1}, which is not followed; if the service is there, give that address as --endpoint")]
     Redirected(String, String),
 }
 
@@ -136,10 +132,9 @@ impl ConnectOptions {
         let tested = endpoint.with_tested_clock(self.clock_rules.filter(|_| child.is_none()));
         endpoint = tested.await.map_err(ConnectError::UnusableClock)?;
         if self.probe_identities {
-            for (caller, capability) in [
-                (Caller::OtherAccount, Need::TwoAccounts),
-                (Caller::OtherRegion, Need::TwoRegions),
-            ] {
+            for (caller, capability) in
+                [(Caller::OtherAccount, Need::TwoAccounts), (Caller::OtherRegion, Need::TwoRegions)]
+            {
                 let answer = retry::call(&endpoint, &list_tables(caller)).await;
                 if !answer.is_ok_and(|answer| answer.is_ok()) {
                     endpoint = endpoint.without([capability]);
@@ -166,14 +161,11 @@ pub async fn connect_paced(endpoint: Arc<dyn Target>) -> Result<RateLimitedTarge
 }
 
 fn list_tables(caller: Caller) -> Request {
-    Request {
-        caller,
-        ..Request::of("ListTables", &json!({ "Limit": 1 }))
-    }
+    Request { caller, ..Request::of("ListTables", &json!({ "Limit": 1 })) }
 }
 
-/// Rejects servers that are not DynamoDB, or that reject the keys. Otherwise every test case would be reported as unsupported or
-/// as failed.
+/// Rejects servers that are not DynamoDB, or that reject the keys. Otherwise every test case would be reported as
+/// unsupported or as failed.
 async fn check_is_dynamodb(endpoint: &Endpoint, url: &str) -> Result<(), ConnectError> {
     let mut attempts = 0;
     let answer = loop {
@@ -199,10 +191,7 @@ async fn check_is_dynamodb(endpoint: &Endpoint, url: &str) -> Result<(), Connect
 
 fn why_untestable(answer: &Answer, url: &str) -> Option<ConnectError> {
     if let Some(location) = redirect::location(answer.raw.status, &answer.raw.headers) {
-        return Some(ConnectError::Redirected(
-            url.to_owned(),
-            location.to_owned(),
-        ));
+        return Some(ConnectError::Redirected(url.to_owned(), location.to_owned()));
     }
     let rejects_keys = match answer.error() {
         Some(error) => KEY_ERRORS.contains(&error),
@@ -218,7 +207,5 @@ fn why_untestable(answer: &Answer, url: &str) -> Option<ConnectError> {
 /// Like [`Answer::not_implemented`], but also recognises the error page of a web server.
 fn not_implemented(answer: &Answer) -> Option<String> {
     let is_error_page = matches!(answer.raw.status, 404 | 405) && answer.json.is_none();
-    answer
-        .not_implemented()
-        .or_else(|| is_error_page.then(|| answer.outline()))
+    answer.not_implemented().or_else(|| is_error_page.then(|| answer.outline()))
 }

@@ -1,8 +1,8 @@
 //! Finds and caches AWS credentials: from a named profile, or else from the default provider chain of the AWS SDKs.
 //!
-//! They are renewed five minutes before they expire, or when they are rejected as expired. If that fails, the run stops with
-//! status 2, and `check` and `soak` report what they have judged. The settings for FIPS and dual-stack endpoints apply,
-//! although no request has gone to those yet.
+//! They are renewed five minutes before they expire, or when they are rejected as expired. If that fails, the run stops
+//! with status 2, and `check` and `soak` report what they have judged. The settings for FIPS and dual-stack endpoints
+//! apply, although no request has gone to those yet.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -36,9 +36,7 @@ pub struct NoCredentials {
 impl NoCredentials {
     /// Flattens the error of a provider chain, which has one line for each provider.
     fn from_message(why: &str) -> Self {
-        Self {
-            why: why.split_whitespace().collect::<Vec<_>>().join(" "),
-        }
+        Self { why: why.split_whitespace().collect::<Vec<_>>().join(" ") }
     }
 }
 
@@ -67,13 +65,11 @@ pub struct CredentialCache {
 impl CredentialCache {
     /// An empty cache in front of this provider.
     pub fn new(provider: SharedCredentialsProvider) -> Self {
-        Self {
-            provider,
-            cached: Mutex::new(None),
-        }
+        Self { provider, cached: Mutex::new(None) }
     }
 
-    /// Returns the cached credentials, refreshing them if they expire within five minutes or have been cached for fifteen.
+    /// Returns the cached credentials, refreshing them if they expire within five minutes or have been cached for
+    /// fifteen.
     ///
     /// # Errors
     /// The provider fails, and the cache is empty or its credentials have expired.
@@ -94,14 +90,10 @@ impl CredentialCache {
         }
         let found = found.map_err(|error| NoCredentials::from_message(&chain(&error)))?;
         let cache_deadline = now + CACHE_AGE_MAX;
-        let before_expiry = found
-            .expiry()
-            .and_then(|expiry| expiry.checked_sub(REFRESH_MARGIN));
+        let before_expiry = found.expiry().and_then(|expiry| expiry.checked_sub(REFRESH_MARGIN));
         *cached = Some((
             found.clone(),
-            before_expiry.map_or(cache_deadline, |before_expiry| {
-                before_expiry.min(cache_deadline)
-            }),
+            before_expiry.map_or(cache_deadline, |before_expiry| before_expiry.min(cache_deadline)),
         ));
         Ok(found)
     }
@@ -109,13 +101,9 @@ impl CredentialCache {
     /// Replaces credentials that a service has rejected as expired. Returns `None` if the provider has no others.
     pub(crate) async fn renew(&self, rejected: &Credentials) -> Option<Credentials> {
         let is_rejected = |it: &Credentials| {
-            it.access_key_id() == rejected.access_key_id()
-                && it.session_token() == rejected.session_token()
+            it.access_key_id() == rejected.access_key_id() && it.session_token() == rejected.session_token()
         };
-        self.cached
-            .lock()
-            .await
-            .take_if(|(cached, _)| is_rejected(cached));
+        self.cached.lock().await.take_if(|(cached, _)| is_rejected(cached));
         self.get().await.ok().filter(|it| !is_rejected(it))
     }
 }
@@ -126,10 +114,7 @@ impl object_store::CredentialProvider for CredentialCache {
 
     async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
         let found = self.get().await;
-        let found = found.map_err(|error| object_store::Error::Generic {
-            store: "S3",
-            source: Box::new(error),
-        })?;
+        let found = found.map_err(|error| object_store::Error::Generic { store: "S3", source: Box::new(error) })?;
         Ok(Arc::new(AwsCredential {
             key_id: found.access_key_id().to_owned(),
             secret_key: found.secret_access_key().to_owned(),
@@ -138,15 +123,12 @@ impl object_store::CredentialProvider for CredentialCache {
     }
 }
 
-/// Finds a provider and tries it once, so that missing credentials are reported early. A named profile takes precedence over keys
-/// in the environment.
+/// Finds a provider and tries it once, so that missing credentials are reported early. A named profile takes precedence
+/// over keys in the environment.
 ///
 /// # Errors
 /// No provider has credentials.
-pub async fn credentials(
-    region: &str,
-    profile: Option<&str>,
-) -> Result<SharedCredentialsProvider, NoCredentials> {
+pub async fn credentials(region: &str, profile: Option<&str>) -> Result<SharedCredentialsProvider, NoCredentials> {
     let (region, profile) = (Region::new(region.to_owned()), profile.map(str::to_owned));
     let provider = rebuilt_for_each_call(move || find_provider(region.clone(), profile.clone()));
     let found = provider.provide_credentials().await;
@@ -154,10 +136,9 @@ pub async fn credentials(
     Ok(provider)
 }
 
-/// A provider of the SDK reads the profile's files only once, and would never see keys that another program has refreshed.
-fn rebuilt_for_each_call<F>(
-    build: impl Fn() -> F + Send + Sync + 'static,
-) -> SharedCredentialsProvider
+/// A provider of the SDK reads the profile's files only once, and would never see keys that another program has
+/// refreshed.
+fn rebuilt_for_each_call<F>(build: impl Fn() -> F + Send + Sync + 'static) -> SharedCredentialsProvider
 where
     F: Future<Output = Option<SharedCredentialsProvider>> + Send + 'static,
 {
@@ -165,17 +146,13 @@ where
         let provider = build();
         async move {
             let provider = provider.await;
-            let provider =
-                provider.ok_or_else(|| CredentialsError::not_loaded("the chain is empty"))?;
+            let provider = provider.ok_or_else(|| CredentialsError::not_loaded("the chain is empty"))?;
             provider.provide_credentials().await
         }
     }))
 }
 
-async fn find_provider(
-    region: Region,
-    profile: Option<String>,
-) -> Option<SharedCredentialsProvider> {
+async fn find_provider(region: Region, profile: Option<String>) -> Option<SharedCredentialsProvider> {
     let Some(name) = profile else {
         let loader = aws_config::defaults(BehaviorVersion::latest()).region(region);
         let config = loader.http_client(sdk_http_client()).load().await;
@@ -188,9 +165,7 @@ async fn find_provider(
         .with_region(Some(region))
         .with_http_client(sdk_http_client());
     let builder = ProfileFileCredentialsProvider::builder().configure(&settings);
-    Some(SharedCredentialsProvider::new(
-        builder.profile_name(name).build(),
-    ))
+    Some(SharedCredentialsProvider::new(builder.profile_name(name).build()))
 }
 
 #[cfg(test)]
@@ -227,10 +202,7 @@ mod tests {
         let provider = rebuilt_for_each_call(move || {
             let settings = ProviderConfig::without_region().with_http_client(sdk_http_client());
             let builder = ProfileFileCredentialsProvider::builder().configure(&settings);
-            let provider = builder
-                .profile_files(files.clone())
-                .profile_name("drill")
-                .build();
+            let provider = builder.profile_files(files.clone()).profile_name("drill").build();
             async { Some(SharedCredentialsProvider::new(provider)) }
         });
         for key in ["old", "new"] {

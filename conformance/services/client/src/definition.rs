@@ -47,7 +47,8 @@ fn text<'a>(object: &'a Value, member: &str) -> Option<&'a str> {
     object.get(member)?.as_str()
 }
 
-/// The partition key attributes by name, then the sort key attributes as listed: their order is that of the index's entries.
+/// The partition key attributes by name, then the sort key attributes as listed: their order is that of the index's
+/// entries.
 fn canonical_key(elements: &[Value]) -> Vec<(&str, &str)> {
     let attributes = elements.iter().map(|element| {
         let member = |name| text(element, name).unwrap_or_default();
@@ -85,16 +86,8 @@ mod tests {
         for (key, included, is_same) in [
             (key, ["y", "x"], true),
             (["RANGE c", "HASH b", "RANGE d", "HASH a"], ["x", "y"], true),
-            (
-                ["HASH a", "HASH b", "RANGE d", "RANGE c"],
-                ["x", "y"],
-                false,
-            ),
-            (
-                ["HASH a", "RANGE b", "RANGE c", "RANGE d"],
-                ["x", "y"],
-                false,
-            ),
+            (["HASH a", "HASH b", "RANGE d", "RANGE c"], ["x", "y"], false),
+            (["HASH a", "RANGE b", "RANGE c", "RANGE d"], ["x", "y"], false),
             (key, ["x", "z"], false),
         ] {
             let copy = index(&key, &included);
@@ -106,10 +99,7 @@ mod tests {
 
     #[test]
     fn an_incomplete_description_is_consistent_but_not_equal() {
-        let (source, copy) = (
-            index(&["HASH a"], &["x"]),
-            json!({ "IndexName": "by-owner" }),
-        );
+        let (source, copy) = (index(&["HASH a"], &["x"]), json!({ "IndexName": "by-owner" }));
         let (copy, source) = (Definition::of(&copy), Definition::of(&source));
         assert!(copy.is_consistent_with(&source) && copy != source);
     }

@@ -1,8 +1,8 @@
 //! A service under test, reached over HTTP. Requests are signed with SigV4. They are not retried, except once after
 //! expired credentials were renewed.
 //!
-//! An emulator may have a *movable clock*, which tests advance over HTTP instead of waiting. A [`Need`] is such an optional
-//! capability.
+//! An emulator may have a *movable clock*, which tests advance over HTTP instead of waiting. A [`Need`] is such an
+//! optional capability.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -51,8 +51,7 @@ impl Endpoint {
         identities: Identities,
         clock_url: Option<&str>,
     ) -> Result<Self, Unreachable> {
-        let endpoint =
-            Self::connect_with(HttpClient::default(), url, name, identities, clock_url).await?;
+        let endpoint = Self::connect_with(HttpClient::default(), url, name, identities, clock_url).await?;
         endpoint.with_tested_clock(None).await
     }
 
@@ -66,18 +65,11 @@ impl Endpoint {
     ) -> Result<Self, Unreachable> {
         let url = url.trim_end_matches('/').to_owned();
         let default_clock_url = format!("{url}{}", clock::PATH);
-        let clock =
-            MovableClock::probe_with(http.sibling(), clock_url.unwrap_or(&default_clock_url)).await;
+        let clock = MovableClock::probe_with(http.sibling(), clock_url.unwrap_or(&default_clock_url)).await;
         if let (Some(given_url), None) = (clock_url, &clock) {
-            return Err(Unreachable::Broken(format!(
-                "{given_url} does not answer GET with {{\"now\": seconds}}"
-            )));
+            return Err(Unreachable::Broken(format!("{given_url} does not answer GET with {{\"now\": seconds}}")));
         }
-        let missing_capabilities = if clock.is_some() {
-            [].into()
-        } else {
-            [Need::MovableClock].into()
-        };
+        let missing_capabilities = if clock.is_some() { [].into() } else { [Need::MovableClock].into() };
         let description = Description {
             name: name.to_owned(),
             url: Some(url.clone()),
@@ -101,10 +93,7 @@ impl Endpoint {
     }
 
     /// Checks that the clock works, if there is one. With `rules`, it is first [guarded](clock::shared).
-    pub(crate) async fn with_tested_clock(
-        mut self,
-        rules: Option<ClockRules>,
-    ) -> Result<Self, Unreachable> {
+    pub(crate) async fn with_tested_clock(mut self, rules: Option<ClockRules>) -> Result<Self, Unreachable> {
         let service = self.for_search(self.description.identities.clone());
         let Some(clock) = &mut self.clock else {
             return Ok(self);
@@ -125,11 +114,7 @@ impl Endpoint {
 
     fn for_search(&self, identities: Identities) -> Self {
         Self {
-            description: Description {
-                movable_clock: false,
-                identities,
-                ..self.description.clone()
-            },
+            description: Description { movable_clock: false, identities, ..self.description.clone() },
             url: self.url.clone(),
             credentials: None,
             http: self.http.sibling(),
@@ -144,15 +129,10 @@ impl Endpoint {
     /// The service in each account and region that is in use, if it lists them.
     pub(crate) async fn listed_scopes(&self) -> Option<Vec<Self>> {
         let url = format!("{}{SCOPES_PATH}", self.url.as_ref()?);
-        let answer = self
-            .http
-            .request_retried("GET", &url, Vec::new(), None)
-            .await;
+        let answer = self.http.request_retried("GET", &url, Vec::new(), None).await;
         let scopes: Vec<Scope> = serde_json::from_slice(&answer.ok()?.body).ok()?;
         let secret_key = &self.description.identities.secret_key;
-        let identities = scopes
-            .iter()
-            .map(|it| Identities::new(&it.account, secret_key, &it.region));
+        let identities = scopes.iter().map(|it| Identities::new(&it.account, secret_key, &it.region));
         Some(identities.map(|it| self.for_search(it)).collect())
     }
 
@@ -222,10 +202,7 @@ impl Endpoint {
 
     /// Sends a request, and withholds a response that may have come after someone else has moved the clock.
     async fn send_guarded(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
-        let guarded = self
-            .clock
-            .as_ref()
-            .and_then(|it| Some((it, it.shared.as_ref()?)));
+        let guarded = self.clock.as_ref().and_then(|it| Some((it, it.shared.as_ref()?)));
         let Some((clock, shared)) = guarded else {
             return self.send(request).await;
         };
@@ -238,14 +215,8 @@ impl Endpoint {
 
     async fn send(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let identities = &self.description.identities;
-        let Some(cache) = self
-            .credentials
-            .as_ref()
-            .filter(|_| request.caller != Caller::OtherAccount)
-        else {
-            return self
-                .send_as(request, &identities.credentials(request.caller))
-                .await;
+        let Some(cache) = self.credentials.as_ref().filter(|_| request.caller != Caller::OtherAccount) else {
+            return self.send_as(request, &identities.credentials(request.caller)).await;
         };
         let credentials = cache.get().await?;
         let raw = self.send_as(request, &credentials).await?;
@@ -258,45 +229,28 @@ impl Endpoint {
         Ok(raw)
     }
 
-    async fn send_as(
-        &self,
-        request: &Request,
-        credentials: &Credentials,
-    ) -> Result<RawAnswer, Unreachable> {
+    async fn send_as(&self, request: &Request, credentials: &Credentials) -> Result<RawAnswer, Unreachable> {
         let (_, _, region) = self.description.identities.of(request.caller);
         let rest = aws_backup::to_http(request);
         let (service, request) = match &rest {
             Some(rest) => (aws_backup::SERVICE, rest),
             None => ("dynamodb", request),
         };
-        let signer = Signer {
-            service,
-            region,
-            credentials,
-        };
+        let signer = Signer { service, region, credentials };
         // On AWS, the URL may be that of DynamoDB alone, such as its endpoint in a VPC.
         let is_configurable = rest.is_some() && self.credentials.is_some();
         let own_url = is_configurable.then(|| std::env::var("AWS_ENDPOINT_URL_BACKUP").ok());
-        let url = own_url
-            .flatten()
-            .filter(|it| !it.is_empty())
-            .or_else(|| self.url.clone());
+        let url = own_url.flatten().filter(|it| !it.is_empty()).or_else(|| self.url.clone());
         let url = url.unwrap_or_else(|| regional_url(service, region));
-        let SignedRequest {
-            method,
-            url,
-            mut headers,
-        } = SignedRequest::new(request, &url, signer, self.http.signing_time())?;
+        let SignedRequest { method, url, mut headers } =
+            SignedRequest::new(request, &url, signer, self.http.signing_time())?;
         if self.clock.is_some() || self.is_search {
             // This client waits by advancing the clock, so the server must respond to status polls immediately.
             headers.push((clock::AT_ONCE.to_owned(), "true".to_owned()));
         }
         let (started, body) = (Instant::now(), Some(request.body.clone()));
         let call = self.recent_calls.begin(&request.operation);
-        let answer = (self
-            .http
-            .request_or_cut(&method, &url, headers, body, request.cut))
-        .await?;
+        let answer = (self.http.request_or_cut(&method, &url, headers, body, request.cut)).await?;
         let raw = RawAnswer {
             status: answer.status,
             headers: answer.headers,
@@ -339,9 +293,7 @@ impl Target for Endpoint {
             match &self.clock {
                 Some(clock) => clock.now().await,
                 None => {
-                    let since_epoch = SystemTime::now()
-                        .duration_since(UNIX_EPOCH)
-                        .unwrap_or_default();
+                    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
                     Ok(since_epoch.as_millis() as f64 / 1000.0)
                 }
             }

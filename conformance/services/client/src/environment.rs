@@ -1,5 +1,5 @@
-//! Reads endpoints, region and static keys as the AWS tools do: from environment variables first, then from the profile in
-//! AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE. It makes no network requests.
+//! Reads endpoints, region and static keys as the AWS tools do: from environment variables first, then from the profile
+//! in AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE. It makes no network requests.
 
 use std::collections::HashMap;
 use std::env;
@@ -50,19 +50,13 @@ impl Environment {
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))
             .filter(|(name, value)| name.starts_with("AWS_") && !value.is_empty())
             .filter(|(name, _)| !name.contains("SECRET") && !name.contains("TOKEN"));
-        Self {
-            variables: Env::from(HashMap::from_iter(variables)),
-            profile: profile.ok(),
-        }
+        Self { variables: Env::from(HashMap::from_iter(variables)), profile: profile.ok() }
     }
 
-    /// From now on this process uses the environment's proxies and its choice of FIPS or dual-stack endpoints; later calls
-    /// change nothing.
+    /// From now on this process uses the environment's proxies and its choice of FIPS or dual-stack endpoints; later
+    /// calls change nothing.
     pub fn adopt_route(&self) {
-        ROUTE.get_or_init(|| Route {
-            variant: self.endpoint_variant(),
-            proxies: Proxies::of_environment(),
-        });
+        ROUTE.get_or_init(|| Route { variant: self.endpoint_variant(), proxies: Proxies::of_environment() });
     }
 
     fn endpoint_variant(&self) -> EndpointVariant {
@@ -75,8 +69,7 @@ impl Environment {
     /// The name of the selected profile, if it is not the default one and no file defines it.
     pub fn missing_profile(&self) -> Option<&str> {
         let profiles = self.profile.as_ref()?;
-        Some(profiles.selected_profile())
-            .filter(|name| *name != "default" && profiles.get_profile(name).is_none())
+        Some(profiles.selected_profile()).filter(|name| *name != "default" && profiles.get_profile(name).is_none())
     }
 
     /// The custom DynamoDB endpoint, if one is configured.
@@ -96,8 +89,7 @@ impl Environment {
 
     pub fn region(&self) -> Option<String> {
         let variable = |name| self.variables.get(name).ok();
-        (variable("AWS_REGION").or_else(|| variable("AWS_DEFAULT_REGION")))
-            .or_else(|| self.setting("region", None))
+        (variable("AWS_REGION").or_else(|| variable("AWS_DEFAULT_REGION"))).or_else(|| self.setting("region", None))
     }
 
     /// The file with the certificate authorities to trust.
@@ -109,10 +101,7 @@ impl Environment {
     pub fn keys(&self) -> Option<Credentials> {
         let variable = |name: &str| env::var(name).ok().filter(|text| !text.is_empty());
         let from_variables = || {
-            let (key, secret) = (
-                variable("AWS_ACCESS_KEY_ID")?,
-                variable("AWS_SECRET_ACCESS_KEY")?,
-            );
+            let (key, secret) = (variable("AWS_ACCESS_KEY_ID")?, variable("AWS_SECRET_ACCESS_KEY")?);
             let token = variable("AWS_SESSION_TOKEN");
             Some(Credentials::new(key, secret, token, None, "environment"))
         };
@@ -151,22 +140,16 @@ mod tests {
         let config = "[default]\nregion = us-east-2\nuse_fips_endpoint = true\nservices = local\n\
                       endpoint_url = http://127.0.0.1:1\n\
                       [services local]\ndynamodb =\n  endpoint_url = http://127.0.0.1:2\n";
-        let (files, location) = (
-            Fs::from_slice(&[("config", config)]),
-            Env::from_slice(&[("AWS_CONFIG_FILE", "config")]),
-        );
+        let (files, location) =
+            (Fs::from_slice(&[("config", config)]), Env::from_slice(&[("AWS_CONFIG_FILE", "config")]));
         let profile = profile::load(&files, &location, &Default::default(), None).await;
-        Environment {
-            variables: Env::from_slice(variables),
-            profile: Some(profile.unwrap()),
-        }
+        Environment { variables: Env::from_slice(variables), profile: Some(profile.unwrap()) }
     }
 
     #[tokio::test]
     async fn variables_win_over_a_services_section_and_that_over_the_profile() {
-        let ports = |it: Environment| {
-            [it.endpoint(), it.s3_endpoint()].map(|url| url.and_then(|url| url.chars().last()))
-        };
+        let ports =
+            |it: Environment| [it.endpoint(), it.s3_endpoint()].map(|url| url.and_then(|url| url.chars().last()));
         assert_eq!(ports(environment(&[]).await), [Some('2'), Some('1')]);
         let s3 = ("AWS_ENDPOINT_URL_S3", "http://127.0.0.1:3");
         let all = ("AWS_ENDPOINT_URL", "http://127.0.0.1:4");
@@ -178,18 +161,12 @@ mod tests {
     #[tokio::test]
     async fn the_region_and_the_endpoint_variant_come_from_variables_or_the_profile() {
         let url = |it: Environment| it.endpoint_variant().url("dynamodb", &it.region().unwrap());
-        assert_eq!(
-            url(environment(&[]).await),
-            "https://dynamodb-fips.us-east-2.amazonaws.com"
-        );
+        assert_eq!(url(environment(&[]).await), "https://dynamodb-fips.us-east-2.amazonaws.com");
         let variables = [
             ("AWS_DEFAULT_REGION", "eu-west-1"),
             ("AWS_USE_FIPS_ENDPOINT", "false"),
             ("AWS_USE_DUALSTACK_ENDPOINT", "true"),
         ];
-        assert_eq!(
-            url(environment(&variables).await),
-            "https://dynamodb.eu-west-1.api.aws"
-        );
+        assert_eq!(url(environment(&variables).await), "https://dynamodb.eu-west-1.api.aws");
     }
 }

@@ -46,11 +46,7 @@ impl HttpClient {
             closes_connections: false,
         }));
         child.inspect(|it| it.note_pool(&pool));
-        Self {
-            pool,
-            child: child.cloned(),
-            ..Self::default()
-        }
+        Self { pool, child: child.cloned(), ..Self::default() }
     }
 
     /// Another client for the same kind of server.
@@ -60,26 +56,18 @@ impl HttpClient {
 
     /// The time to sign a request with.
     pub(crate) fn signing_time(&self) -> SystemTime {
-        self.child
-            .as_ref()
-            .map_or_else(SystemTime::now, |it| it.now())
+        self.child.as_ref().map_or_else(SystemTime::now, |it| it.now())
     }
 
-    /// No connection is used again after the child's clock has moved: the next request would race with its idle time-out.
-    /// Nor after keep-alive has ended, because `Connection: close` does not keep a request off an idle connection.
+    /// No connection is used again after the child's clock has moved: the next request would race with its idle
+    /// time-out. Nor after keep-alive has ended, because `Connection: close` does not keep a request off an idle
+    /// connection.
     fn transport(&self, closes_connections: bool) -> Arc<Transport> {
         let mut pool = self.pool.lock().unwrap_or_else(PoisonError::into_inner);
-        let clock_offset = self
-            .child
-            .as_ref()
-            .map_or(Duration::ZERO, |it| it.clock_offset());
+        let clock_offset = self.child.as_ref().map_or(Duration::ZERO, |it| it.clock_offset());
         if (pool.clock_offset, pool.closes_connections) != (clock_offset, closes_connections) {
             let transport = self.child.as_ref().map(|_| Arc::new(Transport::to_child()));
-            *pool = Pool {
-                transport: transport.unwrap_or_default(),
-                clock_offset,
-                closes_connections,
-            };
+            *pool = Pool { transport: transport.unwrap_or_default(), clock_offset, closes_connections };
         }
         pool.transport.clone()
     }
@@ -88,11 +76,7 @@ impl HttpClient {
     ///
     /// # Errors
     /// No complete response arrived.
-    pub async fn send(
-        &self,
-        url: &str,
-        json: Option<String>,
-    ) -> Result<(u16, Vec<u8>), Unreachable> {
+    pub async fn send(&self, url: &str, json: Option<String>) -> Result<(u16, Vec<u8>), Unreachable> {
         let method = if json.is_some() { "POST" } else { "GET" };
         let content_type = || ("content-type".to_owned(), "application/json".to_owned());
         let headers = json.iter().map(|_| content_type()).collect();
@@ -127,52 +111,39 @@ impl HttpClient {
         if let Some(silence) = self.child.as_ref().and_then(|it| it.given_up_after()) {
             return Err(Unreachable::Timeout(silence.as_secs()));
         }
-        let length = body
-            .as_ref()
-            .map(|body| ("content-length".to_owned(), body.len().to_string()));
+        let length = body.as_ref().map(|body| ("content-length".to_owned(), body.len().to_string()));
         let avoids_keep_alive = self.child.as_ref().is_some_and(|it| it.avoids_keep_alive());
         let close = (avoids_keep_alive || self.keep_alive_disabled.load(Ordering::Relaxed))
             .then(|| ("connection".to_owned(), "close".to_owned()));
         let transport = self.transport(close.is_some());
         let build = || -> hyper::http::Result<_> {
-            let mut request = hyper::Request::builder()
-                .method(method)
-                .uri(url)
-                .body(body.unwrap_or_default().into())?;
+            let mut request =
+                hyper::Request::builder().method(method).uri(url).body(body.unwrap_or_default().into())?;
             // The caller's headers come last, so that they replace the defaults.
             for (name, value) in close.into_iter().chain(length).chain(headers) {
-                request
-                    .headers_mut()
-                    .insert(HeaderName::try_from(name)?, HeaderValue::try_from(value)?);
+                request.headers_mut().insert(HeaderName::try_from(name)?, HeaderValue::try_from(value)?);
             }
             Ok(request)
         };
         let request = build().map_err(|error| Unreachable::Broken(error.to_string()))?;
         if let Some(cut) = cut {
             transport.cut(request, cut).await?;
-            return Err(Unreachable::Broken(
-                "the client has closed the connection".to_owned(),
-            ));
+            return Err(Unreachable::Broken("the client has closed the connection".to_owned()));
         }
         let response = transport.fetch(request).await;
         if matches!(response, Err(TransportError::Interrupted(_))) && !url.starts_with("https:") {
             self.keep_alive_disabled.store(true, Ordering::Relaxed);
         }
         let (head, body) = response?.into_parts();
-        let headers = head.headers.iter().map(|(name, value)| {
-            (
-                name.to_string(),
-                String::from_utf8_lossy(value.as_bytes()).into_owned(),
-            )
-        });
-        Ok(HttpResponse {
-            status: head.status.as_u16(),
-            headers: headers.collect(),
-            body,
-        })
+        let headers = head
+            .headers
+            .iter()
+            .map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()));
+        Ok(HttpResponse { status: head.status.as_u16(), headers: headers.collect(), body })
     }
 
-    /// As [`HttpClient::request`], for a request that is safe to repeat: a lost connection, an occasional HTTP 500 or a throttle is retried.
+    /// As [`HttpClient::request`], for a request that is safe to repeat: a lost connection, an occasional HTTP 500 or a
+    /// throttle is retried.
     pub(crate) async fn request_retried(
         &self,
         method: &str,
@@ -211,10 +182,7 @@ pub struct HttpResponse {
 impl HttpResponse {
     /// The value of a header, by its lower-case name.
     pub fn header(&self, name: &str) -> Option<&str> {
-        let found = self
-            .headers
-            .iter()
-            .find(|(header_name, _)| header_name == name);
+        let found = self.headers.iter().find(|(header_name, _)| header_name == name);
         found.map(|(_, value)| value.as_str())
     }
 }
@@ -252,10 +220,7 @@ mod tests {
         tokio::spawn(async move {
             let (mut connection, _) = listener.accept().await.unwrap();
             connection.read_u8().await.unwrap();
-            connection
-                .write_all(b"HTTP/1.1 200 OK\r\n\r\n")
-                .await
-                .unwrap();
+            connection.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap();
             let piece = vec![b' '; 1 << 20];
             while connection.write_all(&piece).await.is_ok() {}
         });
@@ -283,7 +248,8 @@ mod tests {
             }
         });
         let http = HttpClient::default();
-        // Two requests leave two idle connections. A request meets one unless it comes so late that the client has closed them.
+        // Two requests leave two idle connections. A request meets one unless it comes so late that the client has
+        // closed them.
         let meeting = async {
             loop {
                 let (one, other) = tokio::join!(http.send(&url, None), http.send(&url, None));

@@ -48,15 +48,13 @@ impl Drop for InFlightGuard {
     }
 }
 
-/// The result of a call that has a task of its own. A panic there is Lookback's defect, and must not pass for a broken connection.
-pub(crate) async fn response_of<T>(
-    call: JoinHandle<Result<T, Unreachable>>,
-) -> Result<T, Unreachable> {
-    call.await
-        .unwrap_or_else(|error| match error.try_into_panic() {
-            Ok(panic) => std::panic::resume_unwind(panic),
-            Err(cancelled) => Err(Unreachable::Broken(cancelled.to_string())),
-        })
+/// The result of a call that has a task of its own. A panic there is Lookback's defect, and must not pass for a broken
+/// connection.
+pub(crate) async fn response_of<T>(call: JoinHandle<Result<T, Unreachable>>) -> Result<T, Unreachable> {
+    call.await.unwrap_or_else(|error| match error.try_into_panic() {
+        Ok(panic) => std::panic::resume_unwind(panic),
+        Err(cancelled) => Err(Unreachable::Broken(cancelled.to_string())),
+    })
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! What a run owns, and so may delete.
 //!
-//! A table, backup, bucket or object is the run's if its name has the run's prefix, or if a response said that the run's request
-//! created it. The [`Ledger`] learns that from requests and responses, so it does not rely on the listings under test.
-//! [`GuardedTarget`] keeps one below a command, and [`Ledger::clean_up`] deletes what it holds.
+//! A table, backup, bucket or object is the run's if its name has the run's prefix, or if a response said that the
+//! run's request created it. The [`Ledger`] learns that from requests and responses, so it does not rely on the
+//! listings under test. [`GuardedTarget`] keeps one below a command, and [`Ledger::clean_up`] deletes what it holds.
 
 mod guard;
 pub mod reach;
@@ -26,11 +26,12 @@ pub use removal::{Cleanup, Outcome};
 /// Begins the message about a request that would have deleted or exposed something foreign.
 pub(crate) const NOT_SENT: &str = "not sent";
 
-/// Something that a run may have to delete. The order of the variants is the order of deletion: backups before their tables,
-/// and files after the exports that write them.
+/// Something that a run may have to delete. The order of the variants is the order of deletion: backups before their
+/// tables, and files after the exports that write them.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Resource {
-    /// The backups of this table whose ARNs are unknown, because a response was lost. Some emulators forget them with their table.
+    /// The backups of this table whose ARNs are unknown, because a response was lost. Some emulators forget them with
+    /// their table.
     BackupsOf(Caller, String),
     /// A backup, by its ARN.
     Backup(Caller, String),
@@ -114,16 +115,15 @@ impl Ledger {
         self.adopted.contains(resource)
             || match resource {
                 Resource::Table(_, name) | Resource::Bucket(name) => self.is_own_name(name),
-                Resource::Backup(_, arn) | Resource::RunningExport(arn) => {
-                    self.is_own_name(table_name(arn))
-                }
+                Resource::Backup(_, arn) | Resource::RunningExport(arn) => self.is_own_name(table_name(arn)),
                 // `find_backups` decides for each of them.
                 Resource::BackupsOf(..) => true,
                 Resource::NamelessTable(_) | Resource::Folder { .. } => false,
             }
     }
 
-    /// Enters a resource whose ownership the caller has established: from a saved ledger, or by the user's choice in a sweep.
+    /// Enters a resource whose ownership the caller has established: from a saved ledger, or by the user's choice in a
+    /// sweep.
     pub fn adopt(&mut self, resource: Resource) {
         if !self.owns(&resource) {
             self.adopted.insert(resource.clone());
@@ -155,7 +155,8 @@ impl Ledger {
         self.remaining.iter()
     }
 
-    /// Enters what a request has created or deleted. `answer` is `None` if the request may have arrived, but no response did.
+    /// Enters what a request has created or deleted. `answer` is `None` if the request may have arrived, but no
+    /// response did.
     pub fn note(&mut self, request: &Request, answer: Option<&Answer>) {
         let (caller, operation) = (request.caller, reach::operation(request));
         if !is_noted(operation) {
@@ -165,19 +166,17 @@ impl Ledger {
         let text = |pointer: &str| body.pointer(pointer).and_then(Value::as_str);
         let has_succeeded = answer.is_some_and(Answer::is_ok);
         let is_uncertain = answer.is_none_or(|answer| {
-            // A restore with an empty OnDemandThroughputOverride is known to return TableInUseException and still create the table.
+            // A restore with an empty OnDemandThroughputOverride is known to return TableInUseException and still
+            // create the table.
             (answer.raw.status >= 500 && answer.not_implemented().is_none())
-                || (operation.starts_with("Restore")
-                    && answer.error() == Some("TableInUseException"))
+                || (operation.starts_with("Restore") && answer.error() == Some("TableInUseException"))
         });
         let table = text("/TableName").map(|name| table_name(name).to_owned());
         if let Some(pointer) = created_table_pointer(operation) {
             match text(pointer).map(|name| Resource::Table(caller, table_name(name).to_owned())) {
                 Some(table) if has_succeeded => {
-                    let import =
-                        answer.and_then(|it| it.at("/ImportTableDescription/ImportArn")?.as_str());
-                    self.imports
-                        .extend(import.map(|arn| (table.clone(), arn.to_owned())));
+                    let import = answer.and_then(|it| it.at("/ImportTableDescription/ImportArn")?.as_str());
+                    self.imports.extend(import.map(|arn| (table.clone(), arn.to_owned())));
                     self.adopt(table);
                 }
                 Some(table) if is_uncertain => self.note_possible(table),
@@ -194,8 +193,7 @@ impl Ledger {
                     let names = [table.as_str(), text("/BackupName").unwrap_or_default()];
                     let is_recognisable = names.iter().any(|name| self.is_own_name(name));
                     let backups = Resource::BackupsOf(caller, table);
-                    self.unrecognisable
-                        .extend((!is_recognisable).then(|| backups.clone()));
+                    self.unrecognisable.extend((!is_recognisable).then(|| backups.clone()));
                     self.note_possible(backups);
                 }
                 (None, None) => {}
@@ -212,8 +210,7 @@ impl Ledger {
 
 /// Whether an operation can change what a ledger holds. The others need not be parsed.
 fn is_noted(operation: &str) -> bool {
-    created_table_pointer(operation).is_some()
-        || matches!(operation, "CreateBackup" | "DeleteBackup" | "DeleteTable")
+    created_table_pointer(operation).is_some() || matches!(operation, "CreateBackup" | "DeleteBackup" | "DeleteTable")
 }
 
 /// Whether a table may have this name (API Reference, `TableName`).
@@ -223,9 +220,7 @@ fn is_legal_name(name: &str) -> bool {
 }
 
 fn is_not_found(answer: &Answer) -> bool {
-    answer
-        .error()
-        .is_some_and(|error| error.ends_with("NotFoundException"))
+    answer.error().is_some_and(|error| error.ends_with("NotFoundException"))
 }
 
 /// The table or backup that a request deletes.

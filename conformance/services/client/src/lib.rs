@@ -5,10 +5,11 @@
 //!   [`retry::call`] also retries transient failures.
 //! - [`s3`] reads and writes objects.
 //! - `body` reads the tables and the writes of a request, for the runner and the shrinker alike.
-//! - Every command shares one `ledger` of what its run owns, one `wait`, one pager ([`pagination`]) and one [`retry`] policy.
+//! - Every command shares one `ledger` of what its run owns, one `wait`, one pager ([`pagination`]) and one [`retry`]
+//!   policy.
 //!
-//! All requests go through [`transport`], which enforces the [`limits`]. Only the AWS SDK's credential providers use the
-//! SDK's own HTTP client.
+//! All requests go through [`transport`], which enforces the [`limits`]. Only the AWS SDK's credential providers use
+//! the SDK's own HTTP client.
 
 pub mod access;
 pub mod account;

@@ -14,8 +14,8 @@ use crate::{Unreachable, redirect};
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The way to a child process on the loopback address. Requests are signed with the child's time, and its certificate is not
-/// checked: it is often made at the start, and plain HTTP on that port proves no more.
+/// The way to a child process on the loopback address. Requests are signed with the child's time, and its certificate
+/// is not checked: it is often made at the start, and plain HTTP on that port proves no more.
 #[derive(Debug, Default)]
 pub struct ChildLink {
     clock_offset_us: AtomicU64,
@@ -28,8 +28,7 @@ pub struct ChildLink {
 impl ChildLink {
     /// Notes how far the child's clock is ahead of this machine's.
     pub fn set_clock_offset(&self, offset: Duration) {
-        self.clock_offset_us
-            .store(offset.as_micros() as u64, Ordering::Relaxed);
+        self.clock_offset_us.store(offset.as_micros() as u64, Ordering::Relaxed);
     }
 
     pub(crate) fn clock_offset(&self) -> Duration {
@@ -40,27 +39,21 @@ impl ChildLink {
         SystemTime::now() + self.clock_offset()
     }
 
-    /// The URL of this port, if a server responds there by HTTPS or HTTP. A port may be open long before that, as with containers.
+    /// The URL of this port, if a server responds there by HTTPS or HTTP. A port may be open long before that, as with
+    /// containers.
     pub async fn find_url(self: &Arc<Self>, port: u16) -> Option<String> {
         let http = HttpClient::over(Some(self));
         let url = |scheme| format!("{scheme}://127.0.0.1:{port}");
-        let get = async |scheme| {
-            http.request("GET", &(url(scheme) + crate::clock::PATH), Vec::new(), None)
-                .await
-        };
+        let get = async |scheme| http.request("GET", &(url(scheme) + crate::clock::PATH), Vec::new(), None).await;
         let is_upgrade = |to: &str| redirect::upgraded(&url("http"), to).is_some();
-        // HTTP comes first, because a server without TLS may wait for the end of a line that a handshake never sends. One with
-        // TLS closes the connection, redirects, or says "bad request".
+        // HTTP comes first, because a server without TLS may wait for the end of a line that a handshake never sends.
+        // One with TLS closes the connection, redirects, or says "bad request".
         let (scheme, status) = match get("http").await {
-            Ok(it) if it.status == 400 => {
-                match tokio::time::timeout(HANDSHAKE_TIMEOUT, get("https")).await {
-                    Ok(Ok(it)) => ("https", it.status),
-                    _ => ("http", 400),
-                }
-            }
-            Ok(it) if !redirect::location(it.status, &it.headers).is_some_and(is_upgrade) => {
-                ("http", it.status)
-            }
+            Ok(it) if it.status == 400 => match tokio::time::timeout(HANDSHAKE_TIMEOUT, get("https")).await {
+                Ok(Ok(it)) => ("https", it.status),
+                _ => ("http", 400),
+            },
+            Ok(it) if !redirect::location(it.status, &it.headers).is_some_and(is_upgrade) => ("http", it.status),
             Ok(_) | Err(Unreachable::Broken(_)) => ("https", get("https").await.ok()?.status),
             Err(_) => return None,
         };
@@ -80,8 +73,8 @@ impl ChildLink {
         }
     }
 
-    /// Makes each further request time out at once, because the child has been silent for this long. A refused connection
-    /// would be tried again.
+    /// Makes each further request time out at once, because the child has been silent for this long. A refused
+    /// connection would be tried again.
     pub fn give_up(&self, silence: Duration) {
         self.given_up_after.get_or_init(|| silence);
     }
@@ -105,10 +98,7 @@ impl ChildLink {
 pub(crate) fn tls_config() -> ClientConfig {
     let builder = crate::transport::tls_builder();
     let verifier = AnyCertificate(builder.crypto_provider().signature_verification_algorithms);
-    builder
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verifier))
-        .with_no_client_auth()
+    builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier)).with_no_client_auth()
 }
 
 #[derive(Debug)]

@@ -51,20 +51,12 @@ impl Listing {
 
     /// An operation whose cursor is `NextToken`.
     pub const fn with_token(operation: &'static str, entries: &'static str) -> Self {
-        Self {
-            operation,
-            entries,
-            cursor: ("NextToken", "NextToken"),
-            request: Request::of,
-        }
+        Self { operation, entries, cursor: ("NextToken", "NextToken"), request: Request::of }
     }
 
     /// An operation of AWS Backup.
     pub const fn of_aws_backup(operation: &'static str, entries: &'static str) -> Self {
-        Self {
-            request: crate::aws_backup::request,
-            ..Self::with_token(operation, entries)
-        }
+        Self { request: crate::aws_backup::request, ..Self::with_token(operation, entries) }
     }
 
     /// The entries of all pages. `body` is the first request, and `backoff` retries each of them.

@@ -1,6 +1,7 @@
 //! Client-side rate limits that keep a run from being throttled (RATE-001 to RATE-006, RATE-015).
 //!
-//! Like DynamoDB, [`Pacer`] keeps a token bucket for each operation and caller. The burst is half a second's worth of calls.
+//! Like DynamoDB, [`Pacer`] keeps a token bucket for each operation and caller. The burst is half a second's worth of
+//! calls.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -26,10 +27,11 @@ pub fn per_second(operation: &str) -> Option<u32> {
     }
 }
 
-/// The shared rate of the operations that change tables. AWS documents no figure, but was seen to throttle 4 in 10 of a quick
-/// series of CreateTable (aws-controllers-k8s/dynamodb-controller, DDB-TABLE-132).
+/// The shared rate of the operations that change tables. AWS documents no figure, but was seen to throttle 4 in 10 of a
+/// quick series of CreateTable (aws-controllers-k8s/dynamodb-controller, DDB-TABLE-132).
 const TABLE_CHANGES_PER_SECOND: u32 = 5;
-/// The shared rate of those that read tables. It applies after the first throttle, because bursts of them have passed (RATE-015).
+/// The shared rate of those that read tables. It applies after the first throttle, because bursts of them have passed
+/// (RATE-015).
 const TABLE_READS_PER_SECOND: u32 = 10;
 const TABLE_CHANGES: &str = "table changes";
 const TABLE_READS: &str = "table reads";
@@ -69,8 +71,7 @@ impl Pacer {
         let bucket_full_at = full_at.entry(key).or_insert(now);
         let due = (*bucket_full_at).max(now);
         *bucket_full_at = due + interval;
-        due.saturating_duration_since(now)
-            .saturating_sub(burst_allowance)
+        due.saturating_duration_since(now).saturating_sub(burst_allowance)
     }
 
     /// Delays subsequent calls after a throttle.
@@ -89,9 +90,7 @@ mod tests {
     use super::*;
 
     fn waits_ms(pacer: &Pacer, operation: &str, calls: usize, now: Instant) -> Vec<u128> {
-        (0..calls)
-            .map(|_| pacer.reserve(Caller::Own, operation, now).as_millis())
-            .collect()
+        (0..calls).map(|_| pacer.reserve(Caller::Own, operation, now).as_millis()).collect()
     }
 
     #[test]
@@ -114,14 +113,8 @@ mod tests {
     fn callers_and_operations_have_buckets_of_their_own() {
         let (pacer, now) = (Pacer::default(), Instant::now());
         waits_ms(&pacer, "ListBackups", 9, now);
-        assert_eq!(
-            pacer.reserve(Caller::OtherRegion, "ListBackups", now),
-            Duration::ZERO
-        );
-        assert_eq!(
-            pacer.reserve(Caller::Own, "TagResource", now),
-            Duration::ZERO
-        );
+        assert_eq!(pacer.reserve(Caller::OtherRegion, "ListBackups", now), Duration::ZERO);
+        assert_eq!(pacer.reserve(Caller::Own, "TagResource", now), Duration::ZERO);
     }
 
     #[test]
@@ -157,18 +150,12 @@ mod tests {
     #[test]
     fn paced_calls_are_not_throttled_by_the_model() {
         use lookback_reference::{Caller as Account, Service, Settings, Throttling};
-        let mut service = Service::new(Settings {
-            throttling: Throttling::Documented,
-            ..Settings::default()
-        });
+        let mut service = Service::new(Settings { throttling: Throttling::Documented, ..Settings::default() });
         let account = Account::new("111122223333", "us-east-1");
         let (pacer, now) = (Pacer::default(), Instant::now());
-        let calls = ["ListBackups"; 9]
-            .into_iter()
-            .chain(["DescribeTimeToLive"; 5]);
-        let mut schedule: Vec<(Duration, &str)> = calls
-            .map(|operation| (pacer.reserve(Caller::Own, operation, now), operation))
-            .collect();
+        let calls = ["ListBackups"; 9].into_iter().chain(["DescribeTimeToLive"; 5]);
+        let mut schedule: Vec<(Duration, &str)> =
+            calls.map(|operation| (pacer.reserve(Caller::Own, operation, now), operation)).collect();
         schedule.sort();
         for (wait, operation) in schedule {
             let now_us = 1_790_000_000_000_000 + i64::try_from(wait.as_micros()).unwrap();
@@ -182,11 +169,7 @@ mod tests {
 
     #[test]
     fn calls_per_second_never_exceed_burst_plus_refill() {
-        for (operation, rate) in [
-            ("ListBackups", 5),
-            ("DeleteBackup", 10),
-            ("CreateBackup", 50),
-        ] {
+        for (operation, rate) in [("ListBackups", 5), ("DeleteBackup", 10), ("CreateBackup", 50)] {
             let waits = waits_ms(&Pacer::default(), operation, 200, Instant::now());
             let in_a_second = waits.iter().filter(|wait| **wait < 1_000).count();
             assert!(in_a_second <= rate + rate / 2, "{operation}: {in_a_second}");

@@ -30,12 +30,13 @@ pub struct Cursors {
     /// Only hashes are stored, because a service could return arbitrarily long cursors.
     cursor_hashes: BTreeSet<u64>,
     hasher: RandomState,
-    /// How many entries the caller expects. The limits are that much higher, because each entry may have a page of its own.
+    /// How many entries the caller expects. The limits are that much higher, because each entry may have a page of its
+    /// own.
     expected_entries: usize,
 }
 
-/// The cursor in a member such as LastEvaluatedKey or NextToken. `None` if the page is the last one: services end with no
-/// member, with `null`, or with an empty one (the API Reference: "If LastEvaluatedKey is empty").
+/// The cursor in a member such as LastEvaluatedKey or NextToken. `None` if the page is the last one: services end with
+/// no member, with `null`, or with an empty one (the API Reference: "If LastEvaluatedKey is empty").
 pub fn cursor(member: Option<&Value>) -> Option<&Value> {
     member.filter(|cursor| match cursor {
         Value::Null => false,
@@ -48,10 +49,7 @@ pub fn cursor(member: Option<&Value>) -> Option<&Value> {
 impl Cursors {
     /// The pager for a read of about this many entries; `usize::MAX` for one that is streamed and may have any length.
     pub fn expecting(expected_entries: usize) -> Self {
-        Self {
-            expected_entries,
-            ..Self::default()
-        }
+        Self { expected_entries, ..Self::default() }
     }
 
     /// Takes the [`cursor`] member of a page, and returns the cursor of the next request; `None` after the last page.
@@ -59,15 +57,8 @@ impl Cursors {
     ///
     /// # Errors
     /// An earlier page had the same cursor, or the listing is too long.
-    pub fn follow(
-        &mut self,
-        member: Option<&Value>,
-        entries: usize,
-    ) -> Result<Option<Value>, EndlessListing> {
-        let advance = |next: &Value| {
-            self.advance_within_limits(next, entries)
-                .map(|()| next.clone())
-        };
+    pub fn follow(&mut self, member: Option<&Value>, entries: usize) -> Result<Option<Value>, EndlessListing> {
+        let advance = |next: &Value| self.advance_within_limits(next, entries).map(|()| next.clone());
         cursor(member).map(advance).transpose()
     }
 
@@ -76,10 +67,7 @@ impl Cursors {
     /// # Errors
     /// An earlier page had the same cursor.
     pub fn advance(&mut self, cursor: &impl ToString) -> Result<(), EndlessListing> {
-        if self
-            .cursor_hashes
-            .insert(self.hasher.hash_one(cursor.to_string()))
-        {
+        if self.cursor_hashes.insert(self.hasher.hash_one(cursor.to_string())) {
             return Ok(());
         }
         Err(EndlessListing::RepeatedCursor(self.cursor_hashes.len() + 1))
@@ -112,21 +100,12 @@ mod tests {
     /// The first error of a listing whose cursors repeat every `cycle` pages.
     fn first_error(cycle: usize, page_size: usize) -> Option<EndlessListing> {
         let mut cursors = Cursors::default();
-        (1..=LISTING_PAGES_MAX).find_map(|page| {
-            cursors
-                .advance_within_limits(&(page % cycle), page * page_size)
-                .err()
-        })
+        (1..=LISTING_PAGES_MAX).find_map(|page| cursors.advance_within_limits(&(page % cycle), page * page_size).err())
     }
 
     #[test]
     fn an_empty_cursor_of_any_type_ends_a_listing() {
-        for (member, is_last) in [
-            ("null", true),
-            ("{}", true),
-            ("\"\"", true),
-            ("\"a\"", false),
-        ] {
+        for (member, is_last) in [("null", true), ("{}", true), ("\"\"", true), ("\"a\"", false)] {
             let next = Cursors::default().follow(Some(&member.parse().unwrap()), 0);
             assert_eq!(next.unwrap().is_none(), is_last, "{member}");
         }
@@ -140,13 +119,7 @@ mod tests {
 
     #[test]
     fn endless_fresh_cursors_reach_a_limit() {
-        assert_eq!(
-            first_error(usize::MAX, 0),
-            Some(EndlessListing::TooManyPages)
-        );
-        assert_eq!(
-            first_error(usize::MAX, 1000),
-            Some(EndlessListing::TooManyEntries)
-        );
+        assert_eq!(first_error(usize::MAX, 0), Some(EndlessListing::TooManyPages));
+        assert_eq!(first_error(usize::MAX, 1000), Some(EndlessListing::TooManyEntries));
     }
 }

@@ -31,29 +31,14 @@ pub fn of(region: &str) -> Partition {
     let (_, name, domain, dual_stack_domain, regions) = NON_STANDARD_PARTITIONS
         .into_iter()
         .find(|(prefix, ..)| region.starts_with(prefix))
-        .unwrap_or((
-            "",
-            "aws",
-            "amazonaws.com",
-            "api.aws",
-            &["us-west-2", "us-east-1"],
-        ));
-    Partition {
-        name,
-        domain,
-        dual_stack_domain,
-        regions,
-    }
+        .unwrap_or(("", "aws", "amazonaws.com", "api.aws", &["us-west-2", "us-east-1"]));
+    Partition { name, domain, dual_stack_domain, regions }
 }
 
 /// Another region of the partition of `region`, if one is known.
 #[must_use]
 pub fn other_region(region: &str) -> Option<&'static str> {
-    of(region)
-        .regions
-        .iter()
-        .copied()
-        .find(|other| *other != region)
+    of(region).regions.iter().copied().find(|other| *other != region)
 }
 
 /// Which of a region's endpoints is used.
@@ -73,14 +58,9 @@ impl EndpointVariant {
             (true, _) => ("", partition.dual_stack_domain),
         };
         // In GovCloud, the ordinary endpoints of DynamoDB and STS are their FIPS endpoints.
-        let is_fips_anyway = partition.name == "aws-us-gov"
-            && matches!(service, "dynamodb" | "sts")
-            && !self.is_dual_stack;
-        let fips = if self.is_fips && !is_fips_anyway {
-            "-fips"
-        } else {
-            ""
-        };
+        let is_fips_anyway =
+            partition.name == "aws-us-gov" && matches!(service, "dynamodb" | "sts") && !self.is_dual_stack;
+        let fips = if self.is_fips && !is_fips_anyway { "-fips" } else { "" };
         format!("https://{service}{fips}{infix}.{region}.{domain}")
     }
 }
@@ -107,10 +87,7 @@ mod tests {
             ("dynamodb", "cn-north-1", false, true, "dynamodb.cn-north-1.api.amazonwebservices.com.cn"),
         ];
         for (service, region, is_fips, is_dual_stack, host) in cases {
-            let variant = EndpointVariant {
-                is_fips,
-                is_dual_stack,
-            };
+            let variant = EndpointVariant { is_fips, is_dual_stack };
             assert_eq!(variant.url(service, region), format!("https://{host}"));
         }
     }
@@ -119,24 +96,13 @@ mod tests {
     async fn dynamodb_has_the_endpoints_that_the_sdk_resolves() {
         use aws_sdk_dynamodb::config::endpoint::{DefaultResolver, Params, ResolveEndpoint};
 
-        for (prefix, ..) in NON_STANDARD_PARTITIONS
-            .iter()
-            .chain([&("eu-", "", "", "", &[][..])])
-        {
-            let region = format!(
-                "{prefix}{}east-1",
-                if *prefix == "eusc-" { "de-" } else { "" }
-            );
-            for (is_fips, is_dual_stack) in
-                [(false, false), (false, true), (true, false), (true, true)]
-            {
+        for (prefix, ..) in NON_STANDARD_PARTITIONS.iter().chain([&("eu-", "", "", "", &[][..])]) {
+            let region = format!("{prefix}{}east-1", if *prefix == "eusc-" { "de-" } else { "" });
+            for (is_fips, is_dual_stack) in [(false, false), (false, true), (true, false), (true, true)] {
                 let params = Params::builder().region(&region).use_fips(is_fips);
                 let params = params.use_dual_stack(is_dual_stack).build().unwrap();
                 let expected = DefaultResolver::new().resolve_endpoint(&params).await;
-                let variant = EndpointVariant {
-                    is_fips,
-                    is_dual_stack,
-                };
+                let variant = EndpointVariant { is_fips, is_dual_stack };
                 assert_eq!(variant.url("dynamodb", &region), expected.unwrap().url());
             }
         }

@@ -1,7 +1,8 @@
-//! Wraps a target with rate limits, retries of throttled calls, patience with an outage, and tracking of in-flight calls.
+//! Wraps a target with rate limits, retries of throttled calls, patience with an outage, and tracking of in-flight
+//! calls.
 //!
-//! Each call runs in its own task, so it completes even if its caller is cancelled. Cleanup waits for these calls, because a
-//! table that one of them creates could otherwise appear after cleanup has listed the tables to delete.
+//! Each call runs in its own task, so it completes even if its caller is cancelled. Cleanup waits for these calls,
+//! because a table that one of them creates could otherwise appear after cleanup has listed the tables to delete.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -68,13 +69,14 @@ impl RateLimitedTarget {
         self.expired.get().map(String::as_str)
     }
 
-    /// Waits until the credentials stop working, and returns the [error message](Self::expiry). The run should then end.
+    /// Waits until the credentials stop working, and returns the [error message](Self::expiry). The run should then
+    /// end.
     pub async fn until_expired(&self) -> &str {
         self.expired.wait().await
     }
 
-    /// Sends a call unless the credentials have expired. Missing or rejected credentials become an error, and in the run's own
-    /// account and region they also stop all later calls.
+    /// Sends a call unless the credentials have expired. Missing or rejected credentials become an error, and in the
+    /// run's own account and region they also stop all later calls.
     async fn call_authenticated(&self, request: &Request) -> Result<RawAnswer, Unreachable> {
         let (code, why) = match self.expiry() {
             Some(why) => (None, why.to_owned()),
@@ -91,7 +93,8 @@ impl RateLimitedTarget {
         // rejects valid credentials too.
         if request.caller == Caller::Own {
             drop(self.expired.set(why.clone()));
-            // Lets the task that awaits `until_expired` end the run before the caller treats this error as a test result.
+            // Lets the task that awaits `until_expired` end the run before the caller treats this error as a test
+            // result.
             tokio::task::yield_now().await;
         }
         Err(Unreachable::Denied { code, why })
@@ -113,7 +116,8 @@ impl RateLimitedTarget {
         crate::in_flight::response_of(call).await
     }
 
-    /// Pauses, and returns whether to send a request again that got no response. A write is repeated only if it was never sent.
+    /// Pauses, and returns whether to send a request again that got no response. A write is repeated only if it was
+    /// never sent.
     async fn outlasts(&self, error: &Unreachable, is_read: bool, outage: &mut Backoff) -> bool {
         let is_repeatable = is_read || matches!(error, Unreachable::Refused(_));
         if !is_repeatable || !error.is_transient() || !self.is_patient.load(Ordering::Relaxed) {
@@ -128,8 +132,7 @@ impl RateLimitedTarget {
         let mut outage = outage_backoff();
         loop {
             match request.clone().send(self.inner.as_ref()).await {
-                Err(S3Error::Unreachable(error))
-                    if self.outlasts(&error, request.is_read(), &mut outage).await => {}
+                Err(S3Error::Unreachable(error)) if self.outlasts(&error, request.is_read(), &mut outage).await => {}
                 reply => return reply,
             }
         }
@@ -144,18 +147,12 @@ impl RateLimitedTarget {
                 tokio::time::sleep(wait).await;
             }
             let raw = match self.call_authenticated(request).await {
-                Err(error)
-                    if self
-                        .outlasts(&error, is_read(&request.operation), &mut outage)
-                        .await =>
-                {
+                Err(error) if self.outlasts(&error, is_read(&request.operation), &mut outage).await => {
                     continue;
                 }
                 response => response?,
             };
-            if let Some(why) =
-                authorization_problem(&raw).or_else(|| bucket_access_denial(request, &raw))
-            {
+            if let Some(why) = authorization_problem(&raw).or_else(|| bucket_access_denial(request, &raw)) {
                 let code = Answer::new(raw).error().map(str::to_owned);
                 return Err(Unreachable::Denied { code, why });
             }
@@ -166,8 +163,7 @@ impl RateLimitedTarget {
             retries += 1;
             self.throttles.fetch_add(1, Ordering::Relaxed);
             let until = Instant::now().into_std() + pause;
-            self.pacer
-                .delay_until(request.caller, &request.operation, until);
+            self.pacer.delay_until(request.caller, &request.operation, until);
             tokio::time::sleep(pause).await;
         }
     }
@@ -177,8 +173,8 @@ fn outage_backoff() -> Backoff {
     Backoff::default().with_patience(OUTAGE_MAX)
 }
 
-/// Describes a rejection by an IAM policy or for an expired token. These are problems of the user's setup and must not fail a
-/// test case. Other access errors may be the behaviour under test.
+/// Describes a rejection by an IAM policy or for an expired token. These are problems of the user's setup and must not
+/// fail a test case. Other access errors may be the behaviour under test.
 fn authorization_problem(raw: &RawAnswer) -> Option<String> {
     if raw.status == 200 {
         return None;
@@ -203,11 +199,7 @@ fn bucket_access_denial(request: &Request, raw: &RawAnswer) -> Option<String> {
     if folder.is_some_and(|it| it.as_str().is_some_and(|it| it.contains("-drill-"))) {
         return None;
     }
-    answer
-        .at(pointer)?
-        .as_str()
-        .filter(|message| is_policy_denial(message))
-        .map(str::to_owned)
+    answer.at(pointer)?.as_str().filter(|message| is_policy_denial(message)).map(str::to_owned)
 }
 
 fn is_policy_denial(message: &str) -> bool {
@@ -227,11 +219,8 @@ fn is_policy_denial(message: &str) -> bool {
 /// Whether the response says that the credentials have expired or were revoked. False for a request that sets its own
 /// authentication headers, because it may provoke that response on purpose.
 fn rejects_credentials(request: &Request, raw: &RawAnswer) -> bool {
-    let is_credential = |name: &str| {
-        ["authorization", "x-amz-security-token"]
-            .iter()
-            .any(|it| name.eq_ignore_ascii_case(it))
-    };
+    let is_credential =
+        |name: &str| ["authorization", "x-amz-security-token"].iter().any(|it| name.eq_ignore_ascii_case(it));
     if raw.status == 200 || request.headers.iter().any(|(name, _)| is_credential(name)) {
         return false;
     }
@@ -246,8 +235,8 @@ const RATE_EXCEEDED: [&str; 3] = [
     "The rate of control plane requests made by this account is too high",
 ];
 
-/// Whether an account-level rate limit was exceeded. Other throttles (table throughput, a recently changed setting) may be
-/// the behaviour under test.
+/// Whether an account-level rate limit was exceeded. Other throttles (table throughput, a recently changed setting) may
+/// be the behaviour under test.
 fn is_rate_exceeded(raw: &RawAnswer) -> bool {
     // Skip parsing successful responses, which are common and may be large.
     if raw.status == 200 {
@@ -255,9 +244,7 @@ fn is_rate_exceeded(raw: &RawAnswer) -> bool {
     }
     let answer = Answer::new(raw.clone());
     let message = answer.message().unwrap_or_default();
-    let has_rate_message = RATE_EXCEEDED
-        .iter()
-        .any(|phrase| message.starts_with(phrase));
+    let has_rate_message = RATE_EXCEEDED.iter().any(|phrase| message.starts_with(phrase));
     answer.error() == Some("RequestLimitExceeded") || (answer.is_throttle() && has_rate_message)
 }
 

@@ -1,8 +1,9 @@
 //! Tells from the times of Lookback's own calls that one of them was certainly within its documented rate.
 //!
-//! A call reaches the service at some time between its request and its response. So another call counts against it unless that had
-//! its response a whole second before the request, in real time and on a clock that only Lookback moves. A slow machine makes more
-//! calls count, and never fewer. Rejected calls count too, and so do those of other accounts and regions.
+//! A call reaches the service at some time between its request and its response. So another call counts against it
+//! unless that had its response a whole second before the request, in real time and on a clock that only Lookback
+//! moves. A slow machine makes more calls count, and never fewer. Rejected calls count too, and so do those of other
+//! accounts and regions.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -46,20 +47,14 @@ struct Moment {
 
 impl State {
     fn now(&self) -> Moment {
-        Moment {
-            real: Instant::now(),
-            moved: self.moved,
-        }
+        Moment { real: Instant::now(), moved: self.moved }
     }
 }
 
 impl RecentCalls {
     pub(crate) fn new() -> Self {
         let state = State::default();
-        Self {
-            began: state.now(),
-            state: Mutex::new(state),
-        }
+        Self { began: state.now(), state: Mutex::new(state) }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -79,12 +74,7 @@ impl RecentCalls {
         let sent = state.now();
         let calls = state.operations.entry(operation.to_owned()).or_default();
         calls.in_flight_count += 1;
-        Some(InFlightCall {
-            recent: self,
-            operation,
-            rate,
-            sent,
-        })
+        Some(InFlightCall { recent: self, operation, rate, sent })
     }
 }
 
@@ -97,12 +87,12 @@ pub(crate) struct InFlightCall<'a> {
 }
 
 impl InFlightCall<'_> {
-    /// Ends a call that has its response, and returns whether no second that ends with its arrival can have had too many calls.
+    /// Ends a call that has its response, and returns whether no second that ends with its arrival can have had too
+    /// many calls.
     pub(crate) fn end(self, has_movable_clock: bool) -> bool {
         let is_recent = |ended: &Moment| {
             let is_recent_on_clock = self.sent.moved.saturating_sub(ended.moved) <= WINDOW;
-            self.sent.real.duration_since(ended.real) <= WINDOW
-                || (has_movable_clock && is_recent_on_clock)
+            self.sent.real.duration_since(ended.real) <= WINDOW || (has_movable_clock && is_recent_on_clock)
         };
         let state = self.recent.state();
         let Some(calls) = state.operations.get(self.operation) else {

@@ -1,5 +1,5 @@
-//! The one redirect that is followed: from HTTP to HTTPS on the same host and port. Any other would send signed requests to a
-//! server that the user has not named.
+//! The one redirect that is followed: from HTTP to HTTPS on the same host and port. Any other would send signed
+//! requests to a server that the user has not named.
 
 use hyper::Uri;
 
@@ -23,8 +23,7 @@ pub(crate) fn upgraded(url: &str, location: &str) -> Option<String> {
     // Without a port of its own, the new URL would name another.
     let keeps_port = url.parse::<Uri>().ok()?.port().is_some();
     let rest = url.strip_prefix("http:")?;
-    (keeps_port && address(location, "https", 443)? == (host, port))
-        .then(|| format!("https:{rest}"))
+    (keeps_port && address(location, "https", 443)? == (host, port)).then(|| format!("https:{rest}"))
 }
 
 #[cfg(test)]
@@ -35,10 +34,7 @@ mod tests {
     fn only_the_scheme_may_change() {
         let url = "http://127.0.0.1:8000/db";
         for location in ["https://127.0.0.1:8000/", "https://LOCALHOST:8000/other"] {
-            assert_eq!(
-                upgraded(url, location).as_deref(),
-                Some("https://127.0.0.1:8000/db")
-            );
+            assert_eq!(upgraded(url, location).as_deref(), Some("https://127.0.0.1:8000/db"));
         }
         for location in [
             "https://127.0.0.1:8001/",

@@ -7,8 +7,9 @@
 //! | HTTP 500 | five times | yes |
 //! | a broken connection | five times, at once | yes |
 //!
-//! A write that may have had its effect may be applied twice. Nothing that differs afterwards counts, and its program starts again under
-//! new names. If the same write does that to [`STRIKES_MAX`] attempts in a row, its error is no accident, and is judged as its response.
+//! A write that may have had its effect may be applied twice. Nothing that differs afterwards counts, and its program
+//! starts again under new names. If the same write does that to [`STRIKES_MAX`] attempts in a row, its error is no
+//! accident, and is judged as its response.
 
 use std::time::Duration;
 
@@ -34,8 +35,8 @@ const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const CONNECTION_PAUSE_UNITS: u32 = 50;
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
-/// The pauses between the tries of one request. They double: 0.3 s in all after HTTP 500, 10 s after throttles, and 15.5 s
-/// without a response.
+/// The pauses between the tries of one request. They double: 0.3 s in all after HTTP 500, 10 s after throttles, and
+/// 15.5 s without a response.
 #[derive(Clone, Debug)]
 pub struct Backoff {
     unit: Duration,
@@ -57,24 +58,13 @@ impl Default for Backoff {
 impl Backoff {
     /// A backoff whose first pause is `unit`.
     pub fn new(unit: Duration) -> Self {
-        Self {
-            unit,
-            server_errors: 0,
-            throttles: 0,
-            lost_connections: 0,
-            patience: Duration::ZERO,
-            is_patient: false,
-        }
+        Self { unit, server_errors: 0, throttles: 0, lost_connections: 0, patience: Duration::ZERO, is_patient: false }
     }
 
     /// Keeps trying for at least this long, for a job that is worth it.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
-        Self {
-            patience,
-            is_patient: !patience.is_zero(),
-            ..self
-        }
+        Self { patience, is_patient: !patience.is_zero(), ..self }
     }
 
     /// The pause after an HTTP 500, or `None` after the last attempt.
@@ -127,11 +117,7 @@ impl Backoff {
     ///
     /// # Errors
     /// No response came to the last attempt.
-    pub async fn send(
-        mut self,
-        target: &dyn Target,
-        request: &Request,
-    ) -> Result<RawAnswer, Unreachable> {
+    pub async fn send(mut self, target: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         loop {
             match target.call(request).await {
                 Ok(raw) if raw.status == 200 => return Ok(raw),
@@ -152,11 +138,7 @@ impl Backoff {
     ///
     /// # Errors
     /// The target's clock cannot be advanced.
-    pub async fn retries(
-        &mut self,
-        target: &dyn Target,
-        answer: &Answer,
-    ) -> Result<bool, Unreachable> {
+    pub async fn retries(&mut self, target: &dyn Target, answer: &Answer) -> Result<bool, Unreachable> {
         let pause = if answer.is_throttle() {
             self.throttle()
         } else if answer.is_server_error() {
@@ -165,7 +147,8 @@ impl Backoff {
             None
         };
         let Some(pause) = pause else { return Ok(false) };
-        // HTTP 500 without an error type is an exception in an emulator. Waiting does not cure that, and some have thousands.
+        // HTTP 500 without an error type is an exception in an emulator. Waiting does not cure that, and some have
+        // thousands.
         if answer.is_server_error() && answer.error().is_none() && !self.is_patient {
             return Ok(true);
         }
@@ -201,16 +184,14 @@ impl Unreachable {
         matches!(self, Self::Broken(_))
     }
 
-    /// Whether another attempt may get a response. Missing credentials, a denial by a policy or by the ledger, and a broken
-    /// clock stay as they are.
+    /// Whether another attempt may get a response. Missing credentials, a denial by a policy or by the ledger, and a
+    /// broken clock stay as they are.
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Timeout(_) | Self::Refused(_) | Self::Broken(_) => true,
-            Self::TooLarge(_)
-            | Self::NotSent(_)
-            | Self::NoCredentials(_)
-            | Self::Denied { .. }
-            | Self::Clock(_) => false,
+            Self::TooLarge(_) | Self::NotSent(_) | Self::NoCredentials(_) | Self::Denied { .. } | Self::Clock(_) => {
+                false
+            }
         }
     }
 }
@@ -253,7 +234,8 @@ pub async fn after_lost_connection<T, F: Future<Output = Result<T, Unreachable>>
     last
 }
 
-/// Sends a request that is safe to repeat. Returns the first non-transient response, or the last one if retries run out.
+/// Sends a request that is safe to repeat. Returns the first non-transient response, or the last one if retries run
+/// out.
 ///
 /// # Errors
 /// No response came.
@@ -309,11 +291,9 @@ mod tests {
     async fn a_request_is_sent_again_after_a_lost_connection() {
         let reset = || Unreachable::Broken("reset".to_owned());
         let refused = Err(Unreachable::Refused("refused".to_owned()));
-        for (second, expected) in [
-            (Ok((200, Value::Null)), Ok(200)),
-            (Err(reset()), Err(reset())),
-            (refused, Err(reset())),
-        ] {
+        for (second, expected) in
+            [(Ok((200, Value::Null)), Ok(200)), (Err(reset()), Err(reset())), (refused, Err(reset()))]
+        {
             let lost_twice = [Err(reset()), Err(reset())].into_iter();
             let mut replies = lost_twice.chain(std::iter::repeat(second));
             let target = Scripted::new(move |_, _| replies.next().unwrap());
@@ -335,10 +315,7 @@ mod tests {
             assert!(survives(patient(), failure.clone(), 299).await);
             assert!(!survives(patient(), failure, 400).await);
         }
-        let denied = Unreachable::Denied {
-            code: None,
-            why: "no".to_owned(),
-        };
+        let denied = Unreachable::Denied { code: None, why: "no".to_owned() };
         assert!(!survives(patient(), Err(denied), 1).await);
     }
 }

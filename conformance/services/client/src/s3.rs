@@ -1,9 +1,9 @@
 //! S3 access, in two forms that share one transport and one guard against endless listings.
 //!
-//! - [`S3Client`] implements [`Buckets`] for tests of a service. It creates and deletes buckets and reports keys byte for
-//!   byte, neither of which `object_store` can do. It holds objects in memory.
-//! - [`BucketReader`] and [`S3Endpoint`] stream objects of any size through `object_store`, so that the same code can work
-//!   on a folder or on S3.
+//! - [`S3Client`] implements [`Buckets`] for tests of a service. It creates and deletes buckets and reports keys byte
+//!   for byte, neither of which `object_store` can do. It holds objects in memory.
+//! - [`BucketReader`] and [`S3Endpoint`] stream objects of any size through `object_store`, so that the same code can
+//!   work on a folder or on S3.
 
 mod buckets;
 mod client;
@@ -22,9 +22,7 @@ pub use reader::{BucketReader, KeyRoot};
 
 /// Whether an endpoint accepts the bucket only as part of the host name, as AWS's FIPS endpoints do.
 fn needs_bucket_in_host(endpoint: &url::Url) -> bool {
-    endpoint
-        .domain()
-        .is_some_and(|it| it.starts_with("s3-fips."))
+    endpoint.domain().is_some_and(|it| it.starts_with("s3-fips."))
 }
 
 /// Replaces the XML of an S3 error at the end of a message with its code and its text.

@@ -51,10 +51,7 @@ impl Target for Scripted {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
-        self.operations
-            .lock()
-            .unwrap()
-            .push(request.operation.clone());
+        self.operations.lock().unwrap().push(request.operation.clone());
         let body = serde_json::from_slice(&request.body).unwrap_or_default();
         let reply = self.script.lock().unwrap()(&request.operation, &body);
         Box::pin(ready(reply.map(|(status, body)| RawAnswer {

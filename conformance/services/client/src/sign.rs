@@ -4,8 +4,8 @@ use std::time::SystemTime;
 
 use aws_credential_types::Credentials;
 use aws_sigv4::http_request::{
-    PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningSettings,
-    UriPathNormalizationMode, sign,
+    PayloadChecksumKind, PercentEncodingMode, SignableBody, SignableRequest, SigningSettings, UriPathNormalizationMode,
+    sign,
 };
 use aws_sigv4::sign::v4;
 
@@ -25,8 +25,8 @@ pub struct Signer<'a> {
 }
 
 impl Signer<'_> {
-    /// Returns the signature headers to add to a request. Presigned URLs are avoided, because some emulators that accept any key
-    /// in an Authorization header do verify the signature of a presigned URL.
+    /// Returns the signature headers to add to a request. Presigned URLs are avoided, because some emulators that
+    /// accept any key in an Authorization header do verify the signature of a presigned URL.
     ///
     /// # Errors
     /// The URL or a header is invalid.

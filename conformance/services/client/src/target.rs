@@ -24,8 +24,8 @@ pub trait Target: Send + Sync {
     /// Lets time pass for the target: advances its clock if it is a virtual one, and sleeps otherwise.
     fn wait(&self, time: Duration) -> BoxFuture<'_, Result<(), Unreachable>>;
 
-    /// Like [`Self::wait`] on a movable clock, and the service's monotonic clocks advance too; `None` if they cannot. A service that
-    /// offers the clock protocol answers for all its clocks. Nothing happens until the result is awaited.
+    /// Like [`Self::wait`] on a movable clock, and the service's monotonic clocks advance too; `None` if they cannot. A
+    /// service that offers the clock protocol answers for all its clocks. Nothing happens until the result is awaited.
     fn wait_on_all_clocks(&self, time: Duration) -> Option<BoxFuture<'_, Result<(), Unreachable>>> {
         let wait = async move { self.wait(time).await };
         self.describe().movable_clock.then(|| Box::pin(wait) as _)
@@ -39,7 +39,8 @@ pub trait Target: Send + Sync {
         None
     }
 
-    /// Stops the service and starts it again; `None` if it may not be stopped in this way. Nothing happens until that is awaited.
+    /// Stops the service and starts it again; `None` if it may not be stopped in this way. Nothing happens until that
+    /// is awaited.
     fn stop_and_start(&self, _shutdown: Shutdown) -> Option<BoxFuture<'_, Result<(), String>>> {
         None
     }
@@ -52,7 +53,8 @@ pub struct Description {
     pub name: String,
     /// The endpoint URL. `None` for an in-process target and for AWS's regional endpoints.
     pub url: Option<String>,
-    /// Whether the client can advance the service's clock. If so, waits take no real time, and all test cases share that clock.
+    /// Whether the client can advance the service's clock. If so, waits take no real time, and all test cases share
+    /// that clock.
     pub movable_clock: bool,
     /// Whether requests go over HTTP: if not, a request's method, path and headers are ignored.
     pub http: bool,
@@ -63,9 +65,7 @@ pub struct Description {
 }
 
 /// What a case may ask of a target beyond responding to calls.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Need {
     /// A clock that can be moved.
@@ -111,22 +111,16 @@ impl Default for Identities {
 }
 
 impl Identities {
-    /// The identities of a run with these credentials and this region. The second account and region are chosen to differ.
+    /// The identities of a run with these credentials and this region. The second account and region are chosen to
+    /// differ.
     pub fn new(access_key: &str, secret_key: &str, region: &str) -> Self {
         Self {
             access_key: access_key.to_owned(),
             secret_key: secret_key.to_owned(),
             session_token: None,
             region: region.to_owned(),
-            other_account: if access_key == "444455556666" {
-                "111122223333"
-            } else {
-                "444455556666"
-            }
-            .to_owned(),
-            other_region: crate::partition::other_region(region)
-                .unwrap_or("us-west-2")
-                .to_owned(),
+            other_account: if access_key == "444455556666" { "111122223333" } else { "444455556666" }.to_owned(),
+            other_region: crate::partition::other_region(region).unwrap_or("us-west-2").to_owned(),
         }
     }
 
@@ -212,7 +206,8 @@ pub struct RawAnswer {
     pub body: Vec<u8>,
     /// The time from sending the request to the end of the response body.
     pub latency: Duration,
-    /// Whether the times of all calls to this service prove that this one was within the documented rate of its operation.
+    /// Whether the times of all calls to this service prove that this one was within the documented rate of its
+    /// operation.
     pub is_within_rate: bool,
     /// The clause by which the reference model has rejected the request. Only a model in this process gives one.
     pub clause: Option<&'static str>,
@@ -248,8 +243,8 @@ pub enum Unreachable {
         /// What the service says.
         why: String,
     },
-    /// The target's virtual clock misbehaves: it goes backwards, does not move, or is ignored by the service in some or all
-    /// accounts and regions. The text says which.
+    /// The target's virtual clock misbehaves: it goes backwards, does not move, or is ignored by the service in some or
+    /// all accounts and regions. The text says which.
     #[error("{0}")]
     Clock(String),
 }

@@ -1,7 +1,7 @@
 //! Bounds how far a run goes beyond the time that its user has given it.
 //!
-//! When that time is up, a run still finishes what its verdict needs. It gives up if a job or a start keeps it waiting for
-//! [`WAIT_MAX`], and in any case after a further time. What is then left is not judged.
+//! When that time is up, a run still finishes what its verdict needs. It gives up if a job or a start keeps it waiting
+//! for [`WAIT_MAX`], and in any case after a further time. What is then left is not judged.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -11,8 +11,7 @@ use tokio::time::Instant;
 /// How long one job or one start may keep a run waiting after its time is up.
 pub const WAIT_MAX: Duration = Duration::from_secs(30);
 /// Why something is not judged after a run has given up.
-pub const GIVEN_UP: &str =
-    "the time of --minutes ran out before the service had finished; give more";
+pub const GIVEN_UP: &str = "the time of --minutes ran out before the service had finished; give more";
 
 /// The time limit of one run, which its clones share. By default there is none.
 #[derive(Clone, Debug, Default)]
@@ -28,11 +27,7 @@ struct State {
 impl TimeLimit {
     /// Sets when the time is up, and by how much the run may exceed it. A run that had given up goes on.
     pub fn set(&self, is_up_at: Instant, excess_max: Duration) {
-        *self.state() = Some(State {
-            is_up_at,
-            excess_max,
-            has_given_up: false,
-        });
+        *self.state() = Some(State { is_up_at, excess_max, has_given_up: false });
     }
 
     fn state(&self) -> MutexGuard<'_, Option<State>> {

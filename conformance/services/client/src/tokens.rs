@@ -1,8 +1,8 @@
-//! Fills in what an SDK fills in: the idempotency token of a request that has none (WIRE-017). DynamoDB rejects an export or
-//! an import without one (EXPORT-API-007, IMPORT-003).
+//! Fills in what an SDK fills in: the idempotency token of a request that has none (WIRE-017). DynamoDB rejects an
+//! export or an import without one (EXPORT-API-007, IMPORT-003).
 //!
-//! Each target that sends requests does this last, so no command has to. A request that is to go without a token has `null`
-//! in its place.
+//! Each target that sends requests does this last, so no command has to. A request that is to go without a token has
+//! `null` in its place.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -34,10 +34,7 @@ impl Tokens {
 
     /// Tokens that are the same in every run with this number.
     pub fn numbered(source: u64) -> Self {
-        Self {
-            source,
-            given_count: AtomicU64::new(0),
-        }
+        Self { source, given_count: AtomicU64::new(0) }
     }
 
     /// A token in the form of a UUID, as an SDK has it.
@@ -53,8 +50,7 @@ impl Tokens {
         let Some(field) = token_field(&request.operation) else {
             return Cow::Borrowed(request);
         };
-        let Ok(mut members) = serde_json::from_slice::<BTreeMap<String, &RawValue>>(&request.body)
-        else {
+        let Ok(mut members) = serde_json::from_slice::<BTreeMap<String, &RawValue>>(&request.body) else {
             return Cow::Borrowed(request);
         };
         let body = match members.remove(field).map(RawValue::get) {
@@ -68,10 +64,7 @@ impl Tokens {
                 [start.as_bytes(), rest].concat()
             }
         };
-        Cow::Owned(Request {
-            body,
-            ..request.clone()
-        })
+        Cow::Owned(Request { body, ..request.clone() })
     }
 }
 
@@ -109,14 +102,8 @@ mod tests {
     fn a_given_token_stays_and_null_leaves_it_out() {
         let tokens = Tokens::numbered(0);
         let with = |token| json!({ "ClientToken": token, "S3Bucket": "b" });
-        assert_eq!(
-            sent(&tokens, "ImportTable", with(json!(""))),
-            with(json!(""))
-        );
-        assert_eq!(
-            sent(&tokens, "ImportTable", with(Value::Null)),
-            json!({ "S3Bucket": "b" })
-        );
+        assert_eq!(sent(&tokens, "ImportTable", with(json!(""))), with(json!("")));
+        assert_eq!(sent(&tokens, "ImportTable", with(Value::Null)), json!({ "S3Bucket": "b" }));
     }
 
     #[test]

@@ -29,10 +29,11 @@ use crate::environment::route;
 use crate::limits::{ANSWER_S_MAX, BODY_BYTES_MAX, CONNECT_S_MAX, UPLOAD_BYTES_PER_S_MIN};
 use crate::trust;
 
-/// The most memory reserved on the basis of Content-Length, enough for a Scan page. Larger buffers grow as the bytes arrive.
+/// The most memory reserved on the basis of Content-Length, enough for a Scan page. Larger buffers grow as the bytes
+/// arrive.
 const PREALLOCATED_BYTES_MAX: u64 = 4 << 20;
-/// Emulators' web servers close an idle connection after two to five seconds, and a request that meets that is lost. Without
-/// TLS, a new connection costs little.
+/// Emulators' web servers close an idle connection after two to five seconds, and a request that meets that is lost.
+/// Without TLS, a new connection costs little.
 const PLAIN_IDLE_MAX: Duration = Duration::from_secs(1);
 
 type Pool<C = HttpConnector> = Client<HttpsConnector<C>, HttpRequestBody>;
@@ -87,20 +88,14 @@ impl Transport {
 
     /// Connections over a [`ChildLink`](crate::ChildLink).
     pub(crate) fn to_child() -> Self {
-        Self {
-            is_to_child: true,
-            ..Self::default()
-        }
+        Self { is_to_child: true, ..Self::default() }
     }
 
     /// Sends a request and reads the whole response into memory.
     ///
     /// # Errors
     /// The connection fails, or the response exceeds the [limits](crate::limits).
-    pub async fn fetch(
-        &self,
-        request: Request<Bytes>,
-    ) -> Result<Response<Vec<u8>>, TransportError> {
+    pub async fn fetch(&self, request: Request<Bytes>) -> Result<Response<Vec<u8>>, TransportError> {
         let fetch = async {
             let (head, body) = self.send(request.map(Into::into)).await?.into_parts();
             let declared_bytes = body.size_hint().lower().min(PREALLOCATED_BYTES_MAX);
@@ -113,14 +108,13 @@ impl Transport {
         };
         // An overall deadline also ends a body that trickles in without ever stalling.
         let deadline = self.stall_max + Duration::from_secs(CONNECT_S_MAX);
-        timeout(deadline, fetch)
-            .await
-            .unwrap_or(Err(TransportError::Timeout(self.stall_max)))
+        timeout(deadline, fetch).await.unwrap_or(Err(TransportError::Timeout(self.stall_max)))
     }
 
     /// Sends a request and waits for the response headers. Read the body with [`Self::chunks`].
     ///
-    /// The future is boxed because an `async fn` is compiled again in each crate that awaits it, here with all of hyper's client.
+    /// The future is boxed because an `async fn` is compiled again in each crate that awaits it, here with all of
+    /// hyper's client.
     pub(crate) fn send(
         &self,
         request: Request<HttpRequestBody>,
@@ -133,34 +127,20 @@ impl Transport {
         })
     }
 
-    async fn dispatch(
-        &self,
-        request: Request<HttpRequestBody>,
-    ) -> Result<Response<Incoming>, TransportError> {
+    async fn dispatch(&self, request: Request<HttpRequestBody>) -> Result<Response<Incoming>, TransportError> {
         let proxy = route().and_then(|route| route.proxies.for_url(request.uri()));
         let tunnel = |proxy: &Intercept| {
             let tunnel = Tunnel::new(proxy.uri().clone(), tls(tcp(), trust::roots()));
-            let tunnel = proxy
-                .basic_auth()
-                .cloned()
-                .into_iter()
-                .fold(tunnel, Tunnel::with_auth);
+            let tunnel = proxy.basic_auth().cloned().into_iter().fold(tunnel, Tunnel::with_auth);
             pool(tls(tunnel, trust::roots()))
         };
         let response = match (&proxy, request.uri().scheme_str()) {
-            (Some(proxy), Some("https")) => self
-                .tunnelled
-                .get_or_init(|| tunnel(proxy))
-                .request(request),
+            (Some(proxy), Some("https")) => self.tunnelled.get_or_init(|| tunnel(proxy)).request(request),
             (Some(proxy), _) => return forward(proxy, request).await,
-            (None, Some("https")) if self.is_to_child => self
-                .https
-                .get_or_init(|| pool(with_tls(tcp(), crate::link::tls_config())))
-                .request(request),
-            (None, Some("https")) => self
-                .https
-                .get_or_init(|| pool(tls(tcp(), trust::roots())))
-                .request(request),
+            (None, Some("https")) if self.is_to_child => {
+                self.https.get_or_init(|| pool(with_tls(tcp(), crate::link::tls_config()))).request(request)
+            }
+            (None, Some("https")) => self.https.get_or_init(|| pool(tls(tcp(), trust::roots()))).request(request),
             (None, _) => self
                 .http
                 .get_or_init(|| {
@@ -184,45 +164,34 @@ impl Transport {
         bytes_max: usize,
     ) -> impl Stream<Item = Result<Bytes, TransportError>> + use<> {
         let stall_max = self.stall_max;
-        stream::try_unfold(
-            (body.into_data_stream(), bytes_max),
-            move |(mut body, remaining)| async move {
-                match timeout(stall_max, body.next()).await {
-                    Ok(Some(Ok(chunk))) => match remaining.checked_sub(chunk.len()) {
-                        Some(remaining) => Ok(Some((chunk, (body, remaining)))),
-                        None => Err(TransportError::TooLarge(bytes_max)),
-                    },
-                    Ok(Some(Err(error))) => Err(TransportError::Interrupted(chain(&error))),
-                    Ok(None) => Ok(None),
-                    Err(_) => Err(TransportError::Timeout(stall_max)),
-                }
-            },
-        )
+        stream::try_unfold((body.into_data_stream(), bytes_max), move |(mut body, remaining)| async move {
+            match timeout(stall_max, body.next()).await {
+                Ok(Some(Ok(chunk))) => match remaining.checked_sub(chunk.len()) {
+                    Some(remaining) => Ok(Some((chunk, (body, remaining)))),
+                    None => Err(TransportError::TooLarge(bytes_max)),
+                },
+                Ok(Some(Err(error))) => Err(TransportError::Interrupted(chain(&error))),
+                Ok(None) => Ok(None),
+                Err(_) => Err(TransportError::Timeout(stall_max)),
+            }
+        })
     }
 }
 
 fn proxy_error(proxy: &Intercept, error: &(dyn std::error::Error + 'static)) -> TransportError {
-    TransportError::Connect(format!(
-        "through the proxy {}: {}",
-        proxy.uri(),
-        chain(error)
-    ))
+    TransportError::Connect(format!("through the proxy {}: {}", proxy.uri(), chain(error)))
 }
 
-/// Sends a request without TLS to a proxy, on a connection of its own: the pool would leave the server out of the request line.
+/// Sends a request without TLS to a proxy, on a connection of its own: the pool would leave the server out of the
+/// request line.
 async fn forward(
     proxy: &Intercept,
     mut request: Request<HttpRequestBody>,
 ) -> Result<Response<Incoming>, TransportError> {
     let authority = request.uri().authority();
     let host = authority.and_then(|it| HeaderValue::from_str(it.as_str()).ok());
-    for (name, value) in [
-        (HOST, host),
-        (PROXY_AUTHORIZATION, proxy.basic_auth().cloned()),
-    ] {
-        request
-            .headers_mut()
-            .extend(value.map(|value| (name, value)));
+    for (name, value) in [(HOST, host), (PROXY_AUTHORIZATION, proxy.basic_auth().cloned())] {
+        request.headers_mut().extend(value.map(|value| (name, value)));
     }
     let stream = tls(tcp(), trust::roots()).call(proxy.uri().clone()).await;
     let stream = stream.map_err(|error| proxy_error(proxy, error.as_ref()))?;
@@ -247,10 +216,7 @@ pub fn tls_provider() -> std::sync::Arc<rustls::crypto::CryptoProvider> {
     rustls::crypto::ring::default_provider().into()
 }
 
-#[expect(
-    clippy::expect_used,
-    reason = "ring has cipher suites for every version of TLS"
-)]
+#[expect(clippy::expect_used, reason = "ring has cipher suites for every version of TLS")]
 pub(crate) fn tls_builder() -> ConfigBuilder<ClientConfig, WantsVerifier> {
     ClientConfig::builder_with_provider(tls_provider())
         .with_safe_default_protocol_versions()
@@ -259,18 +225,13 @@ pub(crate) fn tls_builder() -> ConfigBuilder<ClientConfig, WantsVerifier> {
 
 /// Adds TLS to the connections for `https:` URLs.
 fn tls<C>(connector: C, roots: RootCertStore) -> HttpsConnector<C> {
-    let config = tls_builder()
-        .with_root_certificates(roots)
-        .with_no_client_auth();
+    let config = tls_builder().with_root_certificates(roots).with_no_client_auth();
     with_tls(connector, config)
 }
 
 fn with_tls<C>(connector: C, config: ClientConfig) -> HttpsConnector<C> {
     let builder = HttpsConnectorBuilder::new().with_tls_config(config);
-    builder
-        .https_or_http()
-        .enable_http1()
-        .wrap_connector(connector)
+    builder.https_or_http().enable_http1().wrap_connector(connector)
 }
 
 fn pool<C: Connect + Clone>(connector: C) -> Client<C, HttpRequestBody> {

@@ -25,7 +25,8 @@ pub struct Trusted {
     pub roots: RootCertStore,
 }
 
-/// From now on this process trusts the certificate authorities of a PEM file, and no others; later calls change nothing.
+/// From now on this process trusts the certificate authorities of a PEM file, and no others; later calls change
+/// nothing.
 ///
 /// # Errors
 /// The file cannot be read, or holds no valid CA certificate.
@@ -70,9 +71,7 @@ pub(crate) fn sdk_http_client() -> SharedHttpClient {
     http_client_fn(move |settings, components| {
         let mut builder = Connector::builder().connector_settings(settings.clone());
         builder.set_sleep_impl(components.sleep_impl());
-        let builder = builder
-            .proxy_config(proxy.clone())
-            .tls_provider(tls.clone());
+        let builder = builder.proxy_config(proxy.clone()).tls_provider(tls.clone());
         SharedHttpConnector::new(builder.tls_context(tls_context()).build())
     })
 }

@@ -1,7 +1,7 @@
 //! The one way to wait for a condition: check it, and [`Wait::pause`] until it holds.
 //!
-//! On a movable clock the pauses first advance that clock, which costs nothing. A service may do its work in threads or on real
-//! timers, so once the virtual time is used up the wait continues in real time.
+//! On a movable clock the pauses first advance that clock, which costs nothing. A service may do its work in threads or
+//! on real timers, so once the virtual time is used up the wait continues in real time.
 
 pub mod grace;
 
@@ -35,7 +35,8 @@ pub struct Wait {
     moved: Duration,
 }
 
-/// A wait has run out. That says nothing against the service: the result is *not judged*, unless a clause bounds the time.
+/// A wait has run out. That says nothing against the service: the result is *not judged*, unless a clause bounds the
+/// time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[must_use]
 pub struct TimedOut {
@@ -78,21 +79,14 @@ impl Wait {
     /// Sets how far a movable clock is advanced before the wait continues in real time.
     #[must_use]
     pub fn with_virtual_limit(self, virtual_limit: Duration) -> Self {
-        Self {
-            virtual_limit,
-            ..self
-        }
+        Self { virtual_limit, ..self }
     }
 
-    /// Makes each pause the fraction `growth` of the time waited so far, within bounds. That limits the error of a duration
-    /// that is measured by waiting.
+    /// Makes each pause the fraction `growth` of the time waited so far, within bounds. That limits the error of a
+    /// duration that is measured by waiting.
     #[must_use]
     pub fn with_pauses(self, shortest: Duration, growth: f64, longest: Duration) -> Self {
-        Self {
-            growth,
-            pauses: Some((shortest, longest)),
-            ..self
-        }
+        Self { growth, pauses: Some((shortest, longest)), ..self }
     }
 
     /// The longest of the real and the virtual time that has passed.
@@ -113,7 +107,8 @@ impl Wait {
         let description = target.describe();
         if description.movable_clock && self.moved < self.virtual_limit {
             let pause = self.next_pause(self.moved, VIRTUAL_PAUSES, self.virtual_limit);
-            // A clock that does not respond belongs to a service that is down for the moment, which only real time can fix.
+            // A clock that does not respond belongs to a service that is down for the moment, which only real time can
+            // fix.
             if target.wait(pause).await.is_ok() {
                 self.moved += pause;
                 return Ok(());
@@ -149,22 +144,14 @@ impl Wait {
     }
 
     fn timed_out(&self) -> TimedOut {
-        TimedOut {
-            real: self.real(),
-            moved: self.moved,
-        }
+        TimedOut { real: self.real(), moved: self.moved }
     }
 
     fn real(&self) -> Duration {
         self.started.elapsed().max(self.slept)
     }
 
-    fn next_pause(
-        &self,
-        waited: Duration,
-        bounds: (Duration, Duration),
-        limit: Duration,
-    ) -> Duration {
+    fn next_pause(&self, waited: Duration, bounds: (Duration, Duration), limit: Duration) -> Duration {
         let (shortest, longest) = self.pauses.unwrap_or(bounds);
         let pause = waited.mul_f64(self.growth).clamp(shortest, longest);
         pause.min(limit.saturating_sub(waited))
@@ -178,12 +165,9 @@ pub(crate) fn is_inert(target: &Description) -> bool {
 
 /// Whether a table's description says that it and its global indexes are ready. Some emulators give an index no status.
 pub fn is_active(table: &Value) -> bool {
-    let indexes = table
-        .get("GlobalSecondaryIndexes")
-        .and_then(Value::as_array);
+    let indexes = table.get("GlobalSecondaryIndexes").and_then(Value::as_array);
     let is_index_active = |index: &Value| index.get("IndexStatus").is_none_or(|it| it == "ACTIVE");
-    table.get("TableStatus").is_some_and(|it| it == "ACTIVE")
-        && indexes.into_iter().flatten().all(is_index_active)
+    table.get("TableStatus").is_some_and(|it| it == "ACTIVE") && indexes.into_iter().flatten().all(is_index_active)
 }
 
 #[cfg(test)]

@@ -16,12 +16,7 @@ pub(super) struct SignedRequest {
 
 impl SignedRequest {
     /// Builds and signs the HTTP request for the endpoint at `url`. Fails if the URL or a header is invalid.
-    pub fn new(
-        request: &Request,
-        url: &str,
-        signer: Signer<'_>,
-        time: SystemTime,
-    ) -> Result<Self, Unreachable> {
+    pub fn new(request: &Request, url: &str, signer: Signer<'_>, time: SystemTime) -> Result<Self, Unreachable> {
         let mut signed = Self {
             method: request.method.clone().unwrap_or_else(|| "POST".to_owned()),
             url: match &request.path {
@@ -29,10 +24,7 @@ impl SignedRequest {
                 None => format!("{}/", url.trim_end_matches('/')),
             },
             headers: vec![
-                (
-                    "content-type".to_owned(),
-                    "application/x-amz-json-1.0".to_owned(),
-                ),
+                ("content-type".to_owned(), "application/x-amz-json-1.0".to_owned()),
                 ("content-length".to_owned(), request.body.len().to_string()),
             ],
         };
@@ -40,13 +32,7 @@ impl SignedRequest {
             signed.set_header("x-amz-target", Some(target));
         }
         signed.apply_header_overrides(request);
-        let signature = signer.headers_at(
-            time,
-            &signed.method,
-            &signed.url,
-            &signed.headers,
-            &request.body,
-        )?;
+        let signature = signer.headers_at(time, &signed.method, &signed.url, &signed.headers, &request.body)?;
         signed.headers.extend(signature);
         // Apply the overrides again: they may replace or remove Authorization and X-Amz-Date.
         signed.apply_header_overrides(request);
@@ -82,13 +68,7 @@ mod tests {
             region: "us-east-1",
             credentials: &Credentials::new("key", "secret", Some("token".to_owned()), None, "test"),
         };
-        SignedRequest::new(
-            &request,
-            "http://127.0.0.1:8000/",
-            signer,
-            SystemTime::now(),
-        )
-        .unwrap()
+        SignedRequest::new(&request, "http://127.0.0.1:8000/", signer, SystemTime::now()).unwrap()
     }
 
     fn header<'a>(signed: &'a SignedRequest, name: &str) -> Option<&'a str> {
@@ -100,20 +80,11 @@ mod tests {
     #[test]
     fn the_signature_covers_the_target_header_and_the_session_token() {
         let signed = signed_request(|_| {});
-        assert_eq!(
-            (signed.method.as_str(), signed.url.as_str()),
-            ("POST", "http://127.0.0.1:8000/")
-        );
+        assert_eq!((signed.method.as_str(), signed.url.as_str()), ("POST", "http://127.0.0.1:8000/"));
         let signature = header(&signed, "authorization").unwrap();
         assert!(signature.contains("Credential=key/"), "{signature}");
-        assert!(
-            signature.contains("/us-east-1/dynamodb/aws4_request"),
-            "{signature}"
-        );
-        assert!(
-            signature.contains("x-amz-security-token;x-amz-target"),
-            "{signature}"
-        );
+        assert!(signature.contains("/us-east-1/dynamodb/aws4_request"), "{signature}");
+        assert!(signature.contains("x-amz-security-token;x-amz-target"), "{signature}");
         assert_eq!(header(&signed, "x-amz-security-token"), Some("token"));
     }
 
@@ -122,15 +93,10 @@ mod tests {
         let signed = signed_request(|request| {
             request.path = Some("/elsewhere".to_owned());
             request.method = Some("PUT".to_owned());
-            request.headers = vec![
-                ("Authorization".to_owned(), None),
-                ("X-Amz-Target".to_owned(), Some("Other.Thing".to_owned())),
-            ];
+            request.headers =
+                vec![("Authorization".to_owned(), None), ("X-Amz-Target".to_owned(), Some("Other.Thing".to_owned()))];
         });
-        assert_eq!(
-            (signed.method.as_str(), signed.url.as_str()),
-            ("PUT", "http://127.0.0.1:8000/elsewhere")
-        );
+        assert_eq!((signed.method.as_str(), signed.url.as_str()), ("PUT", "http://127.0.0.1:8000/elsewhere"));
         assert_eq!(header(&signed, "authorization"), None);
         assert_eq!(header(&signed, "x-amz-target"), Some("Other.Thing"));
     }

@@ -1,7 +1,7 @@
 //! The one way to put something between a command and its target.
 //!
-//! A wrapper implements [`Wrapper`], overrides what it changes, and names itself in [`target_from_wrapper!`]. All else is
-//! forwarded. Every request to S3 arrives at one method, so a wrapper cannot overlook a kind of them.
+//! A wrapper implements [`Wrapper`], overrides what it changes, and names itself in [`target_from_wrapper!`]. All else
+//! is forwarded. Every request to S3 arrives at one method, so a wrapper cannot overlook a kind of them.
 //!
 //! [`target_from_wrapper!`]: crate::target_from_wrapper
 
@@ -127,7 +127,8 @@ impl S3Request<'_> {
     }
 }
 
-/// Implements [`Target`] and [`Buckets`] for a [`Wrapper`]. A blanket implementation would hide them from the type's public API.
+/// Implements [`Target`] and [`Buckets`] for a [`Wrapper`]. A blanket implementation would hide them from the type's
+/// public API.
 #[macro_export]
 macro_rules! target_from_wrapper {
     (@s3 $method:ident($($name:ident: $type:ty),*) -> $reply:ident($result:ty) = $action:expr, $bucket:expr, $key:expr) => {

@@ -1,17 +1,15 @@
 //! Moves the wall clock of a process that loads this library through `LD_PRELOAD`.
 //!
-//! Every reading of the wall clock gets an offset, and every absolute deadline on that clock loses it again before the kernel
-//! sees it. Monotonic clocks have an offset of their own, which is usually 0. Sleeps and time-outs stay real, unless `sleeps` skips
-//! some. The offsets are in a file that is mapped into memory, so all threads, forks and child processes see a change at once,
-//! and a reading costs no system call.
+//! Every reading of the wall clock gets an offset, and every absolute deadline on that clock loses it again before the
+//! kernel sees it. Monotonic clocks have an offset of their own, which is usually 0. Sleeps and time-outs stay real,
+//! unless `sleeps` skips some. The offsets are in a file that is mapped into memory, so all threads, forks and child
+//! processes see a change at once, and a reading costs no system call.
 //!
-//! The library takes no lock, allocates nothing, and names no version of the C library, so one build serves glibc and musl.
+//! The library takes no lock, allocates nothing, and names no version of the C library, so one build serves glibc and
+//! musl.
 
 #![no_std]
-#![cfg(all(
-    target_os = "linux",
-    any(target_arch = "x86_64", target_arch = "aarch64")
-))]
+#![cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 
 mod sleeps;
 mod syscall;
@@ -25,8 +23,8 @@ use core::sync::atomic::{AtomicI64, AtomicPtr, AtomicU8, Ordering};
 const SECOND_NS: i64 = 1_000_000_000;
 /// The clocks that tell the date: REALTIME, REALTIME_COARSE, REALTIME_ALARM and TAI.
 const WALL_CLOCKS: [c_int; 4] = [0, 5, 8, 11];
-/// A later deadline is on the wall clock. Monotonic clocks count from the boot, and relative times are shorter than 31 years.
-/// The value has to decide, because a condition variable or a timer does not tell which clock it uses.
+/// A later deadline is on the wall clock. Monotonic clocks count from the boot, and relative times are shorter than 31
+/// years. The value has to decide, because a condition variable or a timer does not tell which clock it uses.
 const WALL_CLOCK_S_MIN: i64 = 1_000_000_000;
 const RTLD_NEXT: Pointer = usize::MAX as Pointer;
 const O_RDONLY_CLOEXEC: c_int = 0o2_000_000;
@@ -56,8 +54,8 @@ struct Timer {
     first: Time,
 }
 
-/// The file that `LOOKBACK_CLOCK_FILE` names. Its writer fills the unused slot and then switches to it, because only a write of
-/// one byte is certain to be atomic.
+/// The file that `LOOKBACK_CLOCK_FILE` names. Its writer fills the unused slot and then switches to it, because only a
+/// write of one byte is certain to be atomic.
 #[repr(C)]
 struct OffsetFile {
     offsets_ns: [AtomicI64; 2],
@@ -72,25 +70,18 @@ unsafe extern "C" {
     fn dlsym(handle: Pointer, name: *const c_char) -> Pointer;
     fn getenv(name: *const c_char) -> *const c_char;
     fn open(path: *const c_char, flags: c_int, ...) -> c_int;
-    fn mmap(
-        at: Pointer,
-        size: usize,
-        access: c_int,
-        flags: c_int,
-        file: c_int,
-        from: i64,
-    ) -> Pointer;
+    fn mmap(at: Pointer, size: usize, access: c_int, flags: c_int, file: c_int, from: i64) -> Pointer;
     fn close(file: c_int) -> c_int;
 }
 
-/// Runs when the library is loaded. The first reading must not do this work: `dlsym` may allocate, and allocators read the clock.
+/// Runs when the library is loaded. The first reading must not do this work: `dlsym` may allocate, and allocators read
+/// the clock.
 #[used]
 #[unsafe(link_section = ".init_array")]
 static INITIALISE: extern "C" fn() = {
     extern "C" fn initialise() {
         NEXT_CLOCK_GETTIME.store(next(c"clock_gettime"), Ordering::Release);
-        let sleeps: *mut sleeps::SleepsFile =
-            map(c"LOOKBACK_SLEEPS_FILE", O_RDWR_CLOEXEC, PROT_READ_WRITE);
+        let sleeps: *mut sleeps::SleepsFile = map(c"LOOKBACK_SLEEPS_FILE", O_RDWR_CLOEXEC, PROT_READ_WRITE);
         sleeps::FILE.store(sleeps, Ordering::Release);
         // Vitest times its tests by the wall clock, so each jump of a rehearsal's server would end one.
         // SAFETY: the text ends in NUL.
@@ -113,11 +104,7 @@ fn map<T>(variable: &CStr, mode: c_int, access: c_int) -> *mut T {
         let file = open(path, mode);
         let mapped = mmap(null_mut(), size_of::<T>(), access, MAP_SHARED, file, 0);
         close(file);
-        if mapped as isize == -1 {
-            null_mut()
-        } else {
-            mapped.cast()
-        }
+        if mapped as isize == -1 { null_mut() } else { mapped.cast() }
     }
 }
 
@@ -126,8 +113,8 @@ fn next(name: &CStr) -> Pointer {
     type Dlvsym = unsafe extern "C" fn(Pointer, *const c_char, *const c_char) -> Pointer;
     // SAFETY: the texts end in NUL, and `Dlvsym` is the signature of `dlvsym`, which musl does not have.
     unsafe {
-        // Older versions of glibc would return the condition variables of before 2.3.2 and the timers of before 2.3.3, which have
-        // another layout.
+        // Older versions of glibc would return the condition variables of before 2.3.2 and the timers of before 2.3.3,
+        // which have another layout.
         let dlvsym = transmute::<Pointer, Option<Dlvsym>>(dlsym(null_mut(), c"dlvsym".as_ptr()));
         let in_version = |version: &CStr| {
             let function = dlvsym?(RTLD_NEXT, name.as_ptr(), version.as_ptr());
@@ -162,10 +149,7 @@ impl Time {
     fn plus(self, offset_ns: i64) -> Self {
         let fraction = self.fraction + offset_ns.rem_euclid(SECOND_NS);
         let seconds = offset_ns.div_euclid(SECOND_NS) + fraction / SECOND_NS;
-        Self {
-            seconds: self.seconds.saturating_add(seconds),
-            fraction: fraction % SECOND_NS,
-        }
+        Self { seconds: self.seconds.saturating_add(seconds), fraction: fraction % SECOND_NS }
     }
 
     /// A deadline as the kernel has to see it. An invalid one stays invalid.
@@ -181,10 +165,7 @@ impl Time {
             real
         } else {
             // Long past. Zero stays zero, because it disarms a timer.
-            Self {
-                seconds: 0,
-                fraction: i64::from(self.seconds > 0 || self.fraction > 0),
-            }
+            Self { seconds: 0, fraction: i64::from(self.seconds > 0 || self.fraction > 0) }
         }
     }
 
@@ -202,10 +183,7 @@ impl Time {
 
 impl Timer {
     fn real(self) -> Self {
-        Self {
-            first: self.first.real(),
-            ..self
-        }
+        Self { first: self.first.real(), ..self }
     }
 }
 
@@ -214,11 +192,10 @@ unsafe extern "C" fn clock_gettime(clock: c_int, time: *mut Time) -> c_int {
     type Next = unsafe extern "C" fn(c_int, *mut Time) -> c_int;
     // SAFETY: `Next` is the signature of `clock_gettime`, and a call that succeeds has written to `time`.
     unsafe {
-        let status =
-            match transmute::<Pointer, Option<Next>>(NEXT_CLOCK_GETTIME.load(Ordering::Acquire)) {
-                Some(next) => next(clock, time),
-                None => syscall::real_clock_gettime(clock, time),
-            };
+        let status = match transmute::<Pointer, Option<Next>>(NEXT_CLOCK_GETTIME.load(Ordering::Acquire)) {
+            Some(next) => next(clock, time),
+            None => syscall::real_clock_gettime(clock, time),
+        };
         if status == 0 {
             *time = (*time).shown(clock);
         }
@@ -280,8 +257,8 @@ macro_rules! call_next {
 }
 use call_next;
 
-/// Defines functions that convert their deadline, which stands between the semicolons, and call the C library's function. If the
-/// condition after `unless` holds, that argument is no deadline but a length.
+/// Defines functions that convert their deadline, which stands between the semicolons, and call the C library's
+/// function. If the condition after `unless` holds, that argument is no deadline but a length.
 macro_rules! with_real_deadline {
     ($($name:ident($($before:ident: $Before:ty),*; $Deadline:ty; $($after:ident: $After:ty),*) $(unless $is_length:expr)?;)*) => {$(
         #[unsafe(no_mangle)]

@@ -1,11 +1,11 @@
 //! Skips the sleeps of a command under `lookback rehearse`, and moves its clocks by them.
 //!
-//! A sleep is skipped only if it probably waits for the service: it lasts a second or more, the main thread makes it, and the
-//! server has had a call since the last skipped one. Without a call, only long sleeps follow it, and only 254 of them. So a loop in
-//! the background, or one that waits for a child, does not race the clock forward.
+//! A sleep is skipped only if it probably waits for the service: it lasts a second or more, the main thread makes it,
+//! and the server has had a call since the last skipped one. Without a call, only long sleeps follow it, and only 254
+//! of them. So a loop in the background, or one that waits for a child, does not race the clock forward.
 //!
-//! The wall clock of every process of the command moves, because they share the file. Monotonic clocks move only in the process
-//! that has slept, so that the time-out of a parent does not end a child that takes a few real seconds.
+//! The wall clock of every process of the command moves, because they share the file. Monotonic clocks move only in the
+//! process that has slept, so that the time-out of a parent does not end a child that takes a few real seconds.
 
 use core::ffi::{c_int, c_long, c_uint};
 use core::ptr::null_mut;
@@ -60,25 +60,17 @@ pub(crate) fn nanoseconds(time: Time) -> i64 {
 }
 
 /// Returns whether the sleep is over.
-#[allow(
-    deprecated,
-    reason = "the tests for ARM64 use Rust 1.94, which lacks `try_update`"
-)]
+#[allow(deprecated, reason = "the tests for ARM64 use Rust 1.94, which lacks `try_update`")]
 fn skip(length_ns: i64) -> bool {
     let Some(file) = file() else { return false };
     let repeated_ns_min = match monotonic_offset_ns() {
         0 => REPEATED_ELSEWHERE_NS_MIN,
         _ => REPEATED_NS_MIN,
     };
-    let count = |nth: u8| {
-        (nth == 1 || (nth > 1 && length_ns >= repeated_ns_min)).then_some(nth.wrapping_add(1))
-    };
+    let count = |nth: u8| (nth == 1 || (nth > 1 && length_ns >= repeated_ns_min)).then_some(nth.wrapping_add(1));
     let is_skipped = (SKIPPED_NS_MIN..=SKIPPED_NS_MAX).contains(&length_ns)
         && syscall::is_main_thread()
-        && file
-            .may_skip
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, count)
-            .is_ok();
+        && file.may_skip.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count).is_ok();
     if is_skipped {
         // Whole milliseconds, so that the server sees the same times in every run.
         let length_ns = (length_ns + MILLISECOND_NS - 1) / MILLISECOND_NS * MILLISECOND_NS;
@@ -90,12 +82,7 @@ fn skip(length_ns: i64) -> bool {
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn clock_nanosleep(
-    clock: c_int,
-    flags: c_int,
-    time: Option<&Time>,
-    left: Pointer,
-) -> c_int {
+unsafe extern "C" fn clock_nanosleep(clock: c_int, flags: c_int, time: Option<&Time>, left: Pointer) -> c_int {
     let is_moved = WALL_CLOCKS.contains(&clock) || MONOTONIC_CLOCKS.contains(&clock);
     let is_deadline = is_moved && flags & ABSOLUTE != 0;
     let mut start = Time::default();
@@ -103,8 +90,7 @@ unsafe extern "C" fn clock_nanosleep(
         // SAFETY: `start` is valid for a write.
         unsafe { clock_gettime(clock, &raw mut start) };
     }
-    if is_moved && time.is_some_and(|it| skip(nanoseconds(*it).saturating_sub(nanoseconds(start))))
-    {
+    if is_moved && time.is_some_and(|it| skip(nanoseconds(*it).saturating_sub(nanoseconds(start)))) {
         return 0;
     }
     let real = time.map(|it| if is_deadline { it.real() } else { *it });

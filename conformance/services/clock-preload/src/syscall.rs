@@ -75,12 +75,12 @@ unsafe extern "C" fn syscall(
     e: c_long,
     f: c_long,
 ) -> c_long {
-    // SAFETY: the caller vouches for the arguments. These waits take a deadline, and a reading that succeeds has written a time.
+    // SAFETY: the caller vouches for the arguments. These waits take a deadline, and a reading that succeeds has
+    // written a time.
     unsafe {
         if number == FUTEX
             && d != 0
-            && FUTEX_DEADLINE_WAITS
-                .contains(&(b as c_int & !(FUTEX_PRIVATE | FUTEX_CLOCK_REALTIME)))
+            && FUTEX_DEADLINE_WAITS.contains(&(b as c_int & !(FUTEX_PRIVATE | FUTEX_CLOCK_REALTIME)))
         {
             let deadline = (d as *const Time).read().real();
             return real(number, [a, b, c, &raw const deadline as c_long, e, f]);

@@ -1,7 +1,8 @@
-//! Notices when skipped sleeps outlast a timer of the command under `lookback rehearse`, such as that of `timeout` or `alarm`.
+//! Notices when skipped sleeps outlast a timer of the command under `lookback rehearse`, such as that of `timeout` or
+//! `alarm`.
 //!
-//! The timer stays real, because it may be a test runner's guard against a hang. But it may also be how long a runbook waits, so
-//! the report says that this was not tried.
+//! The timer stays real, because it may be a test runner's guard against a hang. But it may also be how long a runbook
+//! waits, so the report says that this was not tried.
 
 use core::ffi::{c_int, c_uint};
 use core::ptr::null_mut;
@@ -24,9 +25,7 @@ pub(crate) struct Watched {
 
 impl Watched {
     pub fn note_skipped(&self, sum_ns: i64) {
-        if sum_ns >= self.due_ns.load(Ordering::Relaxed)
-            && syscall::is_alive(self.process_id.load(Ordering::Relaxed))
-        {
+        if sum_ns >= self.due_ns.load(Ordering::Relaxed) && syscall::is_alive(self.process_id.load(Ordering::Relaxed)) {
             self.is_outlasted.store(1, Ordering::Relaxed);
         }
     }
@@ -49,10 +48,7 @@ fn watch(length_ns: i64) {
 /// A timer that repeats is no time-out. `unit_ns` is that of its fractions.
 fn watch_unless_repeating(timer: &Timer, unit_ns: i64) {
     if sleeps::nanoseconds(timer.interval) == 0 {
-        watch(sleeps::nanoseconds(Time {
-            fraction: timer.first.fraction.saturating_mul(unit_ns),
-            ..timer.first
-        }));
+        watch(sleeps::nanoseconds(Time { fraction: timer.first.fraction.saturating_mul(unit_ns), ..timer.first }));
     }
 }
 
@@ -71,12 +67,7 @@ unsafe extern "C" fn setitimer(which: c_int, timer: Option<&Timer>, old: Pointer
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn timer_settime(
-    id: Pointer,
-    flags: c_int,
-    timer: Option<&Timer>,
-    old: Pointer,
-) -> c_int {
+unsafe extern "C" fn timer_settime(id: Pointer, flags: c_int, timer: Option<&Timer>, old: Pointer) -> c_int {
     let is_deadline = flags & ABSOLUTE != 0;
     if let (false, Some(timer)) = (is_deadline, timer) {
         watch_unless_repeating(timer, 1);

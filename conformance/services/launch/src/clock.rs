@@ -17,8 +17,8 @@ const MONOTONIC_SLOTS_AT: u64 = 24;
 /// The tracer appends its first error here.
 const TRACER_ERROR_AT: u64 = 40;
 
-/// A wall clock that runs ahead of this machine's by an offset, for the processes that get its [environment](Self::environment),
-/// or that are traced with its offset file.
+/// A wall clock that runs ahead of this machine's by an offset, for the processes that get its
+/// [environment](Self::environment), or that are traced with its offset file.
 #[derive(Debug)]
 pub struct PreloadedClock {
     library: MemoryFile,
@@ -35,9 +35,7 @@ impl PreloadedClock {
     /// This platform or build has no clock library, or the files cannot be made.
     pub fn new() -> io::Result<Self> {
         if LIBRARY.is_empty() {
-            return Err(io::Error::other(
-                "only builds for Linux on x86-64 and ARM64 can move a clock",
-            ));
+            return Err(io::Error::other("only builds for Linux on x86-64 and ARM64 can move a clock"));
         }
         Ok(Self {
             library: MemoryFile::new(LIBRARY)?,
@@ -52,13 +50,8 @@ impl PreloadedClock {
     pub fn environment(&self) -> BTreeMap<String, String> {
         let others = std::env::var("LD_PRELOAD").map(|others| format!(":{others}"));
         let libraries = format!("{}{}", self.library.path, others.unwrap_or_default());
-        let variables = [
-            ("LD_PRELOAD", libraries),
-            ("LOOKBACK_CLOCK_FILE", self.offset_file.path.clone()),
-        ];
-        variables
-            .map(|(name, value)| (name.to_owned(), value))
-            .into()
+        let variables = [("LD_PRELOAD", libraries), ("LOOKBACK_CLOCK_FILE", self.offset_file.path.clone())];
+        variables.map(|(name, value)| (name.to_owned(), value)).into()
     }
 
     /// The path of the offset file, for a tracer.
@@ -110,10 +103,7 @@ impl PreloadedClock {
         let (file, slot_at) = (&mut self.offset_file.file, 8 * u64::from(slot));
         for (at, bytes) in [
             (slot_at, &offset_ns.to_ne_bytes()[..]),
-            (
-                MONOTONIC_SLOTS_AT + slot_at,
-                &monotonic_offset_ns.to_ne_bytes(),
-            ),
+            (MONOTONIC_SLOTS_AT + slot_at, &monotonic_offset_ns.to_ne_bytes()),
             (SLOT_NUMBER_AT, &[slot]),
         ] {
             file.seek(SeekFrom::Start(at))?;
@@ -132,8 +122,7 @@ impl PreloadedClock {
 
     /// Whether the tracer has met a Go program, whose monotonic clock it moves with the wall clock.
     pub(crate) fn has_traced_go(&mut self) -> bool {
-        self.read_from(IS_GO_AT)
-            .is_ok_and(|it| it.starts_with(&[1]))
+        self.read_from(IS_GO_AT).is_ok_and(|it| it.starts_with(&[1]))
     }
 
     /// The first error of the tracer. Some process has then seen the real time.
@@ -147,8 +136,7 @@ impl PreloadedClock {
 }
 
 fn nanoseconds(offset: Duration) -> io::Result<i64> {
-    i64::try_from(offset.as_nanos())
-        .map_err(|_| io::Error::other("it would be more than 292 years ahead"))
+    i64::try_from(offset.as_nanos()).map_err(|_| io::Error::other("it would be more than 292 years ahead"))
 }
 
 #[cfg(test)]

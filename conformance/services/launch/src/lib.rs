@@ -1,4 +1,5 @@
-//! Starts a service as a child [`Process`] that never outlives this program, and moves its wall clock with a [`PreloadedClock`].
+//! Starts a service as a child [`Process`] that never outlives this program, and moves its wall clock with a
+//! [`PreloadedClock`].
 //!
 //! [`one_clock`] proves from the timestamps of a service that it follows a moved clock.
 

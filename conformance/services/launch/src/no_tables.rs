@@ -1,4 +1,5 @@
-//! Notices a service that has a server error at every CreateTable. Every case would fail on it, slowly and for that one reason.
+//! Notices a service that has a server error at every CreateTable. Every case would fail on it, slowly and for that one
+//! reason.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,10 +22,7 @@ fn is_server_error(raw: &RawAnswer) -> bool {
 /// The plainest table of each billing mode.
 fn requests(prefix: &str) -> [Request; 2] {
     let throughput = json!({ "ReadCapacityUnits": 1, "WriteCapacityUnits": 1 });
-    let modes = [
-        ("BillingMode", json!("PAY_PER_REQUEST")),
-        ("ProvisionedThroughput", throughput),
-    ];
+    let modes = [("BillingMode", json!("PAY_PER_REQUEST")), ("ProvisionedThroughput", throughput)];
     modes.map(|(member, value)| {
         let input = json!({
             "TableName": format!("{prefix}-plain-{}", member.to_ascii_lowercase()),
@@ -37,11 +35,7 @@ fn requests(prefix: &str) -> [Request; 2] {
 }
 
 /// Tries to create a table, which `ledger` then has. Says what is wrong if there are only server errors.
-pub(crate) async fn probe(
-    target: &dyn Target,
-    prefix: &str,
-    ledger: &mut Ledger,
-) -> Option<String> {
+pub(crate) async fn probe(target: &dyn Target, prefix: &str, ledger: &mut Ledger) -> Option<String> {
     let mut error = None;
     for request in requests(prefix).iter().cycle().take(TRIES) {
         let answer = target.call(request).await.ok().map(Answer::new);
@@ -49,11 +43,7 @@ pub(crate) async fn probe(
         match answer? {
             answer if is_server_error(&answer.raw) => {
                 // A crash has no error type, but its page may have the cause.
-                error = Some(
-                    answer
-                        .error()
-                        .map_or_else(|| answer.shown(), |_| answer.outline()),
-                );
+                error = Some(answer.error().map_or_else(|| answer.shown(), |_| answer.outline()));
             }
             // A try that failed has left its table.
             answer if answer.error() == Some("ResourceInUseException") => {}
@@ -61,17 +51,15 @@ pub(crate) async fn probe(
         }
         tokio::time::sleep(PAUSE).await;
     }
-    Some(format!(
-        "fails at every CreateTable ({}), so nothing can be checked; fix that first",
-        error?
-    ))
+    Some(format!("fails at every CreateTable ({}), so nothing can be checked; fix that first", error?))
 }
 
 /// Probes a target if the first CreateTable of a run has a server error. A service that works gets no further request.
 pub struct TableWatch {
     target: Arc<dyn Target>,
     prefix: String,
-    /// Until it is set, tables are created one at a time, because each failed request leaves the clean-up a table to look for.
+    /// Until it is set, tables are created one at a time, because each failed request leaves the clean-up a table to
+    /// look for.
     is_settled: Mutex<bool>,
     problem: watch::Sender<Option<String>>,
 }
@@ -79,12 +67,7 @@ pub struct TableWatch {
 impl TableWatch {
     /// The probe's table begins with `prefix`, and is left to the clean-up of the run that owns `target`.
     pub fn new(target: Arc<dyn Target>, prefix: &str) -> Self {
-        Self {
-            target,
-            prefix: format!("{prefix}-0"),
-            is_settled: false.into(),
-            problem: watch::Sender::new(None),
-        }
+        Self { target, prefix: format!("{prefix}-0"), is_settled: false.into(), problem: watch::Sender::new(None) }
     }
 
     /// Says what is wrong, once a probe has failed.
@@ -115,9 +98,7 @@ impl lookback_client::wrapper::Wrapper for TableWatch {
             }
             let result = self.target.call(request).await;
             // A rejection may be what a case has asked for.
-            *is_settled = !result
-                .as_ref()
-                .is_ok_and(|it| (400..500).contains(&it.status));
+            *is_settled = !result.as_ref().is_ok_and(|it| (400..500).contains(&it.status));
             if result.as_ref().is_ok_and(is_server_error) {
                 let mut ledger = Ledger::new(&self.prefix);
                 let problem = probe(self.target.as_ref(), &self.prefix, &mut ledger).await;

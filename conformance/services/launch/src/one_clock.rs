@@ -1,7 +1,8 @@
 //! Checks that advancing a target's clock affects all accounts and regions.
 //!
-//! For each caller, the check compares the CreationDateTime of two tables, created before and after the clock is advanced. It
-//! ignores a constant offset between service and clock, and the Date header, which many emulators leave to their web server.
+//! For each caller, the check compares the CreationDateTime of two tables, created before and after the clock is
+//! advanced. It ignores a constant offset between service and clock, and the Date header, which many emulators leave to
+//! their web server.
 
 use std::time::Duration;
 
@@ -20,8 +21,8 @@ pub(crate) const TOLERANCE_S: f64 = 2.0;
 /// How long the deletion of the tables may take in real time, in seconds.
 const DELETION_S_MAX: f64 = 60.0;
 
-/// Advances the clock by a minute and checks that the minute passes for every caller. Creates and deletes tables whose names start
-/// with `prefix`.
+/// Advances the clock by a minute and checks that the minute passes for every caller. Creates and deletes tables whose
+/// names start with `prefix`.
 ///
 /// # Errors
 /// The clock cannot be advanced, or time stands still for some caller. The error message names that caller.
@@ -42,34 +43,16 @@ pub async fn check(target: &dyn Target, prefix: &str) -> Result<(), Unreachable>
 }
 
 /// The seconds that pass for each caller while the clock is advanced. Callers that cannot create tables are left out.
-async fn measure(
-    target: &dyn Target,
-    prefix: &str,
-    ledger: &mut Ledger,
-) -> Result<Vec<(Caller, f64)>, Unreachable> {
+async fn measure(target: &dyn Target, prefix: &str, ledger: &mut Ledger) -> Result<Vec<(Caller, f64)>, Unreachable> {
     let (callers, mut before) = (callers(target), Vec::new());
     for caller in &callers {
-        before.push(
-            creation_s(
-                target,
-                *caller,
-                &table_name(prefix, *caller, "before"),
-                ledger,
-            )
-            .await
-            .ok(),
-        );
+        before.push(creation_s(target, *caller, &table_name(prefix, *caller, "before"), ledger).await.ok());
     }
     target.wait(Duration::from_secs(ADVANCE_S)).await?;
     let mut elapsed_by_caller = Vec::new();
     for (caller, before_s) in callers.into_iter().zip(before) {
-        let after_s =
-            creation_s(target, caller, &table_name(prefix, caller, "after"), ledger).await;
-        elapsed_by_caller.extend(
-            before_s
-                .zip(after_s.ok())
-                .map(|(before_s, after_s)| (caller, after_s - before_s)),
-        );
+        let after_s = creation_s(target, caller, &table_name(prefix, caller, "after"), ledger).await;
+        elapsed_by_caller.extend(before_s.zip(after_s.ok()).map(|(before_s, after_s)| (caller, after_s - before_s)));
     }
     Ok(elapsed_by_caller)
 }
@@ -77,14 +60,9 @@ async fn measure(
 /// The run's own caller, plus a second account and a second region if the target offers them.
 fn callers(target: &dyn Target) -> Vec<Caller> {
     let lacks = &target.describe().lacks;
-    let others = [
-        (Need::TwoAccounts, Caller::OtherAccount),
-        (Need::TwoRegions, Caller::OtherRegion),
-    ];
+    let others = [(Need::TwoAccounts, Caller::OtherAccount), (Need::TwoRegions, Caller::OtherRegion)];
     let others = others.into_iter().filter(|(need, _)| !lacks.contains(need));
-    std::iter::once(Caller::Own)
-        .chain(others.map(|(_, caller)| caller))
-        .collect()
+    std::iter::once(Caller::Own).chain(others.map(|(_, caller)| caller)).collect()
 }
 
 fn table_name(prefix: &str, caller: Caller, when: &str) -> String {
@@ -97,14 +75,9 @@ fn table_name(prefix: &str, caller: Caller, when: &str) -> String {
 }
 
 /// Fails with a message that names the first caller for which time did not pass.
-fn check_elapsed(
-    target: &dyn Target,
-    elapsed_by_caller: &[(Caller, f64)],
-) -> Result<(), Unreachable> {
+fn check_elapsed(target: &dyn Target, elapsed_by_caller: &[(Caller, f64)]) -> Result<(), Unreachable> {
     let is_behind = |passed_s: f64| passed_s < ADVANCE_S as f64 - TOLERANCE_S;
-    let (behind, advanced): (Vec<_>, Vec<_>) = elapsed_by_caller
-        .iter()
-        .partition(|(_, passed_s)| is_behind(*passed_s));
+    let (behind, advanced): (Vec<_>, Vec<_>) = elapsed_by_caller.iter().partition(|(_, passed_s)| is_behind(*passed_s));
     let Some((caller, behind_s)) = behind.first() else {
         return Ok(());
     };
@@ -121,14 +94,7 @@ fn check_elapsed(
                 Caller::OtherRegion => "moves for one region only",
                 Caller::Own | Caller::OtherAccount => "moves for one account only",
             };
-            (
-                fault,
-                format!(
-                    "{} saw {} pass, ",
-                    describe_caller(*other),
-                    seconds(*passed_s)
-                ),
-            )
+            (fault, format!("{} saw {} pass, ", describe_caller(*other), seconds(*passed_s)))
         }
     };
     Err(Unreachable::Clock(format!(
@@ -165,22 +131,15 @@ pub(crate) async fn creation_s(
         "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
         "BillingMode": "PAY_PER_REQUEST",
     });
-    let request = Request {
-        caller,
-        ..Request::of("CreateTable", &table)
-    };
+    let request = Request { caller, ..Request::of("CreateTable", &table) };
     // An attempt that is retried may have created the table.
     ledger.note(&request, None);
     match retry::call(target, &request).await {
         Ok(answer) if answer.is_ok() => {
             let created = answer.at("/TableDescription/CreationDateTime");
-            created
-                .and_then(|it| it.as_f64())
-                .ok_or(NoTimestamp::Missing)
+            created.and_then(|it| it.as_f64()).ok_or(NoTimestamp::Missing)
         }
-        Ok(answer) if answer.raw.status < 500 && !answer.is_throttle() => {
-            Err(NoTimestamp::Rejected(answer.outline()))
-        }
+        Ok(answer) if answer.raw.status < 500 && !answer.is_throttle() => Err(NoTimestamp::Rejected(answer.outline())),
         Ok(answer) => Err(NoTimestamp::Unanswered(answer.outline())),
         Err(error) => Err(NoTimestamp::Unanswered(error.to_string())),
     }
@@ -209,13 +168,7 @@ mod tests {
     }
 
     impl Backend for PartlyFrozenBackend {
-        fn answer(
-            &mut self,
-            now_us: i64,
-            caller: &ModelCaller,
-            target: Option<&str>,
-            body: &[u8],
-        ) -> Answer {
+        fn answer(&mut self, now_us: i64, caller: &ModelCaller, target: Option<&str>, body: &[u8]) -> Answer {
             let first_us = *self.first_us.get_or_insert(now_us);
             if (self.time_passes_for)(caller) {
                 self.model.answer(now_us, caller, target, body)
@@ -237,10 +190,7 @@ mod tests {
             time_passes_for,
             first_us: None,
         };
-        let config = Config {
-            clock: ClockKind::Manual,
-            ..Config::default()
-        };
+        let config = Config { clock: ClockKind::Manual, ..Config::default() };
         let running = Server::start_with(config, Box::new(backend)).await.unwrap();
         let endpoint = Endpoint::connect(&running.url(), "test", Identities::default(), None).await;
         (running, endpoint.unwrap())
@@ -261,15 +211,8 @@ mod tests {
         check(&endpoint, "lb-mlz5s0ao-0").await.unwrap();
         endpoint.wait(Duration::from_secs(60)).await.unwrap();
         for caller in [Caller::Own, Caller::OtherAccount, Caller::OtherRegion] {
-            let request = Request {
-                caller,
-                ..Request::of("ListTables", &json!({}))
-            };
-            let tables = retry::call(&endpoint, &request)
-                .await
-                .unwrap()
-                .json
-                .unwrap();
+            let request = Request { caller, ..Request::of("ListTables", &json!({})) };
+            let tables = retry::call(&endpoint, &request).await.unwrap().json.unwrap();
             assert_eq!(tables, json!({ "TableNames": [] }), "{caller:?}");
         }
     }
@@ -283,35 +226,25 @@ mod tests {
     async fn a_clock_that_moves_for_another_account_only_is_reported() {
         let message = fault(|who| who.account == "444455556666").await;
         assert!(message.contains("moves for one account only"), "{message}");
-        assert!(
-            message.contains("account 111122223333 in us-east-1 saw 0 s"),
-            "{message}"
-        );
+        assert!(message.contains("account 111122223333 in us-east-1 saw 0 s"), "{message}");
     }
 
     #[tokio::test]
     async fn a_clock_that_moves_for_one_region_only_is_reported() {
         let message = fault(|who| who.region == "us-east-1").await;
         assert!(message.contains("moves for one region only"), "{message}");
-        assert!(
-            message.contains("account 111122223333 in us-west-2 saw 0 s"),
-            "{message}"
-        );
+        assert!(message.contains("account 111122223333 in us-west-2 saw 0 s"), "{message}");
     }
 
     #[tokio::test]
     async fn a_clock_that_does_not_affect_the_service_is_reported() {
         let message = fault(|_| false).await;
-        assert!(
-            message.contains("moves, and the service does not: "),
-            "{message}"
-        );
+        assert!(message.contains("moves, and the service does not: "), "{message}");
     }
 
     #[tokio::test]
     async fn missing_accounts_and_regions_are_not_probed() {
-        let (_running, endpoint) =
-            start_server(|who| who.account == "111122223333" && who.region == "us-east-1").await;
+        let (_running, endpoint) = start_server(|who| who.account == "111122223333" && who.region == "us-east-1").await;
         let endpoint = endpoint.without([Need::TwoAccounts, Need::TwoRegions]);
         check(&endpoint, "lb-mlz5s0ao-0").await.unwrap();
     }
@@ -329,9 +262,7 @@ mod tests {
                 None
             }
         }
-        let running = Server::start_with(Config::default(), Box::new(RejectsEverything))
-            .await
-            .unwrap();
+        let running = Server::start_with(Config::default(), Box::new(RejectsEverything)).await.unwrap();
         let endpoint = Endpoint::connect(&running.url(), "test", Identities::default(), None).await;
         check(&endpoint.unwrap(), "lb-mlz5s0ao-0").await.unwrap();
     }

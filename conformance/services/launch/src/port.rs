@@ -1,7 +1,8 @@
 //! Chooses the ports of started services.
 //!
-//! A port is unbound from its choice until the service listens, and again during each restart. So it comes from below the range that
-//! systems give to outgoing connections and to listeners on port 0, and on Linux it is reserved among all processes of Lookback.
+//! A port is unbound from its choice until the service listens, and again during each restart. So it comes from below
+//! the range that systems give to outgoing connections and to listeners on port 0, and on Linux it is reserved among
+//! all processes of Lookback.
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
@@ -13,7 +14,8 @@ use tokio::net::TcpSocket;
 
 const RANGE: Range<u16> = 15_000..30_000;
 
-/// A loopback port that was free when it was chosen. No earlier one of this process had its number, which may name a service's files.
+/// A loopback port that was free when it was chosen. No earlier one of this process had its number, which may name a
+/// service's files.
 #[derive(Debug)]
 pub struct Port {
     number: u16,
@@ -35,16 +37,10 @@ impl Port {
                 && is_free(number)
             {
                 used.insert(number);
-                return Ok(Self {
-                    number,
-                    _reservation: reservation,
-                });
+                return Ok(Self { number, _reservation: reservation });
             }
         }
-        Err(io::Error::other(format!(
-            "no loopback port from {} to {} is free",
-            RANGE.start, RANGE.end
-        )))
+        Err(io::Error::other(format!("no loopback port from {} to {} is free", RANGE.start, RANGE.end)))
     }
 
     /// Its number.
@@ -60,12 +56,13 @@ impl Port {
 
 /// Whether a service could listen on this port.
 fn is_free(number: u16) -> bool {
-    // The socket does not listen. A child that another thread is starting holds a copy for a moment, and a listening copy would keep
-    // the service from the port.
+    // The socket does not listen. A child that another thread is starting holds a copy for a moment, and a listening
+    // copy would keep the service from the port.
     let Ok(socket) = TcpSocket::new_v4() else {
         return false;
     };
-    // Without this option, the closed connections of an earlier process would count. On Windows it would take the port from its owner.
+    // Without this option, the closed connections of an earlier process would count. On Windows it would take the port
+    // from its owner.
     socket.set_reuseaddr(cfg!(unix)).is_ok() && socket.bind(([127, 0, 0, 1], number).into()).is_ok()
 }
 
@@ -86,9 +83,7 @@ impl Reservation {
         match address.and_then(|it| UnixDatagram::bind_addr(&it)) {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => None,
             // A sandbox may forbid such sockets.
-            socket => Some(Self {
-                _socket: socket.ok(),
-            }),
+            socket => Some(Self { _socket: socket.ok() }),
         }
     }
 

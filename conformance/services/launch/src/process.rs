@@ -68,11 +68,7 @@ impl Process {
 
     /// Like [`Self::start`], on the clock of this offset file.
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    pub(crate) fn start_traced(
-        spec: &LaunchSpec,
-        port: u16,
-        offset_path: &str,
-    ) -> io::Result<Self> {
+    pub(crate) fn start_traced(spec: &LaunchSpec, port: u16, offset_path: &str) -> io::Result<Self> {
         let supervisor = supervisor::Supervisor::new(&["trace", offset_path])?;
         Self::start_by(|spec| supervisor.start(spec), spec, port)
     }
@@ -88,10 +84,7 @@ impl Process {
         port: u16,
     ) -> io::Result<Self> {
         let spec = spec.clone().with_port("{port}", port);
-        Ok(Self {
-            tree: start(&spec)?,
-            name: spec.name,
-        })
+        Ok(Self { tree: start(&spec)?, name: spec.name })
     }
 
     /// The process id of the service's supervisor, or on Windows that of its first process.
@@ -130,14 +123,14 @@ impl Process {
         lines.into_iter().map(str::to_owned).collect()
     }
 
-    /// The last `lines_max` of what the service has printed after its first `skipped_bytes`, without its log of HTTP requests.
+    /// The last `lines_max` of what the service has printed after its first `skipped_bytes`, without its log of HTTP
+    /// requests.
     pub(crate) fn remarks(&mut self, skipped_bytes: u64, lines_max: usize) -> Vec<String> {
         let text = self.output_end(skipped_bytes, EXCERPT_BYTES_MAX);
         let is_remark = |line: &&str| !line.trim().is_empty() && !line.contains(" HTTP/1.");
         let lines = Vec::from_iter(text.lines().filter(is_remark));
         let last = lines.iter().skip(lines.len().saturating_sub(lines_max));
-        last.map(|line| lookback_client::shortened(line, REMARK_CHARS_MAX))
-            .collect()
+        last.map(|line| lookback_client::shortened(line, REMARK_CHARS_MAX)).collect()
     }
 
     /// What the service has printed after its first `skipped_bytes`, or the last `bytes_max` of that.
@@ -178,19 +171,11 @@ impl Process {
     pub fn stop(&mut self) -> Option<Incident> {
         if !self.tree.stop() {
             static WARNING: Once = Once::new();
-            WARNING.call_once(|| {
-                tracing::warn!(
-                    "{} did not stop within 5 s of SIGTERM, and was killed",
-                    self.name
-                )
-            });
+            WARNING.call_once(|| tracing::warn!("{} did not stop within 5 s of SIGTERM, and was killed", self.name));
         }
         self.tree.has_aborted().then(|| Incident {
             printed: self.remarks(0, OUTPUT_LINES_MAX),
-            ..Incident::new(
-                IncidentKind::AbortAtStop,
-                "the service aborted when it was stopped",
-            )
+            ..Incident::new(IncidentKind::AbortAtStop, "the service aborted when it was stopped")
         })
     }
 }

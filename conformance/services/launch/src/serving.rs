@@ -1,4 +1,5 @@
-//! Whether a service is up, whoever has started it. An open port does not tell: a service may listen while it loads its data.
+//! Whether a service is up, whoever has started it. An open port does not tell: a service may listen while it loads its
+//! data.
 
 use std::time::Duration;
 

@@ -1,13 +1,14 @@
 //! A service that Lookback starts itself (`--start-cmd`), and the choice of its clock.
 //!
-//! The clock is the service's own if it offers the [clock protocol](lookback_client::clock). Otherwise it is moved by the first
-//! [`Mover`] that the service's timestamps prove to work, and else it is the real one.
+//! The clock is the service's own if it offers the [clock protocol](lookback_client::clock). Otherwise it is moved by
+//! the first [`Mover`] that the service's timestamps prove to work, and else it is the real one.
 //!
-//! The library and the tracer shift the wall clock of the service and all its children, and requests are signed with the moved
-//! time. Sleeps, time-outs, monotonic clocks and file times stay real, except that a Go program's monotonic clock moves too,
-//! because `time.Since` reads it. Deadlines of `io_uring`, `futex_waitv` and message queues are not converted, nor monotonic
-//! ones in the C parts of a Go program, so such waits last too long. Without `CAP_SYS_PTRACE`, as in Docker, the tracer cannot
-//! write to a process that the service forks after changing its user, unless that starts a new program.
+//! The library and the tracer shift the wall clock of the service and all its children, and requests are signed with
+//! the moved time. Sleeps, time-outs, monotonic clocks and file times stay real, except that a Go program's monotonic
+//! clock moves too, because `time.Since` reads it. Deadlines of `io_uring`, `futex_waitv` and message queues are not
+//! converted, nor monotonic ones in the C parts of a Go program, so such waits last too long. Without `CAP_SYS_PTRACE`,
+//! as in Docker, the tracer cannot write to a process that the service forks after changing its user, unless that
+//! starts a new program.
 
 mod instance;
 mod jumps;
@@ -82,10 +83,7 @@ impl Launcher {
         let mut launcher = Self {
             spec: spec.map_err(|why| CommandError(format!("--start-cmd: {why}")))?,
             // A service that verifies signatures may know only one account and region.
-            options: ConnectOptions {
-                probe_identities: true,
-                ..options
-            },
+            options: ConnectOptions { probe_identities: true, ..options },
             lacks,
             mover: None,
             lag_s: 0.0,
@@ -106,22 +104,15 @@ impl Launcher {
         };
         let mut words = command.split(|it: char| !it.is_alphanumeric());
         let remedy = match words.any(|it| ["docker", "podman", "nerdctl"].contains(&it)) {
-            true => {
-                "Nothing reaches into a container, so run Lookback inside it (docs/action-and-container.md)"
-            }
+            true => "Nothing reaches into a container, so run Lookback inside it (docs/action-and-container.md)",
             false => "Any service can offer the clock protocol instead (docs/server.md)",
         };
-        tracing::warn!(
-            "{} runs on the real clock: {why}. {remedy}",
-            launcher.spec.name
-        );
+        tracing::warn!("{} runs on the real clock: {why}. {remedy}", launcher.spec.name);
         Ok((launcher, instance))
     }
 
     /// Tries each mover. The inner error says why none works.
-    async fn start_with_movable_clock(
-        &mut self,
-    ) -> Result<Result<Arc<Instance>, String>, CommandError> {
+    async fn start_with_movable_clock(&mut self) -> Result<Result<Arc<Instance>, String>, CommandError> {
         if let Err(error) = PreloadedClock::new() {
             return Ok(Err(error.to_string()));
         }
@@ -133,18 +124,13 @@ impl Launcher {
                 Ok(instance) => self.history.register(instance),
                 Err(failure) => {
                     // The library makes a program fail when it is loaded, and never makes it hang.
-                    let hangs_by_itself =
-                        failure.kind == FailureKind::TimedOut && mover == Mover::Library;
+                    let hangs_by_itself = failure.kind == FailureKind::TimedOut && mover == Mover::Library;
                     if hangs_by_itself || failure.kind == FailureKind::Abandoned {
                         return Err(failure.error);
                     }
                     let CommandError(why) = failure.error;
                     let cause = why.lines().rfind(|line| !line.starts_with("(exit status"));
-                    failures.push(format!(
-                        "it does not start under {} ({})",
-                        mover.name(),
-                        cause.unwrap_or_default()
-                    ));
+                    failures.push(format!("it does not start under {} ({})", mover.name(), cause.unwrap_or_default()));
                     continue;
                 }
             };
@@ -170,9 +156,7 @@ impl Launcher {
                 Unproved::NoTimestamp(why) => {
                     return Ok(Err(format!("no other can be proved, because {why}")));
                 }
-                Unproved::NotFollowed(why) => {
-                    failures.push(format!("under {}, {why}", mover.name()))
-                }
+                Unproved::NotFollowed(why) => failures.push(format!("under {}, {why}", mover.name())),
             }
         }
         Ok(Err(failures.join("; ")))
@@ -187,9 +171,7 @@ impl Launcher {
                 remarks => remarks,
             };
             let name = &self.spec.name;
-            return Err(CommandError(format!(
-                "--start-cmd: {name} {problem}. It printed:\n{printed}"
-            )));
+            return Err(CommandError(format!("--start-cmd: {name} {problem}. It printed:\n{printed}")));
         }
         match instance.has_ended() {
             true => self.start().await,
@@ -214,7 +196,8 @@ impl Launcher {
         (self, instance)
     }
 
-    /// From now on, `first` and every further instance are killed and started again before they return what they have stored.
+    /// From now on, `first` and every further instance are killed and started again before they return what they have
+    /// stored.
     pub fn expect_persistence(&mut self, first: &Instance) {
         self.durability.is_automatic = true;
         let shutdown = *self.durability.shutdown.get_or_insert(Shutdown::Kill);
@@ -229,7 +212,8 @@ impl Launcher {
         ));
     }
 
-    /// Lets a run restart `first` and every further instance: with `has_clean_stops` only by SIGTERM, and else by SIGKILL too.
+    /// Lets a run restart `first` and every further instance: with `has_clean_stops` only by SIGTERM, and else by
+    /// SIGKILL too.
     pub fn allow_restarts(&mut self, first: &Instance, has_clean_stops: bool) {
         self.durability.shutdown = Some(match has_clean_stops {
             true => Shutdown::Clean,

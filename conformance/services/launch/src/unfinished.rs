@@ -1,8 +1,9 @@
 //! Tells work that never ends from work that is slow. No clause limits the time of a job, so slow is not wrong.
 //!
-//! A wait that has run out proves nothing by itself. Its caller first makes sure that the work has had its real time, which is
-//! [`REAL_TIME_MIN`] unless it knows better. [`examine`] then advances all of the service's clocks by days, and watches the work for
-//! some more real seconds. Only work that neither ends nor shows any progress is held against the service.
+//! A wait that has run out proves nothing by itself. Its caller first makes sure that the work has had its real time,
+//! which is [`REAL_TIME_MIN`] unless it knows better. [`examine`] then advances all of the service's clocks by days,
+//! and watches the work for some more real seconds. Only work that neither ends nor shows any progress is held against
+//! the service.
 
 use std::time::Duration;
 
@@ -31,12 +32,10 @@ pub enum Examination {
 pub fn pending_status(value: &Value) -> Option<&str> {
     match value {
         Value::Array(elements) => elements.iter().find_map(pending_status),
-        Value::Object(fields) => fields
-            .iter()
-            .find_map(|(name, value)| match value.as_str() {
-                Some(text) if name.ends_with("Status") => is_pending(text).then_some(text),
-                _ => pending_status(value),
-            }),
+        Value::Object(fields) => fields.iter().find_map(|(name, value)| match value.as_str() {
+            Some(text) if name.ends_with("Status") => is_pending(text).then_some(text),
+            _ => pending_status(value),
+        }),
         _ => None,
     }
 }
@@ -45,7 +44,8 @@ fn is_pending(status: &str) -> bool {
     status.ends_with("ING") || status == "IN_PROGRESS"
 }
 
-/// Examines the work that `poll` describes. The clock is days ahead afterwards, so nothing that was running may be judged further.
+/// Examines the work that `poll` describes. The clock is days ahead afterwards, so nothing that was running may be
+/// judged further.
 pub async fn examine(target: &dyn Target, poll: &Request) -> Examination {
     if !poll.operation.starts_with("Describe") {
         return Examination::Unknown;
@@ -104,8 +104,5 @@ pub fn incident(operation: &str, response: &Value) -> Option<Incident> {
     };
     let status = table_status.or(pending_status(response))?;
     let title = format!("{subject} is still {status} after days");
-    Some(Incident {
-        operation: Some(operation.to_owned()),
-        ..Incident::new(IncidentKind::Unfinished, title)
-    })
+    Some(Incident { operation: Some(operation.to_owned()), ..Incident::new(IncidentKind::Unfinished, title) })
 }

@@ -1,11 +1,11 @@
-//! Decides before which requests `check --persistent` restarts a service: those that rely on a change which it may so far hold only in
-//! memory.
+//! Decides before which requests `check --persistent` restarts a service: those that rely on a change which it may so
+//! far hold only in memory.
 //!
-//! That is a restore, an export, and a read of backups, jobs or settings. Reads of items are too frequent, so only the first of a case gets
-//! a restart, and the first after an import.
+//! That is a restore, an export, and a read of backups, jobs or settings. Reads of items are too frequent, so only the
+//! first of a case gets a restart, and the first after an import.
 
-/// The operations that return backups, history, jobs or settings. Polls such as DescribeTable are left out, because they mostly find work
-/// in progress, which need not survive.
+/// The operations that return backups, history, jobs or settings. Polls such as DescribeTable are left out, because
+/// they mostly find work in progress, which need not survive.
 const RECALLS: [&str; 13] = [
     "DescribeBackup",
     "DescribeContinuousBackups",
@@ -21,13 +21,7 @@ const RECALLS: [&str; 13] = [
     "RestoreTableFromBackup",
     "RestoreTableToPointInTime",
 ];
-const READS_OF_ITEMS: [&str; 5] = [
-    "BatchGetItem",
-    "GetItem",
-    "Query",
-    "Scan",
-    "TransactGetItems",
-];
+const READS_OF_ITEMS: [&str; 5] = ["BatchGetItem", "GetItem", "Query", "Scan", "TransactGetItems"];
 /// The name of each operation that changes nothing has one of these words.
 const WORDS_OF_READS: [&str; 5] = ["Describe", "Get", "List", "Query", "Scan"];
 
@@ -41,8 +35,7 @@ pub struct UnprovedChanges {
 impl UnprovedChanges {
     /// Whether a restart has to precede a call. `was_restarted` says whether the current case has already had one.
     pub fn need_restart_before(self, operation: &str, was_restarted: bool) -> bool {
-        let reads_unproved_items =
-            READS_OF_ITEMS.contains(&operation) && (self.has_import || !was_restarted);
+        let reads_unproved_items = READS_OF_ITEMS.contains(&operation) && (self.has_import || !was_restarted);
         self.has_any && (RECALLS.contains(&operation) || reads_unproved_items)
     }
 

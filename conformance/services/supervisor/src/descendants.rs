@@ -1,7 +1,8 @@
 //! Ends all processes of the service.
 //!
-//! Many services take a second SIGTERM for an order to skip their clean-up, and launchers such as `npm start` pass the signal on. So a
-//! process gets SIGTERM from here only when it has no parent in the service: the first one at once, and another when its parent has gone.
+//! Many services take a second SIGTERM for an order to skip their clean-up, and launchers such as `npm start` pass the
+//! signal on. So a process gets SIGTERM from here only when it has no parent in the service: the first one at once, and
+//! another when its parent has gone.
 
 use std::collections::BTreeSet;
 use std::os::unix::process::ExitStatusExt as _;
@@ -39,8 +40,8 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    /// Sends SIGTERM, and after `grace` SIGKILL. Of several calls, the earliest end of a grace counts. The main thread exits as soon
-    /// as no process is left.
+    /// Sends SIGTERM, and after `grace` SIGKILL. Of several calls, the earliest end of a grace counts. The main thread
+    /// exits as soon as no process is left.
     pub fn stop(self, grace: Duration) {
         let was_stopping = IS_STOPPING.swap(true, Ordering::Relaxed);
         if !grace.is_zero() {
@@ -57,9 +58,7 @@ impl Service {
             sleep(SIGNAL_INTERVAL);
         }
         for Process { pid, name, .. } in descendants() {
-            note!(
-                "warning: process {pid} ({name:?}) of the service could not be killed, and still runs"
-            );
+            note!("warning: process {pid} ({name:?}) of the service could not be killed, and still runs");
         }
         exit();
     }
@@ -116,12 +115,11 @@ impl Service {
     }
 }
 
-/// Notes how a process has ended, and returns whether it has aborted after SIGTERM. Programs differ in their exit code for
-/// SIGTERM, so only a fatal signal counts, or the code by which a shell or a container's client passes one on.
+/// Notes how a process has ended, and returns whether it has aborted after SIGTERM. Programs differ in their exit code
+/// for SIGTERM, so only a fatal signal counts, or the code by which a shell or a container's client passes one on.
 pub(crate) fn note_end(status: ExitStatus) -> bool {
     let signal = status.signal().or(status.code().map(|code| code - 128));
-    let is_abort = IS_IN_GRACE.load(Ordering::Relaxed)
-        && signal.is_some_and(|it| sys::FATAL_SIGNALS.contains(&it));
+    let is_abort = IS_IN_GRACE.load(Ordering::Relaxed) && signal.is_some_and(|it| sys::FATAL_SIGNALS.contains(&it));
     HAS_ABORTED.fetch_or(is_abort, Ordering::Relaxed);
     is_abort
 }

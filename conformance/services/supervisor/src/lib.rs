@@ -1,5 +1,5 @@
-//! The parent of a service that Lookback starts. On Linux it adopts the service's orphans, so that it can end every process,
-//! also a daemon. Elsewhere, the service is the process group of its command.
+//! The parent of a service that Lookback starts. On Linux it adopts the service's orphans, so that it can end every
+//! process, also a daemon. Elsewhere, the service is the process group of its command.
 //!
 //! ```text
 //! supervisor run PROGRAM ARGUMENT...
@@ -7,13 +7,15 @@
 //! supervisor trace OFFSET_FILE PROGRAM ARGUMENT...     also moves the wall clock of all these processes
 //! ```
 //!
-//! The service's output goes to standard output. When standard input closes, which happens however Lookback exits, the service
-//! is [stopped](Service::stop). So it is when this program gets a signal that would end it. A line on that input also stops the
-//! service, and says how many seconds it has after SIGTERM; with 0, it is killed at once. The service has ended when none of its processes is left, or when the first one fails.
+//! The service's output goes to standard output. When standard input closes, which happens however Lookback exits, the
+//! service is [stopped](Service::stop). So it is when this program gets a signal that would end it. A line on that
+//! input also stops the service, and says how many seconds it has after SIGTERM; with 0, it is killed at once. The
+//! service has ended when none of its processes is left, or when the first one fails.
 
 #![cfg(unix)]
 
-/// Adds a line to the service's output. That file may be on a full disk, where `println!` would panic and leave the service running.
+/// Adds a line to the service's output. That file may be on a full disk, where `println!` would panic and leave the
+/// service running.
 macro_rules! note {
     ($($argument:tt)*) => {{
         use std::io::Write as _;
@@ -44,9 +46,7 @@ const GRACE: Duration = Duration::from_secs(5);
 pub fn main() {
     let arguments: Vec<OsString> = std::env::args_os().skip(1).collect();
     let outcome = match arguments.as_slice() {
-        [mode, program, arguments @ ..] if mode == "run" => {
-            run(program, arguments, cfg!(target_os = "linux"))
-        }
+        [mode, program, arguments @ ..] if mode == "run" => run(program, arguments, cfg!(target_os = "linux")),
         [mode, program, arguments @ ..] if mode == "group" => run(program, arguments, false),
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         [mode, offset_file, command @ ..] if mode == "trace" => tracer::run(offset_file, command),
@@ -68,10 +68,7 @@ fn run(program: &OsString, arguments: &[OsString], adopts_orphans: bool) -> io::
     let mut command = Command::new(program);
     let first = spawn(command.args(arguments).stdin(Stdio::null()), adopts_orphans)
         .map_err(|error| cannot_run(program, &error))?;
-    let service = Service {
-        group: first.id().cast_signed(),
-        has_all_descendants: adopts_orphans,
-    };
+    let service = Service { group: first.id().cast_signed(), has_all_descendants: adopts_orphans };
     supervise(service, signals, |_, status| Some(status));
     Ok(())
 }
@@ -92,8 +89,8 @@ fn spawn(command: &mut Command, adopts_orphans: bool) -> io::Result<std::process
     command.stderr(output).process_group(0).spawn()
 }
 
-/// Waits until no process is left. `on_status` resumes a traced thread that has stopped, and returns the status of one that has
-/// ended.
+/// Waits until no process is left. `on_status` resumes a traced thread that has stopped, and returns the status of one
+/// that has ended.
 fn supervise(
     service: Service,
     mut signals: io::PipeReader,

@@ -11,8 +11,8 @@ pub(crate) struct Process {
     pub name: String,
 }
 
-/// The descendants of this process; none if there is no `/proc`. Parents come before their children, so that no parent restarts a
-/// child that has just been killed.
+/// The descendants of this process; none if there is no `/proc`. Parents come before their children, so that no parent
+/// restarts a child that has just been killed.
 pub(crate) fn descendants() -> Vec<Process> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
@@ -33,11 +33,7 @@ fn read_process(pid: Pid) -> Option<Process> {
     let stat = std::fs::read(format!("/proc/{pid}/stat")).ok()?;
     let stat = String::from_utf8_lossy(&stat);
     let (name, rest) = stat.split_once('(')?.1.rsplit_once(')')?;
-    Some(Process {
-        pid,
-        parent: rest.split_whitespace().nth(1)?.parse().ok()?,
-        name: name.to_owned(),
-    })
+    Some(Process { pid, parent: rest.split_whitespace().nth(1)?.parse().ok()?, name: name.to_owned() })
 }
 
 /// The members of a process group, as `ps` lists them; none if there is no `ps`.
@@ -62,9 +58,5 @@ fn read_member(row: &str, group: Pid) -> Option<Process> {
     if numbers.next()? != group {
         return None;
     }
-    Some(Process {
-        pid: numbers.next()?,
-        parent: numbers.next()?,
-        name: String::new(),
-    })
+    Some(Process { pid: numbers.next()?, parent: numbers.next()?, name: String::new() })
 }

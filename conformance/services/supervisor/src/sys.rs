@@ -1,4 +1,5 @@
-//! The system calls that the standard library lacks. The program is compiled without Cargo, so it cannot use a crate for them.
+//! The system calls that the standard library lacks. The program is compiled without Cargo, so it cannot use a crate
+//! for them.
 
 #![allow(unsafe_code)]
 
@@ -22,11 +23,7 @@ const SIGBUS: c_int = if cfg!(target_os = "linux") { 7 } else { 10 };
 pub(crate) const SIGKILL: c_int = 9;
 pub(crate) const SIGTERM: c_int = 15;
 /// `__WALL`: also wait for threads.
-const WAIT_FOR_ALL: c_int = if cfg!(target_os = "linux") {
-    0x4000_0000
-} else {
-    0
-};
+const WAIT_FOR_ALL: c_int = if cfg!(target_os = "linux") { 0x4000_0000 } else { 0 };
 
 unsafe extern "C" {
     safe fn kill(pid: Pid, signal: c_int) -> c_int;
@@ -132,7 +129,8 @@ pub(crate) mod trace {
     const PTRACE_SEIZE: c_int = 0x4206;
     const PTRACE_GETSIGMASK: c_int = 0x420a;
     const PTRACE_SETSIGMASK: c_int = 0x420b;
-    /// Marks system call stops; follows fork, vfork, clone, exec and the filter; kills the traced when the tracer exits.
+    /// Marks system call stops; follows fork, vfork, clone, exec and the filter; kills the traced when the tracer
+    /// exits.
     const PTRACE_OPTIONS: usize = 0x1 | 0x2 | 0x4 | 0x8 | 0x10 | 0x80 | 0x10_0000;
 
     unsafe extern "C" {
@@ -214,7 +212,8 @@ pub(crate) mod trace {
         const SYS_PTRACE: c_long = 101;
         let (request, pid) = (c_long::from(PTRACE_PEEKDATA), c_long::from(pid));
         let mut word = 0_u64;
-        // SAFETY: the kernel writes one word. The C library's function would return it, so that -1 looked like an error.
+        // SAFETY: the kernel writes one word. The C library's function would return it, so that -1 looked like an
+        // error.
         checked(unsafe { syscall(SYS_PTRACE, request, pid, address, &raw mut word) })?;
         Ok(word)
     }
@@ -241,18 +240,8 @@ pub(crate) mod trace {
         let mut former = 0_u64;
         // SAFETY: the kernel writes and reads as many bytes as it is told.
         unsafe {
-            checked(ptrace(
-                PTRACE_GETSIGMASK,
-                pid,
-                size_of::<u64>(),
-                &raw mut former,
-            ))?;
-            checked(ptrace(
-                PTRACE_SETSIGMASK,
-                pid,
-                size_of::<u64>(),
-                &raw const mask,
-            ))?;
+            checked(ptrace(PTRACE_GETSIGMASK, pid, size_of::<u64>(), &raw mut former))?;
+            checked(ptrace(PTRACE_SETSIGMASK, pid, size_of::<u64>(), &raw const mask))?;
         }
         Ok(former)
     }

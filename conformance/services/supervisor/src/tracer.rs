@@ -1,8 +1,8 @@
 //! Moves the wall clock of programs that a preloaded library does not reach: static ones, and those written in Go.
 //!
-//! Programs read the time from the *vDSO*, a library that the kernel maps into each process. After every `exec`, the tracer
-//! [substitutes](exec) one of [its own](vdso), which adds the offset, so a reading never leaves the process. A [filter] stops
-//! the few system calls that remain: readings, and deadlines on the wall clock.
+//! Programs read the time from the *vDSO*, a library that the kernel maps into each process. After every `exec`, the
+//! tracer [substitutes](exec) one of [its own](vdso), which adds the offset, so a reading never leaves the process. A
+//! [filter] stops the few system calls that remain: readings, and deadlines on the wall clock.
 
 mod elf;
 mod exec;
@@ -63,8 +63,7 @@ impl OffsetFile {
     fn offset_ns(&self) -> io::Result<i64> {
         let (mut slot, mut offset) = ([0], [0; 8]);
         self.file.read_exact_at(&mut slot, Self::SLOT_NUMBER_AT)?;
-        self.file
-            .read_exact_at(&mut offset, 8 * u64::from(slot[0] & 1))?;
+        self.file.read_exact_at(&mut offset, 8 * u64::from(slot[0] & 1))?;
         Ok(i64::from_ne_bytes(offset))
     }
 }
@@ -97,41 +96,25 @@ pub(crate) fn run(offset_file: &OsString, command: &[OsString]) -> io::Result<()
     let pid = first.id().cast_signed();
     if let Err(error) = trace::seize(pid) {
         first.kill().and_then(|()| first.wait())?;
-        return Err(io::Error::other(format!(
-            "tracing is not allowed here (ptrace: {error})"
-        )));
+        return Err(io::Error::other(format!("tracing is not allowed here (ptrace: {error})")));
     }
     if let Some(mut input) = first.stdin.take() {
         input.write_all(b"\n")?;
     }
-    let service = crate::Service {
-        group: pid,
-        has_all_descendants: true,
-    };
-    crate::supervise(service, signals, |pid, status| {
-        tracer.on_status(pid, status)
-    });
+    let service = crate::Service { group: pid, has_all_descendants: true };
+    crate::supervise(service, signals, |pid, status| tracer.on_status(pid, status));
     Ok(())
 }
 
 /// Waits until this process is traced, and replaces it by the service.
-pub(crate) fn become_service(
-    offset_file: &OsString,
-    program: &OsString,
-    arguments: &[OsString],
-) -> io::Error {
+pub(crate) fn become_service(offset_file: &OsString, program: &OsString, arguments: &[OsString]) -> io::Error {
     // A low limit of descriptors only takes the fallback away.
     let _ = File::open(offset_file).and_then(|file| trace::bequeath(&file, OFFSET_DESCRIPTOR));
-    let filtered = io::stdin()
-        .read_exact(&mut [0])
-        .and_then(|()| trace::install_filter(&filter::steps()));
+    let filtered = io::stdin().read_exact(&mut [0]).and_then(|()| trace::install_filter(&filter::steps()));
     if let Err(error) = filtered {
         return io::Error::other(format!("tracing is not allowed here (seccomp: {error})"));
     }
-    let error = Command::new(program)
-        .args(arguments)
-        .stdin(Stdio::null())
-        .exec();
+    let error = Command::new(program).args(arguments).stdin(Stdio::null()).exec();
     crate::cannot_run(program, &error)
 }
 
@@ -157,9 +140,7 @@ impl Tracer {
         let mut thread = Thread::new(pid, self.memory(pid));
         let (resume, delivered) = match (event, signal) {
             (EVENT_EXEC, _) => {
-                if let Err(error) =
-                    exec::substitute_vdso(&mut thread, &self.offset_file, self.kernel_function_at)
-                {
+                if let Err(error) = exec::substitute_vdso(&mut thread, &self.offset_file, self.kernel_function_at) {
                     self.report(&thread, &error);
                     // Its code may be half changed.
                     if !thread.is_gone() {
@@ -186,7 +167,8 @@ impl Tracer {
         thread.end()
     }
 
-    /// A new thread or process stops before its first instruction, so it cannot have changed its user when this first sees it.
+    /// A new thread or process stops before its first instruction, so it cannot have changed its user when this first
+    /// sees it.
     fn memory(&mut self, pid: Pid) -> Memory {
         if let Some(memory) = self.memories.get(&pid) {
             return memory.clone();
@@ -201,10 +183,7 @@ impl Tracer {
         if thread.is_gone() {
             return;
         }
-        let text = format!(
-            "process {} cannot be put on the moved clock: {error}",
-            thread.pid
-        );
+        let text = format!("process {} cannot be put on the moved clock: {error}", thread.pid);
         note!("{text}");
         if let Err(error) = self.offset_file.note_error(&text) {
             // The service must not be judged on two clocks. The kernel ends it together with its tracer.
@@ -215,8 +194,7 @@ impl Tracer {
 
     fn on_filtered_call(&mut self, thread: &mut Thread) -> io::Result<Resume> {
         let original = filter::adjust_call(thread, self.offset_file.offset_ns()?)?;
-        self.original_deadlines
-            .extend(original.map(|address| (thread.pid, address)));
+        self.original_deadlines.extend(original.map(|address| (thread.pid, address)));
         Ok(original.map_or(Resume::Freely, |_| Resume::ToSystemCall))
     }
 

@@ -128,13 +128,7 @@ fn a_test_that_would_be_missing_is_an_error() {
         "lookback soak --sql postgres --restart-cmd c",
         "lookback drill --table t --join a --send-validation",
     ] {
-        let error = parser
-            .try_get_matches_from_mut(line.split(' '))
-            .unwrap_err();
-        assert_eq!(
-            error.kind(),
-            clap::error::ErrorKind::ArgumentConflict,
-            "{line}"
-        );
+        let error = parser.try_get_matches_from_mut(line.split(' ')).unwrap_err();
+        assert_eq!(error.kind(), clap::error::ErrorKind::ArgumentConflict, "{line}");
     }
 }

@@ -35,8 +35,9 @@ pub struct SweepArgs {
     /// Print what would be deleted, and delete nothing
     #[arg(long)]
     pub dry_run: bool,
-    /// Delete only the leftovers of runs at least this old, such as 90s, 30m or 12h [default: seven days, since a newer run may
-    /// still be going; any age for a run that --prefix or --resume names, and for a drill whose heartbeat has stopped]
+    /// Delete only the leftovers of runs at least this old, such as 90s, 30m or 12h [default: seven days, since a newer
+    /// run may still be going; any age for a run that --prefix or --resume names, and for a drill whose heartbeat has
+    /// stopped]
     ///
     /// Runs with check --resume are kept at any age, unless --resume or --prefix names them.
     #[arg(long, value_name = "TIME", value_parser = age)]
@@ -44,8 +45,8 @@ pub struct SweepArgs {
     /// Delete only names with this prefix; names that Lookback did not generate are always kept
     #[arg(long, value_name = "TEXT", default_value = "lb-", value_parser = run_prefix)]
     pub prefix: String,
-    /// Also delete the leftovers of the run with this FILE of check --resume, except what its waiting cases still need; may be
-    /// repeated
+    /// Also delete the leftovers of the run with this FILE of check --resume, except what its waiting cases still need;
+    /// may be repeated
     #[arg(long, value_name = "FILE")]
     pub resume: Vec<PathBuf>,
     /// How long to wait for what cannot be deleted yet, in seconds

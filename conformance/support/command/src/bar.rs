@@ -20,28 +20,17 @@ impl Bar {
     /// Starts the display of a count up to `total`.
     pub fn new(total: u64, unit: &'static str, message: &'static str) -> Self {
         // The library hides the bar if standard error is not a terminal.
-        let progress_bar = ProgressBar::new(total)
-            .with_prefix(unit)
-            .with_message(message);
-        if let Ok(style) =
-            ProgressStyle::with_template("{bar:30} {pos}/{len} {prefix}, {elapsed}, {msg}")
-        {
+        let progress_bar = ProgressBar::new(total).with_prefix(unit).with_message(message);
+        if let Ok(style) = ProgressStyle::with_template("{bar:30} {pos}/{len} {prefix}, {elapsed}, {msg}") {
             progress_bar.set_style(style);
         }
         let log_task = progress_bar.is_hidden().then(|| {
-            tokio::spawn(log_periodically(
-                progress_bar.clone(),
-                LOG_INTERVAL,
-                |line| crate::print_diagnostic(&line),
-            ))
+            tokio::spawn(log_periodically(progress_bar.clone(), LOG_INTERVAL, |line| crate::print_diagnostic(&line)))
         });
         if log_task.is_none() {
             progress_bar.enable_steady_tick(Duration::from_secs(1));
         }
-        Self {
-            progress_bar,
-            log_task,
-        }
+        Self { progress_bar, log_task }
     }
 
     /// Adds to the count and replaces the message.
@@ -63,11 +52,7 @@ async fn log_periodically(bar: ProgressBar, interval: Duration, write: impl Fn(S
         tokio::time::sleep(interval).await;
         let (done, total) = (bar.position(), bar.length().unwrap_or_default());
         let elapsed_s = bar.elapsed().as_secs();
-        write(format!(
-            "progress: {done}/{total} {}, {elapsed_s} s, {}",
-            bar.prefix(),
-            bar.message()
-        ));
+        write(format!("progress: {done}/{total} {}, {elapsed_s} s, {}", bar.prefix(), bar.message()));
     }
 }
 
@@ -80,19 +65,11 @@ mod tests {
         let progress = Bar::new(3, "cases", "");
         progress.progress_bar.inc(1);
         let (send, mut lines) = tokio::sync::mpsc::unbounded_channel();
-        tokio::spawn(log_periodically(
-            progress.progress_bar.clone(),
-            Duration::from_millis(1),
-            move |line| drop(send.send(line)),
-        ));
+        tokio::spawn(log_periodically(progress.progress_bar.clone(), Duration::from_millis(1), move |line| {
+            drop(send.send(line))
+        }));
         for _ in 0..2 {
-            assert!(
-                lines
-                    .recv()
-                    .await
-                    .unwrap()
-                    .starts_with("progress: 1/3 cases")
-            );
+            assert!(lines.recv().await.unwrap().starts_with("progress: 1/3 cases"));
         }
         progress.finish();
     }

@@ -42,12 +42,10 @@ pub fn report_error(error: &CommandError) -> ExitCode {
     ExitCode::from(EXIT_ERROR)
 }
 
-/// Prints a usage error on one line. Requests for help or the version are printed in full and succeed, and a missing command gets the help.
+/// Prints a usage error on one line. Requests for help or the version are printed in full and succeed, and a missing
+/// command gets the help.
 pub fn report_usage_error(error: &clap::Error) -> ExitCode {
-    if matches!(
-        error.kind(),
-        ErrorKind::DisplayHelp | ErrorKind::DisplayVersion
-    ) {
+    if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
         print(&error.to_string());
         return ExitCode::SUCCESS;
     }
@@ -62,10 +60,7 @@ pub fn report_usage_error(error: &clap::Error) -> ExitCode {
         .take_while(|line| !line.starts_with("Usage:") && !line.starts_with("For more information"))
         .filter(|line| !line.is_empty())
         .collect();
-    crate::print_diagnostic(&format!(
-        "{} (see `lookback help`)",
-        lines.join(" ").replace(" tip: ", "; tip: ")
-    ));
+    crate::print_diagnostic(&format!("{} (see `lookback help`)", lines.join(" ").replace(" tip: ", "; tip: ")));
     ExitCode::from(EXIT_ERROR)
 }
 

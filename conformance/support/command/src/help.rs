@@ -1,7 +1,8 @@
 //! Keeps `-h` short.
 //!
-//! clap wraps each line of a help text to the terminal, and never joins lines. So a paragraph is one line of its string (end
-//! source lines with `\`), a blank line separates paragraphs, and an indented line, such as an example, has at most 80 columns.
+//! clap wraps each line of a help text to the terminal, and never joins lines. So a paragraph is one line of its string
+//! (end source lines with `\`), a blank line separates paragraphs, and an indented line, such as an example, has at
+//! most 80 columns.
 
 use clap::Command;
 
@@ -24,9 +25,7 @@ mod tests {
     #[test]
     fn short_help_hides_options_with_a_heading() {
         let flag = |name: &'static str| Arg::new(name).long(name).action(ArgAction::SetTrue);
-        let inner = Command::new("inner")
-            .arg(flag("common"))
-            .arg(flag("rare").help_heading("Details"));
+        let inner = Command::new("inner").arg(flag("common")).arg(flag("rare").help_heading("Details"));
         let mut command = with_short_help(Command::new("outer").subcommand(inner));
         let inner = command.find_subcommand_mut("inner").unwrap();
         let (short, long) = (inner.render_help(), inner.render_long_help());

@@ -9,10 +9,7 @@ use lookback_files::limits::FILE;
 
 /// The text of a stream in UTF-8, without a byte-order mark. UTF-16 is known by its mark. Other bytes pass unchecked.
 pub fn decoded(bytes: impl Read) -> impl Read {
-    DecodeReaderBytesBuilder::new()
-        .utf8_passthru(true)
-        .strip_bom(true)
-        .build(bytes)
+    DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(bytes)
 }
 
 /// Reads a whole text file.

@@ -3,7 +3,8 @@
 //! - Errors: [`CommandError`], [`report_error`].
 //! - Terminal output that is safe for untrusted text: [`print()`], [`print_diagnostic`], [`log()`].
 //! - Numbers with their noun: [`counted`].
-//! - Files: [`read`]; [`begin_run`], [`accept_options`] and [`write_report`] for what a run produces; [`update`] for what the user keeps.
+//! - Files: [`read`]; [`begin_run`], [`accept_options`] and [`write_report`] for what a run produces; [`update`] for
+//!   what the user keeps.
 //! - What every report has or lacks: [`warn`], [`hide_secrets`].
 //! - Interrupts: [`listen`].
 

@@ -8,7 +8,8 @@ use same_file::Handle;
 
 use crate::replace::{folder_of, replaceable};
 
-/// A lock on `FILE.lock`, since the file itself gets replaced. Only a killed run leaves that behind, and it then hinders nobody.
+/// A lock on `FILE.lock`, since the file itself gets replaced. Only a killed run leaves that behind, and it then
+/// hinders nobody.
 #[derive(Debug)]
 pub struct Lock {
     path: PathBuf,

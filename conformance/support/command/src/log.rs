@@ -36,12 +36,7 @@ fn subscriber(
         name => write!(writer, "{name}={value:?}"),
     });
     tracing_subscriber::registry()
-        .with(
-            layer()
-                .fmt_fields(fields.delimited(" "))
-                .event_format(Diagnostic)
-                .with_writer(output),
-        )
+        .with(layer().fmt_fields(fields.delimited(" ")).event_format(Diagnostic).with_writer(output))
         .with(shown)
 }
 
@@ -53,12 +48,7 @@ where
     S: Subscriber + for<'a> LookupSpan<'a>,
     N: for<'a> FormatFields<'a> + 'static,
 {
-    fn format_event(
-        &self,
-        context: &FmtContext<'_, S, N>,
-        mut writer: Writer<'_>,
-        event: &Event<'_>,
-    ) -> fmt::Result {
+    fn format_event(&self, context: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
         let mut text = String::new();
         context.format_fields(Writer::new(&mut text), event)?;
         let label = match *event.metadata().level() {

@@ -1,8 +1,8 @@
 //! Keeps an option from being ignored in silence.
 //!
-//! clap can only reject an option beside another one. Jobs often pass the same options to every step, though, and must keep
-//! working. So each program has a table of its [`Mode`]s: an option that a mode does not read earns a warning. It is an error
-//! only if the run would pass without a test or a safeguard that the user has asked for.
+//! clap can only reject an option beside another one. Jobs often pass the same options to every step, though, and must
+//! keep working. So each program has a table of its [`Mode`]s: an option that a mode does not read earns a warning. It
+//! is an error only if the run would pass without a test or a safeguard that the user has asked for.
 
 use std::collections::BTreeMap;
 
@@ -101,9 +101,7 @@ impl Mode {
     pub fn unknown_names(&self, program: &Command) -> Vec<&'static str> {
         let (Unread::Only(listed) | Unread::AllBut(listed)) = self.unread;
         let has = |path: &str, name: &str| {
-            let command = path
-                .split_whitespace()
-                .try_fold(program, |command, word| command.find_subcommand(word));
+            let command = path.split_whitespace().try_fold(program, |command, word| command.find_subcommand(word));
             command.is_some_and(|it| it.get_arguments().any(|option| name_of(option) == name))
         };
         listed
@@ -118,11 +116,7 @@ impl Mode {
 ///
 /// # Errors
 /// A mode refuses an option.
-pub fn warnings(
-    modes: &[Mode],
-    program: &Command,
-    matches: &ArgMatches,
-) -> Result<Vec<String>, CommandError> {
+pub fn warnings(modes: &[Mode], program: &Command, matches: &ArgMatches) -> Result<Vec<String>, CommandError> {
     let (mut command, mut matches, mut words) = (program, matches, Vec::new());
     while let Some((word, inner_matches)) = matches.subcommand()
         && let Some(inner) = command.find_subcommand(word)
@@ -131,8 +125,7 @@ pub fn warnings(
         words.push(word);
     }
     let (path, given) = (words.join(" "), Given::of(command, matches));
-    let is_selected =
-        |mode: &&Mode| mode.commands.contains(&path.as_str()) && (mode.applies)(&given);
+    let is_selected = |mode: &&Mode| mode.commands.contains(&path.as_str()) && (mode.applies)(&given);
     let selected = Vec::from_iter(modes.iter().filter(is_selected));
     let mut names = Vec::from_iter(given.0.keys().map(String::as_str));
     for mode in &selected {

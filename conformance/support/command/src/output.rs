@@ -31,8 +31,8 @@ pub fn print(text: &str) {
     print_verbatim(&crate::sanitised(text));
 }
 
-/// Prints text unsanitised, so that this program's own CI commands, such as GitHub's `::error::`, take effect. The caller
-/// must sanitise any untrusted parts.
+/// Prints text unsanitised, so that this program's own CI commands, such as GitHub's `::error::`, take effect. The
+/// caller must sanitise any untrusted parts.
 pub fn print_verbatim(text: &str) {
     let text = crate::secrets::for_terminal(text);
     let send = |out: &mut dyn Write| out.write_all(text.as_bytes()).and_then(|()| out.flush());
@@ -51,10 +51,7 @@ pub(crate) fn is_standard_output(path: &Path) -> bool {
     let links = std::iter::successors(Some(path.to_owned()), |it| fs::read_link(it).ok());
     let is_name = |path: &Path| NAMES.iter().any(|it| path == Path::new(it));
     let is_redirected = || {
-        let handles = (
-            same_file::Handle::from_path(path),
-            same_file::Handle::stdout(),
-        );
+        let handles = (same_file::Handle::from_path(path), same_file::Handle::stdout());
         matches!(handles, (Ok(file), Ok(out)) if file == out)
     };
     links.take(LINKS_MAX).any(|it| is_name(&it)) || (path.is_file() && is_redirected())

@@ -1,7 +1,8 @@
 //! The life cycle of the files that a run produces: reports, recordings, histories, repairs and saved failures.
 //!
 //! 1. [`begin_run`] refuses an output whose file holds anything but an earlier report. It changes no file.
-//! 2. [`accept_options`] deletes the earlier reports, so a report that exists afterwards is this run's, however the run ends.
+//! 2. [`accept_options`] deletes the earlier reports, so a report that exists afterwards is this run's, however the run
+//!    ends.
 //! 3. [`write_report`] writes a report whole or not at all. [`write()`] and [`create`] are for all other files.
 //! 4. [`end_run`] sends the reports that go to a stream, and fails the run if any report is missing.
 
@@ -28,7 +29,8 @@ pub use report::write_report;
 const REPORTS: [&str; 4] = ["json", "badge", "junit", "html"];
 /// The options that name a recording. It may have cost hours or money, so no run replaces one.
 const RECORDINGS: [&str; 2] = ["record", "history"];
-/// The options that name a file for a later command. The user may still need an earlier one, so no run replaces that either.
+/// The options that name a file for a later command. The user may still need an earlier one, so no run replaces that
+/// either.
 const FOR_LATER: [&str; 2] = ["repair", "save"];
 /// The inputs that `--json` may bring up to date. Such a file stays until its successor is complete.
 const RENEWABLE: [&str; 4] = ["baseline", "failed", "report", "files"];
@@ -67,9 +69,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// An output cannot be written, is named twice, is an input, or would replace something else than a report.
 pub fn begin_run(program: &Command, matches: &ArgMatches) -> Result<(), CommandError> {
     let is_output = |it: &Named| it.is(&REPORTS) || it.is(&RECORDINGS) || it.is(&FOR_LATER);
-    let (named_outputs, inputs): (Vec<_>, Vec<_>) = arguments::paths(program, matches)
-        .into_iter()
-        .partition(|it| !it.is_folder && is_output(it));
+    let (named_outputs, inputs): (Vec<_>, Vec<_>) =
+        arguments::paths(program, matches).into_iter().partition(|it| !it.is_folder && is_output(it));
     let mut outputs = Vec::new();
     for named in named_outputs {
         outputs.push(Output::claim(named, &inputs, &outputs)?);
@@ -87,15 +88,12 @@ pub fn begin_run(program: &Command, matches: &ArgMatches) -> Result<(), CommandE
     for report in files.filter_map(|it| crate::read(&it.path).ok()) {
         warnings::repeat_those_of(&report);
     }
-    RUN.get_or_init(|| Run {
-        outputs,
-        is_accepted: AtomicBool::new(false),
-        errors: Mutex::default(),
-    });
+    RUN.get_or_init(|| Run { outputs, is_accepted: AtomicBool::new(false), errors: Mutex::default() });
     Ok(())
 }
 
-/// Deletes the reports of an earlier run. A command calls this when it has checked its options, and before it begins to work.
+/// Deletes the reports of an earlier run. A command calls this when it has checked its options, and before it begins to
+/// work.
 pub fn accept_options() {
     let Some(run) = RUN.get() else { return };
     if run.is_accepted.swap(true, Ordering::Relaxed) {
@@ -133,8 +131,7 @@ fn keep_error(run: &Run, error: &CommandError) {
 /// Completes the reports, and returns the exit status of a run whose command has ended with `status`.
 pub fn end_run(status: ExitCode) -> ExitCode {
     let Some(run) = RUN.get() else { return status };
-    let is_rejected =
-        status == ExitCode::from(EXIT_ERROR) && !run.is_accepted.load(Ordering::Relaxed);
+    let is_rejected = status == ExitCode::from(EXIT_ERROR) && !run.is_accepted.load(Ordering::Relaxed);
     for output in &run.outputs {
         if let Err(error) = report::finish(output, is_rejected) {
             keep_error(run, &error);
@@ -180,9 +177,7 @@ impl Output {
             )));
         }
         if named.is(&FOR_LATER) && is_standard_output(path) {
-            return Err(CommandError(format!(
-                "--{option} cannot go to standard output; give it the name of a file"
-            )));
+            return Err(CommandError(format!("--{option} cannot go to standard output; give it the name of a file")));
         }
         let mut is_input = false;
         for input in inputs {
@@ -212,13 +207,7 @@ impl Output {
     }
 
     fn new(named: Named) -> Self {
-        Self {
-            named,
-            is_input: false,
-            permissions: None,
-            is_own: AtomicBool::new(false),
-            report: Mutex::default(),
-        }
+        Self { named, is_input: false, permissions: None, is_own: AtomicBool::new(false), report: Mutex::default() }
     }
 
     fn of(path: &Path) -> impl Iterator<Item = &'static Self> {
@@ -249,10 +238,7 @@ impl Output {
             true => "which lacks the mark of Lookback's reports",
             false => "which an earlier run or you may have written",
         };
-        Err(format!(
-            "--{option} would overwrite {}, {why}; give another file, or delete this one",
-            path.display()
-        ))
+        Err(format!("--{option} would overwrite {}, {why}; give another file, or delete this one", path.display()))
     }
 
     /// Writes the file whole or not at all, and returns it so that more can be appended.
@@ -298,8 +284,8 @@ fn ensure_writable(path: &Path) -> io::Result<()> {
     tempfile::tempfile_in(folder_of(&target)).map(drop)
 }
 
-/// Writes the beginning of a file in one step, and returns it so that more can be appended. An output of this run may also be a
-/// pipe, a device, or a file that is mounted by itself.
+/// Writes the beginning of a file in one step, and returns it so that more can be appended. An output of this run may
+/// also be a pipe, a device, or a file that is mounted by itself.
 ///
 /// # Errors
 /// The file cannot be written.
@@ -316,7 +302,5 @@ pub fn create(path: &Path, bytes: &[u8]) -> io::Result<File> {
 /// The file cannot be written.
 pub fn write(path: &Path, text: &str) -> Result<(), CommandError> {
     let written = create(path, hide_secrets(text).as_bytes());
-    written
-        .map(drop)
-        .map_err(|error| CommandError::unwritable(path, error))
+    written.map(drop).map_err(|error| CommandError::unwritable(path, error))
 }

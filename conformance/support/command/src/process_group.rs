@@ -1,4 +1,5 @@
-//! Ends a child process together with everything that it has spawned. Outside Unix there are no groups, and this does nothing.
+//! Ends a child process together with everything that it has spawned. Outside Unix there are no groups, and this does
+//! nothing.
 
 use std::process::Command;
 

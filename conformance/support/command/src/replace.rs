@@ -9,15 +9,12 @@ use crate::{CommandError, Lock};
 /// The limit on symbolic links in a chain, as on Linux.
 pub(crate) const LINKS_MAX: usize = 40;
 
-/// Changes a file that the user keeps, such as expectations. `new_text` must read the file again, because another run may have changed
-/// it since this one began. No other run changes it between that and the write.
+/// Changes a file that the user keeps, such as expectations. `new_text` must read the file again, because another run
+/// may have changed it since this one began. No other run changes it between that and the write.
 ///
 /// # Errors
 /// `new_text` fails, or the file cannot be written. It is then unchanged.
-pub fn update(
-    path: &Path,
-    new_text: impl FnOnce() -> Result<String, CommandError>,
-) -> Result<(), CommandError> {
+pub fn update(path: &Path, new_text: impl FnOnce() -> Result<String, CommandError>) -> Result<(), CommandError> {
     let unwritable = |error| CommandError::unwritable(path, error);
     let _lock = Lock::wait_for(path).map_err(unwritable)?;
     let written = replace(path, new_text()?.as_bytes());
@@ -30,13 +27,11 @@ pub fn update(
 /// It is no regular file, or it or its folder is protected.
 pub fn ensure_updatable(path: &Path) -> Result<(), CommandError> {
     let checked = Lock::wait_for(path).and_then(|_lock| metadata_if_writable(path));
-    checked
-        .map(drop)
-        .map_err(|error| CommandError::unwritable(path, error))
+    checked.map(drop).map_err(|error| CommandError::unwritable(path, error))
 }
 
-/// Writes a file beside `path` and renames it, with the folders it needs. Symbolic links and permissions are kept. Returns the open
-/// file.
+/// Writes a file beside `path` and renames it, with the folders it needs. Symbolic links and permissions are kept.
+/// Returns the open file.
 ///
 /// # Errors
 /// It is no regular file, or cannot be written.
@@ -45,17 +40,11 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<File> {
 }
 
 /// Like [`replace`]. If there is no file, the new one gets these permissions.
-pub(crate) fn replace_as(
-    path: &Path,
-    bytes: &[u8],
-    permissions: Option<Permissions>,
-) -> io::Result<File> {
+pub(crate) fn replace_as(path: &Path, bytes: &[u8], permissions: Option<Permissions>) -> io::Result<File> {
     let path = replaceable(path)?;
     let folder = folder_of(&path);
     fs::create_dir_all(folder)?;
-    let new = tempfile::Builder::new()
-        .prefix(".lookback-")
-        .make_in(folder, |path| File::create_new(path))?;
+    let new = tempfile::Builder::new().prefix(".lookback-").make_in(folder, |path| File::create_new(path))?;
     let mut file = new.as_file();
     if let Some(old) = metadata_if_writable(&path)? {
         // Only root may give a file away, and some file systems have no permissions.
@@ -129,11 +118,7 @@ mod tests {
     fn concurrent_updates_lose_nothing_and_leave_nothing() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("kept");
-        let append = || {
-            update(&path, || {
-                Ok(fs::read_to_string(&path).unwrap_or_default() + "x")
-            })
-        };
+        let append = || update(&path, || Ok(fs::read_to_string(&path).unwrap_or_default() + "x"));
         std::thread::scope(|scope| {
             for _ in 0..8 {
                 scope.spawn(|| (0..5).for_each(|_| append().unwrap()));

@@ -6,8 +6,8 @@ use lookback_files::is_hidden;
 
 /// The text with control characters and the markers of CI commands written as escapes. Line feeds and tabs stay.
 ///
-/// The escapes are those of JSON (`\u001b`), so a JSON document keeps its value. Apply this after wrapping lines, because
-/// wrapping can move `::` to the start of a line.
+/// The escapes are those of JSON (`\u001b`), so a JSON document keeps its value. Apply this after wrapping lines,
+/// because wrapping can move `::` to the start of a line.
 pub fn sanitised(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     let mut is_line_start = true;
@@ -19,9 +19,7 @@ pub fn sanitised(text: &str) -> String {
             // GitHub Actions skips white space before a command.
             ':' => is_line_start && characters.peek() == Some(&':'),
             // These commands are recognised anywhere in a line.
-            '[' => ["##", "##vso", "##teamcity"]
-                .iter()
-                .any(|marker| safe.ends_with(marker)),
+            '[' => ["##", "##vso", "##teamcity"].iter().any(|marker| safe.ends_with(marker)),
             _ => is_hidden(character),
         };
         if needs_escape {
@@ -31,14 +29,13 @@ pub fn sanitised(text: &str) -> String {
         } else {
             safe.push(character);
         }
-        is_line_start =
-            character == '\n' || (is_line_start && character.is_whitespace() && !needs_escape);
+        is_line_start = character == '\n' || (is_line_start && character.is_whitespace() && !needs_escape);
     }
     safe
 }
 
-/// Prints a [`sanitised`] line on standard error. Unlike `eprintln!` it does not panic if that is closed, which would end a
-/// clean-up.
+/// Prints a [`sanitised`] line on standard error. Unlike `eprintln!` it does not panic if that is closed, which would
+/// end a clean-up.
 pub fn print_diagnostic(line: &str) {
     let line = sanitised(&crate::secrets::for_terminal(line));
     let _ = writeln!(std::io::stderr(), "{line}");

@@ -1,11 +1,11 @@
 //! Keeps the secrets of the command line out of everything that Lookback writes.
 //!
-//! Any part of a start command may be a secret, so no text of a run holds such a command. A printed command has a variable in its place,
-//! such as `"$START_CMD"`, and only the terminal shows what that stands for. The [`values`] of the command are hidden
-//! where a service repeats them.
+//! Any part of a start command may be a secret, so no text of a run holds such a command. A printed command has a
+//! variable in its place, such as `"$START_CMD"`, and only the terminal shows what that stands for. The [`values`] of
+//! the command are hidden where a service repeats them.
 //!
-//! The other secrets are the password and the query of a URL, and `--secret-key`. Text has `***` in their place, and a printed command a
-//! variable, also on the terminal.
+//! The other secrets are the password and the query of a URL, and `--secret-key`. Text has `***` in their place, and a
+//! printed command a variable, also on the terminal.
 
 mod values;
 
@@ -23,11 +23,8 @@ use values::{Values, is_distinctive};
 
 const MASK: &str = "***";
 /// The options whose value is a shell command, each with the variable that stands for it.
-const COMMAND_OPTIONS: [(&str, &str); 3] = [
-    ("--start-cmd", "START_CMD"),
-    ("--baseline-cmd", "BASELINE_CMD"),
-    ("--restart-cmd", "RESTART_CMD"),
-];
+const COMMAND_OPTIONS: [(&str, &str); 3] =
+    [("--start-cmd", "START_CMD"), ("--baseline-cmd", "BASELINE_CMD"), ("--restart-cmd", "RESTART_CMD")];
 
 type Environment = BTreeMap<String, String>;
 /// Ways to write a secret, each with its replacement. The longest come first, because one may contain another.
@@ -36,10 +33,7 @@ type Masks = Vec<(String, String)>;
 static OF_THIS_RUN: LazyLock<Secrets> = LazyLock::new(|| {
     let text = |it: std::ffi::OsString| it.to_string_lossy().into_owned();
     let environment = std::env::vars_os().map(|(name, value)| (text(name), text(value)));
-    Secrets::of(
-        &Vec::from_iter(std::env::args_os().skip(1).map(text)),
-        &environment.collect(),
-    )
+    Secrets::of(&Vec::from_iter(std::env::args_os().skip(1).map(text)), &environment.collect())
 });
 
 /// The text with `***` for each secret. It may be JSON, XML or HTML.
@@ -47,14 +41,11 @@ pub fn hide_secrets(text: &str) -> Cow<'_, str> {
     hide(text, &OF_THIS_RUN.masks)
 }
 
-/// Like [`hide_secrets`], for what a started service has printed. Nothing is judged by that, so every doubtful value is hidden too,
-/// unless it is one of the `known_words`.
+/// Like [`hide_secrets`], for what a started service has printed. Nothing is judged by that, so every doubtful value is
+/// hidden too, unless it is one of the `known_words`.
 pub fn hide_secrets_in_log<'t>(text: &'t str, known_words: &[&str]) -> Cow<'t, str> {
     let masks = OF_THIS_RUN.masks_of_log.iter();
-    hide(
-        text,
-        masks.filter(|it| !known_words.contains(&it.0.as_str())),
-    )
+    hide(text, masks.filter(|it| !known_words.contains(&it.0.as_str())))
 }
 
 /// What a report calls the service of an option: the program of a command, or else the value itself.
@@ -142,10 +133,7 @@ fn free_name(name: &str, is_taken: impl Fn(&str) -> bool) -> String {
 
 /// A variable of the user's shell that has this value.
 fn exported_as<'e>(value: &str, environment: &'e Environment) -> Option<&'e String> {
-    let is_name = |name: &str| {
-        name.chars()
-            .all(|it| it.is_ascii_alphanumeric() || it == '_')
-    };
+    let is_name = |name: &str| name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
     let mut variables = environment.iter().filter(|_| is_distinctive(value));
     let (name, _) = variables.find(|it| it.1 == value && is_name(it.0))?;
     Some(name)
@@ -190,12 +178,7 @@ impl Secrets {
         secrets
     }
 
-    fn add_command(
-        &mut self,
-        (option, name): (&'static str, &str),
-        text: &str,
-        environment: &Environment,
-    ) {
+    fn add_command(&mut self, (option, name): (&'static str, &str), text: &str, environment: &Environment) {
         let placeholder = |name: &str| format!("\"${name}\"");
         let is_taken = |name: &str| {
             let mut earlier = self.commands.iter();
@@ -237,9 +220,7 @@ impl Secrets {
         // A command must not be handed a different secret.
         let is_taken = |name: &str| {
             let chosen = self.of_urls.iter().map(|it| (&it.variable, &it.value));
-            chosen
-                .chain(environment)
-                .any(|it| it.0 == name && it.1 != value)
+            chosen.chain(environment).any(|it| it.0 == name && it.1 != value)
         };
         let variable = exported_as(value, environment).cloned();
         let secret = Secret {
@@ -275,18 +256,13 @@ impl Secrets {
         let lines = text.split_inclusive('\n').map(|line| {
             // GitHub stores an annotation, as a file would.
             let commands = self.commands.iter().filter(|_| !line.starts_with("::"));
-            commands.fold(line.to_owned(), |line, it| {
-                line.replace(&it.placeholder, &it.shown)
-            })
+            commands.fold(line.to_owned(), |line, it| line.replace(&it.placeholder, &it.shown))
         });
         lines.collect()
     }
 }
 
-fn hide<'t, 'm>(
-    text: &'t str,
-    masks: impl IntoIterator<Item = &'m (String, String)>,
-) -> Cow<'t, str> {
+fn hide<'t, 'm>(text: &'t str, masks: impl IntoIterator<Item = &'m (String, String)>) -> Cow<'t, str> {
     let mut text = Cow::Borrowed(text);
     for (written, masked) in masks {
         if text.contains(written) {
@@ -323,12 +299,7 @@ fn masks_of(secret: &str, masked: &str) -> impl Iterator<Item = (String, String)
     let forms = |text: &str| {
         let json = text.replace('\\', r"\\").replace('"', "\\\"");
         let json = json.replace('\n', r"\n").replace('\t', r"\t");
-        [
-            json,
-            html(text).replace('\'', "&apos;"),
-            html(text),
-            text.to_owned(),
-        ]
+        [json, html(text).replace('\'', "&apos;"), html(text), text.to_owned()]
     };
     forms(secret).into_iter().zip(forms(masked))
 }

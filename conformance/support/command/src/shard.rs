@@ -28,9 +28,7 @@ impl Shard {
 
     /// The numbers that belong to this shard, in ascending order.
     pub fn numbers(self) -> impl Iterator<Item = u64> {
-        std::iter::successors(Some(self.index), move |number| {
-            number.checked_add(self.count)
-        })
+        std::iter::successors(Some(self.index), move |number| number.checked_add(self.count))
     }
 
     /// A total divided by the number of shards, rounded up.
@@ -50,15 +48,9 @@ impl FromStr for Shard {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let number = |text: &str| text.parse::<u64>().ok();
-        let shard = text.split_once('/').and_then(|(index, count)| {
-            Some(Self {
-                index: number(index)?,
-                count: number(count)?,
-            })
-        });
-        shard
-            .filter(|shard| shard.index < shard.count)
-            .ok_or("give K/N with K from 0 to N-1, as in 0/4")
+        let shard =
+            text.split_once('/').and_then(|(index, count)| Some(Self { index: number(index)?, count: number(count)? }));
+        shard.filter(|shard| shard.index < shard.count).ok_or("give K/N with K from 0 to N-1, as in 0/4")
     }
 }
 
@@ -77,10 +69,7 @@ mod tests {
         let shards: [Shard; 3] = ["0/3", "1/3", "2/3"].map(|text| text.parse().unwrap());
         assert!(shards[1].numbers().take(3).eq([1, 4, 7]));
         for number in 0..30 {
-            assert_eq!(
-                shards.iter().filter(|shard| shard.contains(number)).count(),
-                1
-            );
+            assert_eq!(shards.iter().filter(|shard| shard.contains(number)).count(), 1);
         }
     }
 

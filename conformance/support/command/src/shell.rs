@@ -30,10 +30,7 @@ pub fn program() -> String {
     let path = std::env::args().next().unwrap_or_default();
     let is_in_cargo_target_dir = path.contains("/release/") || path.contains("/debug/");
     if is_in_cargo_target_dir && std::env::var_os("CARGO").is_some() {
-        format!(
-            "cargo run{} --",
-            if IS_OPTIMISED { " --release" } else { "" }
-        )
+        format!("cargo run{} --", if IS_OPTIMISED { " --release" } else { "" })
     } else if path.is_empty() {
         "lookback".to_owned()
     } else {
@@ -43,10 +40,7 @@ pub fn program() -> String {
 
 /// Strips the working directory from a path, so that a command from a CI log works in another checkout.
 pub fn relative(path: &Path) -> &Path {
-    match env::current_dir()
-        .ok()
-        .and_then(|working_dir| path.strip_prefix(working_dir).ok())
-    {
+    match env::current_dir().ok().and_then(|working_dir| path.strip_prefix(working_dir).ok()) {
         Some(inner) if inner.as_os_str().is_empty() => Path::new("."),
         Some(inner) => inner,
         None => path,
@@ -57,9 +51,7 @@ pub fn relative(path: &Path) -> &Path {
 fn shortest_invocation(program: &Path) -> PathBuf {
     let name = program.file_name().unwrap_or_default();
     let folders = env::var_os("PATH").unwrap_or_default();
-    let found = env::split_paths(&folders)
-        .map(|folder| folder.join(name))
-        .find(|it| it.is_file());
+    let found = env::split_paths(&folders).map(|folder| folder.join(name)).find(|it| it.is_file());
     match found {
         _ if program.is_relative() => program.to_owned(),
         Some(found) if found.canonicalize().ok() == program.canonicalize().ok() => name.into(),

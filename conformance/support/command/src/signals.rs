@@ -48,9 +48,7 @@ impl Signals {
             interrupt: signal(SignalKind::interrupt())?,
             terminate: signal(SignalKind::terminate())?,
             quit: signal(SignalKind::quit())?,
-            hang_up: (!ignores_hang_up())
-                .then(|| signal(SignalKind::hangup()))
-                .transpose()?,
+            hang_up: (!ignores_hang_up()).then(|| signal(SignalKind::hangup())).transpose()?,
             has_fired: false,
         })
     }
@@ -87,15 +85,14 @@ impl Signals {
     }
 }
 
-/// Installs the signal handlers. Call this before the first request, so that an interrupted run can delete its resources.
+/// Installs the signal handlers. Call this before the first request, so that an interrupted run can delete its
+/// resources.
 ///
 /// # Errors
 /// A handler cannot be installed. The command should not start, because it could not clean up.
 pub fn listen() -> Result<Signals, CommandError> {
     static WATCH: Once = Once::new();
-    let new = || {
-        Signals::new().map_err(|error| CommandError(format!("cannot listen for Ctrl-C: {error}")))
-    };
+    let new = || Signals::new().map_err(|error| CommandError(format!("cannot listen for Ctrl-C: {error}")));
     let mut watched = new()?;
     if let Ok(runtime) = tokio::runtime::Handle::try_current() {
         WATCH.call_once(|| {

@@ -7,28 +7,28 @@ const PREPARATIONS: [&str; 5] = ["cd", "export", "set", ".", "source"];
 /// The programs that run the next word.
 const WRAPPERS: [&str; 4] = ["env", "exec", "nohup", "setsid"];
 
-/// The program that a command runs, with its folder. Only a word in the place of a program is taken, so this is never a value.
+/// The program that a command runs, with its folder. Only a word in the place of a program is taken, so this is never a
+/// value.
 pub fn program_of(command: &str) -> String {
     let words = words(command);
     let last_part = words.rsplit(|it| it == "&&").next().unwrap_or_default();
-    let is_program = |word: &&String| {
-        !word.contains('=') && !word.starts_with('-') && !WRAPPERS.contains(&word.as_str())
-    };
+    let is_program =
+        |word: &&String| !word.contains('=') && !word.starts_with('-') && !WRAPPERS.contains(&word.as_str());
     let commands = last_part.split(|it| it == ";");
     let mut programs = commands.filter_map(|words| words.iter().find(is_program));
     let program = programs.find(|it| !PREPARATIONS.contains(&it.as_str()));
     let path = program.map_or("", String::as_str);
     let file = path.rsplit(is_separator).next().unwrap_or(path);
     let is_plain = |name: &&str| {
-        let is_of_name =
-            |it: char| it.is_alphanumeric() || is_separator(it) || "._+-$~".contains(it);
+        let is_of_name = |it: char| it.is_alphanumeric() || is_separator(it) || "._+-$~".contains(it);
         !name.is_empty() && name.chars().all(is_of_name)
     };
     let name = [path, file].into_iter().find(is_plain);
     name.unwrap_or("service").to_owned()
 }
 
-/// The words without their quotes. `&&` and `;` are words, and the end of a line is `;`. A substitution stays within its word.
+/// The words without their quotes. `&&` and `;` are words, and the end of a line is `;`. A substitution stays within
+/// its word.
 pub(crate) fn words(command: &str) -> Vec<String> {
     let (mut words, mut word) = (Vec::new(), String::new());
     // What ends each quotation and substitution that is open.
@@ -58,9 +58,7 @@ pub(crate) fn words(command: &str) -> Vec<String> {
             (_, '"' | '\'') => closers.push(character),
             (Some(')'), '(') => closers.push(')'),
             (Some(_), _) => word.push(character),
-            (None, '#') if word.is_empty() => {
-                while characters.next_if(|it| *it != '\n').is_some() {}
-            }
+            (None, '#') if word.is_empty() => while characters.next_if(|it| *it != '\n').is_some() {},
             (None, ';' | '\n') => words.extend([std::mem::take(&mut word), ";".to_owned()]),
             (None, '&') if characters.next_if_eq(&'&').is_some() => {
                 words.extend([std::mem::take(&mut word), "&&".to_owned()]);

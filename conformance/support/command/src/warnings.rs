@@ -82,11 +82,9 @@ pub(crate) fn junit_with_warnings(report: &str) -> Cow<'_, str> {
         testsuite name="warnings" tests="0" errors="0" failures="0" { system-err { (lines) } }
     };
     match report.rsplit_once("</testsuites>") {
-        Some((head, tail)) if !lines.is_empty() => format!(
-            "{head}    {}\n</testsuites>{tail}",
-            sanitised(&suite.into_string())
-        )
-        .into(),
+        Some((head, tail)) if !lines.is_empty() => {
+            format!("{head}    {}\n</testsuites>{tail}", sanitised(&suite.into_string())).into()
+        }
         _ => report.into(),
     }
 }

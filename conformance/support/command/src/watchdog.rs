@@ -1,4 +1,5 @@
-//! Ends a child and its descendants if this process dies first, even by SIGKILL. That takes `sh`, and does nothing outside Unix.
+//! Ends a child and its descendants if this process dies first, even by SIGKILL. That takes `sh`, and does nothing
+//! outside Unix.
 
 use std::io::{self, Write as _};
 use std::process::{Child, Command, Output, Stdio};
@@ -10,8 +11,9 @@ use crate::ProcessGroup;
 /// The child and its descendants inherit this variable. On Linux it shows those that have left the process group.
 const VARIABLE: &str = "LOOKBACK_CHILD";
 
-/// Gets the mark as its argument, and the group on its input, which closes when this process dies. A process may fork while the
-/// others are killed, and shows no environment while it starts a program, so the killing is repeated after a pause.
+/// Gets the mark as its argument, and the group on its input, which closes when this process dies. A process may fork
+/// while the others are killed, and shows no environment while it starts a program, so the killing is repeated after a
+/// pause.
 const SCRIPT: &str = r#"read -r group; read -r _
 kill -s TERM -- "-$group" && sleep 2
 for _ in 1 2 3; do
@@ -46,10 +48,7 @@ impl Watchdog {
             .stdout(Stdio::null())
             .stderr(Stdio::null());
         ProcessGroup::separate(&mut shell);
-        Self {
-            shell: cfg!(unix).then(|| shell.spawn().ok()).flatten(),
-            mark,
-        }
+        Self { shell: cfg!(unix).then(|| shell.spawn().ok()).flatten(), mark }
     }
 
     /// Names the child, once it is spawned.
@@ -72,10 +71,7 @@ impl Watchdog {
     /// It cannot be started.
     pub fn output_of(command: &mut Command) -> io::Result<Output> {
         let mut watchdog = Self::new(command);
-        let child = command
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .spawn()?;
+        let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
         watchdog.watch(Some(child.id()));
         child.wait_with_output()
     }

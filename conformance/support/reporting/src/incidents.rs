@@ -1,7 +1,7 @@
 //! The one count of what has gone wrong with a service as a whole, whichever case or program has met it.
 //!
-//! Whoever notices an [`Incident`] adds it to the [`IncidentLog`] of the service. A command hands the log's [`Incidents`] to its
-//! evidence of a run, from which the exit status, the last lines, the JSON and JUnit take them.
+//! Whoever notices an [`Incident`] adds it to the [`IncidentLog`] of the service. A command hands the log's
+//! [`Incidents`] to its evidence of a run, from which the exit status, the last lines, the JSON and JUnit take them.
 //!
 //! | incident | fails the run |
 //! | --- | --- |
@@ -104,8 +104,8 @@ impl Incident {
         self.excuse == Some(Excuse::Unproven)
     }
 
-    /// What all incidents have in common that may be the same defect. The title of a service's end varies with the moment at which
-    /// it comes, and with its name.
+    /// What all incidents have in common that may be the same defect. The title of a service's end varies with the
+    /// moment at which it comes, and with its name.
     pub fn cause(&self) -> String {
         let cause = match self.kind {
             IncidentKind::Crash => "crashed",
@@ -202,8 +202,8 @@ impl Incidents {
         self
     }
 
-    /// Excuses the incidents of the cases that `--accept` names. Other cases and random programs may run into the same defect, so
-    /// that includes those with the same title and operation.
+    /// Excuses the incidents of the cases that `--accept` names. Other cases and random programs may run into the same
+    /// defect, so that includes those with the same title and operation.
     #[must_use]
     pub fn accepting(self, names: &BTreeSet<String>) -> Self {
         let mut named = self.0.clone();
@@ -214,12 +214,12 @@ impl Incidents {
         })
     }
 
-    /// Excuses what the baseline has had too, on the same work. The rest is unproven: only the trial of a gate can tell it from chance.
+    /// Excuses what the baseline has had too, on the same work. The rest is unproven: only the trial of a gate can tell
+    /// it from chance.
     #[must_use]
     pub fn beside(self, baseline: &Self) -> Self {
         let causes = BTreeSet::from_iter(baseline.iter().map(Incident::cause));
-        self.excused(Excuse::Baseline, |it| causes.contains(&it.cause()))
-            .excused(Excuse::Unproven, |_| true)
+        self.excused(Excuse::Baseline, |it| causes.contains(&it.cause())).excused(Excuse::Unproven, |_| true)
     }
 
     /// A phrase for each title that fails the run, such as `the service crashed (9 times)`.
@@ -290,15 +290,11 @@ impl Incidents {
     pub fn groups(&self) -> Vec<Group<'_>> {
         let mut groups: Vec<Group<'_>> = Vec::new();
         for incident in self.iter() {
-            let is_own = |group: &&mut Group<'_>| {
-                group.first.title == incident.title && group.first.excuse == incident.excuse
-            };
+            let is_own =
+                |group: &&mut Group<'_>| group.first.title == incident.title && group.first.excuse == incident.excuse;
             match groups.iter_mut().find(is_own) {
                 Some(group) => group.all.push(incident),
-                None => groups.push(Group {
-                    first: incident,
-                    all: vec![incident],
-                }),
+                None => groups.push(Group { first: incident, all: vec![incident] }),
             }
         }
         // The end of a log is what a CI system shows, so the failures come last.

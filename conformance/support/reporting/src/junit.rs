@@ -72,7 +72,8 @@ pub fn render(
     let mut document = Report::new(format!("lookback {name}"));
     document.set_time(Duration::from_secs_f64(took_s.max(0.0)));
     document.add_test_suites(suites);
-    // JUnit consumers treat a file without failures as a pass, so an unsuccessful run without any gets an extra test in error.
+    // JUnit consumers treat a file without failures as a pass, so an unsuccessful run without any gets an extra test in
+    // error.
     if exit_status != 0 && document.failures + document.errors == 0 {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
         status.set_message(result);

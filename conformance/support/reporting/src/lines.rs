@@ -16,12 +16,7 @@ pub struct Lines {
 impl Lines {
     /// Labels are indented by `indent` spaces and padded to `label_width` columns.
     pub fn new(indent: usize, label_width: usize, columns: Option<usize>) -> Self {
-        Self {
-            indent,
-            label_width,
-            columns,
-            text: String::new(),
-        }
+        Self { indent, label_width, columns, text: String::new() }
     }
 
     /// Adds a labelled text, wrapped if necessary.
@@ -45,8 +40,7 @@ impl Lines {
 
     fn push_row(&mut self, name: &str, text: &str) {
         let (indent, width) = (self.indent, self.label_width);
-        self.text
-            .push_str(&format!("{:indent$}{name:<width$} {text}\n", ""));
+        self.text.push_str(&format!("{:indent$}{name:<width$} {text}\n", ""));
     }
 
     /// The finished text.
@@ -66,10 +60,7 @@ pub fn wrapped(text: &str, indent: usize, columns: Option<usize>) -> String {
     let text = match columns {
         Some(columns) => {
             let options = textwrap::Options::new(columns.max(COLUMNS_MIN));
-            textwrap::fill(
-                &with_returns_escaped(text),
-                options.subsequent_indent(&blanks),
-            )
+            textwrap::fill(&with_returns_escaped(text), options.subsequent_indent(&blanks))
         }
         None => text.to_owned(),
     };

@@ -1,8 +1,8 @@
 //! The one record of the items, backups and tables that a service has lost, or has returned wrong.
 //!
-//! The runner appends each [`Loss`] to the [`LossRecord`] of the service, before any policy has seen its result, and the record has no
-//! way to remove one. Second runs, expectations and the trial of a baseline may therefore make what they like of a result: the exit
-//! status and every report also read the record.
+//! The runner appends each [`Loss`] to the [`LossRecord`] of the service, before any policy has seen its result, and
+//! the record has no way to remove one. Second runs, expectations and the trial of a baseline may therefore make what
+//! they like of a result: the exit status and every report also read the record.
 //!
 //! | a loss | exit status |
 //! | --- | --- |
@@ -80,10 +80,7 @@ impl RecordedLoss {
     }
 
     pub fn to_loss(&self) -> Loss {
-        Loss {
-            doubt: self.doubt.get().cloned(),
-            ..self.loss.clone()
-        }
+        Loss { doubt: self.doubt.get().cloned(), ..self.loss.clone() }
     }
 }
 
@@ -97,10 +94,7 @@ impl LossRecord {
     }
 
     pub fn append(&self, loss: Loss) -> Arc<RecordedLoss> {
-        let entry = Arc::new(RecordedLoss {
-            loss,
-            doubt: OnceLock::new(),
-        });
+        let entry = Arc::new(RecordedLoss { loss, doubt: OnceLock::new() });
         self.entries().push(entry.clone());
         entry
     }
@@ -123,10 +117,7 @@ impl Extend<Loss> for Losses {
         let mildness = |it: &Loss| (it.excuse.is_some(), it.doubt.is_some());
         for loss in std::mem::take(&mut self.0).into_iter().chain(losses) {
             let key = (loss.case.clone(), loss.cause.clone());
-            if worst
-                .get(&key)
-                .is_none_or(|it| mildness(&loss) < mildness(it))
-            {
+            if worst.get(&key).is_none_or(|it| mildness(&loss) < mildness(it)) {
                 worst.insert(key, loss);
             }
         }
@@ -228,10 +219,7 @@ pub struct Group<'a> {
 fn groups<'a>(losses: impl Iterator<Item = &'a Loss>) -> Vec<Group<'a>> {
     let mut by_cause = BTreeMap::<&str, Group<'a>>::new();
     for loss in losses {
-        let group = by_cause.entry(&loss.cause).or_insert(Group {
-            first: loss,
-            case_count: 0,
-        });
+        let group = by_cause.entry(&loss.cause).or_insert(Group { first: loss, case_count: 0 });
         group.case_count += 1;
         if group.first.doubt.is_some() && loss.doubt.is_none() {
             group.first = loss;
@@ -278,10 +266,7 @@ mod tests {
         let record = LossRecord::default();
         record.append(Loss::default()).cast_doubt("the clock");
         record.append(Loss::default());
-        let excused = Loss {
-            excuse: Some(Excuse::Baseline),
-            ..Loss::default()
-        };
+        let excused = Loss { excuse: Some(Excuse::Baseline), ..Loss::default() };
         let mut losses = Losses::from_iter(record.losses());
         losses.extend([excused]);
         assert!(losses.fail_run());

@@ -1,5 +1,5 @@
-//! A *story* is the one form in which `check`, `explore` and `soak` describe a failure. The commands fill in a [`Story`], and this
-//! module lays it out for a terminal or a page:
+//! A *story* is the one form in which `check`, `explore` and `soak` describe a failure. The commands fill in a
+//! [`Story`], and this module lays it out for a terminal or a page:
 //!
 //! ```text
 //! point in time: missing items                        the title
@@ -27,7 +27,8 @@ const FULL_STORIES_MAX: usize = 3;
 const TITLES_MAX: usize = 10;
 /// A longer fact is summarised.
 const FACT_CHARS_MAX: usize = 320;
-/// The details of a longer call are summarised. The failing call gets more room, because any part of it may be the culprit.
+/// The details of a longer call are summarised. The failing call gets more room, because any part of it may be the
+/// culprit.
 const FAILING_CALL_CHARS_MAX: usize = 1500;
 const EARLIER_CALL_CHARS_MAX: usize = 200;
 /// A text that cannot be summarised, such as a line of a service's log, ends here.
@@ -66,11 +67,7 @@ pub struct Event {
 
 impl Event {
     pub fn new(at_s: f64, operation: &str, details: &str) -> Self {
-        Self {
-            at_s: at_s as u64,
-            operation: operation.to_owned(),
-            details: details.replace('\n', " "),
-        }
+        Self { at_s: at_s as u64, operation: operation.to_owned(), details: details.replace('\n', " ") }
     }
 }
 
@@ -100,11 +97,7 @@ pub struct Story {
 
 impl Story {
     pub fn new(severity: Severity, title: impl Into<String>) -> Self {
-        Self {
-            severity,
-            title: title.into(),
-            ..Self::default()
-        }
+        Self { severity, title: title.into(), ..Self::default() }
     }
 
     /// Adds a labelled line, unless its text is empty.
@@ -117,21 +110,18 @@ impl Story {
             return;
         }
         let summary = summarised(&text.replace('\n', " "), FACT_CHARS_MAX, keywords);
-        self.facts.push(LabelledText {
-            label: label.to_owned(),
-            text: plain::cut(&summary, FOREIGN_CHARS_MAX),
-        });
+        self.facts.push(LabelledText { label: label.to_owned(), text: plain::cut(&summary, FOREIGN_CHARS_MAX) });
     }
 
-    /// Adds a fact for what was `expected`, and one for each of the `results`, which are pairs of a label and a text. The last result is
-    /// the wrong one.
+    /// Adds a fact for what was `expected`, and one for each of the `results`, which are pairs of a label and a text.
+    /// The last result is the wrong one.
     ///
-    /// The texts are shown in their short, [plain] forms, unless that would hide how the wrong result differs from the expected one.
+    /// The texts are shown in their short, [plain] forms, unless that would hide how the wrong result differs from the
+    /// expected one.
     pub fn sides(&mut self, expected: &str, results: &[(&str, &str)]) {
         let wrong = results.last().map_or("", |(_label, wrong)| wrong);
         let needs_raw_texts = !results.is_empty() && look_alike_when_plain(expected, wrong);
-        let is_listing_of_namesakes =
-            wrong.starts_with('[') && plain::confuses_arns(expected, wrong);
+        let is_listing_of_namesakes = wrong.starts_with('[') && plain::confuses_arns(expected, wrong);
         let shown = |raw_text: &str| {
             if is_listing_of_namesakes {
                 plain::text_with_ids(raw_text)
@@ -158,10 +148,7 @@ impl Story {
     }
 
     pub fn command(&mut self, label: &str, command: &str) {
-        self.commands.push(LabelledText {
-            label: label.to_owned(),
-            text: command.to_owned(),
-        });
+        self.commands.push(LabelledText { label: label.to_owned(), text: command.to_owned() });
     }
 
     /// A line for each event, in three columns: time, operation and details.
@@ -185,11 +172,7 @@ impl Story {
                 line += &format!("{:>time_width$}  ", plain::time(event.at_s));
             }
             let is_failing_call = index + 1 == self.events.len();
-            let chars_max = if is_failing_call {
-                FAILING_CALL_CHARS_MAX
-            } else {
-                EARLIER_CALL_CHARS_MAX
-            };
+            let chars_max = if is_failing_call { FAILING_CALL_CHARS_MAX } else { EARLIER_CALL_CHARS_MAX };
             let summary = summarised(&event.details, chars_max, &keywords);
             let details = plain::cut(&summary, FOREIGN_CHARS_MAX);
             line += &format!("{:operation_width$}  {details}", event.operation);
@@ -232,28 +215,16 @@ fn look_alike_when_plain(expected: &str, wrong: &str) -> bool {
     plain::text(expected).ends_with(&plain::text(wrong)) || plain::confuses_arns(expected, wrong)
 }
 
-/// The failures of a report, which the caller has sorted by importance. The first few are rendered by `render_in_full`, the next are
-/// listed by their titles, and the rest are only counted. `advice` says how to see those.
-pub fn listing(
-    stories: &[Story],
-    advice: &str,
-    render_in_full: impl Fn(&Story) -> String,
-) -> String {
-    let full_count = stories
-        .iter()
-        .take(FULL_STORIES_MAX)
-        .take_while(|story| !story.is_repetition)
-        .count();
+/// The failures of a report, which the caller has sorted by importance. The first few are rendered by `render_in_full`,
+/// the next are listed by their titles, and the rest are only counted. `advice` says how to see those.
+pub fn listing(stories: &[Story], advice: &str, render_in_full: impl Fn(&Story) -> String) -> String {
+    let full_count = stories.iter().take(FULL_STORIES_MAX).take_while(|story| !story.is_repetition).count();
     let (in_full, others) = stories.split_at(full_count);
     let (by_title, only_counted) = others.split_at(others.len().min(TITLES_MAX));
 
     let mut titles = String::new();
     for story in by_title {
-        titles += &wrapped(
-            &format!("{}{}", story.title, story.note),
-            HANGING_INDENT,
-            None,
-        );
+        titles += &wrapped(&format!("{}{}", story.title, story.note), HANGING_INDENT, None);
     }
     if !only_counted.is_empty() {
         titles += &wrapped(&count_line(only_counted, advice), HANGING_INDENT, None);
@@ -267,11 +238,7 @@ pub fn listing(
 
 /// The line for the stories that a report does not list. It warns if one of them has a severe cause of its own.
 fn count_line(stories: &[Story], advice: &str) -> String {
-    let worst = stories
-        .iter()
-        .filter(|story| !story.is_repetition)
-        .map(|story| story.severity)
-        .min();
+    let worst = stories.iter().filter(|story| !story.is_repetition).map(|story| story.severity).min();
     let warning = match worst {
         Some(Severity::WrongItems) => ", some with lost or wrong items",
         Some(Severity::Crash) => ", some with a crash",

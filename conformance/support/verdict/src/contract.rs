@@ -23,13 +23,9 @@ pub fn contract(requested: Option<&str>, header: &Header) -> Result<Contract, Co
     if let Some(contract) = Contract::builtin(requested) {
         return Ok(contract);
     }
-    let text = lookback_command::read(Path::new(requested)).map_err(|error| {
-        CommandError(format!(
-            "--contract {requested}: {error}; give a file, or one of {builtin}"
-        ))
-    })?;
-    Contract::from_json(&text)
-        .map_err(|error| CommandError(format!("--contract {requested}: {error}")))
+    let text = lookback_command::read(Path::new(requested))
+        .map_err(|error| CommandError(format!("--contract {requested}: {error}; give a file, or one of {builtin}")))?;
+    Contract::from_json(&text).map_err(|error| CommandError(format!("--contract {requested}: {error}")))
 }
 
 #[cfg(test)]
@@ -37,10 +33,7 @@ mod tests {
     use super::*;
 
     fn header_with_contract(contract: &str) -> Header {
-        Header {
-            contract: Some(contract.to_owned()),
-            ..Header::default()
-        }
+        Header { contract: Some(contract.to_owned()), ..Header::default() }
     }
 
     #[test]
@@ -48,23 +41,15 @@ mod tests {
         let name = |requested, header: Header| contract(requested, &header).unwrap().name;
         assert_eq!(name(None, Header::default()), "dynamodb");
         assert_eq!(name(None, header_with_contract("snapshot")), "snapshot");
-        assert_eq!(
-            name(Some("statement"), header_with_contract("snapshot")),
-            "statement"
-        );
+        assert_eq!(name(Some("statement"), header_with_contract("snapshot")), "statement");
     }
 
     #[test]
     fn the_error_for_an_unknown_contract_lists_the_built_in_ones() {
-        let from_history = contract(None, &header_with_contract("ours"))
-            .unwrap_err()
-            .to_string();
+        let from_history = contract(None, &header_with_contract("ours")).unwrap_err().to_string();
         let from_option = contract(Some("no/such/file"), &Header::default());
         for message in [from_history, from_option.unwrap_err().to_string()] {
-            assert!(
-                message.contains("log-prefix") && message.contains("--contract"),
-                "{message}"
-            );
+            assert!(message.contains("log-prefix") && message.contains("--contract"), "{message}");
         }
     }
 }

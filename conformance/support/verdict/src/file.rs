@@ -16,10 +16,7 @@ const CHUNK_BYTES: usize = 1 << 20;
 ///
 /// # Errors
 /// The file cannot be read or parsed. The message has the location.
-pub fn for_each_entry(
-    path: &Path,
-    mut emit: impl FnMut(Entry),
-) -> Result<Option<Truncation>, CommandError> {
+pub fn for_each_entry(path: &Path, mut emit: impl FnMut(Entry)) -> Result<Option<Truncation>, CommandError> {
     let input_error = |reason: String| CommandError(format!("{}: {reason}", name(path)));
     let bytes: Box<dyn Read> = if path == Path::new("-") {
         Box::new(io::stdin().lock())
@@ -41,9 +38,7 @@ pub fn for_each_entry(
             Err(error) => return Err(input_error(error.to_string())),
         }
     }
-    reader
-        .finish(emit)
-        .map_err(|error| input_error(error.to_string()))
+    reader.finish(emit).map_err(|error| input_error(error.to_string()))
 }
 
 /// The whole history.
@@ -58,17 +53,10 @@ pub fn read(path: &Path) -> Result<History, CommandError> {
 
 /// The name of the input in messages.
 pub fn name(path: &Path) -> String {
-    if path == Path::new("-") {
-        "standard input".to_owned()
-    } else {
-        path.display().to_string()
-    }
+    if path == Path::new("-") { "standard input".to_owned() } else { path.display().to_string() }
 }
 
 /// The message for a file that ends in the middle of a line.
 pub fn describe_truncation(truncated: Truncation) -> String {
-    format!(
-        "truncated in line {}: the first {} bytes were read",
-        truncated.line, truncated.offset
-    )
+    format!("truncated in line {}: the first {} bytes were read", truncated.line, truncated.offset)
 }

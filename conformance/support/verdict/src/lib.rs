@@ -1,4 +1,5 @@
-//! The checker at the edge, for `history`, `soak` and `simulate`: reads histories and contracts, and prints verdicts and their stories.
+//! The checker at the edge, for `history`, `soak` and `simulate`: reads histories and contracts, and prints verdicts
+//! and their stories.
 
 mod contract;
 pub mod file;

@@ -1,4 +1,5 @@
-//! What a history shows about the run that recorded it. None of it changes the verdict, which covers the recorded calls.
+//! What a history shows about the run that recorded it. None of it changes the verdict, which covers the recorded
+//! calls.
 
 use std::collections::BTreeMap;
 

@@ -20,22 +20,14 @@ const COLUMNS: usize = 110;
 const PRINTED_MAX: usize = 20;
 
 /// What the verdict on a history covers. A run can be inconclusive, or find a violation, although its history passes.
-const SCOPE: &str = "the recorded calls and artefacts; checks that the run left out, or made itself, are only in its own report";
+const SCOPE: &str =
+    "the recorded calls and artefacts; checks that the run left out, or made itself, are only in its own report";
 
 /// The verdict as text: diagrams of the first violations, the undecided checks, and the rules that
 /// were applied.
-pub fn text(
-    checked: &CheckedHistory,
-    conclusion: &Conclusion,
-    diagrams_max: usize,
-    ascii: bool,
-) -> String {
+pub fn text(checked: &CheckedHistory, conclusion: &Conclusion, diagrams_max: usize, ascii: bool) -> String {
     let verdict = &checked.verdict;
-    let glyphs = if ascii {
-        Glyphs::ASCII
-    } else {
-        Glyphs::UNICODE
-    };
+    let glyphs = if ascii { Glyphs::ASCII } else { Glyphs::UNICODE };
     let mut text = String::new();
     let violation_count = verdict.violations.len();
     for (number, violation) in verdict.violations.iter().take(diagrams_max).enumerate() {
@@ -50,11 +42,7 @@ pub fn text(
         unknowns.map(|(rule, subject, reason)| format!("{} of {subject}: {reason}", rule.title())),
     );
     let remarks = verdict.remarks.iter();
-    write_limited(
-        &mut text,
-        "remark",
-        remarks.map(|remark| format!("{}: {}", remark.subject, remark.text)),
-    );
+    write_limited(&mut text, "remark", remarks.map(|remark| format!("{}: {}", remark.subject, remark.text)));
     let mut line = |name: &str, value: &str| {
         let _ = writeln!(text, "{name:<9} {value}");
     };
@@ -66,16 +54,10 @@ pub fn text(
     }
     if let Some(run_summary) = &checked.run_summary {
         if !run_summary.ended && checked.truncated.is_none() {
-            line(
-                "history",
-                "has no end line: its run may have been cut short",
-            );
+            line("history", "has no end line: its run may have been cut short");
         }
         if !run_summary.has_artefacts {
-            line(
-                "history",
-                "holds no backup, restore or export: only the calls were judged",
-            );
+            line("history", "holds no backup, restore or export: only the calls were judged");
         }
         if !run_summary.faults.is_empty() {
             line("faults", &format_counts(&run_summary.faults));
@@ -83,17 +65,11 @@ pub fn text(
         line("scope", SCOPE);
     }
     let contract = &checked.contract;
-    line(
-        "contract",
-        &format!("{}: {}", contract.name, contract.about),
-    );
+    line("contract", &format!("{}: {}", contract.name, contract.about));
     // Each rule that the checker evaluated, and how often.
     for applied in &verdict.rules {
         let (rule, times) = (applied.rule, counted(applied.times, "time"));
-        line(
-            "rule",
-            &format!("{} ({times}): {}", rule.title(), rule.about()),
-        );
+        line("rule", &format!("{} ({times}): {}", rule.title(), rule.about()));
     }
     if verdict.decided.artefacts > 0 {
         line("compared", &verdict.decided.to_string());
@@ -132,15 +108,18 @@ pub fn json(checked: &CheckedHistory, conclusion: &Conclusion) -> String {
             "context": witness.context.iter().map(fact_json).collect::<Vec<_>>(),
         })
     });
-    let unknowns = verdict.unknowns.iter().map(|unknown| {
-        json!({ "rule": unknown.rule.name(), "subject": unknown.subject, "reason": unknown.reason })
-    });
-    let remarks = verdict.remarks.iter().map(|remark| {
-        json!({ "rule": remark.rule.name(), "subject": remark.subject, "text": remark.text })
-    });
-    let rules = verdict.rules.iter().map(|applied| {
-        json!({ "rule": applied.rule.name(), "about": applied.rule.about(), "times": applied.times })
-    });
+    let unknowns = verdict
+        .unknowns
+        .iter()
+        .map(|unknown| json!({ "rule": unknown.rule.name(), "subject": unknown.subject, "reason": unknown.reason }));
+    let remarks = verdict
+        .remarks
+        .iter()
+        .map(|remark| json!({ "rule": remark.rule.name(), "subject": remark.subject, "text": remark.text }));
+    let rules = verdict
+        .rules
+        .iter()
+        .map(|applied| json!({ "rule": applied.rule.name(), "about": applied.rule.about(), "times": applied.times }));
     let mut document = json!({
         "version": 1,
         "outcome": conclusion.word(),
@@ -203,10 +182,7 @@ mod tests {
     /// The result for the golden history, modified so that the restored data holds a value that was never written.
     fn violating_history() -> CheckedHistory {
         let golden = include_str!("../../../../model/checker/tests/history/golden.jsonl");
-        let corrupted = golden.replace(
-            r#""n":{"N":"1"}}],"indexes""#,
-            r#""n":{"N":"9"}}],"indexes""#,
-        );
+        let corrupted = golden.replace(r#""n":{"N":"1"}}],"indexes""#, r#""n":{"N":"9"}}],"indexes""#);
         assert_ne!(golden, corrupted);
         let history = read(corrupted.as_bytes()).unwrap();
         let contract = Contract::dynamodb();
@@ -234,18 +210,12 @@ mod tests {
     #[test]
     fn the_json_has_all_violations_with_their_facts() {
         let checked = violating_history();
-        let json: Value =
-            serde_json::from_str(&json(&checked, &Conclusion::of(&checked.verdict))).unwrap();
+        let json: Value = serde_json::from_str(&json(&checked, &Conclusion::of(&checked.verdict))).unwrap();
         assert_eq!(json["outcome"], "violation");
         let violations = json["violations"].as_array().unwrap();
         assert_eq!(violations.len(), checked.verdict.violations.len());
         let fact = &violations[0]["facts"][0];
-        assert!(
-            fact["words"]
-                .as_str()
-                .is_some_and(|words| words.contains("nightly")),
-            "{fact}"
-        );
+        assert!(fact["words"].as_str().is_some_and(|words| words.contains("nightly")), "{fact}");
         assert_eq!(fact["artefact"], 1);
     }
 }

@@ -1,8 +1,8 @@
 //! Tells the violations of a history as stories, for a reader who knows DynamoDB and nothing of the checker.
 //!
-//! The checker's *witness* has the few facts that contradict each other. A story shows them as the [`calls`] that they come from.
-//! Where one read has a wrong item, it adds that item's last write, and [`wrong_read`] says what was expected. A backup, restore or
-//! export is called a [`copy`] here.
+//! The checker's *witness* has the few facts that contradict each other. A story shows them as the [`calls`] that they
+//! come from. Where one read has a wrong item, it adds that item's last write, and [`wrong_read`] says what was
+//! expected. A backup, restore or export is called a [`copy`] here.
 
 mod calls;
 mod copy;
@@ -22,7 +22,8 @@ use lookback_reporting::story::{Event, Severity, Story, plain};
 /// What the title of a failure begins with.
 const FAIL: &str = "FAIL  ";
 
-const RULE_OF_TOKENS: &str = "A transaction that is repeated with its ClientRequestToken within ten minutes has no further effect. (ITEM-019)";
+const RULE_OF_TOKENS: &str =
+    "A transaction that is repeated with its ClientRequestToken within ten minutes has no further effect. (ITEM-019)";
 
 /// A history with its verdict, ready to be told.
 pub struct Teller<'a> {
@@ -43,11 +44,7 @@ pub fn title_of(story: &Story) -> &str {
 
 impl<'a> Teller<'a> {
     pub fn new(history: &'a History, verdict: &'a Verdict, contract: &'a Contract) -> Self {
-        Self {
-            calls: Calls::new(history),
-            verdict,
-            contract,
-        }
+        Self { calls: Calls::new(history), verdict, contract }
     }
 
     /// Counts the times of the stories from this instant, and not from the first call.
@@ -57,11 +54,13 @@ impl<'a> Teller<'a> {
         self
     }
 
-    /// One story for each kind of violation, because one defect breaks a rule for many items. The caller adds the command.
+    /// One story for each kind of violation, because one defect breaks a rule for many items. The caller adds the
+    /// command.
     pub fn stories(&self) -> Vec<Story> {
         let mut stories: Vec<Story> = Vec::new();
         for violation in &self.verdict.violations {
-            // Only the first witness is sure to be minimal, and a longer one says no more than that the calls have no order.
+            // Only the first witness is sure to be minimal, and a longer one says no more than that the calls have no
+            // order.
             let read = violation.witness.wrong_read.as_ref();
             if !stories.is_empty() && read.is_some_and(|it| it.anomaly == Anomaly::Unordered) {
                 continue;
@@ -115,8 +114,7 @@ impl<'a> Teller<'a> {
             _ => Some(capitalised(violation.rule.about()) + "."),
         };
         let sentence = sentence.unwrap_or_else(|| {
-            "Each call on an item takes effect once, between its request and its response."
-                .to_owned()
+            "Each call on an item takes effect once, between its request and its response.".to_owned()
         });
         match clause {
             Some(id) => format!("{sentence} ({id})"),
@@ -136,30 +134,23 @@ fn repeated_transaction(first: u64, witness: &Witness, scene: &mut Scene<'_>) ->
     scene.add_with_repetitions(first, item.and_then(Subject::of_fact).as_ref());
     let mut story = failure("a repeated transaction was applied twice");
     story.fact("expected", "no effect of the repeated TransactWriteItems");
-    story.fact(
-        "got",
-        "responses that are possible only if it was applied again",
-    );
+    story.fact("got", "responses that are possible only if it was applied again");
     story
 }
 
-/// The story of a violation that is not one wrong read: a torn transaction, or a wrong response about a table or a backup.
+/// The story of a violation that is not one wrong read: a torn transaction, or a wrong response about a table or a
+/// backup.
 fn contradiction(violation: &Violation, copies: &Copies<'_>, scene: &mut Scene<'_>) -> Story {
     let witness = &violation.witness;
     let headline = copies.with_nouns(witness.headline());
     let mut story = failure(&uncapitalised(plain::text(&headline).trim_end_matches('.')));
     story.fact("expected", &plain::text(expected(violation)));
     let details = Some(witness.details()).filter(|it| !it.is_empty());
-    story.fact(
-        "got",
-        &plain::unambiguous_text(&copies.with_names(details.unwrap_or(witness.headline()))),
-    );
+    story.fact("got", &plain::unambiguous_text(&copies.with_names(details.unwrap_or(witness.headline()))));
     for fact in &witness.facts {
         match fact.source {
             Source::Call(id) => add_fact(scene, id, fact),
-            Source::Artefact(_)
-                if fact.item.is_some() && !witness.details().contains(&fact.what) =>
-            {
+            Source::Artefact(_) if fact.item.is_some() && !witness.details().contains(&fact.what) => {
                 let item = fact.item.as_deref().unwrap_or_default();
                 let line = format!("{} {} for {item}", fact.lane, fact.what);
                 story.fact("seen", &plain::text(&copies.with_names(&line)));

@@ -22,11 +22,7 @@ use super::target::{Defect, damaged_model};
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 
 /// The defects that are tested by default.
-const DEFAULT_DEFECTS: [&str; 3] = [
-    "an-index-lacks-an-item",
-    "an-index-ignores-its-sort-key",
-    "keys-are-not-found",
-];
+const DEFAULT_DEFECTS: [&str; 3] = ["an-index-lacks-an-item", "an-index-ignores-its-sort-key", "keys-are-not-found"];
 
 pub fn trials() -> Vec<Trial> {
     let mut mutants: Vec<_> = defects::all()
@@ -34,19 +30,9 @@ pub fn trials() -> Vec<Trial> {
         .map(|(name, dataset_kind, defect)| (name.to_owned(), dataset_kind, None, defect))
         .collect();
     mutants.extend(SOURCE_ORIGINS.map(|source_origin| {
-        (
-            format!("loss-after-{source_origin}"),
-            "numbers",
-            Some(source_origin),
-            defects::LOSES_LAST_ITEM,
-        )
+        (format!("loss-after-{source_origin}"), "numbers", Some(source_origin), defects::LOSES_LAST_ITEM)
     }));
-    mutants.push((
-        "items-with-a-time-to-live-are-lost".to_owned(),
-        "numbers",
-        None,
-        defects::LOSES_ITEMS_WITH_TTL,
-    ));
+    mutants.push(("items-with-a-time-to-live-are-lost".to_owned(), "numbers", None, defects::LOSES_ITEMS_WITH_TTL));
     let ignores_order = Defect::Read(|operation, request, answer| {
         let items = answer.get_mut("Items").and_then(Value::as_array_mut);
         let is_of_index = operation == "Query" && request.get("IndexName").is_some();
@@ -61,11 +47,8 @@ pub fn trials() -> Vec<Trial> {
         for (name, dataset_kind, source_origin, defect) in mutants.clone() {
             let trial = crate::trial(format!("drilled-{name}-on-{mechanism}"), move || {
                 let report = drill(mechanism, dataset_kind, source_origin, defect);
-                let data_check_status = report
-                    .checks
-                    .iter()
-                    .find(|check| check.name == "data")
-                    .map(|check| check.status);
+                let data_check_status =
+                    report.checks.iter().find(|check| check.name == "data").map(|check| check.status);
                 let is_caught = match (defect, mechanism) {
                     (Defect::Read(_), _) => report.verdict() == Status::Failed,
                     // A deleted table has no incremental exports that could rule out later writes as the
@@ -75,30 +58,15 @@ pub fn trials() -> Vec<Trial> {
                 };
                 assert!(is_caught, "{}", report.text());
             });
-            trials.push(trial.with_ignored_flag(
-                mechanism != "pitr" || !DEFAULT_DEFECTS.contains(&name.as_str()),
-            ));
+            trials.push(trial.with_ignored_flag(mechanism != "pitr" || !DEFAULT_DEFECTS.contains(&name.as_str())));
         }
-        for dataset_kind in [
-            "numbers",
-            "text",
-            "bytes",
-            "documents",
-            "history",
-            "large",
-            "many",
-            "mixed",
-        ] {
-            let trial = crate::trial(
-                format!("drilled-other-spelling-of-{dataset_kind}-passes-on-{mechanism}"),
-                move || {
+        for dataset_kind in ["numbers", "text", "bytes", "documents", "history", "large", "many", "mixed"] {
+            let trial =
+                crate::trial(format!("drilled-other-spelling-of-{dataset_kind}-passes-on-{mechanism}"), move || {
                     let report = drill(mechanism, dataset_kind, None, defects::EQUIVALENT_ENCODING);
                     assert_eq!(report.verdict(), Status::Passed, "{}", report.text());
-                },
-            );
-            trials.push(
-                trial.with_ignored_flag((mechanism, dataset_kind) != ("system-backup", "numbers")),
-            );
+                });
+            trials.push(trial.with_ignored_flag((mechanism, dataset_kind) != ("system-backup", "numbers")));
         }
     }
     trials
@@ -114,11 +82,7 @@ struct PairedModels {
 
 #[async_trait]
 impl Hooks for PairedModels {
-    async fn call(
-        &self,
-        healthy: &dyn Target,
-        request: &Request,
-    ) -> Result<RawAnswer, Unreachable> {
+    async fn call(&self, healthy: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         let mut body: Value = serde_json::from_slice(&request.body).unwrap();
         // Only requests that name the restored copy, which has `-drill-` in its name, go to the damaged model.
         if request.operation.contains("Export") || !body.to_string().contains("-drill-") {
@@ -146,11 +110,10 @@ async fn drill(
     defect: Defect,
 ) -> Report {
     let folder = tempfile::tempdir().unwrap();
-    let healthy = Model::new(Settings::default())
-        .with_store(Store::open(&Location::Folder(folder.path().into())).unwrap());
+    let healthy =
+        Model::new(Settings::default()).with_store(Store::open(&Location::Folder(folder.path().into())).unwrap());
     let damaged = damaged_model(mechanism, source_origin, defect);
-    let data: Dataset =
-        serde_json::from_value(json!({ "kind": dataset_kind, "seed": 10 })).unwrap();
+    let data: Dataset = serde_json::from_value(json!({ "kind": dataset_kind, "seed": 10 })).unwrap();
     let (backup, damaged_backup) = (
         create_and_back_up_source(&healthy, &data, mechanism, source_origin).await,
         create_and_back_up_source(&damaged, &data, mechanism, source_origin).await,
@@ -160,9 +123,7 @@ async fn drill(
     let options = Options {
         table: Some("orders".to_owned()),
         // What the drill restores: the backup if there is one, otherwise the latest restorable time.
-        origin: backup
-            .as_str()
-            .map_or(Origin::Latest, |arn| Origin::Backup(arn.to_owned())),
+        origin: backup.as_str().map_or(Origin::Latest, |arn| Origin::Backup(arn.to_owned())),
         export: Some(bucket.root.clone()),
         has_no_later_writes: true,
         bucket: (mechanism != "system-backup").then_some(bucket),
@@ -170,10 +131,7 @@ async fn drill(
         segments: NonZero::<u32>::MIN,
         ..Options::default()
     };
-    let pair = PairedModels {
-        damaged,
-        damaged_backup,
-    };
+    let pair = PairedModels { damaged, damaged_backup };
     let target = ModifiedTarget::with_hooks(Arc::new(healthy), Arc::new(pair));
     let plan = Plan::new(Arc::new(target), options).await.unwrap();
     Drill::new(plan).run(std::future::pending()).await
@@ -188,32 +146,21 @@ async fn call_and_wait(target: &dyn Target, operation: &str, body: Value) -> Val
 }
 
 async fn enable_recovery(target: &dyn Target, table: &str) {
-    let request = json!({ "TableName": table, "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+    let request =
+        json!({ "TableName": table, "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
     call_and_wait(target, "UpdateContinuousBackups", request).await;
 }
 
-/// Creates a backup and returns its ARN; null for point-in-time recovery. A system backup is created by deleting the table.
+/// Creates a backup and returns its ARN; null for point-in-time recovery. A system backup is created by deleting the
+/// table.
 async fn back_up(target: &dyn Target, table: &str, mechanism: &str) -> Value {
     match mechanism {
-        "backup" => {
-            call_and_wait(
-                target,
-                "CreateBackup",
-                json!({ "TableName": table, "BackupName": "nightly" }),
-            )
-            .await
-        }
-        "system-backup" => {
-            call_and_wait(target, "DeleteTable", json!({ "TableName": table })).await
-        }
+        "backup" => call_and_wait(target, "CreateBackup", json!({ "TableName": table, "BackupName": "nightly" })).await,
+        "system-backup" => call_and_wait(target, "DeleteTable", json!({ "TableName": table })).await,
         _ => return Value::Null,
     };
-    call_and_wait(
-        target,
-        "ListBackups",
-        json!({ "TableName": table, "BackupType": "ALL" }),
-    )
-    .await["BackupSummaries"][0]["BackupArn"]
+    call_and_wait(target, "ListBackups", json!({ "TableName": table, "BackupType": "ALL" })).await["BackupSummaries"][0]
+        ["BackupArn"]
         .take()
 }
 
@@ -235,12 +182,7 @@ async fn create_source_table(target: &dyn Target, data: &Dataset, source_origin:
         }
         Some("import-json") => {
             let item = br#"{"Item":{"pk":{"N":"1"},"sk":{"N":"1"}}}"#;
-            target
-                .buckets()
-                .unwrap()
-                .put("drills", "item.json", item.to_vec())
-                .await
-                .unwrap();
+            target.buckets().unwrap().put("drills", "item.json", item.to_vec()).await.unwrap();
             (
                 "ImportTable",
                 json!({ "S3BucketSource": { "S3Bucket": "drills" }, "InputFormat": "DYNAMODB_JSON", "ClientToken": "once", "TableCreationParameters": definition("orders") }),
@@ -254,10 +196,7 @@ async fn create_source_table(target: &dyn Target, data: &Dataset, source_origin:
                     "RestoreTableToPointInTime",
                     json!({ "SourceTableName": "first", "TargetTableName": "orders", "UseLatestRestorableTime": true }),
                 ),
-                arn => (
-                    "RestoreTableFromBackup",
-                    json!({ "BackupArn": arn, "TargetTableName": "orders" }),
-                ),
+                arn => ("RestoreTableFromBackup", json!({ "BackupArn": arn, "TargetTableName": "orders" })),
             }
         }
     };
@@ -277,24 +216,11 @@ async fn create_and_back_up_source(
     create_source_table(target, data, source_origin).await;
     enable_recovery(target, "orders").await;
     // Items with a time to live that ends far in the future (in 2096).
-    let writes_with_ttl = data
-        .after(Activity::Write, [].into())
-        .next_writes(Activity::PutExpiring(4_000_000_000));
-    for write in data
-        .next_writes(Activity::Write)
-        .into_iter()
-        .chain(writes_with_ttl)
-    {
-        target
-            .call(&Request::of(
-                write.operation,
-                &write.body(&data.schema(), "orders"),
-            ))
-            .await
-            .unwrap();
+    let writes_with_ttl = data.after(Activity::Write, [].into()).next_writes(Activity::PutExpiring(4_000_000_000));
+    for write in data.next_writes(Activity::Write).into_iter().chain(writes_with_ttl) {
+        target.call(&Request::of(write.operation, &write.body(&data.schema(), "orders"))).await.unwrap();
     }
-    let description =
-        call_and_wait(target, "DescribeTable", json!({ "TableName": "orders" })).await;
+    let description = call_and_wait(target, "DescribeTable", json!({ "TableName": "orders" })).await;
     if mechanism == "system-backup" {
         let export = json!({ "TableArn": description["Table"]["TableArn"], "S3Bucket": "drills" });
         let export = Request::of("ExportTableToPointInTime", &export);

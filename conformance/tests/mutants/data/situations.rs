@@ -50,18 +50,14 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
         let layer = mutant.layer.clone();
         let exclusive = trial(format!("{name}-shows-nowhere-else"), move || {
             let of_path = Pair::all().filter(|it| it.path == pair.path);
-            let catchers =
-                of_path.filter(|it| run_on_its_own(&layer, *it).verdict != Verdict::Pass);
+            let catchers = of_path.filter(|it| run_on_its_own(&layer, *it).verdict != Verdict::Pass);
             assert_eq!(Vec::from_iter(catchers.map(Pair::name)), [pair.name()]);
         });
         let in_catalogue = trial(name, move || {
             let id = case_id(pair, topic);
             let case = cases.iter().find(|case| case.id == id).expect(&id);
             let runs = runner::run(&mutant.layer, &[case]);
-            let mut differences = runs[0]
-                .failure
-                .iter()
-                .flat_map(|it| Failure::from(it).differences);
+            let mut differences = runs[0].failure.iter().flat_map(|it| Failure::from(it).differences);
             let is_caught = differences.any(|it| it.at.starts_with("/Items/"));
             assert!(is_caught, "not caught: {}", format_verdicts(&runs));
         });
@@ -70,58 +66,29 @@ pub fn trials(cases: &'static [Case]) -> Vec<Trial> {
     let complete = trial("situation-cases-have-every-pair", move || {
         for pair in Pair::all() {
             let end = format!("{} up to", pair.name());
-            assert!(
-                cases
-                    .iter()
-                    .any(|it| it.why.as_ref().is_some_and(|why| why.contains(&end))),
-                "{end}"
-            );
+            assert!(cases.iter().any(|it| it.why.as_ref().is_some_and(|why| why.contains(&end))), "{end}");
         }
     });
     // Without transactions, or with regions that are not kept apart, a service is correct in all that it offers.
     let lacking = [
+        ("data-backup/situation-token", mutant("tokens", "").ignores("ClientRequestToken")),
         (
             "data-backup/situation-token",
-            mutant("tokens", "").ignores("ClientRequestToken"),
+            mutant("transactions", "").on("TransactWriteItems").rejects("UnknownOperationException"),
         ),
-        (
-            "data-backup/situation-token",
-            mutant("transactions", "")
-                .on("TransactWriteItems")
-                .rejects("UnknownOperationException"),
-        ),
-        (
-            "data-backup/situation-indexes",
-            mutant("index-changes", "")
-                .on("UpdateTable")
-                .rejects("ValidationException"),
-        ),
-        (
-            "data-backup/situation-expiry",
-            mutant("expiry", "")
-                .on("UpdateTimeToLive")
-                .returns(json!({})),
-        ),
+        ("data-backup/situation-indexes", mutant("index-changes", "").on("UpdateTable").rejects("ValidationException")),
+        ("data-backup/situation-expiry", mutant("expiry", "").on("UpdateTimeToLive").returns(json!({}))),
         (
             "data-backup/situation-regions",
-            mutant("regions", "")
-                .handles(|model, call| model.forward_in_region("us-east-1", &call)),
+            mutant("regions", "").handles(|model, call| model.forward_in_region("us-east-1", &call)),
         ),
     ];
     let unsupported = lacking.map(|(id, service)| {
-        trial(
-            format!("situation-is-unsupported-without-{}", service.name),
-            move || {
-                let case = cases.iter().find(|case| case.id == id).expect(id);
-                let runs = runner::run(&service.layer, &[case]);
-                assert_eq!(
-                    runs[0].verdict,
-                    Verdict::Unsupported,
-                    "{}",
-                    format_verdicts(&runs)
-                );
-            },
-        )
+        trial(format!("situation-is-unsupported-without-{}", service.name), move || {
+            let case = cases.iter().find(|case| case.id == id).expect(id);
+            let runs = runner::run(&service.layer, &[case]);
+            assert_eq!(runs[0].verdict, Verdict::Unsupported, "{}", format_verdicts(&runs));
+        })
     });
     caught.chain([complete]).chain(unsupported).collect()
 }

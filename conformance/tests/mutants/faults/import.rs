@@ -16,7 +16,8 @@ use super::service::{Defect, RESTART, backend};
 
 const LINES: usize = 1_200;
 
-/// Its import processes `pace` more items between two descriptions. A stop in the middle of it loses all tables, if it `is_broken`.
+/// Its import processes `pace` more items between two descriptions. A stop in the middle of it loses all tables, if it
+/// `is_broken`.
 struct Importing {
     model: Model,
     description: Description,
@@ -64,8 +65,7 @@ impl Wrapper for Importing {
 lookback_client::target_from_wrapper!(Importing);
 
 pub async fn a_restart_meets_the_middle_of_an_import() {
-    let lines =
-        Vec::from_iter((0..LINES).map(|it| json!({ "Item": { "pk": { "S": it.to_string() } } })));
+    let lines = Vec::from_iter((0..LINES).map(|it| json!({ "Item": { "pk": { "S": it.to_string() } } })));
     let table = json!({
         "TableName": "${case}-new",
         "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
@@ -78,8 +78,7 @@ pub async fn a_restart_meets_the_middle_of_an_import() {
         { "call": "ImportTable", "in": import, "fault": "clean-stop" },
         { "table": "${case}-new", "becomes": "ACTIVE" },
     ]);
-    let file =
-        json!({ "title": "import", "tables": { "t": {} }, "buckets": ["files"], "steps": steps });
+    let file = json!({ "title": "import", "tables": { "t": {} }, "buckets": ["files"], "steps": steps });
     let case = load::parse("import", "import", &file.to_string()).unwrap();
     for (pace, is_broken, verdict) in [
         (50, true, Verdict::Fail),
@@ -90,16 +89,8 @@ pub async fn a_restart_meets_the_middle_of_an_import() {
         let model = Model::with(Box::new(backend(Defect::KeepsNothing, Choices::typical())));
         let mut description = Target::describe(&model).clone();
         description.http = true;
-        let target = Importing {
-            model,
-            description,
-            pace,
-            processed: AtomicUsize::new(0),
-            is_broken,
-        };
-        let result = judge_program(&target, case.program(), 0, &Options::new())
-            .await
-            .unwrap();
+        let target = Importing { model, description, pace, processed: AtomicUsize::new(0), is_broken };
+        let result = judge_program(&target, case.program(), 0, &Options::new()).await.unwrap();
         assert_eq!(result.verdict, verdict, "{pace}, {is_broken}: {result:?}");
         let mut findings = result.failure.iter().flat_map(|it| &it.0);
         assert!(findings.all(|it| matches!(it.harm(), Some(Harm::LostTable { .. }))));

@@ -1,4 +1,5 @@
-//! A durable service: the model, with a log of its requests that it replays when it is started again. A defect edits that log.
+//! A durable service: the model, with a log of its requests that it replays when it is started again. A defect edits
+//! that log.
 //!
 //! The log has no files, so the service offers neither exports nor imports across a restart.
 
@@ -90,36 +91,21 @@ fn renew_tokens(input: &mut Value, number: usize) {
 pub fn backend(defect: Defect, choices: Choices) -> ModifiedBackend {
     let new = move || {
         let choices = choices.clone();
-        Service::new(Settings {
-            choices,
-            ..Settings::default()
-        })
-        .with_buckets(Buckets::Served)
+        Service::new(Settings { choices, ..Settings::default() }).with_buckets(Buckets::Served)
     };
     let (mut log, mut stranded, mut is_torn) = (Vec::<Entry>::new(), Value::Null, false);
     ModifiedBackend::new(new(), move |mut call: Call<'_>| {
-        let created = |it: &Entry| {
-            it.input
-                .get("TargetTableName")
-                .or(it.input.get("TableName"))
-                .cloned()
-        };
+        let created = |it: &Entry| it.input.get("TargetTableName").or(it.input.get("TableName")).cloned();
         if [RESTART, LEFT].contains(&call.operation) {
-            let running = log
-                .last()
-                .filter(|it| it.is_running && defect == Defect::StrandsTables);
+            let running = log.last().filter(|it| it.is_running && defect == Defect::StrandsTables);
             stranded = running.and_then(created).unwrap_or(stranded.take());
         }
         if call.operation == RESTART {
             defect.recover(&mut log);
             (*call.model, is_torn) = (new(), defect == Defect::TearsIndexes);
             for it in &log {
-                let (target, body) = (
-                    format!("DynamoDB_20120810.{}", it.operation),
-                    it.input.to_string(),
-                );
-                call.model
-                    .answer(it.now_us, &it.caller, Some(&target), body.as_bytes());
+                let (target, body) = (format!("DynamoDB_20120810.{}", it.operation), it.input.to_string());
+                call.model.answer(it.now_us, &it.caller, Some(&target), body.as_bytes());
             }
             return response(200, &json!({}));
         }
@@ -136,17 +122,10 @@ pub fn backend(defect: Defect, choices: Choices) -> ModifiedBackend {
         let answer = call.forward_input();
         // The response to a change of tags has no body.
         let mut output: Value = serde_json::from_slice(&answer.body).unwrap_or(json!({}));
-        let status = [
-            "/TableDescription/TableStatus",
-            "/BackupDetails/BackupStatus",
-        ]
-        .iter()
-        .find_map(|it| output.pointer(it));
+        let status =
+            ["/TableDescription/TableStatus", "/BackupDetails/BackupStatus"].iter().find_map(|it| output.pointer(it));
         entry.is_running = status.is_some_and(|it| it.as_str().unwrap().ends_with("ING"));
-        if let Some(table) = output
-            .get_mut("Table")
-            .filter(|it| it["TableName"] == stranded)
-        {
+        if let Some(table) = output.get_mut("Table").filter(|it| it["TableName"] == stranded) {
             table["TableStatus"] = json!("CREATING");
         }
         if let Some(Value::Array(items)) = output.get_mut("Items")
@@ -176,9 +155,7 @@ pub fn without_log(backend: ModifiedBackend) -> Arc<dyn Target> {
 
 impl Durable {
     async fn tell(&self, event: &str) {
-        Target::call(&self.0, &Request::of(event, &json!({})))
-            .await
-            .unwrap();
+        Target::call(&self.0, &Request::of(event, &json!({}))).await.unwrap();
     }
 }
 

@@ -1,5 +1,6 @@
-//! A goal is reached only if its defect would have been seen. For each goal, this file derives a service with exactly that defect. The
-//! program that claims the goal has to fail there, by the step at which it claims it, and has to pass on a correct service.
+//! A goal is reached only if its defect would have been seen. For each goal, this file derives a service with exactly
+//! that defect. The program that claims the goal has to fail there, by the step at which it claims it, and has to pass
+//! on a correct service.
 
 use std::sync::Arc;
 
@@ -28,7 +29,8 @@ const SAMPLE_INTERVAL: usize = 12;
 const STARTS: &str = "ExclusiveStartBackupArn ExclusiveStartKey";
 const CURSORS: [&str; 3] = ["/LastEvaluatedBackupArn", "/LastEvaluatedKey", "/NextToken"];
 
-/// The ends of the goals whose field a service may ignore without changing what a recovery program reads. Their defect is a rejection.
+/// The ends of the goals whose field a service may ignore without changing what a recovery program reads. Their defect
+/// is a rejection.
 const WITHOUT_EFFECT: [&str; 8] = [
     // The programs wait until an index has caught up.
     "/ConsistentRead",
@@ -50,8 +52,7 @@ fn program_for(goal: &Goal) -> Program {
     others.remove(goal);
     for seed in 0..SEEDS_MAX {
         let mut plans = (0..).map(|turn| ProgramPlan::of_turn(seed, turn, true, &FAULTS));
-        let is_aimed_at_goal =
-            |plan: &ProgramPlan| plan.group() == Some(goal.group()) && !plan.is_first();
+        let is_aimed_at_goal = |plan: &ProgramPlan| plan.group() == Some(goal.group()) && !plan.is_first();
         let mut plan = plans.find(is_aimed_at_goal).unwrap();
         plan.length = 4;
         plan.features = Feature::all().collect();
@@ -61,9 +62,7 @@ fn program_for(goal: &Goal) -> Program {
         plan.prefer_others(&others);
         let script = plan.script();
         if let Some((_, steps)) = script.goals().find(|(other, _)| other == goal) {
-            let mut program = script
-                .ending_at(*steps.end())
-                .named("recovery/0".to_owned());
+            let mut program = script.ending_at(*steps.end()).named("recovery/0".to_owned());
             program.compares_fields = true;
             return program;
         }
@@ -75,12 +74,10 @@ fn uses_files(feature: Feature) -> bool {
     feature.name().contains("port")
 }
 
-/// Whether the goal's service replays a log of its requests at a restart. That log has no files, so it cannot keep exports or imports.
+/// Whether the goal's service replays a log of its requests at a restart. That log has no files, so it cannot keep
+/// exports or imports.
 fn replays_log(goal: &Goal) -> bool {
-    let has_restart = matches!(
-        goal.group(),
-        GoalGroup::After(_) | GoalGroup::During(Fault::CleanStop)
-    );
+    let has_restart = matches!(goal.group(), GoalGroup::After(_) | GoalGroup::During(Fault::CleanStop));
     let has_files = ["ExportTableToPointInTime", "ImportTable"].contains(&goal.operation().name());
     has_restart && !has_files
 }
@@ -99,7 +96,8 @@ fn remove_field(value: &mut Value, path: &[&str]) {
     }
 }
 
-/// A model that ignores a field. If the path names a value, or ignoring the field is harmless, it rejects the request instead.
+/// A model that ignores a field. If the path names a value, or ignoring the field is harmless, it rejects the request
+/// instead.
 fn mishandle_field(model: &mut Model, call: &Call, goal: &Goal, path: &str) -> Reply {
     let (field, value) = path.split_once('=').unwrap_or((path, ""));
     let names: Vec<&str> = field.split('/').skip(1).collect();
@@ -111,9 +109,7 @@ fn mishandle_field(model: &mut Model, call: &Call, goal: &Goal, path: &str) -> R
         let other_type = if value == "ALL" { "USER" } else { "ALL" };
         return model.forward(&call.with("BackupType", other_type));
     }
-    let has_effect = !WITHOUT_EFFECT
-        .iter()
-        .any(|it| goal.to_string().ends_with(it));
+    let has_effect = !WITHOUT_EFFECT.iter().any(|it| goal.to_string().ends_with(it));
     if value.is_empty() && has_effect {
         return model.forward(&without_field);
     }
@@ -142,9 +138,7 @@ fn forget_files(model: &mut Model, call: &Call, goal: &Goal) -> Reply {
         return model.forward(call);
     }
     match goal {
-        Goal::Kept(..) if call.has("ClientToken") => {
-            model.forward(&call.with("ClientToken", "forgotten"))
-        }
+        Goal::Kept(..) if call.has("ClientToken") => model.forward(&call.with("ClientToken", "forgotten")),
         Goal::Kept(..) => model.forward(call),
         _ if call.is("DescribeExport") => Reply::error("ExportNotFoundException", "forgotten"),
         _ if call.is("DescribeImport") => Reply::error("ImportNotFoundException", "forgotten"),
@@ -154,10 +148,7 @@ fn forget_files(model: &mut Model, call: &Call, goal: &Goal) -> Reply {
 
 /// The response of a model that has the defect of a goal.
 fn respond_with_defect(model: &mut Model, call: &Call, goal: &Goal) -> Reply {
-    if matches!(
-        goal.group(),
-        GoalGroup::After(_) | GoalGroup::During(Fault::CleanStop)
-    ) {
+    if matches!(goal.group(), GoalGroup::After(_) | GoalGroup::During(Fault::CleanStop)) {
         return forget_files(model, call, goal);
     }
     if !call.is(goal.operation().name()) {
@@ -165,9 +156,7 @@ fn respond_with_defect(model: &mut Model, call: &Call, goal: &Goal) -> Reply {
     }
     match goal {
         Goal::Field(_, path) => mishandle_field(model, call, goal, path),
-        Goal::BetweenPages(_, PageChange::DeletionOfCursor) if !has_deleted_cursor(model, call) => {
-            model.forward(call)
-        }
+        Goal::BetweenPages(_, PageChange::DeletionOfCursor) if !has_deleted_cursor(model, call) => model.forward(call),
         Goal::BetweenPages(..) => model.forward(&call.without(STARTS)),
         // The model fails the retry of a request.
         Goal::During(..) if model.recall("request") == call.body => {
@@ -224,13 +213,7 @@ fn correct_service(goal: &Goal) -> Arc<dyn Target> {
 }
 
 async fn judge(service: &dyn Target, program: &Program) -> CaseResult {
-    let options = Options {
-        policy: Policy {
-            compares_fields: true,
-            ..Policy::default()
-        },
-        ..Options::new()
-    };
+    let options = Options { policy: Policy { compares_fields: true, ..Policy::default() }, ..Options::new() };
     judge_program(service, program, 0, &options).await.unwrap()
 }
 
@@ -245,10 +228,7 @@ async fn assert_defects_are_seen(is_chosen: fn(usize, &Goal) -> bool) {
         let correct = judge(&*correct_service(goal), &program).await;
         if correct.verdict != Verdict::Pass || !correct.trail.further_findings.is_empty() {
             let findings = (correct.failure, correct.trail.further_findings);
-            problems.push(format!(
-                "{goal} does not pass: {:?} {findings:?}",
-                correct.reason
-            ));
+            problems.push(format!("{goal} does not pass: {:?} {findings:?}", correct.reason));
         }
         let broken = judge(&*service_with_defect(goal), &program).await;
         if broken.failure.is_none() && broken.trail.further_findings.is_empty() {
@@ -266,7 +246,8 @@ fn follows_restart(goal: &Goal) -> bool {
     matches!(goal.group(), GoalGroup::After(_))
 }
 
-/// No step checks such a field, so `explore` adds one. If the model failed that, the finding would count as a defect of Lookback.
+/// No step checks such a field, so `explore` adds one. If the model failed that, the finding would count as a defect of
+/// Lookback.
 async fn the_check_of_a_wrong_field_on_a_later_page_passes_on_the_model() {
     let goals = Goal::all(&[], |_| true);
     let mut goals = goals.iter();
@@ -299,11 +280,7 @@ async fn a_rejected_filter_fails_its_probe() {
     });
     let has_backups = true;
     let probe = Feature::FilteredExports.script(has_backups);
-    let result = judge(
-        &*runner::model(&behaviour),
-        &probe.named("recovery/0".to_owned()),
-    )
-    .await;
+    let result = judge(&*runner::model(&behaviour), &probe.named("recovery/0".to_owned())).await;
     assert_eq!(result.verdict, Verdict::Fail);
 }
 
@@ -316,13 +293,8 @@ pub fn trials() -> Vec<Trial> {
     vec![
         seen("in-listings", |_, goal| is_of_listing(goal)),
         seen("after-restarts", |_, goal| follows_restart(goal)),
-        seen("in-a-sample", |position, _| {
-            position.is_multiple_of(SAMPLE_INTERVAL)
-        }),
-        seen("elsewhere", |_, goal| {
-            !is_of_listing(goal) && !follows_restart(goal)
-        })
-        .with_ignored_flag(true),
+        seen("in-a-sample", |position, _| position.is_multiple_of(SAMPLE_INTERVAL)),
+        seen("elsewhere", |_, goal| !is_of_listing(goal) && !follows_restart(goal)).with_ignored_flag(true),
         trial("goals-check-a-field-of-a-later-page", || {
             let test = the_check_of_a_wrong_field_on_a_later_page_passes_on_the_model();
             runner::runtime().block_on(test);

@@ -66,10 +66,7 @@ pub struct Table<'s> {
 
 impl<'s> Table<'s> {
     pub fn new(sources: &'s [Source]) -> Self {
-        Self {
-            sources,
-            rows: Vec::new(),
-        }
+        Self { sources, rows: Vec::new() }
     }
 
     pub fn text(&self) -> String {
@@ -97,24 +94,12 @@ impl<'s> Table<'s> {
     }
 
     fn summary(&self) -> String {
-        let mut text = line([
-            "source",
-            "what it is",
-            "programs",
-            "cost",
-            "CPU s",
-            "caught",
-            "alone",
-            "missed",
-            "open",
-        ]);
+        let mut text = line(["source", "what it is", "programs", "cost", "CPU s", "caught", "alone", "missed", "open"]);
         text += &line(["---", "---"].into_iter().chain(["---:"; 7]));
         for (column, source) in self.sources.iter().enumerate() {
             let count = |holds: &dyn Fn(&Row, &Cell) -> bool| {
                 let rows = self.rows.iter();
-                rows.filter(|row| holds(row, &row.cells[column]))
-                    .count()
-                    .to_string()
+                rows.filter(|row| holds(row, &row.cells[column])).count().to_string()
             };
             let is_alone = |row: &Row, cell: &Cell| cell.is_caught() && row.catch_count() == 1;
             text += &line([
@@ -164,10 +149,7 @@ pub fn read_rows(text: &str) -> Vec<Row> {
     let lines = rows.lines().filter(|line| line.starts_with('|')).skip(2);
     let rows = lines.map(|line| {
         let mut cells = line.trim_matches('|').split('|').map(str::trim);
-        Row {
-            mutant: cells.next().unwrap().to_owned(),
-            cells: cells.map(Cell::read).collect(),
-        }
+        Row { mutant: cells.next().unwrap().to_owned(), cells: cells.map(Cell::read).collect() }
     });
     rows.collect()
 }

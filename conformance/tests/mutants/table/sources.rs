@@ -117,9 +117,7 @@ impl Program {
         Self {
             clauses: case.clauses.clone(),
             run: Box::new(move |mutant| match &mutant.layer {
-                Layer::Http(_) => {
-                    Outcome::of(runner::run(&mutant.layer, &[case])[0].verdict == Verdict::Fail)
-                }
+                Layer::Http(_) => Outcome::of(runner::run(&mutant.layer, &[case])[0].verdict == Verdict::Fail),
                 _ => run_in_process(mutant),
             }),
             ..in_process
@@ -168,8 +166,7 @@ impl Usage {
         if [EXPORT, "ImportTable"].contains(&request.operation.as_str()) {
             let call = Call::new(None, request.body.clone());
             let members = ["ExportFormat", "ExportType", "InputFormat"];
-            self.formats
-                .extend(members.map(|it| call.text(it).to_owned()));
+            self.formats.extend(members.map(|it| call.text(it).to_owned()));
         }
     }
 }
@@ -188,17 +185,11 @@ fn simulate(seed: u64, options: &[&str]) -> Value {
     let lookback = std::env::var("LOOKBACK").unwrap_or(env!("CARGO_BIN_EXE_lookback").to_owned());
     let program = Path::new(&lookback).with_file_name("lookback-simulate");
     let folder = tempfile::tempdir().unwrap();
-    let arguments = format!(
-        "simulate --system reference --from {seed} --seeds 1 --jobs 1 --shrink-runs 0 --json result.json"
-    );
+    let arguments =
+        format!("simulate --system reference --from {seed} --seeds 1 --jobs 1 --shrink-runs 0 --json result.json");
     let mut command = Command::new(&program);
-    command
-        .current_dir(&folder)
-        .args(arguments.split(' '))
-        .args(options);
-    let output = command
-        .output()
-        .unwrap_or_else(|error| panic!("build {} first: {error}", program.display()));
+    command.current_dir(&folder).args(arguments.split(' ')).args(options);
+    let output = command.output().unwrap_or_else(|error| panic!("build {} first: {error}", program.display()));
     let result = std::fs::read(folder.path().join("result.json"));
     let result = result.unwrap_or_else(|_| panic!("{output:?}"));
     serde_json::from_slice::<Value>(&result).unwrap()["seeds"][seed.to_string()].take()
@@ -216,22 +207,12 @@ fn cpu_s() -> f64 {
 
 impl Source {
     /// Takes the programs, which runs each of them on the correct model.
-    fn measured(
-        name: &'static str,
-        about: &'static str,
-        programs: impl Iterator<Item = Program>,
-    ) -> Self {
+    fn measured(name: &'static str, about: &'static str, programs: impl Iterator<Item = Program>) -> Self {
         let started_s = cpu_s();
         let programs = programs.collect();
         let cpu_s = cpu_s() - started_s;
         eprintln!("{name}: {cpu_s:.1} s of CPU");
-        Self {
-            name,
-            about,
-            is_random: false,
-            programs,
-            cpu_s,
-        }
+        Self { name, about, is_random: false, programs, cpu_s }
     }
 
     pub fn cost(&self) -> usize {
@@ -290,9 +271,7 @@ pub fn all(corpus: &'static Corpus) -> Vec<Source> {
     }));
 
     let args = CommandLine::parse_from(["explore", "--endpoint", "model"]).args;
-    let run: &'static PlannedRun = Box::leak(Box::new(
-        block_on(PlannedRun::new(args, SEED, false)).unwrap(),
-    ));
+    let run: &'static PlannedRun = Box::leak(Box::new(block_on(PlannedRun::new(args, SEED, false)).unwrap()));
     let recovery = block_on(run.recovery_programs()).into_iter().enumerate();
     let recovery = recovery.map(|(number, program)| {
         Program::of_harness(format!("program {number}"), move |target| {
@@ -309,12 +288,7 @@ pub fn all(corpus: &'static Corpus) -> Vec<Source> {
     });
     let seeds = SIMULATED_SEEDS.map(Program::of_simulation);
     sources.extend([
-        Source::measured(
-            "machine",
-            "the recovery programs of `explore --seed 7`",
-            recovery,
-        )
-        .random(),
+        Source::measured("machine", "the recovery programs of `explore --seed 7`", recovery).random(),
         Source::measured("items", "the item programs of `explore --seed 7`", items).random(),
         Source::measured("simulation", "the seeds of a plain `simulate`", seeds).random(),
     ]);

@@ -1,4 +1,5 @@
-//! The files that each release has stored open whole. They are in `tests/compatibility`. The simulation tests its own files.
+//! The files that each release has stored open whole. They are in `tests/compatibility`. The simulation tests its own
+//! files.
 
 mod drills;
 mod expectations;
@@ -24,8 +25,8 @@ use tempfile::TempDir;
 
 /// The folder of each release, from the first to the last.
 const RELEASES: [&str; 13] = [
-    "", "5d9ecff", "08a0cc1c", "07437955", "0be33f6e", "e48774f5", "8e939d80", "7483e81c",
-    "6df66ef4", "e1ceec2a", "1e8155b6", "be526b03", "dfaa9eaf",
+    "", "5d9ecff", "08a0cc1c", "07437955", "0be33f6e", "e48774f5", "8e939d80", "7483e81c", "6df66ef4", "e1ceec2a",
+    "1e8155b6", "be526b03", "dfaa9eaf",
 ];
 
 fn folder(release: &str) -> PathBuf {
@@ -49,10 +50,8 @@ fn unpacked(release: &str) -> TempDir {
                 _ if path.is_dir() => copy(&path, &to.join(name)),
                 // The data files of an export are gzipped by their format.
                 Some(plain) if !from.ends_with("data") => {
-                    let packed =
-                        flate2::read::MultiGzDecoder::new(std::fs::File::open(path).unwrap());
-                    std::fs::write(to.join(plain), std::io::read_to_string(packed).unwrap())
-                        .unwrap();
+                    let packed = flate2::read::MultiGzDecoder::new(std::fs::File::open(path).unwrap());
+                    std::fs::write(to.join(plain), std::io::read_to_string(packed).unwrap()).unwrap();
                 }
                 _ => drop(std::fs::copy(path, to.join(name)).unwrap()),
             }
@@ -96,10 +95,7 @@ fn lookback_in(folder: &Path, line: &str, statuses: &[i32]) -> String {
     let output = output.unwrap();
     let [stdout, stderr] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
     let status = output.status.code().unwrap();
-    assert!(
-        statuses.contains(&status),
-        "{line}: {status}\n{stdout}{stderr}"
-    );
+    assert!(statuses.contains(&status), "{line}: {status}\n{stdout}{stderr}");
     stdout
 }
 
@@ -108,11 +104,7 @@ fn open(folder: &Path, name: &str) -> Option<String> {
     let (path, corpus) = (folder.join(name), Source::Folder(folder.to_owned()));
     let lookback = |line: &str, statuses| lookback_in(folder, line, statuses);
     match name {
-        "expectations.json"
-        | "promises-expectations.json"
-        | "moto.json"
-        | "ministack.json"
-        | "roto.json" => {
+        "expectations.json" | "promises-expectations.json" | "moto.json" | "ministack.json" | "roto.json" => {
             return Some(Expectations::read(&path).unwrap().unwrap().text());
         }
         "report.json" => {
@@ -126,18 +118,10 @@ fn open(folder: &Path, name: &str) -> Option<String> {
             return Some(written.to_string());
         }
         "explored.json" | "explored-recovery.json" => {
-            return Some(
-                explore::judge::exploration::Exploration::read(&path)
-                    .unwrap()
-                    .json(),
-            );
+            return Some(explore::judge::exploration::Exploration::read(&path).unwrap().json());
         }
         "explore-expectations.json" => {
-            return Some(
-                explore::judge::expectations::ExpectedCauses::read(&path)
-                    .unwrap()
-                    .text(),
-            );
+            return Some(explore::judge::expectations::ExpectedCauses::read(&path).unwrap().text());
         }
         "soak-expectations.json" => {
             return Some(lookback_soak::Expectations::read(&path).unwrap().text());
@@ -159,17 +143,11 @@ fn open(folder: &Path, name: &str) -> Option<String> {
             let state = StateFile::lock(&path).unwrap().read().unwrap().unwrap();
             assert_kept(&value(&path)["state"], &json!(state), name);
             // No case of the run is left in this catalogue.
-            let (store, mut empty) = (
-                ResumeStore::open(&path, &state.about).unwrap(),
-                Corpus::default(),
-            );
+            let (store, mut empty) = (ResumeStore::open(&path, &state.about).unwrap(), Corpus::default());
             store.restore_cases(&mut empty).unwrap();
             let is_judged = |id: &str| store.verdicts().iter().any(|it| it.id == id);
             // A case that waits goes on with the text that the file carries.
-            let waiting = empty
-                .cases
-                .iter()
-                .filter(|it| !it.is_placeholder() && !is_judged(&it.id));
+            let waiting = empty.cases.iter().filter(|it| !it.is_placeholder() && !is_judged(&it.id));
             assert_eq!(store.verdicts().len() + waiting.count(), state.cases.len());
             assert_eq!(store.state(), state);
         }
@@ -178,9 +156,7 @@ fn open(folder: &Path, name: &str) -> Option<String> {
             assert_eq!(case.source, value(&path));
         }
         "regressions" => {
-            let cases = names_in(&path)
-                .into_iter()
-                .filter(|it| it.ends_with(".json"));
+            let cases = names_in(&path).into_iter().filter(|it| it.ends_with(".json"));
             for path in cases.map(|it| path.join(it)) {
                 let case = load::parse("file/n", name, &text(&path)).unwrap();
                 assert_kept(&value(&path)["found"], &json!(case.found), name);
@@ -201,52 +177,33 @@ fn open(folder: &Path, name: &str) -> Option<String> {
         "history.jsonl" => {
             let entries = history::read(text(&path).as_bytes()).unwrap().entries;
             assert!(entries.len() > 5);
-            let statuses: &[i32] = if folder.join("verdict.json").exists() {
-                &[0, 1]
-            } else {
-                &[0]
-            };
+            let statuses: &[i32] = if folder.join("verdict.json").exists() { &[0, 1] } else { &[0] };
             lookback("history check history.jsonl", statuses);
         }
         "recording.jsonl" | "recording-of-a-loss.jsonl" => {
             let has_failures = text(&path).contains(r#""verdict":"fail""#);
             let line = format!("check --replay {name} --verbose");
             let output = lookback_in(folder, &line, &[has_failures.into()]);
-            assert!(
-                output.contains("differ from the recorded ones: 0"),
-                "{output}"
-            );
+            assert!(output.contains("differ from the recorded ones: 0"), "{output}");
         }
         "postgres.toml" => drop(lookback_sql::profile::Profile::read(&text(&path), name).unwrap()),
         "export" => drop(lookback("verify-export export", &[0])),
-        "parts" => drop(lookback(
-            "verify-export s3/drills --against s3/drills --parts parts",
-            &[0],
-        )),
+        "parts" => drop(lookback("verify-export s3/drills --against s3/drills --parts parts", &[0])),
         // The first two releases have a saved run under the name that the later ones have for a report.
         "soak.json" if value(&path).get("found").is_none() => {
             // No command reads the report of a soak, but each of its members is still written.
-            lookback(
-                "soak --seed 1 --clients 1 --seconds 0.1 --json now.json",
-                &[0, 3],
-            );
+            lookback("soak --seed 1 --clients 1 --seconds 0.1 --json now.json", &[0, 3]);
             let (old, now) = (value(&path), value(&folder.join("now.json")));
             let mut members = old.as_object().unwrap().keys();
             assert_eq!(members.find(|name| now.get(name).is_none()), None);
         }
         "profile.json" | "soak.json" | "saved-soak.json" => {
             // So short a run may leave something unchecked, which is status 3.
-            lookback(
-                &format!("soak --seed 1 --clients 1 --seconds 0.1 --profile {name}"),
-                &[0, 3],
-            );
+            lookback(&format!("soak --seed 1 --clients 1 --seconds 0.1 --profile {name}"), &[0, 3]);
         }
         // `drills`, `recordings` and the simulation's tests open these.
         "s3" | "recorded-cases" | "plan.json" | "README.md" => {}
-        _ => assert!(
-            name.starts_with("drill") || name.starts_with("campaign"),
-            "no test opens {name}"
-        ),
+        _ => assert!(name.starts_with("drill") || name.starts_with("campaign"), "no test opens {name}"),
     }
     None
 }

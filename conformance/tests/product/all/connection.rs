@@ -14,11 +14,7 @@ use crate::program::lookback;
 async fn every_command_passes_the_s3_endpoint_to_the_client() {
     let server = Server::start(Config::default()).await.unwrap();
     let url = server.url();
-    for command in [
-        "check --filter import/bare-table",
-        "soak --seconds 1 --clients 1",
-        "sweep",
-    ] {
+    for command in ["check --filter import/bare-table", "soak --seconds 1 --clients 1", "sweep"] {
         let is_asked = Arc::new(AtomicBool::new(false));
         let flag = is_asked.clone();
         let deny = async move || {

@@ -11,8 +11,7 @@ use lookback_conformance::cli::args::Cli;
 const COMMAND_TERMINATORS: [&str; 5] = ["&&", "||", "|", ">", ";"];
 
 /// How to regenerate the benchmark tables in the documentation.
-const REGENERATE_HINT: &str =
-    "run `lookback bench --report docs/data/benchmarks.json --into docs/results.md`";
+const REGENERATE_HINT: &str = "run `lookback bench --report docs/data/benchmarks.json --into docs/results.md`";
 
 /// The path and text of each Markdown file in the repository root, `docs` with its folders, and `corpus`.
 fn pages() -> Vec<(PathBuf, String)> {
@@ -44,16 +43,11 @@ fn arguments(line: &str) -> Option<Vec<String>> {
     let line = line.replace("$AWS_ENDPOINT_URL", "http://127.0.0.1:8000");
     let line = line.replace("$BEFORE", "1800000000");
     let point = "arn:aws:backup:us-east-1:111122223333:recovery-point:1";
-    let line = ["$BACKUP_ARN", "$POINT", "$COPY"]
-        .iter()
-        .fold(line, |line, name| line.replace(name, point));
+    let line = ["$BACKUP_ARN", "$POINT", "$COPY"].iter().fold(line, |line, name| line.replace(name, point));
     let line = line.replace("$ROLE", "arn:aws:iam::111122223333:role/backup");
     let line = line.replace("$(conformance/peers/peer command", "PORT={port} (");
     let words = shlex::split(&line)?;
-    let words: Vec<String> = words
-        .into_iter()
-        .take_while(|it| !COMMAND_TERMINATORS.contains(&it.as_str()))
-        .collect();
+    let words: Vec<String> = words.into_iter().take_while(|it| !COMMAND_TERMINATORS.contains(&it.as_str())).collect();
     let program_index = words.iter().position(|it| it == "lookback");
     let cargo_separator = || {
         let is_run = words.starts_with(&["cargo".to_owned(), "run".to_owned()]);
@@ -106,10 +100,7 @@ fn anchors(page: &str) -> Vec<String> {
 fn every_linked_file_and_heading_exists() {
     let (mut count, mut broken) = (0, Vec::new());
     for (path, page) in pages() {
-        let links = page
-            .split("](")
-            .skip(1)
-            .filter_map(|rest| rest.split(')').next());
+        let links = page.split("](").skip(1).filter_map(|rest| rest.split(')').next());
         for link in links.filter(|link| !link.contains("://")) {
             count += 1;
             let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
@@ -144,17 +135,12 @@ fn the_crates_with_debug_assertions_are_tested_with_them() {
     let (_, overrides) = manifest.split_once("[profile.dev.package]").unwrap();
     let overrides = overrides.split("\n\n").next().unwrap();
     let library = regex::Regex::new(r#"(?m)^(\S+) = \{ path = "(.*?)""#).unwrap();
-    let with_assertions = library
-        .captures_iter(&manifest)
-        .filter(|it| asserts(&root.join(&it[2]).join("src")));
+    let with_assertions = library.captures_iter(&manifest).filter(|it| asserts(&root.join(&it[2]).join("src")));
     let listed = overrides
         .lines()
         .filter(|it| it.contains("debug-assertions = true"))
         .map(|it| it.split(['.', ' ']).next().unwrap().to_owned());
-    assert_eq!(
-        BTreeSet::from_iter(with_assertions.map(|it| it[1].to_owned())),
-        BTreeSet::from_iter(listed)
-    );
+    assert_eq!(BTreeSet::from_iter(with_assertions.map(|it| it[1].to_owned())), BTreeSet::from_iter(listed));
 }
 
 /// Another feature of one dependency would compile it again, and with it everything above it.
@@ -162,19 +148,10 @@ fn the_crates_with_debug_assertions_are_tested_with_them() {
 fn cargo_test_reuses_the_dependencies_of_both_programs() {
     let tree = |options: &str| {
         let mut cargo = std::process::Command::new(env!("CARGO"));
-        cargo.args(
-            "tree --frozen --prefix none --format {p}|{f}"
-                .split(' ')
-                .chain(options.split(' ')),
-        );
-        let output = cargo
-            .current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
-            .output()
-            .unwrap();
+        cargo.args("tree --frozen --prefix none --format {p}|{f}".split(' ').chain(options.split(' ')));
+        let output = cargo.current_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("..")).output().unwrap();
         assert!(output.status.success(), "{output:?}");
-        let text = String::from_utf8(output.stdout)
-            .unwrap()
-            .replace(" (*)", "");
+        let text = String::from_utf8(output.stdout).unwrap().replace(" (*)", "");
         BTreeSet::from_iter(text.lines().map(str::to_owned))
     };
     let package = |line: &str| line.split('|').next().unwrap().to_owned();
@@ -184,11 +161,7 @@ fn cargo_test_reuses_the_dependencies_of_both_programs() {
     let changed = of_run.difference(&of_tests).map(|it| package(it));
     // `explore --sdk` is worth a second build of that crate: the SDK takes minutes.
     let changed = changed.filter(|it| program.contains(it) && !it.starts_with("lookback-explore "));
-    assert_eq!(
-        Vec::from_iter(changed),
-        [""; 0],
-        "turn their features on in conformance/tests/fuzz/Cargo.toml"
-    );
+    assert_eq!(Vec::from_iter(changed), [""; 0], "turn their features on in conformance/tests/fuzz/Cargo.toml");
 }
 
 /// The map in `conformance/README.md` says so.
@@ -205,9 +178,7 @@ fn no_command_depends_on_another() {
     let command_packages = Vec::from_iter(commands.iter().map(|it| package(it)));
     let shared = ["harness", "services", "server", "support"].map(manifests);
     for manifest in commands.iter().chain(shared.iter().flatten()) {
-        let mut keys = manifest
-            .lines()
-            .filter_map(|it| it.split(['.', ' ']).next());
+        let mut keys = manifest.lines().filter_map(|it| it.split(['.', ' ']).next());
         let used = keys.find(|key| command_packages.iter().any(|it| it == key));
         assert_eq!(used, None, "{}", package(manifest));
     }
@@ -215,21 +186,9 @@ fn no_command_depends_on_another() {
 
 #[test]
 fn the_history_of_the_tour_gives_its_witness() {
-    let page = std::fs::read_to_string(concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../docs/architecture.md"
-    ))
-    .unwrap();
-    let file =
-        include_str!("../../../../corpus/traces/backup-lacks-a-write-of-a-minute-before.jsonl");
-    let block = |fence: &str| {
-        page.split(fence)
-            .nth(1)
-            .unwrap()
-            .split("```")
-            .next()
-            .unwrap()
-    };
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/architecture.md")).unwrap();
+    let file = include_str!("../../../../corpus/traces/backup-lacks-a-write-of-a-minute-before.jsonl");
+    let block = |fence: &str| page.split(fence).nth(1).unwrap().split("```").next().unwrap();
     assert!(file.contains(block("```jsonl\n")));
 
     let history = history::read(file.as_bytes()).unwrap();
@@ -257,7 +216,8 @@ fn short_help_fits_a_screen() {
 /// The width of the narrowest terminal that the help is written for.
 const SCREEN_COLUMNS: usize = 80;
 
-/// The lines of a help text that clap breaks badly: prose that is already wrapped, and indented lines that are too wide.
+/// The lines of a help text that clap breaks badly: prose that is already wrapped, and indented lines that are too
+/// wide.
 fn badly_wrapped_lines(text: &str) -> Vec<&str> {
     let is_prose = |line: &str| !line.is_empty() && !line.starts_with(' ');
     let next_lines = text.lines().skip(1).chain([""]);
@@ -285,15 +245,9 @@ fn help_texts_wrap_cleanly() {
     let mut commands = vec![Cli::parser()];
     while let Some(command) = commands.pop() {
         commands.extend(command.get_subcommands().cloned());
-        let own_texts = [
-            command.get_about(),
-            command.get_long_about(),
-            command.get_after_help(),
-            command.get_after_long_help(),
-        ];
-        let option_texts = command
-            .get_arguments()
-            .flat_map(|option| [option.get_help(), option.get_long_help()]);
+        let own_texts =
+            [command.get_about(), command.get_long_about(), command.get_after_help(), command.get_after_long_help()];
+        let option_texts = command.get_arguments().flat_map(|option| [option.get_help(), option.get_long_help()]);
         for text in own_texts.into_iter().chain(option_texts).flatten() {
             for line in badly_wrapped_lines(&text.to_string()) {
                 problems.push(format!("{}: {line}", command.get_name()));
@@ -310,8 +264,7 @@ fn help_texts_wrap_cleanly() {
 /// The text between `<!-- name:begin -->` and `<!-- name:end -->`.
 fn marked_section<'p>(page: &'p str, name: &str) -> Option<&'p str> {
     let (_, rest) = page.split_once(&format!("<!-- {name}:begin -->\n"))?;
-    rest.split_once(&format!("<!-- {name}:end -->"))
-        .map(|(text, _)| text)
+    rest.split_once(&format!("<!-- {name}:end -->")).map(|(text, _)| text)
 }
 
 #[test]
@@ -324,8 +277,5 @@ fn documented_benchmark_figures_match_the_measurements() {
     let shown = marked_section(&page, "speed");
     assert_eq!(shown, Some(headline.as_str()), "{REGENERATE_HINT}");
     let conditions = table::measured(&report);
-    assert!(
-        page.contains(&conditions),
-        "docs/results.md must say: {conditions}"
-    );
+    assert!(page.contains(&conditions), "docs/results.md must say: {conditions}");
 }

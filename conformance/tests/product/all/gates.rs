@@ -23,15 +23,11 @@ fn files_are_tried_before_the_work() {
         for (options, message) in [
             ("--junit file/a", "cannot write"),
             ("--json file/a", "cannot write"),
-            (
-                "--update-expectations --expectations file/a",
-                "cannot write",
-            ),
+            ("--update-expectations --expectations file/a", "cannot write"),
             ("--expectations a", "--update-expectations makes one"),
             ("--junit a --json a", "a file of its own"),
         ] {
-            let CommandOutput { status, out, err } =
-                run(folder.path(), &format!("{command} {options}"));
+            let CommandOutput { status, out, err } = run(folder.path(), &format!("{command} {options}"));
             assert_eq!((status, &*out), (Some(2), ""), "{command} {options}");
             assert!(err.contains(message), "{command} {options}: {err}");
         }
@@ -42,26 +38,14 @@ fn files_are_tried_before_the_work() {
 fn an_update_ends_with_the_same_lines() {
     for command in [CHECK, EXPLORE, &format!("{SOAK} --seed 7")] {
         let folder = tempfile::tempdir().unwrap();
-        let out = run(
-            folder.path(),
-            &format!("{command} {GATE} --update-expectations"),
-        )
-        .out;
+        let out = run(folder.path(), &format!("{command} {GATE} --update-expectations")).out;
         let lines = out.lines().rev();
-        let mut lines =
-            lines.skip_while(|it| it.contains("left out by ") || it.starts_with("not offered by "));
-        for start in [
-            "wrote run.xml",
-            "wrote known.json: ",
-            "result      nothing unexpected",
-        ] {
+        let mut lines = lines.skip_while(|it| it.contains("left out by ") || it.starts_with("not offered by "));
+        for start in ["wrote run.xml", "wrote known.json: ", "result      nothing unexpected"] {
             assert!(lines.next().unwrap().starts_with(start), "{out}");
         }
         let xml = fs::read_to_string(folder.path().join("run.xml")).unwrap();
-        assert!(
-            !xml.contains("<failure") && !xml.contains("<error"),
-            "{xml}"
-        );
+        assert!(!xml.contains("<failure") && !xml.contains("<error"), "{xml}");
     }
 }
 
@@ -74,10 +58,7 @@ fn a_run_that_does_not_pass_has_no_passing_junit_report() {
     fs::write(folder.path().join("known.json"), &known).unwrap();
     let CommandOutput { status, out, .. } = run(folder.path(), &format!("{SOAK} {GATE}"));
     assert_eq!(status, Some(1), "{out}");
-    assert!(
-        out.contains("seed 7:") && out.contains("unexpected  pitr: not offered\n"),
-        "{out}"
-    );
+    assert!(out.contains("seed 7:") && out.contains("unexpected  pitr: not offered\n"), "{out}");
     assert!(read("run.xml").contains(r#"<failure message="pitr: not offered""#));
 
     let url = crate::closed_port::url();
@@ -91,18 +72,12 @@ fn a_run_that_does_not_pass_has_no_passing_junit_report() {
 fn soak_prints_the_command_that_updates_the_file_of_another_release() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("known.json");
-    fs::write(
-        &file,
-        r#"{ "seed": 7, "causes": [], "intermittent": ["a: b"] }"#,
-    )
-    .unwrap();
+    fs::write(&file, r#"{ "seed": 7, "causes": [], "intermittent": ["a: b"] }"#).unwrap();
     let CommandOutput { status, out, .. } = run(folder.path(), &format!("{SOAK} {GATE}"));
     assert_eq!(status, Some(3), "{out}");
     assert!(out.contains("not judged  pitr: not offered\n"), "{out}");
 
-    let update = out
-        .lines()
-        .find_map(|it| it.strip_prefix("update      lookback "));
+    let update = out.lines().find_map(|it| it.strip_prefix("update      lookback "));
     run(folder.path(), update.unwrap());
     let text = fs::read_to_string(file).unwrap();
     for kept in [env!("CARGO_PKG_VERSION"), "pitr: not offered", "a: b"] {

@@ -22,42 +22,16 @@ const REQUESTS: [(&str, &str); 12] = [
     ("DeleteBackup", r#""BackupArn":"BACKUP""#),
     ("PutItem", r#""TableName":"NAME","Item":{"id":{"S":"b"}}"#),
     ("DeleteItem", r#""TableName":"NAME","Key":{"id":{"S":"a"}}"#),
-    (
-        "UpdateTable",
-        r#""TableName":"NAME","DeletionProtectionEnabled":true"#,
-    ),
-    (
-        "BatchWriteItem",
-        r#""RequestItems":{"NAME":[{"PutRequest":{"Item":{"id":{"S":"b"}}}}]}"#,
-    ),
-    (
-        "TransactWriteItems",
-        r#""TransactItems":[{"Delete":{"TableName":"NAME","Key":{"id":{"S":"a"}}}}]"#,
-    ),
-    (
-        "TagResource",
-        r#""ResourceArn":"TABLES/NAME","Tags":[{"Key":"k","Value":"v"}]"#,
-    ),
-    (
-        "ExportTableToPointInTime",
-        r#""TableArn":"TABLES/lb-1-t","S3Bucket":"NAME""#,
-    ),
-    (
-        "RestoreTableFromBackup",
-        r#""BackupArn":"BACKUP","TargetTableName":"NAME""#,
-    ),
+    ("UpdateTable", r#""TableName":"NAME","DeletionProtectionEnabled":true"#),
+    ("BatchWriteItem", r#""RequestItems":{"NAME":[{"PutRequest":{"Item":{"id":{"S":"b"}}}}]}"#),
+    ("TransactWriteItems", r#""TransactItems":[{"Delete":{"TableName":"NAME","Key":{"id":{"S":"a"}}}}]"#),
+    ("TagResource", r#""ResourceArn":"TABLES/NAME","Tags":[{"Key":"k","Value":"v"}]"#),
+    ("ExportTableToPointInTime", r#""TableArn":"TABLES/lb-1-t","S3Bucket":"NAME""#),
+    ("RestoreTableFromBackup", r#""BackupArn":"BACKUP","TargetTableName":"NAME""#),
 ];
 
 fn names() -> impl Strategy<Value = &'static str> {
-    select(
-        &[
-            "orders",
-            r"\u006frders",
-            "TABLES/orders",
-            "lb-1-t",
-            "absent",
-        ][..],
-    )
+    select(&["orders", r"\u006frders", "TABLES/orders", "lb-1-t", "absent"][..])
 }
 
 /// A member that may be unknown, repeated or of another type.
@@ -67,8 +41,7 @@ fn stray_members() -> impl Strategy<Value = String> {
         names().prop_map(|name| format!("\"{name}\"")),
         select(&["1", "null", "true", "[1]", r#"{"a":1}"#][..]).prop_map(str::to_owned),
     ];
-    (select(Vec::from_iter(members.split(' '))), values)
-        .prop_map(|(member, value)| format!("\"{member}\":{value}"))
+    (select(Vec::from_iter(members.split(' '))), values).prop_map(|(member, value)| format!("\"{member}\":{value}"))
 }
 
 /// Requests with stray members or arbitrary bytes at their end, under the name of any operation.
@@ -76,25 +49,17 @@ fn requests() -> impl Strategy<Value = Request> {
     let strays = || prop::collection::vec(stray_members(), 0..2);
     let end = prop_oneof![6 => Just(b"}".to_vec()), 1 => prop::collection::vec(any::<u8>(), 0..4)];
     let disguise = (select(&REQUESTS[..]), 0..4);
-    (
-        select(&REQUESTS[..]),
-        names(),
-        strays(),
-        strays(),
-        end,
-        disguise,
+    (select(&REQUESTS[..]), names(), strays(), strays(), end, disguise).prop_map(
+        |((operation, members), name, before, after, end, ((other, _), disguise))| {
+            let members = [before, vec![members.replace("NAME", name)], after].concat();
+            let text = format!("{{{}", members.join(",")).replace("TABLES", TABLES);
+            Request {
+                operation: if disguise == 0 { other } else { operation }.to_owned(),
+                body: [text.into_bytes(), end].concat(),
+                ..Request::of(operation, &json!({}))
+            }
+        },
     )
-        .prop_map(
-            |((operation, members), name, before, after, end, ((other, _), disguise))| {
-                let members = [before, vec![members.replace("NAME", name)], after].concat();
-                let text = format!("{{{}", members.join(",")).replace("TABLES", TABLES);
-                Request {
-                    operation: if disguise == 0 { other } else { operation }.to_owned(),
-                    body: [text.into_bytes(), end].concat(),
-                    ..Request::of(operation, &json!({}))
-                }
-            },
-        )
 }
 
 async fn call(model: &Model, operation: &str, body: Value) -> Value {
@@ -110,13 +75,10 @@ async fn service() -> (Arc<Model>, String) {
             "TableName": name, "BillingMode": "PAY_PER_REQUEST", "KeySchema": [{ "AttributeName": "id", "KeyType": "HASH" }],
             "AttributeDefinitions": [{ "AttributeName": "id", "AttributeType": "S" }],
         });
-        let recovery = json!({ "TableName": name, "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+        let recovery =
+            json!({ "TableName": name, "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
         let item = json!({ "TableName": name, "Item": { "id": { "S": "a" } } });
-        for (operation, body) in [
-            ("CreateTable", table),
-            ("UpdateContinuousBackups", recovery),
-            ("PutItem", item),
-        ] {
+        for (operation, body) in [("CreateTable", table), ("UpdateContinuousBackups", recovery), ("PutItem", item)] {
             call(&model, operation, body).await;
             model.wait(Duration::from_hours(7)).await.unwrap();
         }

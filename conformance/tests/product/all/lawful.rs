@@ -24,7 +24,8 @@ use serde_json::{Value, json};
 use crate::check::reference::corpus;
 use crate::program::lookback;
 
-/// The clauses by which a job uses none of a table's capacity. Their cases stay within it, so a throttle is not lawful there.
+/// The clauses by which a job uses none of a table's capacity. Their cases stay within it, so a throttle is not lawful
+/// there.
 const CAPACITY_CLAUSES: [&str; 3] = ["BACKUP-CREATE-009", "RESTORE-031", "EXPORT-FULL-011"];
 
 /// One lawful way in which the server may depart from its simplest behaviour.
@@ -72,14 +73,8 @@ fn settings(habits: &[Habit], seed: u64) -> Settings {
         Habit::Choice(kind) => Some(*kind),
         _ => None,
     });
-    let choices = Choices {
-        applies_to: kinds.collect(),
-        ..Choices::adversarial(seed)
-    };
-    let mut settings = Settings {
-        choices,
-        ..Settings::default()
-    };
+    let choices = Choices { applies_to: kinds.collect(), ..Choices::adversarial(seed) };
+    let mut settings = Settings { choices, ..Settings::default() };
     for habit in habits {
         match habit {
             Habit::Mode(mode) => settings.choices = mode.choices(seed),
@@ -102,8 +97,7 @@ fn rules(kind: &str, fault: &Fault, seed: u64) -> Vec<Value> {
         Fault::Throttle => {
             let names = Operation::ALL.iter().map(|it| it.name());
             let unlimited = names.filter(|it| per_second(it).is_none());
-            let of_operation =
-                |name| json!({ "kind": kind, "rate": 0.01, "seed": seed, "operation": name });
+            let of_operation = |name| json!({ "kind": kind, "rate": 0.01, "seed": seed, "operation": name });
             unlimited.map(of_operation).collect()
         }
         _ => vec![rule(0.002)],
@@ -120,9 +114,7 @@ struct Effort {
 
 /// The ids of a share of the cases, without those that take long.
 fn share_of_cases(habits: &[Habit], stride: usize, seed: u64) -> Vec<&'static str> {
-    let is_throttled = habits
-        .iter()
-        .any(|it| matches!(it, Habit::Fault(_, Fault::Throttle)));
+    let is_throttled = habits.iter().any(|it| matches!(it, Habit::Fault(_, Fault::Throttle)));
     let is_fit = |case: &&Case| {
         let forbids_throttles = CAPACITY_CLAUSES.contains(&case.clause());
         !(case.is_slow() || case.program().has_bulk_data() || (is_throttled && forbids_throttles))
@@ -146,27 +138,21 @@ async fn accusations(habits: &[Habit], effort: Effort, seed: u64) -> Vec<String>
     }
     let route = format!("{url}{}", faults::PATH);
     let client = HttpClient::default();
-    let posted = client
-        .send(&route, Some(json!(all_rules).to_string()))
-        .await;
+    let posted = client.send(&route, Some(json!(all_rules).to_string())).await;
     assert_eq!(posted.unwrap().0, 200);
 
     let cases = share_of_cases(habits, effort.stride, seed).join(" --case ");
     let steps = effort.item_steps;
     let mut outputs = Vec::new();
-    for command in [
-        format!("check --case {cases}"),
-        format!("explore --seed {seed} --steps {steps} --small-data --keep-going"),
-    ] {
+    for command in
+        [format!("check --case {cases}"), format!("explore --seed {seed} --steps {steps} --small-data --keep-going")]
+    {
         let mut arguments = Vec::from_iter(command.split(' '));
         arguments.extend(["--endpoint", &url]);
         let ran = tokio::task::block_in_place(|| lookback(&arguments));
         if ran.status != Some(0) {
             let status = ran.status;
-            outputs.push(format!(
-                "{habits:?}, seed {seed}: {status:?}\n{}{}",
-                ran.out, ran.err
-            ));
+            outputs.push(format!("{habits:?}, seed {seed}: {status:?}\n{}{}", ran.out, ran.err));
         }
     }
     server.shutdown().await;
@@ -195,10 +181,7 @@ async fn assert_all_pass(servers: Vec<Vec<Habit>>, effort: Effort) {
 async fn a_server_with_everything_at_once_passes() {
     let mut habits = Habit::all();
     habits.retain(|it| matches!(it, Habit::Fault(..) | Habit::Choice(_)));
-    let effort = Effort {
-        stride: 12,
-        item_steps: 1_000,
-    };
+    let effort = Effort { stride: 12, item_steps: 1_000 };
     assert_all_pass(vec![habits], effort).await;
 }
 
@@ -206,10 +189,7 @@ async fn a_server_with_everything_at_once_passes() {
 #[ignore = "it runs the catalogue for each fault and choice; .ci/run full runs it"]
 async fn each_fault_and_choice_passes_alone() {
     let servers = Habit::all().into_iter().map(|it| vec![it]).collect();
-    let effort = Effort {
-        stride: 1,
-        item_steps: 3_000,
-    };
+    let effort = Effort { stride: 1, item_steps: 3_000 };
     assert_all_pass(servers, effort).await;
 }
 
@@ -219,14 +199,9 @@ async fn each_pair_of_faults_and_choices_passes() {
     let habits = Habit::all();
     let mut servers = Vec::new();
     for (position, first) in habits.iter().enumerate() {
-        let partners = habits[position + 1..]
-            .iter()
-            .filter(|it| first.goes_with(it));
+        let partners = habits[position + 1..].iter().filter(|it| first.goes_with(it));
         servers.extend(partners.map(|second| vec![first.clone(), second.clone()]));
     }
-    let effort = Effort {
-        stride: 40,
-        item_steps: 300,
-    };
+    let effort = Effort { stride: 40, item_steps: 300 };
     assert_all_pass(servers, effort).await;
 }

@@ -23,22 +23,10 @@ async fn a_conformance_level_that_needs_fault_injection_is_inconclusive_with_aws
     let running = started.await.unwrap().running;
     let mut command = program();
     command.env("AWS_EC2_METADATA_DISABLED", "true");
-    command.args([
-        "check",
-        "--aws",
-        "--region",
-        "us-east-1",
-        "--i-accept-costs",
-        "--endpoint",
-        &running.url(),
-    ]);
+    command.args(["check", "--aws", "--region", "us-east-1", "--i-accept-costs", "--endpoint", &running.url()]);
     command.args(["--level", "survives", "--lacks", "consistency"]);
     let output = tokio::task::block_in_place(|| run_to_end(&mut command));
     assert_eq!(output.status, Some(3), "{}{}", output.out, output.err);
-    assert!(
-        output.err.contains("cannot run with --aws"),
-        "{}",
-        output.err
-    );
+    assert!(output.err.contains("cannot run with --aws"), "{}", output.err);
     running.shutdown().await;
 }

@@ -18,18 +18,9 @@ const REPORTS: &str = "--json r.json --junit r.xml --html r.html";
 /// The reports that an earlier run has left, and a repair which says that nothing differs.
 const EARLIER: [(&str, &str); 5] = [
     ("r.json", r#"{"generator": "Lookback", "earlier": "pass"}"#),
-    (
-        "r.xml",
-        r#"<?xml version="1.0"?><testsuites name="lookback earlier"/>"#,
-    ),
-    (
-        "r.html",
-        r#"<!DOCTYPE html><html lang="en"><head><meta name="generator" content="Lookback">"#,
-    ),
-    (
-        "badge.json",
-        r#"{"schemaVersion": 1, "label": "lookback", "message": "earlier"}"#,
-    ),
+    ("r.xml", r#"<?xml version="1.0"?><testsuites name="lookback earlier"/>"#),
+    ("r.html", r#"<!DOCTYPE html><html lang="en"><head><meta name="generator" content="Lookback">"#),
+    ("badge.json", r#"{"schemaVersion": 1, "label": "lookback", "message": "earlier"}"#),
     ("empty.jsonl", ""),
 ];
 /// What no run may change.
@@ -46,11 +37,7 @@ fn stored(name: &str) -> String {
 }
 
 fn run(folder: &Path, line: &str) -> CommandOutput {
-    run_to_end(
-        program()
-            .current_dir(folder)
-            .args(shlex::split(line).unwrap()),
-    )
+    run_to_end(program().current_dir(folder).args(shlex::split(line).unwrap()))
 }
 
 fn folder_of_earlier_run() -> tempfile::TempDir {
@@ -70,10 +57,7 @@ fn assert_only_named_files_are_gone(folder: &Path, line: &str) {
 }
 
 fn serve(options: &str) -> String {
-    format!(
-        "'{}' serve --port {{port}} {options}",
-        env!("CARGO_BIN_EXE_lookback")
-    )
+    format!("'{}' serve --port {{port}} {options}", env!("CARGO_BIN_EXE_lookback"))
 }
 
 #[test]
@@ -84,10 +68,7 @@ fn a_run_that_fails_early_leaves_no_earlier_report() {
         &format!("explore {no_service} {REPORTS}"),
         &format!("soak {no_service} {REPORTS}"),
         &format!("bench {no_service} --json r.json --html r.html"),
-        &format!(
-            "drill --table absent --endpoint {} {REPORTS}",
-            crate::closed_port::url()
-        ),
+        &format!("drill --table absent --endpoint {} {REPORTS}", crate::closed_port::url()),
         "verify-export absent --against absent --repair empty.jsonl --json r.json",
         "history check absent --html r.html",
         "compare absent absent --html r.html",
@@ -101,10 +82,7 @@ fn a_run_that_fails_early_leaves_no_earlier_report() {
 
 #[test]
 fn a_rejected_command_changes_no_file() {
-    let aws = format!(
-        "--aws --region us-east-1 --endpoint {}",
-        crate::closed_port::url()
-    );
+    let aws = format!("--aws --region us-east-1 --endpoint {}", crate::closed_port::url());
     for line in [
         format!("check --in-process {REPORTS} --badge badge.json --budgt 3"),
         format!("check --case no/such-case {REPORTS}"),
@@ -143,11 +121,7 @@ fn a_run_overwrites_no_file_of_the_user_and_no_recording() {
         let folder = folder_of_earlier_run();
         let output = run(folder.path(), &line);
         assert_eq!(output.status, Some(2), "{line}: {}", output.err);
-        assert!(
-            output.err.contains("would overwrite"),
-            "{line}: {}",
-            output.err
-        );
+        assert!(output.err.contains("would overwrite"), "{line}: {}", output.err);
         assert_only_named_files_are_gone(folder.path(), "");
     }
 }
@@ -157,34 +131,13 @@ fn commands() -> Vec<(String, &'static [&'static str])> {
     let (all, report) = (&["json", "junit", "html"][..], stored("report.json"));
     vec![
         (CHECK_ARGS.to_owned(), &["json", "junit", "html", "badge"]),
-        (
-            format!(
-                "check --replay {}",
-                stored("dfaa9eaf/recording-of-a-loss.jsonl.gz")
-            ),
-            all,
-        ),
-        (
-            "explore --endpoint model --focus items --steps 1".to_owned(),
-            all,
-        ),
-        (
-            "soak --seconds 0.1 --clients 1 --profile steady --lacks pitr".to_owned(),
-            all,
-        ),
-        (
-            format!("bench --report {}", stored("dfaa9eaf/bench.json")),
-            &["json", "html"],
-        ),
+        (format!("check --replay {}", stored("dfaa9eaf/recording-of-a-loss.jsonl.gz")), all),
+        ("explore --endpoint model --focus items --steps 1".to_owned(), all),
+        ("soak --seconds 0.1 --clients 1 --profile steady --lacks pitr".to_owned(), all),
+        (format!("bench --report {}", stored("dfaa9eaf/bench.json")), &["json", "html"]),
         (format!("compare {report} {report}"), &["html"]),
-        (
-            format!("history check {}", stored("history.jsonl")),
-            &["html"],
-        ),
-        (
-            format!("verify-export {}", stored("dfaa9eaf/s3/drills")),
-            &["json"],
-        ),
+        (format!("history check {}", stored("history.jsonl")), &["html"]),
+        (format!("verify-export {}", stored("dfaa9eaf/s3/drills")), &["json"]),
     ]
 }
 
@@ -192,31 +145,16 @@ fn commands() -> Vec<(String, &'static [&'static str])> {
 fn every_report_has_the_mark_and_one_on_standard_output_is_alone_there() {
     for (line, forms) in commands() {
         let folder = folder_of_earlier_run();
-        let options =
-            |forms: &[&str]| String::from_iter(forms.iter().map(|it| format!(" --{it} new.{it}")));
+        let options = |forms: &[&str]| String::from_iter(forms.iter().map(|it| format!(" --{it} new.{it}")));
         run(folder.path(), &format!("{line}{}", options(forms)));
         // Each of the others has to be replaced, which takes its mark.
         let (first, others) = forms.split_first().unwrap();
-        let destination = if line.starts_with("verify-export") {
-            ""
-        } else {
-            " -"
-        };
-        let output = run(
-            folder.path(),
-            &format!("{line}{} --{first}{destination}", options(others)),
-        );
+        let destination = if line.starts_with("verify-export") { "" } else { " -" };
+        let output = run(folder.path(), &format!("{line}{} --{first}{destination}", options(others)));
         assert_ne!(output.status, Some(2), "{line}: {}", output.err);
         match *first {
-            "json" => assert!(
-                output.out.parse::<serde_json::Value>().is_ok(),
-                "{line}: {}",
-                output.out
-            ),
-            _ => assert!(
-                output.out.starts_with("<!DOCTYPE") && output.out.ends_with("</html>"),
-                "{line}"
-            ),
+            "json" => assert!(output.out.parse::<serde_json::Value>().is_ok(), "{line}: {}", output.out),
+            _ => assert!(output.out.starts_with("<!DOCTYPE") && output.out.ends_with("</html>"), "{line}"),
         }
         let output = run(folder.path(), &format!("{CHECK_ARGS} --json new.{first}"));
         assert_eq!(output.status, Some(0), "{line}: {}", output.err);
@@ -232,18 +170,11 @@ fn a_report_that_cannot_be_written_stops_no_other_and_leaves_no_part() {
     let script = format!("trap '' XFSZ; ulimit -f 2; exec \"$0\" {line}");
     let mut shell = Command::new("/bin/sh");
     shell.env_clear().env("AWS_EC2_METADATA_DISABLED", "true");
-    shell
-        .env("GITHUB_ACTIONS", "true")
-        .env("GITHUB_STEP_SUMMARY", "/dev/full");
+    shell.env("GITHUB_ACTIONS", "true").env("GITHUB_STEP_SUMMARY", "/dev/full");
     shell.current_dir(folder.path());
     let output = run_to_end(shell.args(["-c", &script, env!("CARGO_BIN_EXE_lookback")]));
     assert_eq!(output.status, Some(2), "{}", output.err);
-    for (name, is_written) in [
-        ("r.json", false),
-        ("r.html", false),
-        ("r.xml", true),
-        ("badge.json", true),
-    ] {
+    for (name, is_written) in [("r.json", false), ("r.html", false), ("r.xml", true), ("badge.json", true)] {
         let text = fs::read_to_string(folder.path().join(name));
         assert_eq!(text.is_ok(), is_written, "{name}");
         assert!(!text.unwrap_or_default().contains("earlier"), "{name}");
@@ -300,11 +231,7 @@ fn a_report_keeps_its_link_and_permissions_and_can_be_its_own_baseline() {
     for options in ["--json link", "--json link --baseline r.json"] {
         let output = run(folder.path(), &format!("{CHECK_ARGS} {options}"));
         assert_eq!(output.status, Some(0), "{}", output.err);
-        assert!(
-            fs::read_to_string(&file)
-                .unwrap()
-                .contains("lookback-report")
-        );
+        assert!(fs::read_to_string(&file).unwrap().contains("lookback-report"));
         assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     }
 }
@@ -328,17 +255,14 @@ fn a_warning_is_in_every_form_of_a_report() {
     }
 }
 
-/// Runs `line` with `--update-expectations` on a service whose start puts `changed` in the place of that file, as another run would
-/// after this one has read it. Returns the file.
+/// Runs `line` with `--update-expectations` on a service whose start puts `changed` in the place of that file, as
+/// another run would after this one has read it. Returns the file.
 fn update_beside_another_run(line: &str, changed: &serde_json::Value) -> serde_json::Value {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("changed"), changed.to_string()).unwrap();
     let start = format!("cp changed known.json; exec {}", serve(""));
     let options = "--expectations known.json --update-expectations";
-    let output = run(
-        folder.path(),
-        &format!("{line} {options} --start-cmd \"{start}\""),
-    );
+    let output = run(folder.path(), &format!("{line} {options} --start-cmd \"{start}\""));
     assert_eq!(output.status, Some(0), "{}{}", output.out, output.err);
     let text = fs::read_to_string(folder.path().join("known.json")).unwrap();
     text.parse().unwrap()
@@ -350,10 +274,7 @@ fn an_update_keeps_what_another_run_has_added() {
     let changed = json!({ "target": "mine", "expectations": { "restore/all-items": entry } });
     let file = update_beside_another_run("check --case restore/answer-says-creating", &changed);
     assert_eq!(file["expectations"]["restore/all-items"], entry);
-    assert!(
-        file["ran"].to_string().contains("answer-says-creating"),
-        "{file}"
-    );
+    assert!(file["ran"].to_string().contains("answer-says-creating"), "{file}");
 }
 
 #[test]
@@ -361,27 +282,17 @@ fn an_update_of_causes_keeps_what_another_run_has_added() {
     let changed = json!({ "seed": 1, "causes": ["of the other run"] });
     let line = "soak --seconds 0.1 --clients 1 --profile steady --lacks pitr --seed 7";
     let file = update_beside_another_run(line, &changed);
-    assert_eq!(
-        file["causes"],
-        json!(["of the other run", "pitr: not offered"])
-    );
+    assert_eq!(file["causes"], json!(["of the other run", "pitr: not offered"]));
 
     let changed = json!({ "seed": 1, "recovery": { "of the other run": "data" }, "items": {} });
     let file = update_beside_another_run("explore --focus items --steps 1 --seed 7", &changed);
-    assert_eq!(
-        (&file["seed"], &file["recovery"]),
-        (&json!(7), &changed["recovery"])
-    );
+    assert_eq!((&file["seed"], &file["recovery"]), (&json!(7), &changed["recovery"]));
 }
 
 #[test]
 fn a_full_disk_leaves_the_old_content() {
-    let page =
-        "<!-- table:begin -->\n<!-- table:end -->\n<!-- bench:begin -->\n<!-- bench:end -->\n";
-    for command in [
-        "table --into",
-        "bench --report ../docs/data/benchmarks.json --into",
-    ] {
+    let page = "<!-- table:begin -->\n<!-- table:end -->\n<!-- bench:begin -->\n<!-- bench:end -->\n";
+    for command in ["table --into", "bench --report ../docs/data/benchmarks.json --into"] {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("kept");
         fs::write(&path, page).unwrap();
@@ -389,16 +300,8 @@ fn a_full_disk_leaves_the_old_content() {
         let script = format!("trap '' XFSZ; ulimit -f 0; exec \"$0\" {command} \"$1\"");
         let mut shell = Command::new("/bin/sh");
         shell.env_clear().env("AWS_EC2_METADATA_DISABLED", "true");
-        let output = run_to_end(
-            shell
-                .args(["-c", &script, env!("CARGO_BIN_EXE_lookback")])
-                .arg(&path),
-        );
-        assert!(
-            output.err.contains("too large"),
-            "{command}: {}",
-            output.err
-        );
+        let output = run_to_end(shell.args(["-c", &script, env!("CARGO_BIN_EXE_lookback")]).arg(&path));
+        assert!(output.err.contains("too large"), "{command}: {}", output.err);
         assert_eq!(fs::read_to_string(&path).unwrap(), page, "{command}");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
     }
@@ -418,23 +321,12 @@ fn replacing_a_file_preserves_its_symlink_and_permissions() {
 
 #[test]
 fn a_report_can_go_to_a_pipe() {
-    let run = |options| {
-        lookback(&Vec::from_iter(
-            format!("{CHECK_ARGS} {options}").split(' '),
-        ))
-    };
+    let run = |options| lookback(&Vec::from_iter(format!("{CHECK_ARGS} {options}").split(' ')));
     let output = run("--junit /dev/stdout --html /dev/stderr");
     assert!(output.out.starts_with("<?xml") && output.out.ends_with("</testsuites>\n"));
     assert!(output.err.contains("<!DOCTYPE") && output.err.contains("result"));
     let output = run("--record -");
-    assert_eq!(
-        output
-            .out
-            .lines()
-            .flat_map(serde_json::from_str::<serde_json::Value>)
-            .count(),
-        2
-    );
+    assert_eq!(output.out.lines().flat_map(serde_json::from_str::<serde_json::Value>).count(), 2);
     let output = run("--junit /dev/stdout --json -");
     assert_eq!((output.status, output.out.as_str()), (Some(2), ""));
 }
@@ -443,10 +335,7 @@ fn a_report_can_go_to_a_pipe() {
 #[cfg(target_os = "linux")]
 fn history_show_fails_on_a_full_disk_but_not_on_a_closed_pipe() {
     let show = |out: std::process::Stdio| {
-        let history = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/tests/compatibility/history.jsonl"
-        );
+        let history = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/history.jsonl");
         let args = ["history", "show", history];
         run_to_end(crate::program::program().args(args).stdout(out))
     };

@@ -1,4 +1,5 @@
-//! A feature that works for one table and not for another is a defect, and a service without any recovery can still be gated.
+//! A feature that works for one table and not for another is a defect, and a service without any recovery can still be
+//! gated.
 
 use std::collections::BTreeSet;
 
@@ -28,13 +29,8 @@ fn backend(hook: impl Fn(Call<'_>, bool) -> Answer + Send + 'static) -> Modified
 }
 
 async fn service(hook: fn(Call<'_>, bool) -> Answer) -> Running {
-    let config = Config {
-        clock: ClockKind::Manual,
-        ..Config::default()
-    };
-    Server::start_with(config, Box::new(backend(hook)))
-        .await
-        .unwrap()
+    let config = Config { clock: ClockKind::Manual, ..Config::default() };
+    Server::start_with(config, Box::new(backend(hook))).await.unwrap()
 }
 
 async fn run(line: String) -> CommandOutput {
@@ -52,11 +48,7 @@ async fn an_operation_that_is_refused_for_some_tables_fails() {
     .await;
     let ran = run(format!("check --endpoint {} {cases}", partial.url())).await;
     assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
-    assert!(
-        ran.out.contains("CreateBackup works for one table"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("CreateBackup works for one table"), "{}", ran.out);
 }
 
 #[tokio::test(start_paused = true)]
@@ -95,17 +87,10 @@ async fn a_service_without_recovery_passes_against_itself() {
         })
     };
     let (baseline, change) = (without_recovery().await, without_recovery().await);
-    let soak = format!(
-        "soak --seed 1 --seconds 30 --clients 2 --endpoint {}",
-        change.url()
-    );
+    let soak = format!("soak --seed 1 --seconds 30 --clients 2 --endpoint {}", change.url());
     let ran = run(format!("{soak} --baseline-endpoint {}", baseline.url())).await;
     assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
     let last_line = ran.out.lines().last().unwrap();
-    assert!(
-        last_line.starts_with("not offered by the service: "),
-        "{}",
-        ran.out
-    );
+    assert!(last_line.starts_with("not offered by the service: "), "{}", ran.out);
     assert_eq!(run(soak).await.status, Some(3));
 }

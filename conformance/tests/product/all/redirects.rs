@@ -23,11 +23,7 @@ async fn another_port_gets_no_request() {
     let check = move || lookback(&["check", "--endpoint", &url, "--case", CASE]);
     let output = tokio::task::spawn_blocking(check).await.unwrap();
     assert_eq!(output.status, Some(2), "{}", output.err);
-    assert!(
-        output.err.contains(&format!("redirects to {location}")),
-        "{}",
-        output.err
-    );
+    assert!(output.err.contains(&format!("redirects to {location}")), "{}", output.err);
     other.set_nonblocking(true).unwrap();
     assert!(other.accept().is_err());
 }

@@ -1,4 +1,5 @@
-//! The clock of an `--endpoint` is moved only if nothing of others could expire, and a run stops if someone else moves it.
+//! The clock of an `--endpoint` is moved only if nothing of others could expire, and a run stops if someone else moves
+//! it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -16,11 +17,8 @@ use crate::hooks::proxy::{self, Incoming, relay};
 use crate::program::{CommandOutput, lookback};
 
 const LONG_CASE: &str = "check --case system-backup/gone-after-36-days";
-const TESTS: [&str; 3] = [
-    LONG_CASE,
-    "explore --focus recovery --steps 5 --small-data",
-    "soak --seconds 30 --clients 1 --profile steady",
-];
+const TESTS: [&str; 3] =
+    [LONG_CASE, "explore --focus recovery --steps 5 --small-data", "soak --seconds 30 --clients 1 --profile steady"];
 
 /// Another user of a server.
 struct User(Endpoint);
@@ -28,11 +26,7 @@ struct User(Endpoint);
 impl User {
     async fn of(server: &Running, access_key: &str, region: &str) -> Self {
         let identities = Identities::new(access_key, "x", region);
-        Self(
-            Endpoint::connect(&server.url(), "", identities, None)
-                .await
-                .unwrap(),
-        )
+        Self(Endpoint::connect(&server.url(), "", identities, None).await.unwrap())
     }
 
     async fn call(&self, operation: &str, body: &Value) -> Value {
@@ -64,10 +58,7 @@ impl User {
 }
 
 fn config(clock: ClockKind) -> Config {
-    Config {
-        clock,
-        ..Config::default()
-    }
+    Config { clock, ..Config::default() }
 }
 
 async fn run(server: &Running, line: &str) -> CommandOutput {
@@ -84,24 +75,9 @@ async fn run_at(url: &str, line: &str) -> CommandOutput {
 async fn a_test_leaves_the_clock_alone_where_something_could_expire() {
     let recovery = "UpdateContinuousBackups";
     for (access_key, region, operations, named) in [
-        (
-            "111122223333",
-            "us-east-1",
-            &["UpdateTimeToLive"][..],
-            "the items of the table mine",
-        ),
-        (
-            "alice",
-            "us-east-1",
-            &[recovery],
-            "the history of the table mine",
-        ),
-        (
-            "111122223333",
-            "eu-north-1",
-            &[recovery, "DeleteTable"],
-            "the backup mine",
-        ),
+        ("111122223333", "us-east-1", &["UpdateTimeToLive"][..], "the items of the table mine"),
+        ("alice", "us-east-1", &[recovery], "the history of the table mine"),
+        ("111122223333", "eu-north-1", &[recovery, "DeleteTable"], "the backup mine"),
     ] {
         let server = Server::start(config(ClockKind::Manual)).await.unwrap();
         let user = User::of(&server, access_key, region).await;
@@ -121,10 +97,7 @@ async fn what_cannot_expire_and_what_runs_have_left_are_no_obstacle() {
     let server = Server::start(config(ClockKind::Auto)).await.unwrap();
     let user = User::of(&server, "111122223333", "us-east-1").await;
     user.create(&["CreateBackup"]).await;
-    for line in [
-        "check --case system-backup/deleting-the-table-makes-one",
-        LONG_CASE,
-    ] {
+    for line in ["check --case system-backup/deleting-the-table-makes-one", LONG_CASE] {
         let output = run(&server, line).await;
         assert_eq!(output.status, Some(0), "{line}: {}", output.err);
     }
@@ -134,14 +107,10 @@ async fn what_cannot_expire_and_what_runs_have_left_are_no_obstacle() {
 async fn a_command_that_can_wait_in_real_time_does_so() {
     let server = Server::start(config(ClockKind::Manual)).await.unwrap();
     let user = User::of(&server, "111122223333", "us-east-1").await;
-    user.create(&["UpdateContinuousBackups", "UpdateTimeToLive"])
-        .await;
+    user.create(&["UpdateContinuousBackups", "UpdateTimeToLive"]).await;
     let before_s = user.0.now().await.unwrap();
     for (line, status) in [
-        (
-            "check --case wire/unknown-operation --lacks movable-clock",
-            0,
-        ),
+        ("check --case wire/unknown-operation --lacks movable-clock", 0),
         ("drill --table mine --dry-run", 3),
         ("sweep", 0),
     ] {
@@ -165,16 +134,9 @@ async fn run_beside(
     setup: Option<&[&str]>,
     (operation, act): (&'static str, fn(&User) -> BoxFuture<'_, ()>),
 ) -> (CommandOutput, Arc<Meanwhile>, Running) {
-    let state = Arc::new(Meanwhile {
-        operation,
-        act,
-        user: OnceLock::new(),
-        has_acted: AtomicBool::new(false),
-    });
+    let state = Arc::new(Meanwhile { operation, act, user: OnceLock::new(), has_acted: AtomicBool::new(false) });
     let hook = |state: Arc<Meanwhile>, incoming: Incoming| async move {
-        if incoming.operation() == Some(state.operation)
-            && !state.has_acted.swap(true, Ordering::SeqCst)
-        {
+        if incoming.operation() == Some(state.operation) && !state.has_acted.swap(true, Ordering::SeqCst) {
             (state.act)(state.user.get().unwrap()).await;
         }
         relay(incoming.forward(incoming.headers()).await.unwrap())
@@ -192,34 +154,16 @@ async fn run_beside(
 async fn a_run_stops_and_cleans_up_if_someone_else_moves_the_clock() {
     let recovery = Some(&["UpdateContinuousBackups"][..]);
     for (line, setup, operation) in [
-        (
-            "check --case system-backup/there-after-34-days",
-            None,
-            "UpdateContinuousBackups",
-        ),
+        ("check --case system-backup/there-after-34-days", None, "UpdateContinuousBackups"),
         (TESTS[1], None, "PutItem"),
         (TESTS[2], None, "PutItem"),
-        (
-            "bench --only CreateBackup --minutes 0.001",
-            None,
-            "BatchWriteItem",
-        ),
+        ("bench --only CreateBackup --minutes 0.001", None, "BatchWriteItem"),
         ("drill --table mine", recovery, "RestoreTableToPointInTime"),
     ] {
         let act: fn(&User) -> BoxFuture<'_, ()> = |user| Box::pin(user.pass(3 * 86_400));
         let (output, state, _server) = run_beside(line, setup, (operation, act)).await;
-        assert_eq!(
-            output.status,
-            Some(2),
-            "{line}: {}{}",
-            output.out,
-            output.err
-        );
-        assert!(
-            output.err.contains("someone else has moved"),
-            "{line}: {}",
-            output.err
-        );
+        assert_eq!(output.status, Some(2), "{line}: {}{}", output.out, output.err);
+        assert!(output.err.contains("someone else has moved"), "{line}: {}", output.err);
         assert!(!output.out.contains("FAIL"), "{line}: {}", output.out);
         let user = state.user.get().unwrap();
         user.pass(600).await;
@@ -244,9 +188,5 @@ async fn a_table_that_appears_during_a_run_is_spared_too() {
     };
     let (output, ..) = run_beside(LONG_CASE, None, ("UpdateContinuousBackups", act)).await;
     assert_eq!(output.status, Some(2), "{}{}", output.out, output.err);
-    assert!(
-        output.err.contains("the items of the table mine"),
-        "{}",
-        output.err
-    );
+    assert!(output.err.contains("the items of the table mine"), "{}", output.err);
 }

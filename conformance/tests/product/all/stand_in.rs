@@ -1,5 +1,6 @@
 //! `lookback check --aws` and `lookback sweep` against a stand-in for DynamoDB: the reference server with realistic
-//! timing (restores take 200 seconds) and throttling. Runs are interrupted and killed, and must leave no resources behind.
+//! timing (restores take 200 seconds) and throttling. Runs are interrupted and killed, and must leave no resources
+//! behind.
 #![cfg(unix)]
 
 mod as_recorded;
@@ -36,10 +37,7 @@ fn check(service: &StandIn) -> Lookback {
 
 /// The clean-up command, set to delete the resources of earlier runs whatever their age.
 fn sweep(service: &StandIn, max_wait_s: &str) -> Lookback {
-    let mut command = lookback(
-        service,
-        &["sweep", "--i-accept-costs", "--older-than", "0s"],
-    );
+    let mut command = lookback(service, &["sweep", "--i-accept-costs", "--older-than", "0s"]);
     command.args(&["--max-wait", max_wait_s]);
     command
 }
@@ -56,18 +54,11 @@ async fn start_until_restoring(service: &StandIn) -> Running {
 async fn a_complete_run_passes_cases_and_leaves_no_resources() {
     let service = StandIn::start(Throttling::Observed).await;
     service.speed_up();
-    let output = check(&service)
-        .with_json_report("whole")
-        .wait_for_exit()
-        .await;
+    let output = check(&service).with_json_report("whole").wait_for_exit().await;
     // Failed (1) and inconclusive (3) cases are tolerated here; an error of the run itself (2) is not.
     assert!(matches!(output.status, 0 | 1 | 3), "{}", output.text);
     let verdict_counts = &output.report["figures"];
-    assert!(
-        verdict_counts["pass"].as_u64().unwrap() >= 60,
-        "{}",
-        output.text
-    );
+    assert!(verdict_counts["pass"].as_u64().unwrap() >= 60, "{}", output.text);
     service.assert_no_leftovers(&output).await;
     assert!(service.throttled() > 0, "nothing was throttled");
 }
@@ -131,10 +122,7 @@ async fn a_second_signal_exits_at_once_and_prints_a_working_cleanup_command() {
     let output = running.wait_for_exit().await;
     output.assert_exit(130, &[]);
     assert!(!service.leftovers().await.is_empty());
-    let printed = output
-        .text
-        .lines()
-        .find_map(|line| line.strip_prefix("to delete what is left: lookback "));
+    let printed = output.text.lines().find_map(|line| line.strip_prefix("to delete what is left: lookback "));
     let args: Vec<&str> = printed.expect(&output.text).split_whitespace().collect();
     service.speed_up();
     let output = command::isolated_lookback(&args).wait_for_exit().await;
@@ -146,9 +134,7 @@ async fn a_second_signal_exits_at_once_and_prints_a_working_cleanup_command() {
 async fn a_sweep_keeps_recent_and_foreign_resources() {
     let service = StandIn::start(Throttling::Off).await;
     let young = service.create_table(&table_name_with_age(86_400.0)).await;
-    let old = service
-        .create_table(&table_name_with_age(8.0 * 86_400.0))
-        .await;
+    let old = service.create_table(&table_name_with_age(8.0 * 86_400.0)).await;
     // The name has no run id, so Lookback did not create this table.
     let foreign = service.create_table("lb-production").await;
     service.speed_up();
@@ -159,19 +145,12 @@ async fn a_sweep_keeps_recent_and_foreign_resources() {
     };
     let output = sweep(&["--dry-run"]).wait_for_exit().await;
     output.assert_exit(0, &[&format!("would delete table {old}")]);
-    assert!(
-        !output.text.contains(&young) && !output.text.contains(&foreign),
-        "{}",
-        output.text
-    );
+    assert!(!output.text.contains(&young) && !output.text.contains(&foreign), "{}", output.text);
     assert_eq!(service.leftovers().await.len(), 3);
     let output = sweep(&["--i-accept-costs"]).wait_for_exit().await;
     output.assert_exit(0, &["kept: 1 table, backup or bucket"]);
     let leftovers = service.leftovers().await.join("\n");
-    assert!(
-        leftovers.contains(&young) && leftovers.contains(&foreign) && !leftovers.contains(&old),
-        "{leftovers}"
-    );
+    assert!(leftovers.contains(&young) && leftovers.contains(&foreign) && !leftovers.contains(&old), "{leftovers}");
     let (_, advice) = output.text.split_once("if it has ended, add ").unwrap();
     let mut arguments = Vec::from_iter(advice.split_whitespace().take(2));
     arguments.push("--i-accept-costs");
@@ -182,30 +161,14 @@ async fn a_sweep_keeps_recent_and_foreign_resources() {
 #[tokio::test(flavor = "multi_thread")]
 async fn no_request_is_sent_before_costs_are_accepted() {
     let service = StandIn::start(Throttling::Off).await;
-    lookback(&service, &["sweep"])
-        .wait_for_exit()
-        .await
-        .assert_exit(2, &["--i-accept-costs"]);
+    lookback(&service, &["sweep"]).wait_for_exit().await.assert_exit(2, &["--i-accept-costs"]);
     for (command_line, expected) in [
         ("check --case restore/all-items", "add --i-accept-costs"),
         ("soak --seed 1 --seconds 1", "add --i-accept-costs"),
-        (
-            "explore --seed 1 --steps 10 --focus items --i-accept-costs --budget 0",
-            "is above --budget 0",
-        ),
+        ("explore --seed 1 --steps 10 --focus items --i-accept-costs --budget 0", "is above --budget 0"),
     ] {
-        let output = lookback(&service, &Vec::from_iter(command_line.split(' ')))
-            .wait_for_exit()
-            .await;
-        output.assert_exit(
-            2,
-            &[
-                "write request unit",
-                "estimate: $0.",
-                "2024-11-01",
-                expected,
-            ],
-        );
+        let output = lookback(&service, &Vec::from_iter(command_line.split(' '))).wait_for_exit().await;
+        output.assert_exit(2, &["write request unit", "estimate: $0.", "2024-11-01", expected]);
     }
     assert_eq!(service.requests(), 0);
 }
@@ -213,14 +176,9 @@ async fn no_request_is_sent_before_costs_are_accepted() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_region_or_missing_credentials_are_errors() {
     let service = StandIn::start(Throttling::Off).await;
-    let output = command::isolated_lookback(&["check", "--aws", "--i-accept-costs"])
-        .wait_for_exit()
-        .await;
+    let output = command::isolated_lookback(&["check", "--aws", "--i-accept-costs"]).wait_for_exit().await;
     output.assert_exit(2, &["--region"]);
-    let output = lookback(&service, &["check", "--i-accept-costs"])
-        .without_credentials()
-        .wait_for_exit()
-        .await;
+    let output = lookback(&service, &["check", "--i-accept-costs"]).without_credentials().wait_for_exit().await;
     output.assert_exit(2, &["error: no AWS credentials ("]);
     assert_eq!(output.text.lines().count(), 1, "{}", output.text);
     assert_eq!(service.requests(), 0);
@@ -265,26 +223,14 @@ async fn environment_variables_suffice_to_reach_an_emulator_over_tls() {
             command.env("AWS_CA_BUNDLE", emulator.file("ca.pem"));
         }
         // An export, a restore, and a case that needs a second account.
-        for case in [
-            "export-full/item-count",
-            "restore/all-items",
-            "system-backup/not-for-another-account",
-        ] {
+        for case in ["export-full/item-count", "restore/all-items", "system-backup/not-for-another-account"] {
             command.args(&["--case", case]);
         }
         command
     };
-    let output = check_command(true)
-        .with_json_report("emulator")
-        .wait_for_exit()
-        .await;
+    let output = check_command(true).with_json_report("emulator").wait_for_exit().await;
     output.assert_exit(0, &[]);
-    let verdicts: Vec<_> = output.report["cases"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|case| &case["verdict"])
-        .collect();
+    let verdicts: Vec<_> = output.report["cases"].as_array().unwrap().iter().map(|case| &case["verdict"]).collect();
     assert_eq!(verdicts, ["pass", "pass", "unsupported"], "{}", output.text);
     let output = check_command(false).wait_for_exit().await;
     output.assert_exit(2, &["certificate"]);
@@ -295,8 +241,7 @@ async fn environment_variables_suffice_to_reach_an_emulator_over_tls() {
 async fn verify_export_uses_the_ca_bundle() {
     let emulator = Emulator::start().await;
     let run_verify_export = |with_ca_bundle: bool| {
-        let mut command =
-            command::isolated_lookback(&["verify-export", "s3://nightly"]).without_credentials();
+        let mut command = command::isolated_lookback(&["verify-export", "s3://nightly"]).without_credentials();
         command.env("AWS_SHARED_CREDENTIALS_FILE", emulator.file("credentials"));
         command.env("AWS_ENDPOINT_URL", &emulator.url);
         if with_ca_bundle {
@@ -321,8 +266,7 @@ async fn a_named_profile_wins_over_keys_in_the_environment_and_is_printed_first(
         service.url()
     );
     std::fs::write(config.path(), profiles).unwrap();
-    let mut command =
-        command::isolated_lookback(&["sweep", "--aws", "--region", "us-east-1", "--dry-run"]);
+    let mut command = command::isolated_lookback(&["sweep", "--aws", "--region", "us-east-1", "--dry-run"]);
     command.args(&["--profile-name", "other"]);
     command.env("AWS_CONFIG_FILE", config.path());
     // An endpoint in the environment would win over that of the profile.

@@ -152,20 +152,13 @@ async fn only_work_that_never_ends_is_held_against_a_service() {
             (End::OnItsClock(2.0 * DAY_S), 90.0, Verdict::Indeterminate),
             (End::WithProgress, 90.0, Verdict::Indeterminate),
         ] {
-            let delay = Delay {
-                work,
-                end,
-                started: OnceLock::new(),
-            };
+            let delay = Delay { work, end, started: OnceLock::new() };
             let model = Arc::new(Model::new(Default::default()));
             let mut target = ModifiedTarget::with_hooks(model, Arc::new(delay));
             // A service with an address may work in real time.
             target.description.url = Some(crate::closed_port::url());
             target.description.http = true;
-            let options = Options {
-                wait_s_max,
-                ..Options::new()
-            };
+            let options = Options { wait_s_max, ..Options::new() };
             let run = judge_case(&target, case.unwrap(), 0, &options).await;
             let run = run.unwrap();
             let about = format!("{work:?}, {end:?}, {wait_s_max} s: {:?}", run.reason);

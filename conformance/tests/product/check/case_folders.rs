@@ -6,7 +6,8 @@ use tempfile::TempDir;
 use crate::program::{CommandOutput, program, run_to_end};
 
 fn case(body: Value) -> String {
-    json!({ "title": "t", "clauses": ["WIRE-001"], "steps": [{ "call": "ListTables", "expect": { "body": body } }] }).to_string()
+    json!({ "title": "t", "clauses": ["WIRE-001"], "steps": [{ "call": "ListTables", "expect": { "body": body } }] })
+        .to_string()
 }
 
 fn failing() -> String {
@@ -23,11 +24,7 @@ fn folder(files: &[(&str, &str)]) -> TempDir {
 }
 
 fn run(folder: &TempDir, words: &str) -> CommandOutput {
-    run_to_end(
-        program()
-            .current_dir(folder)
-            .args(shlex::split(words).unwrap()),
-    )
+    run_to_end(program().current_dir(folder).args(shlex::split(words).unwrap()))
 }
 
 const CHECK: &str = "check --in-process --case-file cases --json report.json";
@@ -36,36 +33,20 @@ fn reported(folder: &TempDir, member: &str) -> Vec<String> {
     let report = std::fs::read(folder.path().join("report.json")).unwrap();
     let report: Value = serde_json::from_slice(&report).unwrap();
     let cases = report["cases"].as_array().unwrap().iter();
-    cases
-        .map(|it| it[member].as_str().unwrap_or_default().to_owned())
-        .collect()
+    cases.map(|it| it[member].as_str().unwrap_or_default().to_owned()).collect()
 }
 
 #[test]
 fn subfolders_and_capital_endings_run_under_ids_of_their_own() {
     let folder = folder(&[("backup/good.json", &failing()), ("upper.JSON", &failing())]);
     assert_eq!(run(&folder, CHECK).status, Some(1));
-    assert_eq!(
-        reported(&folder, "id"),
-        ["file/backup/good", "file/good", "file/upper.JSON"]
-    );
+    assert_eq!(reported(&folder, "id"), ["file/backup/good", "file/good", "file/upper.JSON"]);
     let repeat = &reported(&folder, "repeat")[0];
     let repeat = &repeat[repeat.find(" check ").unwrap()..];
-    assert_eq!(
-        run(&folder, &format!("{repeat} --json report.json")).status,
-        Some(1)
-    );
+    assert_eq!(run(&folder, &format!("{repeat} --json report.json")).status, Some(1));
     assert_eq!(reported(&folder, "id"), ["file/backup/good"]);
-    let explained = run(
-        &folder,
-        "check --case-file cases --explain file/backup/good",
-    );
-    assert!(
-        explained.out.contains("Owner"),
-        "{}{}",
-        explained.out,
-        explained.err
-    );
+    let explained = run(&folder, "check --case-file cases --explain file/backup/good");
+    assert!(explained.out.contains("Owner"), "{}{}", explained.out, explained.err);
 }
 
 #[test]
@@ -77,10 +58,7 @@ fn what_is_no_case_is_named_and_left_out() {
         ("._good.json", "\0"),
         (".history/good.json", &wrong),
         ("README.md", &format!("An example: {wrong}")),
-        (
-            "case.schema.json",
-            include_str!("../../../../corpus/case.schema.json"),
-        ),
+        ("case.schema.json", include_str!("../../../../corpus/case.schema.json")),
         ("data/items.json", r#"[{"pk": 1}]"#),
     ];
     let folder = folder(&files);
@@ -109,8 +87,7 @@ fn a_case_that_cannot_be_read_is_an_error() {
 #[cfg(unix)]
 fn links_are_followed_but_not_in_circles() {
     let folder = folder(&[("../shared/a.json", &failing())]);
-    let link =
-        |to, name| std::os::unix::fs::symlink(to, folder.path().join("cases").join(name)).unwrap();
+    let link = |to, name| std::os::unix::fs::symlink(to, folder.path().join("cases").join(name)).unwrap();
     link("../shared", "linked");
     link("..", "up");
     link("editor@host.1", ".#good.json");
@@ -132,19 +109,12 @@ fn a_filter_that_matches_nothing_is_an_error_beside_one_that_does() {
 fn only_the_option_replaces_the_catalogue_and_its_folder_is_read_whole() {
     let folder = tempfile::tempdir().unwrap();
     let clauses = include_str!("../../../../corpus/clauses/WIRE.json");
-    let files = [
-        ("clauses/WIRE.json", clauses),
-        ("cases/wire/upper.JSON", &failing()),
-        ("cases/wire/a.yaml", ""),
-    ];
+    let files = [("clauses/WIRE.json", clauses), ("cases/wire/upper.JSON", &failing()), ("cases/wire/a.yaml", "")];
     for (name, text) in files {
         lookback_command::write(&folder.path().join("corpus").join(name), text).unwrap();
     }
     let CommandOutput { out, err, .. } = run(&folder, "cases");
-    assert!(
-        !out.contains("wire/upper") && out.contains("restore/all-items"),
-        "{out}{err}"
-    );
+    assert!(!out.contains("wire/upper") && out.contains("restore/all-items"), "{out}{err}");
     let CommandOutput { out, err, .. } = run(&folder, "cases --corpus corpus");
     assert!(out.contains("wire/upper"), "{out}{err}");
     assert!(err.contains("leaves out wire/a.yaml"), "{err}");
@@ -152,15 +122,8 @@ fn only_the_option_replaces_the_catalogue_and_its_folder_is_read_whole() {
 
 #[test]
 fn a_missing_folder_of_regressions_is_named() {
-    let output = run(
-        &folder(&[]),
-        "explore --endpoint model --focus items --steps 1 --regressions csaes",
-    );
-    assert!(
-        output.err.contains("csaes does not exist"),
-        "{}",
-        output.err
-    );
+    let output = run(&folder(&[]), "explore --endpoint model --focus items --steps 1 --regressions csaes");
+    assert!(output.err.contains("csaes does not exist"), "{}", output.err);
 }
 
 #[test]

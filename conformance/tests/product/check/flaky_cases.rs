@@ -33,9 +33,7 @@ async fn a_saved_case_passes_only_after_all_its_runs() {
                 false => call.forward(),
             }
         });
-        let server = Server::start_with(Config::default(), Box::new(backend))
-            .await
-            .unwrap();
+        let server = Server::start_with(Config::default(), Box::new(backend)).await.unwrap();
         let (url, path) = (server.url(), path.to_str().unwrap());
         let check = ["check", "--endpoint", &url, "--case-file", path];
         let output = tokio::task::block_in_place(|| lookback(&check));
@@ -60,26 +58,12 @@ async fn system_backups_that_go_with_the_oldest_break_their_promise() {
             None => call.forward(),
         }
     });
-    let server = Server::start_with(Config::default(), Box::new(backend))
-        .await
-        .unwrap();
+    let server = Server::start_with(Config::default(), Box::new(backend)).await.unwrap();
     let url = server.url();
-    let check = [
-        "check",
-        "--endpoint",
-        &url,
-        "--profile",
-        "promises",
-        "--filter",
-        "system-backup/*",
-    ];
+    let check = ["check", "--endpoint", &url, "--profile", "promises", "--filter", "system-backup/*"];
     let output = tokio::task::block_in_place(|| lookback(&check));
     assert_eq!(output.status, Some(1), "{}{}", output.out, output.err);
-    let row = output
-        .out
-        .lines()
-        .find(|it| it.contains("leaves a SYSTEM backup"))
-        .unwrap();
+    let row = output.out.lines().find(|it| it.contains("leaves a SYSTEM backup")).unwrap();
     assert!(row.contains("broken"), "{}", output.out);
     server.shutdown().await;
 }

@@ -22,10 +22,7 @@ impl Checked {
     }
 }
 
-pub async fn check(
-    hook: impl FnMut(Call<'_>) -> Answer + Send + 'static,
-    options: &str,
-) -> Checked {
+pub async fn check(hook: impl FnMut(Call<'_>) -> Answer + Send + 'static, options: &str) -> Checked {
     let backend = ModifiedBackend::new(new_service(Settings::default()), hook);
     let server = Server::start_with(Config::default(), Box::new(backend));
     let server = server.await.unwrap();
@@ -35,11 +32,7 @@ pub async fn check(
     let output = tokio::task::block_in_place(run);
     server.shutdown().await;
     let report = std::fs::read_to_string(folder.path().join("r.json"));
-    Checked {
-        status: output.status,
-        report: report.expect(&output.err).parse().unwrap(),
-        text: output.out,
-    }
+    Checked { status: output.status, report: report.expect(&output.err).parse().unwrap(), text: output.out }
 }
 
 /// No case restores a restored table to a point in time.
@@ -65,14 +58,8 @@ async fn a_defect_that_no_case_shows_breaks_its_row_and_names_its_trigger() {
     let row = checked.row("point-in-time-recovery");
     assert_eq!(checked.status, Some(1), "{}", checked.text);
     let reason = row["reason"].as_str().unwrap();
-    assert!(
-        reason.starts_with("when a restored table is used further"),
-        "{reason}"
-    );
-    assert!(
-        reason.ends_with("rejects a valid request (HTTP 400 ValidationException)"),
-        "{reason}"
-    );
+    assert!(reason.starts_with("when a restored table is used further"), "{reason}");
+    assert!(reason.ends_with("rejects a valid request (HTTP 400 ValidationException)"), "{reason}");
     assert!(checked.text.contains(", shrunk to "), "{}", checked.text);
 
     let selector = format!("--case {}", row["case"].as_str().unwrap());

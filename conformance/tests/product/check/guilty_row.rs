@@ -31,22 +31,15 @@ fn discarding_recent_backups() -> impl FnMut(Call<'_>) -> Answer + Send {
     let (mut backups, mut discarded) = (Vec::new(), BTreeSet::new());
     move |call| {
         let (operation, name, now_us) = (call.operation, table(&call.input), call.now_us);
-        let is_discarded = call.input["BackupArn"]
-            .as_str()
-            .is_some_and(|it| discarded.contains(it));
+        let is_discarded = call.input["BackupArn"].as_str().is_some_and(|it| discarded.contains(it));
         if is_discarded && operation != "DeleteBackup" {
             return response(400, &json!({ "__type": "x#BackupNotFoundException" }));
         }
         let answer = call.forward();
-        match (
-            operation,
-            body(&answer)["BackupDetails"]["BackupArn"].as_str(),
-        ) {
+        match (operation, body(&answer)["BackupDetails"]["BackupArn"].as_str()) {
             ("CreateBackup", Some(arn)) => backups.push((name, now_us, arn.to_owned())),
             ("DeleteTable", _) if answer.status == 200 => {
-                let recent = backups
-                    .iter()
-                    .filter(|it| it.0 == name && now_us - it.1 < MINUTE_US);
+                let recent = backups.iter().filter(|it| it.0 == name && now_us - it.1 < MINUTE_US);
                 discarded.extend(recent.map(|it| it.2.clone()));
             }
             _ => {}
@@ -62,45 +55,28 @@ fn restoring_nothing_under_the_old_name() -> impl FnMut(Call<'_>) -> Answer + Se
         let mut send = |operation: &str, input: Value| {
             let target = format!("DynamoDB_20120810.{operation}");
             let input = input.to_string().into_bytes();
-            body(
-                &call
-                    .model
-                    .answer(call.now_us, call.caller, Some(&target), &input),
-            )
+            body(&call.model.answer(call.now_us, call.caller, Some(&target), &input))
         };
-        let arn = call.input["BackupArn"]
-            .as_str()
-            .unwrap_or_default()
-            .to_owned();
+        let arn = call.input["BackupArn"].as_str().unwrap_or_default().to_owned();
         let name = table(&call.input);
         if call.operation == "RestoreTableFromBackup"
-            && sources
-                .get(&arn)
-                .is_some_and(|it| call.input["TargetTableName"] == *it)
+            && sources.get(&arn).is_some_and(|it| call.input["TargetTableName"] == *it)
         {
             emptied.insert(sources[&arn].clone());
         }
         // The items go when the restored table is first read.
         if call.operation == "Scan" && emptied.remove(&name) {
-            let keys =
-                send("DescribeTable", json!({ "TableName": name }))["Table"]["KeySchema"].take();
+            let keys = send("DescribeTable", json!({ "TableName": name }))["Table"]["KeySchema"].take();
             let items = send("Scan", json!({ "TableName": name }))["Items"].take();
             for item in items.as_array().into_iter().flatten() {
-                let names = keys
-                    .as_array()
-                    .unwrap()
-                    .iter()
-                    .map(|it| it["AttributeName"].as_str().unwrap());
+                let names = keys.as_array().unwrap().iter().map(|it| it["AttributeName"].as_str().unwrap());
                 let key = Value::from_iter(names.map(|it| (it, item[it].clone())));
                 send("DeleteItem", json!({ "TableName": name, "Key": key }));
             }
         }
         let operation = call.operation;
         let answer = call.forward();
-        if let ("CreateBackup", Some(arn)) = (
-            operation,
-            body(&answer)["BackupDetails"]["BackupArn"].as_str(),
-        ) {
+        if let ("CreateBackup", Some(arn)) = (operation, body(&answer)["BackupDetails"]["BackupArn"].as_str()) {
             sources.insert(arn.to_owned(), name);
         }
         answer
@@ -135,10 +111,7 @@ async fn a_reason_names_the_wait_of_its_case_only_if_the_failure_needs_it() {
         checked.row("system-backup-expiry")["reason"].to_string()
     };
     let (at_once, after_weeks) = (reason(0).await, reason(20 * 1_440 * MINUTE_US).await);
-    assert!(
-        at_once.contains("ValidationException") && !at_once.contains("days"),
-        "{at_once}"
-    );
+    assert!(at_once.contains("ValidationException") && !at_once.contains("days"), "{at_once}");
     assert!(after_weeks.contains("after 34 days"), "{after_weeks}");
 }
 
@@ -150,12 +123,7 @@ async fn an_index_that_was_changing_at_its_backup_has_to_become_usable() {
     let hook = move |call: Call<'_>| {
         let name = table(&call.input);
         has_changed_index |= call.input["GlobalSecondaryIndexUpdates"].is_array();
-        stuck.extend(
-            call.input["TargetTableName"]
-                .as_str()
-                .filter(|_| has_changed_index)
-                .map(str::to_owned),
-        );
+        stuck.extend(call.input["TargetTableName"].as_str().filter(|_| has_changed_index).map(str::to_owned));
         let is_stuck = call.operation == "DescribeTable" && stuck.contains(&name);
         let answer = call.forward();
         let mut description = body(&answer);

@@ -31,11 +31,7 @@ async fn list(hook: impl FnMut(Call<'_>) -> Answer + Send + 'static, options: &s
     server.shutdown().await;
     let report = std::fs::read_to_string(folder.path().join("r.json"));
     let report: Value = report.expect(&output.err).parse().unwrap();
-    Listed {
-        status: output.status,
-        text: output.out,
-        rules: report["rules"].as_array().unwrap().clone(),
-    }
+    Listed { status: output.status, text: output.out, rules: report["rules"].as_array().unwrap().clone() }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -62,16 +58,9 @@ async fn a_defect_is_listed_once_and_hides_no_independent_one() {
     let text = &listed.text;
     assert_eq!(listed.status, Some(1), "{text}");
     let is_rejection = |it: &&Value| it["reason"].to_string().contains("ListExports rejects");
-    assert_eq!(
-        listed.rules.iter().filter(is_rejection).count(),
-        1,
-        "{text}"
-    );
+    assert_eq!(listed.rules.iter().filter(is_rejection).count(), 1, "{text}");
     assert!(listed.with_answer("waits").len() > 1, "{text}");
-    assert!(
-        listed.with_answer("broken").contains(&"VALIDATION-018"),
-        "{text}"
-    );
+    assert!(listed.with_answer("broken").contains(&"VALIDATION-018"), "{text}");
     // Its case has several invalid owners, and the first does not hide the others.
     let stories = text.matches("FAIL  validation/bucket-owner:");
     assert!(stories.count() > 1, "{text}");

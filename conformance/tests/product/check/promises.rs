@@ -1,4 +1,5 @@
-//! `check --profile promises` as a command, and its table in the README. `tests/promises` has the defects of each promise.
+//! `check --profile promises` as a command, and its table in the README. `tests/promises` has the defects of each
+//! promise.
 
 use lookback_cases::corpus::{self, Source};
 use lookback_cases::expectations::Expectations;
@@ -13,32 +14,16 @@ fn legal_choices_keep_every_promise() {
     // `.ci/run full` tries fresh seeds.
     for choices in ["typical 1", "adversarial 2"] {
         let (choices, seed) = choices.split_once(' ').unwrap();
-        let line =
-            format!("check --profile promises --in-process --choices {choices} --seed {seed}");
+        let line = format!("check --profile promises --in-process --choices {choices} --seed {seed}");
         let output = lookback(&Vec::from_iter(line.split(' ')));
-        assert!(
-            output.out.contains("all 6 promises are kept"),
-            "{}",
-            output.out
-        );
+        assert!(output.out.contains("all 6 promises are kept"), "{}", output.out);
         assert_eq!(output.status, Some(0));
         let lines = Vec::from_iter(output.out.lines());
         assert!(lines.len() <= 15, "{}", output.out);
-        assert!(
-            output.out.contains("kept: enforces the limits"),
-            "{}",
-            output.out
-        );
-        assert!(
-            output
-                .out
-                .contains("with a recovery period of 7 days, a SYSTEM backup is to expire after")
-        );
+        assert!(output.out.contains("kept: enforces the limits"), "{}", output.out);
+        assert!(output.out.contains("with a recovery period of 7 days, a SYSTEM backup is to expire after"));
         let last = lines.last().unwrap();
-        assert!(
-            last.starts_with("next ") && last.ends_with(" --path backup"),
-            "{last}"
-        );
+        assert!(last.starts_with("next ") && last.ends_with(" --path backup"), "{last}");
     }
 }
 
@@ -46,8 +31,7 @@ fn legal_choices_keep_every_promise() {
 #[test]
 fn the_printed_command_has_the_settings_of_the_profile() {
     let folder = tempfile::tempdir().unwrap();
-    let line =
-        "check --profile promises --in-process --filter changes-a-minute-after --json r.json";
+    let line = "check --profile promises --in-process --filter changes-a-minute-after --json r.json";
     run_to_end(program().current_dir(&folder).args(line.split(' ')));
     let report = std::fs::read_to_string(folder.path().join("r.json")).unwrap();
     let report: Value = report.parse().unwrap();
@@ -58,10 +42,7 @@ fn the_printed_command_has_the_settings_of_the_profile() {
 
 #[test]
 fn the_help_and_the_readme_do_not_call_exports_exact() {
-    for text in [
-        lookback(&["--help"]).out.as_str(),
-        include_str!("../../../../README.md"),
-    ] {
+    for text in [lookback(&["--help"]).out.as_str(), include_str!("../../../../README.md")] {
         assert!(!text.contains("are exact") && !text.contains("at one instant"));
     }
 }
@@ -72,24 +53,14 @@ fn every_report_has_the_rows() {
     let line = "check --profile promises --in-process --lacks exports --json r.json --junit r.xml --html r.html";
     let output = run_to_end(program().current_dir(&folder).args(line.split(' ')));
     assert_eq!(output.status, Some(0), "{}", output.out);
-    assert!(
-        output.out.contains("5 of 6 promises are kept"),
-        "{}",
-        output.out
-    );
+    assert!(output.out.contains("5 of 6 promises are kept"), "{}", output.out);
     let read = |name: &str| std::fs::read_to_string(folder.path().join(name)).unwrap();
     let report: Value = read("r.json").parse().unwrap();
     let rows = report["promises"].as_array().unwrap();
     let answers = Vec::from_iter(rows.iter().map(|it| it["answer"].as_str().unwrap()));
-    assert_eq!(
-        answers,
-        ["kept", "kept", "kept", "kept", "kept", "not-offered"]
-    );
+    assert_eq!(answers, ["kept", "kept", "kept", "kept", "kept", "not-offered"]);
     for text in [output.out, read("r.xml"), read("r.html")] {
-        assert!(
-            Promise::all().iter().all(|it| text.contains(&it.text)),
-            "{text}"
-        );
+        assert!(Promise::all().iter().all(|it| text.contains(&it.text)), "{text}");
         assert!(text.contains("not offered"), "{text}");
     }
 }
@@ -120,45 +91,20 @@ fn the_readme_calls_nothing_kept_that_the_whole_catalogue_breaks_with_wrong_data
     };
     let corpus = corpus::shared().unwrap();
     for name in ["moto", "ministack", "roto"] {
-        let column = row("promise")
-            .iter()
-            .position(|it| it.starts_with(name))
-            .unwrap();
+        let column = row("promise").iter().position(|it| it.starts_with(name)).unwrap();
         let known = Expectations::load(&Source::BuiltIn, name).unwrap().unwrap();
         let breaks = |promise: &Promise| {
-            let cases = corpus
-                .cases
-                .iter()
-                .filter(|it| !corpus.strength(it).is_weak());
-            let mut cases =
-                cases.filter(|it| it.clauses.iter().any(|it| promise.clauses.contains(it)));
+            let cases = corpus.cases.iter().filter(|it| !corpus.strength(it).is_weak());
+            let mut cases = cases.filter(|it| it.clauses.iter().any(|it| promise.clauses.contains(it)));
             cases.find(|case| {
-                let mut entries = known
-                    .differences
-                    .get(&case.id)
-                    .into_iter()
-                    .flat_map(|it| it.entries());
-                entries.any(|it| {
-                    it.tier == Some(Tier::Data)
-                        && it.blamed.path() == promise.path
-                        && promise.path.is_some()
-                })
+                let mut entries = known.differences.get(&case.id).into_iter().flat_map(|it| it.entries());
+                entries
+                    .any(|it| it.tier == Some(Tier::Data) && it.blamed.path() == promise.path && promise.path.is_some())
             })
         };
-        assert!(
-            Promise::all().iter().any(|it| breaks(it).is_some()),
-            "{name}"
-        );
-        for promise in Promise::all()
-            .iter()
-            .filter(|it| row(&it.text)[column].starts_with("kept"))
-        {
-            assert_eq!(
-                breaks(promise).map(|it| &it.id),
-                None,
-                "{name}: {}",
-                promise.text
-            );
+        assert!(Promise::all().iter().any(|it| breaks(it).is_some()), "{name}");
+        for promise in Promise::all().iter().filter(|it| row(&it.text)[column].starts_with("kept")) {
+            assert_eq!(breaks(promise).map(|it| &it.id), None, "{name}: {}", promise.text);
         }
     }
 }

@@ -23,30 +23,14 @@ pub fn corpus() -> &'static Corpus {
 
 /// Runs cases on a new reference server, and asserts that they leave no resources behind.
 pub async fn run(choices: Choices, cases: &[&Case]) -> Vec<CaseResult> {
-    let settings = Settings {
-        choices,
-        ..Settings::default()
-    };
-    let started = reference::start(settings, Identities::default())
-        .await
-        .unwrap();
+    let settings = Settings { choices, ..Settings::default() };
+    let started = reference::start(settings, Identities::default()).await.unwrap();
     let target: Arc<dyn Target> = Arc::new(started.endpoint);
     let shared_target = target.clone();
-    let runs = judge_many(
-        move || shared_target.clone(),
-        cases,
-        1,
-        &Options::new(),
-        |_| {},
-    )
-    .await
-    .unwrap();
+    let runs = judge_many(move || shared_target.clone(), cases, 1, &Options::new(), |_| {}).await.unwrap();
     assert!(runs.iter().all(|run| run.leftovers.is_empty()), "{runs:#?}");
     target.wait(Duration::from_secs(3600)).await.unwrap();
-    for (operation, list_member) in [
-        ("ListTables", "TableNames"),
-        ("ListBackups", "BackupSummaries"),
-    ] {
+    for (operation, list_member) in [("ListTables", "TableNames"), ("ListBackups", "BackupSummaries")] {
         let request = Request::of(operation, &json!({}));
         let answer = target.call(&request).await.unwrap();
         let body: Value = serde_json::from_slice(&answer.body).unwrap();
@@ -64,9 +48,7 @@ async fn wire_protocol_and_restore_cases_pass_over_http() {
         cases.filter(move |case| case.capability() == capability)
     };
     assert!(cases_for("wire").count() > 20);
-    let cases: Vec<&Case> = cases_for("wire")
-        .chain(cases_for("restore").take(10))
-        .collect();
+    let cases: Vec<&Case> = cases_for("wire").chain(cases_for("restore").take(10)).collect();
     for run in run(Settings::default().choices, &cases).await {
         let is_acceptable = matches!(run.verdict, Verdict::Pass | Verdict::Unspecified);
         assert!(is_acceptable, "{run:#?}");
@@ -77,10 +59,9 @@ async fn wire_protocol_and_restore_cases_pass_over_http() {
 async fn a_single_http_500_does_not_fail_a_case() {
     let corpus = corpus();
     // One case whose expected behaviour rests on strong evidence, and one with only weak evidence.
-    for (id, is_weak) in [
-        ("backup-create/answers-with-backup-details-alone", false),
-        ("backup-create/rapid-creates-all-succeed", true),
-    ] {
+    for (id, is_weak) in
+        [("backup-create/answers-with-backup-details-alone", false), ("backup-create/rapid-creates-all-succeed", true)]
+    {
         let case = corpus.cases.iter().find(|case| case.id == id).unwrap();
         assert_eq!(corpus.strength(case).is_weak(), is_weak, "{id}");
         let started = reference::start(Settings::default(), Identities::default());
@@ -101,13 +82,7 @@ async fn a_single_http_500_does_not_fail_a_case() {
 
 #[test]
 fn the_reference_server_is_expected_to_lack_partiql() {
-    let output = lookback(&[
-        "check",
-        "--filter",
-        "item/valid-partiql-",
-        "--filter",
-        "item/update-set",
-    ]);
+    let output = lookback(&["check", "--filter", "item/valid-partiql-", "--filter", "item/update-set"]);
     assert_eq!(output.status, Some(0), "{}", output.out);
     assert!(output.out.contains("not judged  4 cases"), "{}", output.out);
 }
@@ -121,10 +96,9 @@ fn an_unreadable_baseline_is_reported_before_the_run() {
 
 #[test]
 fn a_build_in_place_of_an_earlier_report_gets_the_right_option() {
-    for (value, option) in [
-        ("http://127.0.0.1:1", "--baseline-endpoint"),
-        ("main/emulator --port {port}", "--baseline-cmd"),
-    ] {
+    for (value, option) in
+        [("http://127.0.0.1:1", "--baseline-endpoint"), ("main/emulator --port {port}", "--baseline-cmd")]
+    {
         let output = lookback(&["check", "--in-process", "--baseline", value]);
         assert_eq!(output.status, Some(2));
         assert!(output.err.contains(option), "{}", output.err);
@@ -147,8 +121,7 @@ fn an_unwritable_report_is_reported_before_the_run() {
 fn an_unknown_clause_in_a_case_file_gets_a_warning() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("nightly.json");
-    let case =
-        json!({ "title": "t", "clauses": ["WIRE-0010"], "steps": [{ "call": "ListTables" }] });
+    let case = json!({ "title": "t", "clauses": ["WIRE-0010"], "steps": [{ "call": "ListTables" }] });
     std::fs::write(&path, case.to_string()).unwrap();
     let path = path.to_string_lossy();
     let output = lookback(&["check", "--in-process", "--case-file", &path]);
@@ -165,10 +138,6 @@ async fn an_endpoint_that_is_not_dynamodb_is_rejected() {
     let check = ["check", "--endpoint", &url, "--case", "restore/all-items"];
     let output = tokio::task::block_in_place(|| lookback(&check));
     assert_eq!((output.status, output.out.as_str()), (Some(2), ""));
-    assert!(
-        output.err.contains("not as a DynamoDB does"),
-        "{}",
-        output.err
-    );
+    assert!(output.err.contains("not as a DynamoDB does"), "{}", output.err);
     running.shutdown().await;
 }

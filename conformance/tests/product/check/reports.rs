@@ -1,5 +1,5 @@
-//! Tests `check`, `compare` and `triage` on a user's own cases: their outcomes, the grouping of failures by cause, and the
-//! printed commands that reproduce a failure.
+//! Tests `check`, `compare` and `triage` on a user's own cases: their outcomes, the grouping of failures by cause, and
+//! the printed commands that reproduce a failure.
 
 use std::fs;
 
@@ -15,11 +15,9 @@ impl CaseFolder {
     fn new() -> Self {
         let folder = Self(tempfile::tempdir().unwrap());
         // A corpus with a single clause loads much faster than the built-in one.
-        let clause = json!({ "id": "A-001", "statement": "s", "strength": "documented", "observe": { "how": "instant" } });
-        folder.write(
-            "corpus/clauses/A.json",
-            &json!({ "group": "A", "clauses": [clause] }).to_string(),
-        );
+        let clause =
+            json!({ "id": "A-001", "statement": "s", "strength": "documented", "observe": { "how": "instant" } });
+        folder.write("corpus/clauses/A.json", &json!({ "group": "A", "clauses": [clause] }).to_string());
         let case = |body: Value| json!({ "title": "t", "clauses": ["A-001"], "steps": [{ "call": "ListTables", "expect": { "body": body } }] });
         let mut unspecified_case = case(json!({}));
         unspecified_case["unspecified"] = json!("no source says");
@@ -42,12 +40,7 @@ impl CaseFolder {
     fn run(&self, args: &str, input: &str) -> CommandOutput {
         self.write("input", input);
         let input = fs::File::open(self.0.path().join("input")).unwrap();
-        run_to_end(
-            program()
-                .current_dir(self.0.path())
-                .args(shlex::split(args).unwrap())
-                .stdin(input),
-        )
+        run_to_end(program().current_dir(self.0.path()).args(shlex::split(args).unwrap()).stdin(input))
     }
 
     fn check(&self, args: &str) -> CommandOutput {
@@ -62,46 +55,19 @@ fn a_level_can_decide_the_exit_status_and_lists_what_blocks_it() {
         let case = json!({ "title": "t", "clauses": ["A-001"], "steps": [step] });
         folder.write(&format!("corpus/cases/{name}.json"), &case.to_string());
     };
-    add(
-        "restore/inessential",
-        json!({ "call": "ListTables", "expect": { "body": { "Owner": 1 } } }),
-    );
+    add("restore/inessential", json!({ "call": "ListTables", "expect": { "body": { "Owner": 1 } } }));
     let output = folder.check("--level restores");
     assert_eq!(output.status, Some(1));
-    assert!(
-        output.out.contains("with --gate-on-level"),
-        "{}",
-        output.out
-    );
-    assert_eq!(
-        folder.check("--level restores --gate-on-level").status,
-        Some(0)
-    );
-    assert_eq!(
-        folder
-            .check("--level restores --gate-on-level --lacks restore")
-            .status,
-        Some(3)
-    );
+    assert!(output.out.contains("with --gate-on-level"), "{}", output.out);
+    assert_eq!(folder.check("--level restores --gate-on-level").status, Some(0));
+    assert_eq!(folder.check("--level restores --gate-on-level --lacks restore").status, Some(3));
 
-    add(
-        "restore/rejected",
-        json!({ "call": "DescribeTable", "in": { "TableName": "absent" } }),
-    );
+    add("restore/rejected", json!({ "call": "DescribeTable", "in": { "TableName": "absent" } }));
     let output = folder.check("--level restores --gate-on-level --json r.json --verbose");
     assert_eq!(output.status, Some(1));
-    assert!(
-        output
-            .out
-            .contains("restores  1 fail\n              fail          restore/rejected\n"),
-        "{}",
-        output.out
-    );
+    assert!(output.out.contains("restores  1 fail\n              fail          restore/rejected\n"), "{}", output.out);
     let report: Value = serde_json::from_str(&folder.read("r.json")).unwrap();
-    assert_eq!(
-        report["levels"][1]["failed_cases"],
-        json!(["restore/rejected"])
-    );
+    assert_eq!(report["levels"][1]["failed_cases"], json!(["restore/rejected"]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -113,11 +79,7 @@ async fn a_service_is_not_named_after_the_documented_expectations_file() {
         running.url()
     );
     let output = tokio::task::block_in_place(|| folder.run(&args, ""));
-    assert!(
-        output.out.contains("target      endpoint at"),
-        "{}",
-        output.out
-    );
+    assert!(output.out.contains("target      endpoint at"), "{}", output.out);
     running.shutdown().await;
 }
 
@@ -126,12 +88,7 @@ fn a_run_without_verdicts_is_not_a_pass_in_any_report_format() {
     let folder = CaseFolder::new();
     let output = folder.check("--case a/open --json r.json --html r.html --junit r.xml");
     assert_eq!(output.status, Some(3), "{}{}", output.out, output.err);
-    for text in [
-        output.out,
-        folder.read("r.json"),
-        folder.read("r.html"),
-        folder.read("r.xml"),
-    ] {
+    for text in [output.out, folder.read("r.json"), folder.read("r.html"), folder.read("r.xml")] {
         assert!(text.contains("nothing was judged"), "{text}");
     }
     assert!(folder.read("r.json").contains("\"status\": 3"));
@@ -146,19 +103,8 @@ fn compare_considers_only_cases_that_both_reports_have() {
     folder.check("--case-file one.json --json one.out");
     let common = folder.run("compare both.out good.out", "");
     assert_eq!(common.status, Some(0), "{}", common.err);
-    assert!(
-        common
-            .out
-            .contains("1 common case: divergence 0.0 % -> 0.0 %"),
-        "{}",
-        common.out
-    );
-    assert_eq!(
-        folder
-            .run("compare one.out good.out --html r.html", "")
-            .status,
-        Some(3)
-    );
+    assert!(common.out.contains("1 common case: divergence 0.0 % -> 0.0 %"), "{}", common.out);
+    assert_eq!(folder.run("compare one.out good.out --html r.html", "").status, Some(3));
     assert!(folder.read("r.html").contains("nothing was compared"));
     folder.check("--case a/good --tier behaviour --json tier.out");
     assert_eq!(folder.run("compare good.out tier.out", "").status, Some(2));
@@ -168,10 +114,7 @@ fn compare_considers_only_cases_that_both_reports_have() {
 fn triage_accepts_grouped_failures_and_the_printed_command_reproduces_one() {
     let folder = CaseFolder::new();
     let absolute = folder.0.path().canonicalize().unwrap().join("one.json");
-    let both_cases = format!(
-        "--case-file '{}' --case-file two.json --json r.out",
-        absolute.display()
-    );
+    let both_cases = format!("--case-file '{}' --case-file two.json --json r.out", absolute.display());
     assert_eq!(folder.check(&both_cases).status, Some(1));
     // The input splits the group, gives "later" as the reason for the first case, and skips the second.
     let split_group = folder.run("triage r.out --expectations split.out", "s\nlater\n\n");
@@ -182,16 +125,8 @@ fn triage_accepts_grouped_failures_and_the_printed_command_reproduces_one() {
         split_group.out
     );
     let whole_group = folder.run("triage r.out --expectations known.out", "no owners\n");
-    assert!(
-        whole_group.out.contains("2 settled, 0 left"),
-        "{}",
-        whole_group.out
-    );
-    assert!(
-        folder
-            .read("known.out")
-            .contains("behaviour | steps/0 ListTables | /Owner")
-    );
+    assert!(whole_group.out.contains("2 settled, 0 left"), "{}", whole_group.out);
+    assert!(folder.read("known.out").contains("behaviour | steps/0 ListTables | /Owner"));
 
     // Both commands name the service in the same way.
     folder.check("--case a/good --expectations updated/known.out --update-expectations");
@@ -199,22 +134,10 @@ fn triage_accepts_grouped_failures_and_the_printed_command_reproduces_one() {
         assert!(folder.read(file).contains(r#""target": "known""#), "{file}");
     }
 
-    assert_eq!(
-        folder
-            .check(&format!("{both_cases} --expectations known.out"))
-            .status,
-        Some(0)
-    );
+    assert_eq!(folder.check(&format!("{both_cases} --expectations known.out")).status, Some(0));
     let report: Value = serde_json::from_str(&folder.read("r.out")).unwrap();
-    let (_, options) = report["cases"][0]["repeat"]
-        .as_str()
-        .unwrap()
-        .split_once(" check ")
-        .unwrap();
-    assert_eq!(
-        options,
-        "--expectations known.out --corpus corpus --in-process --case-file one.json"
-    );
+    let (_, options) = report["cases"][0]["repeat"].as_str().unwrap().split_once(" check ").unwrap();
+    assert_eq!(options, "--expectations known.out --corpus corpus --in-process --case-file one.json");
     let repeated = folder.run(&format!("check {options}"), "");
     assert!(repeated.out.contains("/Owner: 1"), "{}", repeated.out);
 }

@@ -1,5 +1,5 @@
-//! Every member of every response of the backup family is changed in a recorded history. The checker must notice that, unless
-//! `unjudged_members.tsv` says why it cannot. `tests/defects` does the like for the catalogue and for `explore`.
+//! Every member of every response of the backup family is changed in a recorded history. The checker must notice that,
+//! unless `unjudged_members.tsv` says why it cannot. `tests/defects` does the like for the catalogue and for `explore`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -72,9 +72,7 @@ impl Mutation {
 /// Visits each member that is no object or list, and keeps it if `visit` returns true.
 fn for_each_leaf(value: &mut Value, path: &str, visit: &mut dyn FnMut(&str, &mut Value) -> bool) {
     match value {
-        Value::Array(elements) => elements
-            .iter_mut()
-            .for_each(|it| for_each_leaf(it, path, visit)),
+        Value::Array(elements) => elements.iter_mut().for_each(|it| for_each_leaf(it, path, visit)),
         Value::Object(members) => members.retain(|name, member| {
             let path = format!("{path}/{name}");
             for_each_leaf(member, &path, visit);
@@ -119,16 +117,9 @@ impl Hooks for Recorder {
 }
 
 async fn run(case: &Case, mutation: Option<&Mutation>) -> (Verdict, Vec<Exchange>) {
-    let recorder = Arc::new(Recorder {
-        mutation: mutation.cloned(),
-        ..Recorder::default()
-    });
-    let target =
-        ModifiedTarget::with_hooks(Arc::new(Model::new(Settings::default())), recorder.clone());
-    let options = Options {
-        prefix: "mutant".to_owned(),
-        ..Options::new()
-    };
+    let recorder = Arc::new(Recorder { mutation: mutation.cloned(), ..Recorder::default() });
+    let target = ModifiedTarget::with_hooks(Arc::new(Model::new(Settings::default())), recorder.clone());
+    let options = Options { prefix: "mutant".to_owned(), ..Options::new() };
     let run = judge_case(&target, case, 0, &options).await.unwrap();
     let exchanges = std::mem::take(&mut *recorder.exchanges.lock().unwrap());
     (run.verdict, exchanges)
@@ -148,25 +139,14 @@ fn accusations(exchanges: &[Exchange], mutation: Option<&Mutation>) -> Vec<Strin
             mutation.apply(operation, &mut body);
         }
         let error = body.get("__type").filter(|_| it.status != 200);
-        lines.push(
-            json!({"call": {"id": id, "at_us": it.interval_us[0], "op": operation, "in": input}}),
-        );
-        lines.push(
-            json!({"return": {"id": id, "at_us": it.interval_us[1], "error": error, "out": body}}),
-        );
+        lines.push(json!({"call": {"id": id, "at_us": it.interval_us[0], "op": operation, "in": input}}));
+        lines.push(json!({"return": {"id": id, "at_us": it.interval_us[1], "error": error, "out": body}}));
     }
     let text: String = lines.iter().map(|it| format!("{it}\n")).collect();
     let history = history::read(text.as_bytes()).unwrap();
-    let verdict = judge(
-        &history,
-        &Contract::dynamodb_exclusive(),
-        &Default::default(),
-    );
+    let verdict = judge(&history, &Contract::dynamodb_exclusive(), &Default::default());
     let violations = verdict.violations.into_iter();
-    violations
-        .filter(|it| it.rule.title() == "control-plane")
-        .map(|it| it.witness.summary)
-        .collect()
+    violations.filter(|it| it.rule.title() == "control-plane").map(|it| it.witness.summary).collect()
 }
 
 /// Tries one in `step` of the changes that the responses of the `is_recorded` cases allow.
@@ -187,11 +167,7 @@ async fn assert_noticed(is_recorded: fn(&Case) -> bool, step: u32) {
             let operation = &exchange.request.operation;
             for_each_leaf(&mut exchange.body, "", &mut |path, _| {
                 // Whether a recorder has left a member out is not the service's fault.
-                let mutation = Mutation {
-                    operation: operation.clone(),
-                    path: path.to_owned(),
-                    is_dropped: false,
-                };
+                let mutation = Mutation { operation: operation.clone(), path: path.to_owned(), is_dropped: false };
                 holders.entry(mutation).or_default().insert(index);
                 true
             });
@@ -232,17 +208,10 @@ async fn a_wrong_member_fails_only_the_cases_that_cite_its_clause() {
         path: "/TableDescription/KeySchema/KeyType".to_owned(),
         is_dropped: true,
     };
-    for (id, expected) in [
-        ("restore/responses-agree", Verdict::Fail),
-        ("restore/restore-summary", Verdict::Pass),
-    ] {
+    for (id, expected) in [("restore/responses-agree", Verdict::Fail), ("restore/restore-summary", Verdict::Pass)] {
         let case = corpus.cases.iter().find(|it| it.id == id).unwrap();
         let (verdict, exchanges) = run(case, Some(&mutation)).await;
         assert_eq!(verdict, expected, "{id}");
-        assert_eq!(
-            exchanges.len(),
-            run(case, None).await.1.len(),
-            "{id} stops early"
-        );
+        assert_eq!(exchanges.len(), run(case, None).await.1.len(), "{id} stops early");
     }
 }

@@ -23,20 +23,12 @@ async fn report(operation: &'static str, edit: Edit, options: &'static str) -> S
         let response: Response = proxy::relay(answer);
         response
     };
-    let config = Config {
-        clock: ClockKind::Manual,
-        ..Config::default()
-    };
+    let config = Config { clock: ClockKind::Manual, ..Config::default() };
     let (_server, url) = proxy::start(config, Arc::new((operation, edit)), hook).await;
     let words = format!("check --endpoint {url} {options} --verbose");
     let run = move || lookback(&Vec::from_iter(words.split(' ')));
     let output = tokio::task::spawn_blocking(run).await.unwrap();
-    assert!(
-        output.out.to_lowercase().contains("fail  "),
-        "{}{}",
-        output.out,
-        output.err
-    );
+    assert!(output.out.to_lowercase().contains("fail  "), "{}{}", output.out, output.err);
     output.out
 }
 
@@ -50,16 +42,8 @@ async fn an_import_that_has_to_fail_is_no_reason() {
 #[tokio::test]
 async fn the_files_of_an_export_are_no_response() {
     let renames: Edit = |body| body["Table"]["TableId"] = json!("another");
-    let text = report(
-        "DescribeTable",
-        renames,
-        "--case export-format/members-of-a-full-summary",
-    )
-    .await;
-    assert!(
-        !text.contains("HTTP 200 {\"data\"") && text.contains("read from S3"),
-        "{text}"
-    );
+    let text = report("DescribeTable", renames, "--case export-format/members-of-a-full-summary").await;
+    assert!(!text.contains("HTTP 200 {\"data\"") && text.contains("read from S3"), "{text}");
 }
 
 #[tokio::test]
@@ -71,12 +55,7 @@ async fn an_allowed_error_is_named_once() {
             body["__type"] = json!("x#BackupNotFoundException");
         }
     };
-    let text = report(
-        "RestoreTableFromBackup",
-        errs,
-        "--case restore/shape-before-backup",
-    )
-    .await;
+    let text = report("RestoreTableFromBackup", errs, "--case restore/shape-before-backup").await;
     assert!(!text.contains("or ValidationException"), "{text}");
 }
 
@@ -93,12 +72,7 @@ async fn a_failed_export_gives_its_reason() {
 #[tokio::test]
 async fn a_case_is_shown_with_what_demands_it() {
     let fails: Edit = |body| body["ImportTableDescription"]["ErrorCount"] = json!(1);
-    let text = report(
-        "DescribeImport",
-        fails,
-        "--case import/several-items-without-line-feeds",
-    )
-    .await;
+    let text = report("DescribeImport", fails, "--case import/several-items-without-line-feeds").await;
     assert!(text.contains("if no line feed separates them"), "{text}");
     let drops_table: Edit = |body| body["BackupDescription"]["SourceTableDetails"] = json!({});
     let text = report("DescribeBackup", drops_table, "--filter backup-describe/*").await;

@@ -14,8 +14,7 @@ fn run(profile: &str, options: &[&str]) -> (CommandOutput, Value) {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     };
-    let case =
-        json!({ "title": "t", "clauses": ["WIRE-001"], "steps": [{ "call": "ListTables" }] });
+    let case = json!({ "title": "t", "clauses": ["WIRE-001"], "steps": [{ "call": "ListTables" }] });
     for id in ["a/in", "a/out", "b/out"] {
         write(&format!("cases/{id}.json"), &case.to_string());
     }
@@ -32,20 +31,13 @@ const PROFILE: &str = r#"{"cases": {"a/in": []}}"#;
 
 #[test]
 fn the_last_line_counts_the_selected_cases_that_were_left_out() {
-    for (options, name, count) in [
-        (&[][..], "smoke", "2 cases"),
-        (&["--filter", "a/*"], "selection", "1 case"),
-    ] {
+    for (options, name, count) in [(&[][..], "smoke", "2 cases"), (&["--filter", "a/*"], "selection", "1 case")] {
         let (output, report) = run(PROFILE, options);
         assert_eq!(output.status, Some(0), "{}{}", output.out, output.err);
         assert_eq!(report["profile"], name);
         assert_eq!(report["cases"].as_array().unwrap().len(), 1);
         let last = output.out.lines().last().unwrap();
-        assert!(
-            last.starts_with(&format!("smoke left out {count} "))
-                && last.contains("--profile quick"),
-            "{last}"
-        );
+        assert!(last.starts_with(&format!("smoke left out {count} ")) && last.contains("--profile quick"), "{last}");
     }
 }
 

@@ -26,10 +26,7 @@ impl Wrapper for Elsewhere {
     }
 
     fn call<'a>(&'a self, request: &'a Request) -> Pending<'a, RawAnswer> {
-        let request = Request {
-            caller: self.1,
-            ..request.clone()
-        };
+        let request = Request { caller: self.1, ..request.clone() };
         Box::pin(async move { self.0.call(&request).await })
     }
 }
@@ -47,11 +44,7 @@ pub fn at(place: Caller, target: &Arc<dyn Target>) -> Arc<dyn Target> {
 }
 
 /// Plans a drill whose copy is at `place`.
-pub async fn plan(
-    target: Arc<dyn Target>,
-    place: Caller,
-    options: Options,
-) -> Result<Plan, String> {
+pub async fn plan(target: Arc<dyn Target>, place: Caller, options: Options) -> Result<Plan, String> {
     let plan = Plan::across_regions(target.clone(), at(place, &target), options).await;
     plan.map_err(|error| error.0)
 }
@@ -70,19 +63,14 @@ pub fn text(value: &Value) -> String {
 
 impl TestService {
     pub async fn call_backup(&self, caller: Caller, operation: &str, body: Value) -> Value {
-        self.send(Request {
-            caller,
-            ..aws_backup::request(operation, &body)
-        })
-        .await
+        self.send(Request { caller, ..aws_backup::request(operation, &body) }).await
     }
 
     /// Starts a job that backs `orders` up into the vault `main`. Another vault comes first in some listings.
     pub async fn start_backup_job(&self) -> Value {
         for name in ["main", "empty"] {
             let vault = json!({ "BackupVaultName": name, "CreatorRequestId": name });
-            self.call_backup(Caller::Own, "CreateBackupVault", vault)
-                .await;
+            self.call_backup(Caller::Own, "CreateBackupVault", vault).await;
         }
         let job = json!({ "BackupVaultName": "main", "ResourceArn": ORDERS, "IamRoleArn": ROLE });
         self.call_backup(Caller::Own, "StartBackupJob", job).await
@@ -92,9 +80,7 @@ impl TestService {
     pub async fn end_of_job(&self, caller: Caller, kind: &str, started: &Value) -> Value {
         loop {
             self.advance_s(600.0).await;
-            let job = self
-                .call_backup(caller, &format!("Describe{kind}Job"), started.clone())
-                .await;
+            let job = self.call_backup(caller, &format!("Describe{kind}Job"), started.clone()).await;
             let job = job.get("CopyJob").unwrap_or(&job);
             if !job["CompletionDate"].is_null() {
                 return job.clone();
@@ -104,22 +90,15 @@ impl TestService {
 
     /// The options that drill the point of this backup job, after it has been copied to `place`.
     pub async fn drill_of_point(&self, started: &Value, place: Caller) -> Options {
-        let mut point =
-            self.end_of_job(Caller::Own, "Backup", started).await["RecoveryPointArn"].take();
+        let mut point = self.end_of_job(Caller::Own, "Backup", started).await["RecoveryPointArn"].take();
         if place != Caller::Own {
             let statement = json!({ "Effect": "Allow", "Principal": "*", "Action": "backup:CopyIntoBackupVault" });
             let vault = json!({ "BackupVaultName": "safe", "Policy": json!({ "Statement": statement }).to_string() });
-            let arn = self
-                .call_backup(place, "CreateBackupVault", vault.clone())
-                .await["BackupVaultArn"]
-                .take();
-            self.call_backup(place, "PutBackupVaultAccessPolicy", vault)
-                .await;
+            let arn = self.call_backup(place, "CreateBackupVault", vault.clone()).await["BackupVaultArn"].take();
+            self.call_backup(place, "PutBackupVaultAccessPolicy", vault).await;
             let copy = json!({ "RecoveryPointArn": point, "SourceBackupVaultName": "main", "DestinationBackupVaultArn": arn, "IamRoleArn": ROLE });
             let started = self.call_backup(Caller::Own, "StartCopyJob", copy).await;
-            point =
-                self.end_of_job(Caller::Own, "Copy", &started).await["DestinationRecoveryPointArn"]
-                    .take();
+            point = self.end_of_job(Caller::Own, "Copy", &started).await["DestinationRecoveryPointArn"].take();
         }
         Options {
             table: None,
@@ -131,14 +110,11 @@ impl TestService {
     /// Restores the point of these options as a restore test does, and returns the options that judge its job.
     pub async fn restore_test(&self, options: &Options, place: Caller, table: &str) -> Options {
         let metadata = json!({ "targetTableName": table, "encryptionType": "Default" });
-        let job = json!({ "RecoveryPointArn": options.origin.recovery_point(), "IamRoleArn": ROLE, "Metadata": metadata });
+        let job =
+            json!({ "RecoveryPointArn": options.origin.recovery_point(), "IamRoleArn": ROLE, "Metadata": metadata });
         let started = self.call_backup(place, "StartRestoreJob", job).await;
         self.end_of_job(place, "Restore", &started).await;
-        Options {
-            restore_job: Some(text(&started["RestoreJobId"])),
-            table: None,
-            ..self.options(Origin::Latest)
-        }
+        Options { restore_job: Some(text(&started["RestoreJobId"])), table: None, ..self.options(Origin::Latest) }
     }
 
     /// Like [`Self::is_clean`], and no table is left anywhere else, even after the longest wait of a job.
@@ -146,12 +122,7 @@ impl TestService {
         self.advance_s(4.0 * 3_600.0).await;
         let mut is_clean = self.is_clean().await;
         for caller in [Caller::OtherAccount, Caller::OtherRegion] {
-            let listed = self
-                .send(Request {
-                    caller,
-                    ..Request::of("ListTables", &json!({}))
-                })
-                .await;
+            let listed = self.send(Request { caller, ..Request::of("ListTables", &json!({})) }).await;
             is_clean &= listed["TableNames"] == json!([]);
         }
         is_clean

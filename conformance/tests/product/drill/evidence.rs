@@ -48,10 +48,7 @@ async fn a_wrong_copy_never_passes_and_a_right_one_never_fails() {
     rewrite(&service, "orders").await;
     let of_today = export(&service, "today").await;
     for (copy, is_right) in [(None, true), (Some("right"), true), (Some("wrong"), false)] {
-        let mut drills = Vec::from(sources.clone().map(|it| Options {
-            copy: copy.map(str::to_owned),
-            ..it
-        }));
+        let mut drills = Vec::from(sources.clone().map(|it| Options { copy: copy.map(str::to_owned), ..it }));
         if let Some(name) = copy {
             drills.push(service.restore_test(&sources[2], Caller::Own, name).await);
         }
@@ -59,11 +56,8 @@ async fn a_wrong_copy_never_passes_and_a_right_one_never_fails() {
             rewrite(&service, "wrong").await;
         }
         for options in drills {
-            let without_bucket = |export: Option<&String>| Options {
-                bucket: None,
-                export: export.cloned(),
-                ..options.clone()
-            };
+            let without_bucket =
+                |export: Option<&String>| Options { bucket: None, export: export.cloned(), ..options.clone() };
             for (options, of_right, of_wrong) in [
                 (options.clone(), Passed, Failed),
                 (without_bucket(Some(&of_then)), Passed, Unproved),
@@ -81,15 +75,11 @@ async fn a_wrong_copy_never_passes_and_a_right_one_never_fails() {
 #[tokio::test]
 async fn an_export_from_before_the_latest_instant_does_not_prove_it() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
-    let options = Options {
-        bucket: None,
-        export: Some(export(&service, "old").await),
-        ..service.options(Origin::Latest)
-    };
-    for (pause_s, verdict, phrase) in [
-        (60.0, Status::Passed, "equals the given export"),
-        (3_600.0, Status::Unproved, "shows the table as of"),
-    ] {
+    let options =
+        Options { bucket: None, export: Some(export(&service, "old").await), ..service.options(Origin::Latest) };
+    for (pause_s, verdict, phrase) in
+        [(60.0, Status::Passed, "equals the given export"), (3_600.0, Status::Unproved, "shows the table as of")]
+    {
         service.advance_s(pause_s).await;
         assert_report(&service.drill(options.clone()).await, verdict, phrase);
     }
@@ -99,9 +89,7 @@ async fn an_export_from_before_the_latest_instant_does_not_prove_it() {
 async fn the_bucket_is_advised_only_where_it_is_accepted() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     let sources = sources(&service).await;
-    service
-        .restore_test(&sources[2], Caller::Own, "theirs")
-        .await;
+    service.restore_test(&sources[2], Caller::Own, "theirs").await;
     let off = json!({ "PointInTimeRecoveryEnabled": false });
     let off = json!({ "TableName": "orders", "PointInTimeRecoverySpecification": off });
     // The window reaches the instant, has moved past it, and is gone. From the second on, the live table differs too.
@@ -112,22 +100,12 @@ async fn the_bucket_is_advised_only_where_it_is_accepted() {
                 rewrite(&service, "orders").await;
                 service.advance_s(36.0 * 86_400.0).await;
             }
-            _ => drop(
-                service
-                    .call_ok("UpdateContinuousBackups", off.clone())
-                    .await,
-            ),
+            _ => drop(service.call_ok("UpdateContinuousBackups", off.clone()).await),
         }
         for source in sources.clone() {
-            let options = Options {
-                copy: Some("theirs".to_owned()),
-                ..source
-            };
+            let options = Options { copy: Some("theirs".to_owned()), ..source };
             let is_accepted = Plan::new(service.target(), options.clone()).await.is_ok();
-            let options = Options {
-                bucket: None,
-                ..options
-            };
+            let options = Options { bucket: None, ..options };
             let plan = Plan::new(service.target(), options.clone()).await.unwrap();
             for text in [plan.text(), service.drill(options).await.text()] {
                 let advised = ["--bucket", "--export"].map(|it| text.contains(it));
@@ -141,10 +119,7 @@ async fn the_bucket_is_advised_only_where_it_is_accepted() {
 #[tokio::test]
 async fn a_later_table_of_the_same_name_says_nothing_about_the_key_of_a_copy() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
-    let (at, of_then) = (
-        service.restore_point_now().await,
-        export(&service, "then").await,
-    );
+    let (at, of_then) = (service.restore_point_now().await, export(&service, "then").await);
     service.advance_s(600.0).await;
     let options = super::given_copy::restore(&service, "theirs", &at, 0.0).await;
     let table = json!({
@@ -152,24 +127,12 @@ async fn a_later_table_of_the_same_name_says_nothing_about_the_key_of_a_copy() {
         "AttributeDefinitions": [{ "AttributeName": "id", "AttributeType": "N" }], "DeletionProtectionEnabled": false,
     });
     let unprotect = json!({ "TableName": "orders", "DeletionProtectionEnabled": false });
-    for (operation, body) in [
-        ("UpdateTable", &unprotect),
-        ("DeleteTable", &unprotect),
-        ("CreateTable", &table),
-    ] {
+    for (operation, body) in [("UpdateTable", &unprotect), ("DeleteTable", &unprotect), ("CreateTable", &table)] {
         service.call_ok(operation, body.clone()).await;
         service.advance_s(600.0).await;
     }
-    let options = Options {
-        bucket: None,
-        export: Some(of_then),
-        ..options
-    };
-    assert_report(
-        &service.drill(options).await,
-        Status::Passed,
-        "equals the given export",
-    );
+    let options = Options { bucket: None, export: Some(of_then), ..options };
+    assert_report(&service.drill(options).await, Status::Passed, "equals the given export");
 }
 
 #[tokio::test]
@@ -181,9 +144,7 @@ async fn an_export_proves_a_system_backup_only_if_no_write_followed_it() {
     service.advance_s(40.0).await;
     service.call_ok("DeleteTable", table).await;
     service.advance_s(600.0).await;
-    let listed = service
-        .call_ok("ListBackups", json!({ "BackupType": "SYSTEM" }))
-        .await;
+    let listed = service.call_ok("ListBackups", json!({ "BackupType": "SYSTEM" })).await;
     let arn = listed["BackupSummaries"][0]["BackupArn"].as_str().unwrap();
     for (has_no_later_writes, verdict) in [(false, Status::Unproved), (true, Status::Passed)] {
         let options = Options {

@@ -11,18 +11,12 @@ use super::service::{HookAction, TestService, write_request};
 
 /// Restores `orders` into the table `name`, `late_s` after the instant, and returns the options that judge it.
 pub async fn restore(service: &Arc<TestService>, name: &str, at: &Origin, late_s: f64) -> Options {
-    let Origin::At(at_us) = at else {
-        unreachable!()
-    };
+    let Origin::At(at_us) = at else { unreachable!() };
     let at_s = *at_us as f64 / 1e6 + late_s;
-    let request =
-        json!({ "SourceTableName": "orders", "TargetTableName": name, "RestoreDateTime": at_s });
+    let request = json!({ "SourceTableName": "orders", "TargetTableName": name, "RestoreDateTime": at_s });
     service.call_ok("RestoreTableToPointInTime", request).await;
     service.advance_s(600.0).await;
-    Options {
-        copy: Some(name.to_owned()),
-        ..service.options(at.clone())
-    }
+    Options { copy: Some(name.to_owned()), ..service.options(at.clone()) }
 }
 
 #[tokio::test]
@@ -36,15 +30,9 @@ async fn a_key_that_only_a_backup_could_hold_is_unproved_until_someone_says_what
     service.advance_s(600.0).await;
     let punctual = restore(&service, "punctual", &at, 0.9).await;
     let late = restore(&service, "late", &at, 45.0).await;
-    let said = |is_copy_of_backup: bool| Options {
-        is_copy_of_backup,
-        is_copy_of_instant: !is_copy_of_backup,
-        ..late.clone()
-    };
-    let tolerant = Options {
-        tolerated: 1,
-        ..late.clone()
-    };
+    let said =
+        |is_copy_of_backup: bool| Options { is_copy_of_backup, is_copy_of_instant: !is_copy_of_backup, ..late.clone() };
+    let tolerant = Options { tolerated: 1, ..late.clone() };
     for (options, verdict) in [
         (punctual, Status::Passed),
         (tolerant, Status::Unproved),
@@ -61,18 +49,14 @@ async fn time_to_live_excuses_only_the_loss_of_items_that_could_have_expired() {
     let service = TestService::new(Choices::exact(), 0.0).await;
     let id = |id: &str| json!({ "S": id });
     let item = json!({ "id": id("old"), "expires": { "N": "1000" } });
-    service
-        .call_ok("PutItem", json!({ "TableName": "orders", "Item": item }))
-        .await;
+    service.call_ok("PutItem", json!({ "TableName": "orders", "Item": item })).await;
     service.advance_s(3_600.0).await;
     let at = service.restore_point_now().await;
     service.advance_s(600.0).await;
-    let options = Options {
-        is_copy_of_instant: true,
-        differences_max: 0,
-        ..restore(&service, "theirs", &at, 0.0).await
-    };
-    let expiry = json!({ "TableName": "theirs", "TimeToLiveSpecification": { "Enabled": true, "AttributeName": "expires" } });
+    let options =
+        Options { is_copy_of_instant: true, differences_max: 0, ..restore(&service, "theirs", &at, 0.0).await };
+    let expiry =
+        json!({ "TableName": "theirs", "TimeToLiveSpecification": { "Enabled": true, "AttributeName": "expires" } });
     service.call_ok("UpdateTimeToLive", expiry).await;
     service.advance_s(3_600.0).await;
     for (lost, verdict) in [("old", Status::Unproved), ("secret-1", Status::Failed)] {
@@ -123,25 +107,16 @@ async fn each_key_is_explained_by_itself_by_the_band_by_expiry_or_not_at_all() {
     service.advance_s(10.0).await;
     service.send(write_request("1", Some(1))).await;
     service.advance_s(600.0).await;
-    let options = Options {
-        is_copy_of_backup: true,
-        ..restore(&service, "theirs", &at, 20.0).await
-    };
+    let options = Options { is_copy_of_backup: true, ..restore(&service, "theirs", &at, 20.0).await };
     enable_expiry(&service, "theirs").await;
     let report = service.drill(options.clone()).await;
     let text = report.text();
     assert_eq!(counts(&report), (Status::Unproved, [1, 1, 0]), "{text}");
-    assert!(
-        !text.contains("wrong") && !text.contains("A write near"),
-        "{text}"
-    );
+    assert!(!text.contains("wrong") && !text.contains("A write near"), "{text}");
     assert_guide_lists(&report, "but expired");
 
     delete(&service, "theirs", "contract").await;
-    let options = Options {
-        shows_values: true,
-        ..options
-    };
+    let options = Options { shows_values: true, ..options };
     let report = service.drill(options).await;
     assert_eq!(counts(&report), (Status::Failed, [1, 1, 1]));
     let examples = report.data.unwrap().examples;
@@ -172,14 +147,10 @@ async fn a_copy_without_an_index_has_the_verdict_that_the_guide_gives() {
     service.call_ok("RestoreTableToPointInTime", request).await;
     service.advance_s(600.0).await;
     // Only a backup records which indexes the table had.
-    for (origin, verdict, phrase) in [
-        (at, Status::Unproved, "not proved to have all its indexes"),
-        (backup, Status::Failed, "schema"),
-    ] {
-        let options = Options {
-            copy: Some("bare".to_owned()),
-            ..service.options(origin)
-        };
+    for (origin, verdict, phrase) in
+        [(at, Status::Unproved, "not proved to have all its indexes"), (backup, Status::Failed, "schema")]
+    {
+        let options = Options { copy: Some("bare".to_owned()), ..service.options(origin) };
         let report = service.drill(options).await;
         assert_eq!(report.verdict(), verdict, "{}", report.text());
         assert_guide_lists(&report, phrase);
@@ -199,11 +170,7 @@ async fn a_table_that_was_restored_under_its_own_name_is_judged_by_an_export() {
         service.advance_s(1_200.0).await;
         response
     };
-    let table = call(
-        "UpdateTable",
-        json!({ "TableName": "orders", "DeletionProtectionEnabled": false }),
-    )
-    .await;
+    let table = call("UpdateTable", json!({ "TableName": "orders", "DeletionProtectionEnabled": false })).await;
     let arn = &table["TableDescription"]["TableArn"];
     call(
         "ExportTableToPointInTime",
@@ -216,29 +183,15 @@ async fn a_table_that_was_restored_under_its_own_name_is_judged_by_an_export() {
             "FilterSpecification": { "FilterExpression": "attribute_exists(tenant)" } }),
     )
     .await;
-    let with_bucket = Options {
-        copy: Some("orders".to_owned()),
-        ..restore(&service, "temporary", &at, 0.0).await
-    };
+    let with_bucket = Options { copy: Some("orders".to_owned()), ..restore(&service, "temporary", &at, 0.0).await };
     let options = Options {
-        export: with_bucket
-            .bucket
-            .as_ref()
-            .map(|it| format!("{}/kept", it.root)),
+        export: with_bucket.bucket.as_ref().map(|it| format!("{}/kept", it.root)),
         bucket: None,
         ..with_bucket.clone()
     };
     let rejection = async |options| Plan::new(service.target(), options).await.err().unwrap().0;
-    assert!(
-        rejection(options.clone())
-            .await
-            .contains("is the source table")
-    );
-    let backup = call(
-        "CreateBackup",
-        json!({ "TableName": "temporary", "BackupName": "move" }),
-    )
-    .await;
+    assert!(rejection(options.clone()).await.contains("is the source table"));
+    let backup = call("CreateBackup", json!({ "TableName": "temporary", "BackupName": "move" })).await;
     call("DeleteTable", json!({ "TableName": "orders" })).await;
     call(
         "RestoreTableFromBackup",
@@ -250,10 +203,7 @@ async fn a_table_that_was_restored_under_its_own_name_is_judged_by_an_export() {
     let drill = async |options: Options| counts(&service.drill(options).await);
     assert_eq!(drill(options.clone()).await, (Status::Passed, [0, 0, 0]));
     // The copy is not to blame for what a filter has kept out of the export.
-    let filtered = Options {
-        export: options.export.as_ref().map(|it| format!("{it}-in-part")),
-        ..options.clone()
-    };
+    let filtered = Options { export: options.export.as_ref().map(|it| format!("{it}-in-part")), ..options.clone() };
     assert_eq!(drill(filtered).await.0, Status::Unproved);
     enable_expiry(&service, "orders").await;
     assert_eq!(drill(options.clone()).await, (Status::Unproved, [0, 1, 0]));
@@ -264,10 +214,7 @@ async fn a_table_that_was_restored_under_its_own_name_is_judged_by_an_export() {
         change(&mut options);
         options
     };
-    let another_instant = Options {
-        origin: Origin::At((at_s - 600) * 1_000_000),
-        ..options.clone()
-    };
+    let another_instant = Options { origin: Origin::At((at_s - 600) * 1_000_000), ..options.clone() };
     for (options, verdict) in [
         (changed(|it| it.tolerated = 2), Status::Passed),
         (changed(|it| it.is_copy_of_backup = true), Status::Unproved),
@@ -281,10 +228,7 @@ async fn a_table_that_was_restored_under_its_own_name_is_judged_by_an_export() {
 async fn the_progress_of_a_comparison_has_the_total_of_the_export() {
     // The table's statistics still say that it is empty.
     let service = TestService::new(Choices::exact(), 3_600.0).await;
-    let options = Options {
-        segments: std::num::NonZero::<u32>::MIN,
-        ..service.options(Origin::Latest)
-    };
+    let options = Options { segments: std::num::NonZero::<u32>::MIN, ..service.options(Origin::Latest) };
     let drill = Arc::new(service.plan_drill(options).await);
     let (watched, seen) = (Arc::downgrade(&drill), Arc::new(Mutex::new(Vec::new())));
     let shared = Arc::clone(&seen);

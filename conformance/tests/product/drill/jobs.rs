@@ -38,23 +38,16 @@ fn calls(service: &TestService, operation: &str) -> usize {
 #[tokio::test]
 async fn the_table_of_a_later_job_is_not_judged_for_an_earlier_one() {
     let (service, of_point) = scene(Caller::Own).await;
-    let first = service
-        .restore_test(&of_point, Caller::Own, "nightly")
-        .await;
+    let first = service.restore_test(&of_point, Caller::Own, "nightly").await;
     let planned = service.plan_drill(first.clone()).await;
-    service
-        .call_ok("DeleteTable", json!({ "TableName": "nightly" }))
-        .await;
+    service.call_ok("DeleteTable", json!({ "TableName": "nightly" })).await;
     service.send(write_request("2", Some(2))).await;
     service.advance_s(600.0).await;
     let started = service.start_backup_job().await;
     let later = service.drill_of_point(&started, Caller::Own).await;
     let second = service.restore_test(&later, Caller::Own, "nightly").await;
     let error = Plan::new(service.target(), first).await.err().unwrap().0;
-    assert!(
-        error.contains("is not the one that the restore job"),
-        "{error}"
-    );
+    assert!(error.contains("is not the one that the restore job"), "{error}");
     // This drill has identified the table before it was replaced.
     let mut report = planned.run(std::future::pending()).await;
     assert_report(&report, Status::Error, "has been replaced");
@@ -112,16 +105,9 @@ async fn a_denied_restore_ends_the_drill_and_leaves_nothing() {
         let drill = service.plan_drill(options).await;
         let mut report = drill.run(std::future::pending()).await;
         assert_report(&report, Status::Error, "AccessDeniedException");
-        assert!(
-            report.left.iter().all(|it| !it.starts_with("table")),
-            "{:?}",
-            report.left
-        );
+        assert!(report.left.iter().all(|it| !it.starts_with("table")), "{:?}", report.left);
         drill.clean_up(&mut report).await;
-        assert_eq!(
-            (report.left.len(), calls(&service, "ListRestoreJobs")),
-            (0, 0)
-        );
+        assert_eq!((report.left.len(), calls(&service, "ListRestoreJobs")), (0, 0));
     }
 }
 
@@ -133,34 +119,20 @@ async fn a_denial_after_a_lost_response_does_not_hide_the_job() {
         "StartRestoreJob" => actions.pop().unwrap(),
         _ => HookAction::Forward,
     });
-    assert_report(
-        &service.drill(options).await,
-        Status::Error,
-        "AccessDeniedException",
-    );
+    assert_report(&service.drill(options).await, Status::Error, "AccessDeniedException");
     assert!(service.is_clean_everywhere().await);
 }
 
 #[tokio::test]
 async fn a_job_that_is_not_known_is_waited_for_and_never_taken_to_have_ended() {
     for (unknown_count, verdict, phrase) in [
-        (
-            2,
-            Status::Passed,
-            "everything that the drill created is deleted",
-        ),
-        (
-            u32::MAX,
-            Status::Error,
-            "its restore job may still create it",
-        ),
+        (2, Status::Passed, "everything that the drill created is deleted"),
+        (u32::MAX, Status::Error, "its restore job may still create it"),
     ] {
         let (service, options) = scene(Caller::Own).await;
         let mut unknown = 0..unknown_count;
         service.set_hook(move |operation, _| match operation {
-            "DescribeRestoreJob" if unknown.next().is_some() => {
-                HookAction::Reject("ResourceNotFoundException")
-            }
+            "DescribeRestoreJob" if unknown.next().is_some() => HookAction::Reject("ResourceNotFoundException"),
             _ => HookAction::Forward,
         });
         assert_report(&service.drill(options).await, verdict, phrase);
@@ -177,10 +149,7 @@ async fn the_time_of_a_job_ends_when_its_indexes_are_seen_ready() {
         (60, Status::Unproved, "not known to be within"),
         (1, Status::Failed, "more than the limit"),
     ] {
-        let options = Options {
-            restore_time_max: Some(Duration::from_mins(minutes)),
-            ..options.clone()
-        };
+        let options = Options { restore_time_max: Some(Duration::from_mins(minutes)), ..options.clone() };
         assert_report(&service.drill(options).await, verdict, phrase);
     }
 }

@@ -15,10 +15,7 @@ use crate::program::lookback;
 
 /// Drills one of two shards, and returns the file of its report.
 async fn shard(service: &Arc<TestService>, options: &Options, folder: &Path, index: u8) -> PathBuf {
-    let options = Options {
-        shard: format!("{index}/2").parse().unwrap(),
-        ..options.clone()
-    };
+    let options = Options { shard: format!("{index}/2").parse().unwrap(), ..options.clone() };
     let path = folder.join(folder.read_dir().unwrap().count().to_string());
     std::fs::write(&path, service.drill(options).await.json()).unwrap();
     path
@@ -27,13 +24,9 @@ async fn shard(service: &Arc<TestService>, options: &Options, folder: &Path, ind
 #[tokio::test]
 async fn the_join_applies_its_time_limit_and_rejects_shards_of_two_copies() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
-    let (at, folder) = (
-        service.restore_point_now().await,
-        tempfile::tempdir().unwrap(),
-    );
+    let (at, folder) = (service.restore_point_now().await, tempfile::tempdir().unwrap());
     service.advance_s(600.0).await;
-    let drill =
-        async |options: &Options, index| shard(&service, options, folder.path(), index).await;
+    let drill = async |options: &Options, index| shard(&service, options, folder.path(), index).await;
     let own = service.options(at.clone());
     let given = restore(&service, "theirs", &at, 0.0).await;
     let own_shards = [drill(&own, 0).await, drill(&own, 1).await];
@@ -44,16 +37,11 @@ async fn the_join_applies_its_time_limit_and_rejects_shards_of_two_copies() {
         (&given_shards, None, Status::Passed),
         (&given_shards, Some(600), Status::Unproved),
     ] {
-        let options = Options {
-            restore_time_max: limit_s.map(Duration::from_secs),
-            ..own.clone()
-        };
+        let options = Options { restore_time_max: limit_s.map(Duration::from_secs), ..own.clone() };
         let joined = join(&options, shards).unwrap();
         assert_eq!(joined.verdict(), verdict, "{}", joined.text());
     }
-    service
-        .call_ok("DeleteTable", json!({ "TableName": "theirs" }))
-        .await;
+    service.call_ok("DeleteTable", json!({ "TableName": "theirs" })).await;
     service.advance_s(600.0).await;
     let namesake = restore(&service, "theirs", &at, 0.0).await;
     for other in [drill(&namesake, 1).await, own_shards[1].clone()] {
@@ -83,9 +71,7 @@ async fn shards_run_side_by_side() {
 #[tokio::test]
 async fn the_wait_for_another_restore_of_the_backup_is_no_restore_time() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
-    let Origin::Backup(arn) = service.backup().await else {
-        unreachable!()
-    };
+    let Origin::Backup(arn) = service.backup().await else { unreachable!() };
     service.advance_s(600.0).await;
     let options = service.options(Origin::Backup(arn.clone()));
     let alone = service.drill(options.clone()).await;
@@ -114,18 +100,11 @@ fn the_reports_of_release_07437955_are_joined_by_todays_rules_and_get_a_page() {
     ] {
         let (left, right, at) = (path(left), path(right), first["instant"].as_str().unwrap());
         let mut words = vec!["drill", "--table", "small", "--at", at, "--html", &page];
-        words.extend(
-            ["--max-restore-time", limit]
-                .iter()
-                .filter(|_| !limit.is_empty()),
-        );
+        words.extend(["--max-restore-time", limit].iter().filter(|_| !limit.is_empty()));
         words.extend(["--join", &left, &right]);
         let output = lookback(&words);
         let text = output.out + &output.err;
-        assert!(
-            output.status == Some(status) && text.contains(printed),
-            "{text}"
-        );
+        assert!(output.status == Some(status) && text.contains(printed), "{text}");
         let page = std::fs::read_to_string(&page);
         assert_eq!(page.is_ok_and(|it| it.contains(printed)), status != 2);
     }

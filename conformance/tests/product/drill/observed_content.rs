@@ -63,10 +63,7 @@ async fn a_time_to_live_that_cannot_be_read_is_not_taken_to_be_off() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     let at = service.restore_point_now().await;
     service.advance_s(600.0).await;
-    let options = Options {
-        tolerated: 1,
-        ..restore(&service, "theirs", &at, 0.0).await
-    };
+    let options = Options { tolerated: 1, ..restore(&service, "theirs", &at, 0.0).await };
     let drill = async |error| {
         service.set_hook(move |operation, _| match operation {
             "DescribeTimeToLive" => Reject(error),
@@ -109,9 +106,7 @@ async fn an_empty_page_with_a_cursor_does_not_show_that_a_query_finds_nothing() 
     service.set_hook(|operation, body| {
         let fields = body.as_object_mut().unwrap();
         match operation == "Query" && fields.remove("ExclusiveStartKey").is_none() {
-            true => {
-                Edit(|it| *it = json!({ "Items": [], "LastEvaluatedKey": { "id": { "S": "a" } } }))
-            }
+            true => Edit(|it| *it = json!({ "Items": [], "LastEvaluatedKey": { "id": { "S": "a" } } })),
             false => Forward,
         }
     });
@@ -153,11 +148,7 @@ async fn an_index_that_the_source_is_deleting_is_still_expected_of_a_recovery_po
     });
     assert_eq!(service.drill(options.clone()).await.verdict(), Passed);
     update(&service, without_the_index("theirs")).await;
-    assert_report(
-        &service.drill(options).await,
-        Unproved,
-        "by-state is missing",
-    );
+    assert_report(&service.drill(options).await, Unproved, "by-state is missing");
 }
 
 #[tokio::test]
@@ -166,11 +157,7 @@ async fn a_pass_says_of_which_time_the_expected_indexes_are() {
     update(&service, with_an_index("newer", "day", "S")).await;
     let report = service.drill(of_point.clone()).await;
     assert_report(&report, Passed, "indexes that the recovery point names");
-    update(
-        &service,
-        json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": "newer" } }] }),
-    )
-    .await;
+    update(&service, json!({ "GlobalSecondaryIndexUpdates": [{ "Delete": { "IndexName": "newer" } }] })).await;
     service.set_hook(|operation, _| match operation {
         "GetRecoveryPointRestoreMetadata" => Deny,
         _ => Forward,
@@ -225,19 +212,9 @@ async fn a_saved_pass_does_not_hold_for_a_table_that_has_replaced_the_copy() {
     let (service, resumable, _folder) = resume::scene().await;
     let at = service.restore_point_now().await;
     service.advance_s(600.0).await;
-    let options = Options {
-        resume: resumable.resume,
-        ..restore(&service, "theirs", &at, 0.0).await
-    };
-    for (is_replaced, verdict, phrase) in [
-        (false, Passed, "equals"),
-        (true, Unproved, "resumed drill cannot go on"),
-    ] {
-        service
-            .plan_drill(options.clone())
-            .await
-            .run(pending())
-            .await;
+    let options = Options { resume: resumable.resume, ..restore(&service, "theirs", &at, 0.0).await };
+    for (is_replaced, verdict, phrase) in [(false, Passed, "equals"), (true, Unproved, "resumed drill cannot go on")] {
+        service.plan_drill(options.clone()).await.run(pending()).await;
         if is_replaced {
             service.delete_table("theirs").await;
             restore(&service, "theirs", &at, 0.0).await;
@@ -258,10 +235,7 @@ async fn the_live_table_does_not_show_that_a_shard_was_empty_at_the_instant() {
     let folder = tempfile::tempdir().unwrap();
     let paths = ["0", "1"].map(|it| folder.path().join(it));
     for (index, path) in paths.iter().enumerate() {
-        let mut options = Options {
-            shard: format!("{index}/2").parse().unwrap(),
-            ..options.clone()
-        };
+        let mut options = Options { shard: format!("{index}/2").parse().unwrap(), ..options.clone() };
         let mut report = service.drill(options.clone()).await;
         if report.verdict() == Unproved {
             options.bucket = None;
@@ -299,16 +273,10 @@ async fn an_index_whose_definition_was_not_compared_proves_nothing_by_being_empt
     assert_report(&report, Unproved, "index by-state: is empty");
     assert_eq!(result, Value::Null);
     service.set_hook(|operation, _| match operation {
-        "GetRecoveryPointRestoreMetadata" => {
-            Edit(|it| it["RestoreMetadata"]["primaryPartitionKey"] = json!("other"))
-        }
+        "GetRecoveryPointRestoreMetadata" => Edit(|it| it["RestoreMetadata"]["primaryPartitionKey"] = json!("other")),
         _ => Forward,
     });
-    assert_report(
-        &service.drill(options).await,
-        Failed,
-        "the partition key is id",
-    );
+    assert_report(&service.drill(options).await, Failed, "the partition key is id");
 }
 
 #[tokio::test]
@@ -331,24 +299,15 @@ async fn a_report_says_if_the_origin_of_a_given_copy_was_not_observed() {
         |it| it["Table"]["RestoreSummary"] = json!({ "SourceTableArn": "another" }),
         |it| it["Table"]["RestoreSummary"] = json!({ "SourceTableArn": super::elsewhere::ORDERS }),
     ];
-    for (options, edit, is_said) in [
-        (&of_job, edits[0], false),
-        (&given, edits[0], true),
-        (&given, edits[1], true),
-        (&given, edits[2], false),
-    ] {
+    for (options, edit, is_said) in
+        [(&of_job, edits[0], false), (&given, edits[0], true), (&given, edits[1], true), (&given, edits[2], false)]
+    {
         service.set_hook(move |operation, _| match operation {
             "DescribeTable" => Edit(edit),
             _ => Forward,
         });
         let report = service.drill(options.clone()).await;
         assert_report(&report, Passed, "orders restores");
-        assert_eq!(
-            report
-                .not_proved
-                .concat()
-                .contains("origin was not observed"),
-            is_said
-        );
+        assert_eq!(report.not_proved.concat().contains("origin was not observed"), is_said);
     }
 }

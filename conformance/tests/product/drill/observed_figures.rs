@@ -20,10 +20,8 @@ async fn a_restore_that_ends_just_within_its_limit_does_not_fail() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
     // The restore takes 200 s.
     for (limit_ms, verdict) in [(200_600, Passed), (199_900, Failed)] {
-        let options = Options {
-            restore_time_max: Some(Duration::from_millis(limit_ms)),
-            ..service.options(Origin::Latest)
-        };
+        let options =
+            Options { restore_time_max: Some(Duration::from_millis(limit_ms)), ..service.options(Origin::Latest) };
         assert_report(&service.drill(options).await, verdict, "the limit");
     }
 }
@@ -69,22 +67,11 @@ async fn a_pause_does_not_add_to_the_age_of_the_restored_instant() {
 #[tokio::test]
 async fn a_clean_up_that_may_be_in_the_wrong_account_says_so() {
     let (service, options, _folder) = resume::scene().await;
-    let options = Options {
-        bucket: None,
-        ..options
-    };
-    service
-        .plan_drill(options.clone())
-        .await
-        .run(pending())
-        .await;
+    let options = Options { bucket: None, ..options };
+    service.plan_drill(options.clone()).await.run(pending()).await;
     let elsewhere = TestService::new(Choices::exact(), 2.0 * 86_400.0).await;
     elsewhere.delete_table("orders").await;
-    assert_report(
-        &elsewhere.drill(options).await,
-        Unproved,
-        "other credentials",
-    );
+    assert_report(&elsewhere.drill(options).await, Unproved, "other credentials");
 }
 
 #[tokio::test]
@@ -104,18 +91,10 @@ async fn a_result_that_was_accepted_is_neither_called_recorded_nor_rejected() {
         let drill = service.plan_drill(options.clone()).await;
         let mut report = drill.run(pending()).await;
         drill.send_validation(&mut report).await;
-        let phrase = if is_denied {
-            "has not confirmed"
-        } else {
-            "does not show it yet"
-        };
+        let phrase = if is_denied { "has not confirmed" } else { "does not show it yet" };
         assert_report(&report, verdict, phrase);
         service.set_hook(|_, _| Forward);
-        assert_report(
-            &validate(&service, options).await.0,
-            Passed,
-            "has the result",
-        );
+        assert_report(&validate(&service, options).await.0, Passed, "has the result");
     }
 }
 
@@ -126,12 +105,7 @@ async fn a_recovery_window_that_cannot_be_read_is_not_called_off() {
         "DescribeContinuousBackups" => Deny,
         _ => Forward,
     });
-    let report = service
-        .drill(Options {
-            bucket: None,
-            ..of_point
-        })
-        .await;
+    let report = service.drill(Options { bucket: None, ..of_point }).await;
     assert_report(&report, Unproved, "window could not be read");
 }
 
@@ -139,13 +113,7 @@ async fn a_recovery_window_that_cannot_be_read_is_not_called_off() {
 async fn a_recovery_point_of_a_deleted_table_has_no_item_count() {
     let (service, of_point) = scene(Caller::Own).await;
     service.delete_table("orders").await;
-    let plan = Plan::new(
-        service.target(),
-        Options {
-            bucket: None,
-            ..of_point
-        },
-    );
+    let plan = Plan::new(service.target(), Options { bucket: None, ..of_point });
     let text = plan.await.unwrap().text();
     assert!(text.contains("no item count"), "{text}");
 }
@@ -154,14 +122,9 @@ async fn a_recovery_point_of_a_deleted_table_has_no_item_count() {
 async fn a_system_backup_has_no_band_of_a_minute() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     service.delete_table("orders").await;
-    let listed = service
-        .call_ok("ListBackups", json!({ "BackupType": "SYSTEM" }))
-        .await;
+    let listed = service.call_ok("ListBackups", json!({ "BackupType": "SYSTEM" })).await;
     let arn = listed["BackupSummaries"][0]["BackupArn"].as_str().unwrap();
-    let options = Options {
-        bucket: None,
-        ..service.options(Origin::Backup(arn.to_owned()))
-    };
+    let options = Options { bucket: None, ..service.options(Origin::Backup(arn.to_owned())) };
     assert_report(&service.drill(options).await, Unproved, "band the deletion");
 }
 

@@ -15,16 +15,10 @@ async fn a_restore_slower_than_the_limit_fails() {
     // With typical behaviour, a restore takes about 200 s and the latest restorable time is 300 s in the past.
     for (limit_s, verdict) in [(199, Status::Failed), (215, Status::Passed)] {
         let report = service
-            .drill(Options {
-                restore_time_max: Some(Duration::from_secs(limit_s)),
-                ..service.options(Origin::Latest)
-            })
+            .drill(Options { restore_time_max: Some(Duration::from_secs(limit_s)), ..service.options(Origin::Latest) })
             .await;
         assert_eq!(report.verdict(), verdict, "{}", report.text());
-        assert_eq!(
-            report.times.latest_restorable_age_s.map(f64::round),
-            Some(300.0)
-        );
+        assert_eq!(report.times.latest_restorable_age_s.map(f64::round), Some(300.0));
     }
 }
 
@@ -49,31 +43,15 @@ async fn a_lost_index_fails_and_an_unreadable_setting_is_not_compared() {
         }
     });
     let report = service.drill(service.options(Origin::Latest)).await;
-    assert!(
-        report.text().contains("FAILED: schema"),
-        "{}",
-        report.text()
-    );
-    let state = |name: &str| {
-        &report
-            .settings
-            .iter()
-            .find(|it| it.name == name)
-            .unwrap()
-            .state
-    };
-    assert!(matches!(
-        state("time to live"),
-        SettingState::NotCompared { .. }
-    ));
+    assert!(report.text().contains("FAILED: schema"), "{}", report.text());
+    let state = |name: &str| &report.settings.iter().find(|it| it.name == name).unwrap().state;
+    assert!(matches!(state("time to live"), SettingState::NotCompared { .. }));
     assert!(
         matches!(state("deletion protection"), SettingState::Differs { commands, .. } if commands[0].ends_with("--deletion-protection-enabled"))
     );
     assert_eq!(*state("tags"), SettingState::Same);
     let waits_for_index = |commands: &[String]| commands.last().unwrap().contains("IndexStatus");
-    assert!(
-        matches!(state("global indexes"), SettingState::Differs { commands, .. } if waits_for_index(commands))
-    );
+    assert!(matches!(state("global indexes"), SettingState::Differs { commands, .. } if waits_for_index(commands)));
     // The injected error message `<b>no</b>` must be escaped.
     assert!(report.html().contains("&lt;b&gt;no"));
 }
@@ -82,11 +60,8 @@ async fn a_lost_index_fails_and_an_unreadable_setting_is_not_compared() {
 async fn a_large_table_with_little_capacity_is_restored_with_on_demand_billing() {
     let service = TestService::new(Choices::exact(), 0.0).await;
     for number in 0..7 {
-        let item =
-            json!({ "id": { "S": number.to_string() }, "text": { "S": "x".repeat(400_000) } });
-        service
-            .call_ok("PutItem", json!({ "TableName": "orders", "Item": item }))
-            .await;
+        let item = json!({ "id": { "S": number.to_string() }, "text": { "S": "x".repeat(400_000) } });
+        service.call_ok("PutItem", json!({ "TableName": "orders", "Item": item })).await;
     }
     let capacity = json!({ "ReadCapacityUnits": 1, "WriteCapacityUnits": 1 });
     let update = json!({
@@ -95,63 +70,24 @@ async fn a_large_table_with_little_capacity_is_restored_with_on_demand_billing()
     });
     service.call_ok("UpdateTable", update).await;
     service.advance_s(7.0 * 3_600.0).await;
-    assert_eq!(
-        service
-            .drill(service.options(Origin::Latest))
-            .await
-            .verdict(),
-        Status::Passed
-    );
-    assert!(
-        service
-            .log
-            .lock()
-            .unwrap()
-            .iter()
-            .any(|(_, body)| body["BillingModeOverride"] == "PAY_PER_REQUEST")
-    );
+    assert_eq!(service.drill(service.options(Origin::Latest)).await.verdict(), Status::Passed);
+    assert!(service.log.lock().unwrap().iter().any(|(_, body)| body["BillingModeOverride"] == "PAY_PER_REQUEST"));
 }
 
 #[tokio::test]
 async fn what_a_system_backup_does_not_record_is_not_the_same() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
     for operation in ["UpdateTable", "DeleteTable"] {
-        service
-            .call_ok(
-                operation,
-                json!({ "TableName": "orders", "DeletionProtectionEnabled": false }),
-            )
-            .await;
+        service.call_ok(operation, json!({ "TableName": "orders", "DeletionProtectionEnabled": false })).await;
         service.advance_s(3_600.0).await;
     }
-    let listed = service
-        .call_ok("ListBackups", json!({ "BackupType": "SYSTEM" }))
-        .await;
-    let backup = Origin::Backup(
-        listed["BackupSummaries"][0]["BackupArn"]
-            .as_str()
-            .unwrap()
-            .to_owned(),
-    );
-    let report = service
-        .drill(Options {
-            bucket: None,
-            ..service.options(backup)
-        })
-        .await;
-    let compared = report
-        .settings
-        .iter()
-        .filter(|it| !matches!(it.state, SettingState::NotCompared { .. }));
-    assert_eq!(
-        Vec::from_iter(compared.map(|it| &it.name)),
-        ["billing and capacity", "on-demand limits"]
-    );
+    let listed = service.call_ok("ListBackups", json!({ "BackupType": "SYSTEM" })).await;
+    let backup = Origin::Backup(listed["BackupSummaries"][0]["BackupArn"].as_str().unwrap().to_owned());
+    let report = service.drill(Options { bucket: None, ..service.options(backup) }).await;
+    let compared = report.settings.iter().filter(|it| !matches!(it.state, SettingState::NotCompared { .. }));
+    assert_eq!(Vec::from_iter(compared.map(|it| &it.name)), ["billing and capacity", "on-demand limits"]);
     let not_proved = report.not_proved.concat();
-    assert!(
-        not_proved.contains("all indexes of the source") && not_proved.contains("stream"),
-        "{not_proved}"
-    );
+    assert!(not_proved.contains("all indexes of the source") && not_proved.contains("stream"), "{not_proved}");
 }
 
 #[tokio::test]
@@ -169,9 +105,6 @@ async fn an_index_that_returns_no_items_fails_the_drill_unless_it_catches_up() {
         });
         let report = service.drill(service.options(Origin::Latest)).await;
         let index = report.checks.iter().find(|it| it.name == "index by-state");
-        assert_eq!(
-            (report.verdict(), index.unwrap().status),
-            (verdict, verdict)
-        );
+        assert_eq!((report.verdict(), index.unwrap().status), (verdict, verdict));
     }
 }

@@ -73,11 +73,7 @@ impl Mortal {
             self.killed.notify_one();
             // The drill is dropped here. Its threads outlive it, and end at an error that is not retried.
             tokio::time::sleep(Duration::from_millis(10)).await;
-            Err(Unreachable::Denied {
-                code: None,
-                why: "killed".to_owned(),
-            }
-            .into())
+            Err(Unreachable::Denied { code: None, why: "killed".to_owned() }.into())
         })
     }
 }
@@ -209,8 +205,7 @@ async fn a_drill_that_is_resumed_too_late_is_unproved_and_cleans_up() {
             interrupt_at_the_scan(&service, &options).await;
             if is_of_version_1 {
                 let path = options.resume.as_ref().unwrap();
-                let mut state: Value =
-                    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
+                let mut state: Value = serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap();
                 let members = state.as_object_mut().unwrap();
                 members.retain(|name, _| name != "record" && name != "began_s");
                 state["version"] = json!(1);
@@ -223,10 +218,7 @@ async fn a_drill_that_is_resumed_too_late_is_unproved_and_cleans_up() {
             service.advance_s(pause_s).await;
             let report = service.drill(options).await;
             let text = report.text();
-            assert!(
-                report.verdict() == verdict && text.contains(printed),
-                "{text}"
-            );
+            assert!(report.verdict() == verdict && text.contains(printed), "{text}");
             assert!(service.is_clean().await, "{text}");
             assert_eq!(folder.path().read_dir().unwrap().count(), 0);
         }
@@ -241,11 +233,7 @@ async fn a_saved_failure_does_not_age_and_a_saved_pass_does() {
         if is_lossy {
             lose_an_item_once(&service);
         }
-        service
-            .plan_drill(options.clone())
-            .await
-            .run(pending())
-            .await;
+        service.plan_drill(options.clone()).await.run(pending()).await;
         service.advance_s(40.0 * DAY_S).await;
         let report = service.drill(options).await;
         assert_eq!(report.verdict(), verdict, "{}", report.text());

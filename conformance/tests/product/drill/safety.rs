@@ -17,55 +17,26 @@ use tokio::sync::Notify;
 use super::service::{HookAction, TestService, write_request};
 
 /// One API operation from each phase of a drill.
-const PHASE_OPERATIONS: [&str; 4] = [
-    "RestoreTableToPointInTime",
-    "ExportTableToPointInTime",
-    "DescribeExport",
-    "Scan",
-];
+const PHASE_OPERATIONS: [&str; 4] = ["RestoreTableToPointInTime", "ExportTableToPointInTime", "DescribeExport", "Scan"];
 
 /// Runs the clean-up and returns its output. The clean-up regards a drill as killed if the heartbeat tag on the
 /// drill's copy stays unchanged for `heartbeat_timeout`.
-async fn sweep(
-    service: &Arc<TestService>,
-    heartbeat_timeout: Duration,
-    is_dry_run: bool,
-) -> String {
+async fn sweep(service: &Arc<TestService>, heartbeat_timeout: Duration, is_dry_run: bool) -> String {
     let (mut report, lines) = (CleanupReport::default(), RefCell::new(String::new()));
-    let sweep = Sweep {
-        watch: heartbeat_timeout,
-        is_dry_run,
-        ..Sweep::default()
-    };
-    sweep
-        .run(service.target(), &mut report, &|line| {
-            lines.borrow_mut().push_str(line)
-        })
-        .await
-        .unwrap();
+    let sweep = Sweep { watch: heartbeat_timeout, is_dry_run, ..Sweep::default() };
+    sweep.run(service.target(), &mut report, &|line| lines.borrow_mut().push_str(line)).await.unwrap();
     // No resource is left, and no listing has failed.
-    assert!(
-        report.left.is_empty() && report.unseen.is_empty(),
-        "{report:?}"
-    );
+    assert!(report.left.is_empty() && report.unseen.is_empty(), "{report:?}");
     lines.into_inner()
 }
 
 /// Applies `hook_action` to every request after the first call of `operation`. The returned `Notify` is
 /// signalled when `operation` is called.
-fn intercept_after(
-    service: &TestService,
-    operation: &'static str,
-    hook_action: fn(&str) -> HookAction,
-) -> Arc<Notify> {
+fn intercept_after(service: &TestService, operation: &'static str, hook_action: fn(&str) -> HookAction) -> Arc<Notify> {
     let (operation_called, mut was_called) = (Arc::new(Notify::new()), false);
     let signal = operation_called.clone();
     service.set_hook(move |called_operation, _| {
-        let hook_action = if was_called {
-            hook_action(called_operation)
-        } else {
-            HookAction::Forward
-        };
+        let hook_action = if was_called { hook_action(called_operation) } else { HookAction::Forward };
         if called_operation == operation {
             was_called = true;
             signal.notify_one();
@@ -79,12 +50,7 @@ fn intercept_after(
 fn documented_actions(statement: &str) -> BTreeSet<String> {
     let file = include_str!("../../../../docs/policies/drill-policy.json");
     let policy: Value = serde_json::from_str(file).unwrap();
-    let statement = policy["Statement"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .find(|it| it["Sid"] == statement)
-        .unwrap();
+    let statement = policy["Statement"].as_array().unwrap().iter().find(|it| it["Sid"] == statement).unwrap();
     statement["Action"]
         .as_array()
         .unwrap()
@@ -113,36 +79,21 @@ async fn a_drill_changes_only_its_copy_and_uses_exactly_the_documented_iam_actio
     for options in [
         service.options(Origin::Latest),
         service.options(backup.clone()),
-        Options {
-            bucket: None,
-            ..service.options(backup)
-        },
+        Options { bucket: None, ..service.options(backup) },
     ] {
         let copy = service.drill(options).await.copy;
         for (operation, body) in service.log.lock().unwrap().drain(..) {
-            let names_copy = |member: &str| {
-                body[member]
-                    .as_str()
-                    .is_some_and(|name| name.ends_with(&copy))
-            };
+            let names_copy = |member: &str| body[member].as_str().is_some_and(|name| name.ends_with(&copy));
             if names_copy("TableName") || names_copy("ResourceArn") {
                 copy_operations.insert(operation);
                 continue;
             }
-            let only_reads = ["Describe", "List", "Get", "Scan"]
-                .iter()
-                .any(|verb| operation.starts_with(verb));
-            assert!(
-                only_reads || names_copy("TargetTableName") || names_copy("S3Prefix"),
-                "{operation} {body}"
-            );
+            let only_reads = ["Describe", "List", "Get", "Scan"].iter().any(|verb| operation.starts_with(verb));
+            assert!(only_reads || names_copy("TargetTableName") || names_copy("S3Prefix"), "{operation} {body}");
             source_operations.insert(operation);
         }
     }
-    assert_eq!(
-        source_operations,
-        &documented_actions("ReadTheSource") | &documented_actions("OnlyWithoutBucket")
-    );
+    assert_eq!(source_operations, &documented_actions("ReadTheSource") | &documented_actions("OnlyWithoutBucket"));
     assert_eq!(copy_operations, documented_actions("UseTheCopy"));
     assert!(service.is_clean().await);
 }
@@ -156,10 +107,7 @@ async fn an_interrupt_in_any_phase_leaves_nothing() {
         let mut report = drill.run(operation_called.notified()).await;
         drill.clean_up(&mut report).await;
         assert_eq!(report.verdict(), Status::Error);
-        assert!(
-            report.left.is_empty() && service.is_clean().await,
-            "{operation}"
-        );
+        assert!(report.left.is_empty() && service.is_clean().await, "{operation}");
     }
 }
 
@@ -169,27 +117,13 @@ async fn a_sweep_deletes_the_leftovers_of_a_drill_whose_credentials_expired_in_a
     let service = TestService::new(Choices::typical(), 3_600.0).await;
     for operation in PHASE_OPERATIONS {
         // Once `operation` has been called, the drill can no longer delete its copy.
-        intercept_after(&service, operation, |_| {
-            HookAction::Reject("ExpiredTokenException")
-        });
+        intercept_after(&service, operation, |_| HookAction::Reject("ExpiredTokenException"));
         let report = service.drill(service.options(Origin::Latest)).await;
-        assert!(
-            report.verdict() == Status::Error && !report.left.is_empty(),
-            "{}",
-            report.text()
-        );
+        assert!(report.verdict() == Status::Error && !report.left.is_empty(), "{}", report.text());
         service.set_hook(|_, _| HookAction::Forward);
         // First a dry run, then the real clean-up.
-        assert!(
-            sweep(&service, Duration::ZERO, true)
-                .await
-                .contains(&report.copy)
-        );
-        assert!(
-            sweep(&service, Duration::ZERO, false)
-                .await
-                .contains("deleting table")
-        );
+        assert!(sweep(&service, Duration::ZERO, true).await.contains(&report.copy));
+        assert!(sweep(&service, Duration::ZERO, false).await.contains("deleting table"));
         assert!(service.is_clean().await, "{operation}");
     }
     assert_eq!(sweep(&service, Duration::ZERO, false).await, "");
@@ -199,11 +133,7 @@ async fn a_sweep_deletes_the_leftovers_of_a_drill_whose_credentials_expired_in_a
 async fn a_sweep_spares_a_running_drill() {
     let service = TestService::new(Choices::typical(), 3_600.0).await;
     let operation_called = intercept_after(&service, "Scan", |called_operation| {
-        if called_operation == "Scan" {
-            HookAction::Reject("ThrottlingException")
-        } else {
-            HookAction::Forward
-        }
+        if called_operation == "Scan" { HookAction::Reject("ThrottlingException") } else { HookAction::Forward }
     });
     let drill = service.plan_drill(service.options(Origin::Latest)).await;
     let sweeping = async {
@@ -229,16 +159,11 @@ async fn by_default_a_recent_drill_is_swept_only_if_its_heartbeat_is_long_past()
     let sweep = async || {
         let (mut sweep, mut report) = (Sweep::default(), CleanupReport::default());
         (sweep.filter.older_than, sweep.watch) = (None, Duration::ZERO);
-        sweep
-            .run(service.target(), &mut report, &|_| {})
-            .await
-            .unwrap();
+        sweep.run(service.target(), &mut report, &|_| {}).await.unwrap();
         (report.deleted.len(), report.young.len())
     };
     assert_eq!(sweep().await, (0, 1));
-    let copy = service
-        .call_ok("DescribeTable", serde_json::json!({ "TableName": name }))
-        .await;
+    let copy = service.call_ok("DescribeTable", serde_json::json!({ "TableName": name })).await;
     let tag = serde_json::json!({ "Key": "lookback-drill-heartbeat", "Value": "1" });
     let request = serde_json::json!({ "ResourceArn": copy["Table"]["TableArn"], "Tags": [tag] });
     service.set_hook(|_, _| HookAction::Forward);
@@ -253,20 +178,15 @@ async fn by_default_a_recent_drill_is_swept_only_if_its_heartbeat_is_long_past()
 async fn lost_responses_create_nothing_twice() {
     let service = TestService::new(Choices::exact(), 3_600.0).await;
     let mut responses_to_lose = BTreeSet::from(PHASE_OPERATIONS);
-    service.set_hook(move |operation, _| {
-        if responses_to_lose.remove(operation) {
-            HookAction::LoseResponse
-        } else {
-            HookAction::Forward
-        }
-    });
+    service.set_hook(
+        move |operation, _| {
+            if responses_to_lose.remove(operation) { HookAction::LoseResponse } else { HookAction::Forward }
+        },
+    );
     let report = service.drill(service.options(Origin::Latest)).await;
     assert_eq!(report.verdict(), Status::Passed, "{}", report.text());
     assert_eq!(
-        service.call_ok("ListExports", serde_json::json!({})).await["ExportSummaries"]
-            .as_array()
-            .unwrap()
-            .len(),
+        service.call_ok("ListExports", serde_json::json!({})).await["ExportSummaries"].as_array().unwrap().len(),
         1
     );
     assert!(service.is_clean().await);
@@ -283,10 +203,7 @@ async fn a_sweep_spares_the_files_of_a_running_drill_of_a_given_copy() {
         "Scan" => HookAction::Reject("ThrottlingException"),
         _ => HookAction::Forward,
     });
-    let options = Options {
-        copy: Some("theirs".to_owned()),
-        ..service.options(origin)
-    };
+    let options = Options { copy: Some("theirs".to_owned()), ..service.options(origin) };
     let drill = service.plan_drill(options).await;
     let sweeping = async {
         scanning.notified().await;
@@ -297,9 +214,5 @@ async fn a_sweep_spares_the_files_of_a_running_drill_of_a_given_copy() {
     let (report, lines) = tokio::join!(drill.run(pending()), sweeping);
     assert!(lines.ends_with("is still running"), "{lines}");
     assert_eq!(report.verdict(), Status::Passed, "{}", report.text());
-    assert!(
-        sweep(&service, Duration::ZERO, false)
-            .await
-            .contains("deleting files")
-    );
+    assert!(sweep(&service, Duration::ZERO, false).await.contains("deleting files"));
 }

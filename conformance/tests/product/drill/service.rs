@@ -51,10 +51,7 @@ pub fn write_request(key: &str, value: Option<u32>) -> Request {
             "PutItem",
             &json!({ "TableName": "orders", "Item": { "id": id, "state": { "S": format!("secret-{value}") } } }),
         ),
-        None => Request::of(
-            "DeleteItem",
-            &json!({ "TableName": "orders", "Key": { "id": id } }),
-        ),
+        None => Request::of("DeleteItem", &json!({ "TableName": "orders", "Key": { "id": id } })),
     }
 }
 
@@ -70,19 +67,10 @@ impl TestService {
     pub async fn new(choices: Choices, age_s: f64) -> Arc<Self> {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(&Location::Folder(folder.path().into())).unwrap();
-        let model = Model::new(Settings {
-            choices,
-            ..Settings::default()
-        })
-        .with_store(store);
+        let model = Model::new(Settings { choices, ..Settings::default() }).with_store(store);
         model.buckets().unwrap().create("drills").await.unwrap();
         // An unrelated object under the export prefix, which a drill must not delete.
-        model
-            .buckets()
-            .unwrap()
-            .put("drills", "nightly/mine", b"kept".to_vec())
-            .await
-            .unwrap();
+        model.buckets().unwrap().put("drills", "nightly/mine", b"kept".to_vec()).await.unwrap();
         let service = Self {
             model: Arc::new(model),
             log: Mutex::default(),
@@ -105,9 +93,7 @@ impl TestService {
             )
             .await;
         for number in 0..10 {
-            service
-                .send(write_request(&number.to_string(), Some(0)))
-                .await;
+            service.send(write_request(&number.to_string(), Some(0))).await;
         }
         service.advance_s(age_s).await;
         Arc::new(service)
@@ -132,10 +118,7 @@ impl TestService {
     }
 
     pub async fn advance_s(&self, seconds: f64) {
-        self.model
-            .wait(Duration::from_secs_f64(seconds))
-            .await
-            .unwrap();
+        self.model.wait(Duration::from_secs_f64(seconds)).await.unwrap();
     }
 
     /// The current time, as a point to restore to.
@@ -145,18 +128,8 @@ impl TestService {
 
     /// Creates an on-demand backup, as a source to restore from.
     pub async fn backup(&self) -> Origin {
-        let created = self
-            .call_ok(
-                "CreateBackup",
-                json!({ "TableName": "orders", "BackupName": "nightly" }),
-            )
-            .await;
-        Origin::Backup(
-            created["BackupDetails"]["BackupArn"]
-                .as_str()
-                .unwrap()
-                .to_owned(),
-        )
+        let created = self.call_ok("CreateBackup", json!({ "TableName": "orders", "BackupName": "nightly" })).await;
+        Origin::Backup(created["BackupDetails"]["BackupArn"].as_str().unwrap().to_owned())
     }
 
     pub async fn delete_table(&self, name: &str) {
@@ -200,17 +173,8 @@ impl TestService {
     /// Lets pending work finish, and returns whether only the initial table and S3 object remain.
     pub async fn is_clean(&self) -> bool {
         self.advance_s(3_600.0).await;
-        let objects = self
-            .model
-            .buckets()
-            .unwrap()
-            .list("drills", "")
-            .await
-            .unwrap();
-        objects
-            .iter()
-            .map(|object| &object.key)
-            .eq(["nightly/mine"])
+        let objects = self.model.buckets().unwrap().list("drills", "").await.unwrap();
+        objects.iter().map(|object| &object.key).eq(["nightly/mine"])
             && self.call_ok("ListTables", json!({})).await["TableNames"] == json!(["orders"])
     }
 }
@@ -220,24 +184,16 @@ impl Hooks for TestService {
     async fn call(&self, inner: &dyn Target, request: &Request) -> Result<RawAnswer, Unreachable> {
         let mut body: Value = serde_json::from_slice(&request.body).unwrap();
         let operation = &request.operation;
-        self.log
-            .lock()
-            .unwrap()
-            .push((operation.clone(), body.clone()));
+        self.log.lock().unwrap().push((operation.clone(), body.clone()));
         let hook_action = self.hook.lock().unwrap()(operation, &mut body);
         // As on a network, an interrupt can arrive during any call.
         tokio::task::yield_now().await;
-        let request = Request {
-            body: body.to_string().into_bytes(),
-            ..request.clone()
-        };
+        let request = Request { body: body.to_string().into_bytes(), ..request.clone() };
         match hook_action {
             HookAction::Forward => inner.call(&request).await,
             HookAction::Reject(error) => Ok(RawAnswer {
                 status: 400,
-                body: json!({ "__type": error, "message": "<b>no</b>" })
-                    .to_string()
-                    .into(),
+                body: json!({ "__type": error, "message": "<b>no</b>" }).to_string().into(),
                 ..RawAnswer::default()
             }),
             HookAction::Deny => Ok(RawAnswer {
@@ -252,12 +208,8 @@ impl Hooks for TestService {
                 response.body = body.to_string().into();
                 Ok(response)
             }
-            HookAction::LoseResponse => {
-                inner.call(&request).await.and(Err(Unreachable::Timeout(1)))
-            }
-            HookAction::ForwardAfter(other) => {
-                inner.call(&other).await.and(inner.call(&request).await)
-            }
+            HookAction::LoseResponse => inner.call(&request).await.and(Err(Unreachable::Timeout(1))),
+            HookAction::ForwardAfter(other) => inner.call(&other).await.and(inner.call(&request).await),
         }
     }
 }

@@ -27,11 +27,7 @@ async fn drill_with_restore_time_error(error_s: f64, age_s: f64) -> Report {
         service.send(write_request(key, value)).await;
     }
     service.advance_s(error_s.abs() / 2.0).await;
-    let origin = if error_s > 0.0 {
-        before
-    } else {
-        service.restore_point_now().await
-    };
+    let origin = if error_s > 0.0 { before } else { service.restore_point_now().await };
     service.advance_s(400.0).await;
     service.set_hook(move |_, body| {
         shift_time(body, "RestoreDateTime", error_s);
@@ -42,10 +38,7 @@ async fn drill_with_restore_time_error(error_s: f64, age_s: f64) -> Report {
 
 #[tokio::test]
 async fn a_stale_restore_fails() {
-    assert_eq!(
-        drill_with_restore_time_error(-8.0, 3_600.0).await.verdict(),
-        Status::Failed
-    );
+    assert_eq!(drill_with_restore_time_error(-8.0, 3_600.0).await.verdict(), Status::Failed);
 }
 
 #[tokio::test]
@@ -62,21 +55,10 @@ async fn a_restore_passes_only_within_the_time_tolerance() {
             let report = drill_with_restore_time_error(error_s, age_s).await;
             // With under 900 s of history, the incremental export starts within the tolerance. It shows only the last
             // write of each key, so it cannot rule out that a too-late value was also written within the tolerance.
-            let expected = if error_s > 1.0 && age_s < 900.0 {
-                (Status::Unproved, (0, 0))
-            } else {
-                (verdict, key_counts)
-            };
-            let actual = report
-                .data
-                .as_ref()
-                .map(|data| (report.verdict(), (data.violations, data.within_band)));
-            assert_eq!(
-                actual,
-                Some(expected),
-                "{error_s} {age_s}\n{}",
-                report.text()
-            );
+            let expected =
+                if error_s > 1.0 && age_s < 900.0 { (Status::Unproved, (0, 0)) } else { (verdict, key_counts) };
+            let actual = report.data.as_ref().map(|data| (report.verdict(), (data.violations, data.within_band)));
+            assert_eq!(actual, Some(expected), "{error_s} {age_s}\n{}", report.text());
         }
     }
 }
@@ -87,10 +69,7 @@ pub fn random_write(rng: &mut Rng, style: u64) -> Request {
     match if style == 3 { rng.u64(..3) } else { style } {
         0 => write_request(&rng.u32(..200).to_string(), Some(rng.u32(..))),
         1 => write_request(&key.to_string(), Some(u32::from(rng.u8(..4) == 0))),
-        _ => write_request(
-            &format!("job-{key}"),
-            (rng.u8(..4) == 0).then(|| rng.u32(..)),
-        ),
+        _ => write_request(&format!("job-{key}"), (rng.u8(..4) == 0).then(|| rng.u32(..))),
     }
 }
 
@@ -98,11 +77,7 @@ pub fn random_write(rng: &mut Rng, style: u64) -> Request {
 /// The model shows the worst behaviour that the documentation allows. Asserts that neither drill fails.
 async fn drill_under_writes(seed: u64) -> [Report; 2] {
     let (mut rng, style) = (Rng::with_seed(seed), seed % 4);
-    let service = TestService::new(
-        Choices::adversarial(seed),
-        RECOVERY_WINDOW_AGES_S[rng.usize(..2)],
-    )
-    .await;
+    let service = TestService::new(Choices::adversarial(seed), RECOVERY_WINDOW_AGES_S[rng.usize(..2)]).await;
     let pause_s = [0.3, 1.0, 5.0][rng.usize(..3)];
     let mut run_random_writes = async || {
         for _ in 0..(70.0 / pause_s) as u32 {
@@ -118,11 +93,7 @@ async fn drill_under_writes(seed: u64) -> [Report; 2] {
     service.set_hook(move |_, body| {
         shift_time(body, "RestoreDateTime", rng.f64() * 2.0 - 1.0);
         shift_time(body, "ExportTime", rng.f64() * -60.0);
-        if rng.u8(..8) == 0 {
-            HookAction::ForwardAfter(random_write(&mut rng, style))
-        } else {
-            HookAction::Forward
-        }
+        if rng.u8(..8) == 0 { HookAction::ForwardAfter(random_write(&mut rng, style)) } else { HookAction::Forward }
     });
     let first = service.drill(service.options(backup)).await;
     service.advance_s(300.0).await;
@@ -149,10 +120,7 @@ async fn worst_legal_behaviour_under_writes_does_not_fail_a_drill() {
 #[ignore = "takes minutes"]
 async fn worst_legal_behaviour_fails_no_drill_in_a_hundred_seeds() {
     let (mut passed, mut within_band, mut undecided) = (0, 0, 0);
-    let mut runs = futures::stream::iter(0..100)
-        .map(drill_under_writes)
-        .buffered(8)
-        .enumerate();
+    let mut runs = futures::stream::iter(0..100).map(drill_under_writes).buffered(8).enumerate();
     while let Some((seed, reports)) = runs.next().await {
         println!("seed {seed}: {:?}", reports.each_ref().map(Report::verdict));
         for report in reports {

@@ -18,14 +18,8 @@ fn a_slip_is_named_before_anything_is_sent() {
         ("--backup POINT --copy-kms-key=", "is empty"),
         ("--backup \"POINT\"", "quotation marks"),
         ("--backup POINT+", "blank"),
-        (
-            "--backup arn:aws:backup:us-east-1:111122223333:backup-vault:main",
-            "is a vault",
-        ),
-        (
-            "--backup arn:aws:dynamodb:us-east-1:111122223333:table/orders",
-            "is a table",
-        ),
+        ("--backup arn:aws:backup:us-east-1:111122223333:backup-vault:main", "is a vault"),
+        ("--backup arn:aws:dynamodb:us-east-1:111122223333:table/orders", "is a table"),
         ("--restore-job=", "is empty"),
         ("--restore-job POINT", "the id of"),
     ] {
@@ -34,11 +28,7 @@ fn a_slip_is_named_before_anything_is_sent() {
         let mut words = vec!["drill", "--endpoint", &url];
         words.extend(options.iter().map(String::as_str));
         let output = lookback(&words);
-        assert!(
-            output.status == Some(2) && output.err.contains(expected),
-            "{options:?}: {}",
-            output.err
-        );
+        assert!(output.status == Some(2) && output.err.contains(expected), "{options:?}: {}", output.err);
         assert!(listener.accept().is_err(), "{options:?}");
     }
 }
@@ -51,15 +41,9 @@ fn a_value_that_may_work_is_sent_after_a_warning() {
         ("--backup nightly", "AWS needs an ARN"),
         ("--table orders --copy-region EU-WEST-1", "mean eu-west-1"),
         ("--table orders --region EU-WEST-1", "mean eu-west-1"),
-        (
-            "--table orders --bucket drills --bucket-owner me",
-            "twelve digits",
-        ),
+        ("--table orders --bucket drills --bucket-owner me", "twelve digits"),
         ("--backup BACKUP --restore-role=", "without a role"),
-        (
-            "--backup BACKUP --restore-role arn:aws:iam::111122223333:role/backup",
-            "without a role",
-        ),
+        ("--backup BACKUP --restore-role arn:aws:iam::111122223333:role/backup", "without a role"),
         (
             "--backup BACKUP --copy arn:aws:dynamodb:eu-west-1:111122223333:table/a --copy-region us-west-2",
             "is in eu-west-1",
@@ -70,9 +54,7 @@ fn a_value_that_may_work_is_sent_after_a_warning() {
         let url = format!("http://{}", listener.local_addr().unwrap());
         let options = options.replace("POINT", POINT).replace("BACKUP", BACKUP);
         let mut command = program();
-        command
-            .args(["drill", "--endpoint", &url])
-            .args(options.split(' '));
+        command.args(["drill", "--endpoint", &url]).args(options.split(' '));
         let mut drill = command.stderr(Stdio::piped()).spawn().unwrap();
         while listener.accept().is_err() {
             assert_eq!(drill.try_wait().unwrap(), None, "{options}");
@@ -80,9 +62,6 @@ fn a_value_that_may_work_is_sent_after_a_warning() {
         }
         drill.kill().unwrap();
         let err = String::from_utf8(drill.wait_with_output().unwrap().stderr).unwrap();
-        assert!(
-            err.starts_with("warning: ") && err.contains(warning),
-            "{options}: {err}"
-        );
+        assert!(err.starts_with("warning: ") && err.contains(warning), "{options}: {err}");
     }
 }

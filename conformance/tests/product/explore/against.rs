@@ -70,18 +70,12 @@ async fn respond(state: Arc<State>, request: Incoming) -> Response {
 }
 
 async fn start(behaviour: Behaviour) -> (Running, String) {
-    let mut config = Config {
-        clock: ClockKind::Manual,
-        ..Config::default()
-    };
+    let mut config = Config { clock: ClockKind::Manual, ..Config::default() };
     if let Correct(mode) = behaviour {
         config.settings.choices = mode.choices(7);
     }
     let restored = Mutex::default();
-    let state = State {
-        behaviour,
-        restored,
-    };
+    let state = State { behaviour, restored };
     proxy::start(config, Arc::new(state), respond).await
 }
 
@@ -135,10 +129,7 @@ async fn compare(endpoint: Behaviour, against: Behaviour, options: &str) -> Comp
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wrong_recovery_of_either_service_is_a_difference_and_is_saved_for_that_service() {
     let broken = StampsRestored("x");
-    for (endpoint, against, wrong, position) in [
-        (broken, TYPICAL, "endpoint", 0),
-        (TYPICAL, broken, "against", 1),
-    ] {
+    for (endpoint, against, wrong, position) in [(broken, TYPICAL, "endpoint", 0), (TYPICAL, broken, "against", 1)] {
         let options = "--focus recovery --steps 30 --shrink 1 --shrink-tries 20";
         let run = compare(endpoint, against, options).await;
         assert_eq!(run.status, Some(1), "{}", run.text);
@@ -192,19 +183,13 @@ async fn a_clock_that_only_one_service_can_move_is_no_difference() {
         }
     };
     let (_server, url) = proxy::start(Config::default(), Arc::new(()), hook).await;
-    let line = format!(
-        "explore --endpoint model --against {url} --seed 7 --small-data --max-wait 2 {RECOVERY}"
-    );
+    let line = format!("explore --endpoint model --against {url} --seed 7 --small-data --max-wait 2 {RECOVERY}");
     let run = tokio::task::spawn_blocking(move || lookback(&Vec::from_iter(line.split(' '))));
     let ran = run.await.unwrap();
     // On a real clock, a slow machine may leave something not judged.
     assert!(matches!(ran.status, Some(0 | 3)), "{}{}", ran.out, ran.err);
     assert!(!ran.out.contains("needs a movable clock"), "{}", ran.out);
-    assert!(
-        ran.out.contains("only one service has a clock"),
-        "{}",
-        ran.out
-    );
+    assert!(ran.out.contains("only one service has a clock"), "{}", ran.out);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -73,40 +73,25 @@ fn lose_item(call: &mut Call<'_>, table: &Value, chance: Option<&Chance>) {
         let answer = (call.model).answer(call.now_us, call.caller, Some(&target), body.as_bytes());
         serde_json::from_slice::<Value>(&answer.body).unwrap()
     };
-    let scanned = send(
-        "Scan",
-        json!({ "TableName": table["TableName"], "ConsistentRead": true }),
-    );
+    let scanned = send("Scan", json!({ "TableName": table["TableName"], "ConsistentRead": true }));
     let Some(items) = scanned["Items"].as_array().filter(|it| !it.is_empty()) else {
         return;
     };
-    let oldest = items
-        .iter()
-        .position(|it| it.to_string().contains("k0001000"));
+    let oldest = items.iter().position(|it| it.to_string().contains("k0001000"));
     let item = &items[chance.map_or(oldest.unwrap_or(0), |it| it.below(items.len(), now_us))];
     let names = table["KeySchema"].as_array().unwrap().iter();
     let key = names.map(|it| it["AttributeName"].as_str().unwrap());
     let key = Value::from_iter(key.map(|name| (name, item[name].clone())));
-    send(
-        "DeleteItem",
-        json!({ "TableName": table["TableName"], "Key": key }),
-    );
+    send("DeleteItem", json!({ "TableName": table["TableName"], "Key": key }));
 }
 
-fn respond(
-    defects: &[Defect],
-    chance: &Chance,
-    restoring: &mut Vec<Value>,
-    mut call: Call<'_>,
-) -> Answer {
+fn respond(defects: &[Defect], chance: &Chance, restoring: &mut Vec<Value>, mut call: Call<'_>) -> Answer {
     let has = |defect| defects.contains(&defect);
     let rejection = |error: &str| response(400, &json!({ "__type": format!("x#{error}") }));
     match call.operation {
         "BatchWriteItem" if has(RejectsBatchWrites) => rejection("ValidationException"),
         "CreateTable" if has(CreatesNoTable) => rejection("ValidationException"),
-        "RestoreTableFromBackup" if has(CannotRestoreBackups) => {
-            rejection("UnknownOperationException")
-        }
+        "RestoreTableFromBackup" if has(CannotRestoreBackups) => rejection("UnknownOperationException"),
         "CreateBackup" if has(ThrottlesBackups) => response(503, &json!({})),
         "RestoreTableToPointInTime" => {
             if let (Some(time), true) = (call.input.get_mut("RestoreDateTime"), has(IgnoresTime)) {
@@ -114,10 +99,7 @@ fn respond(
             }
             static COUNT: AtomicUsize = AtomicUsize::new(0);
             let is_due = has(LosesAtTimes) && COUNT.fetch_add(1, Ordering::Relaxed) % 5 < 2;
-            if is_due
-                || has(LosesOldItem)
-                || (has(LosesByChance) && chance.below(2, call.now_us) == 0)
-            {
+            if is_due || has(LosesOldItem) || (has(LosesByChance) && chance.below(2, call.now_us) == 0) {
                 restoring.push(call.input["TargetTableName"].clone());
             }
             call.forward_input()
@@ -134,12 +116,7 @@ fn respond(
         "Scan" if has(ScanAddsAttribute) => {
             let answer = call.forward();
             let mut body: Value = serde_json::from_slice(&answer.body).unwrap();
-            for item in body
-                .get_mut("Items")
-                .and_then(Value::as_array_mut)
-                .into_iter()
-                .flatten()
-            {
+            for item in body.get_mut("Items").and_then(Value::as_array_mut).into_iter().flatten() {
                 item["added"] = json!({ "BOOL": true });
                 if has(ScanAddsAnother) {
                     item["another"] = json!({ "BOOL": true });
@@ -152,16 +129,11 @@ fn respond(
 }
 
 fn service(build: &'static str, defects: &'static [Defect]) -> TargetFactory {
-    let chance = Arc::new(Chance {
-        build,
-        draw_counts: Mutex::default(),
-    });
+    let chance = Arc::new(Chance { build, draw_counts: Mutex::default() });
     Arc::new(move || {
         let model = Service::new(Default::default()).with_buckets(Buckets::Served);
         let (chance, mut restoring) = (chance.clone(), Vec::new());
-        let backend = ModifiedBackend::new(model, move |call| {
-            respond(defects, &chance, &mut restoring, call)
-        });
+        let backend = ModifiedBackend::new(model, move |call| respond(defects, &chance, &mut restoring, call));
         Arc::new(Model::with(Box::new(backend)))
     })
 }
@@ -173,11 +145,7 @@ enum Focus {
 }
 
 /// The comparison, and the numbers of steps of the saved cases.
-async fn compare(
-    baseline: &'static [Defect],
-    change: &'static [Defect],
-    focus: Focus,
-) -> (Comparison, Vec<usize>) {
+async fn compare(baseline: &'static [Defect], change: &'static [Defect], focus: Focus) -> (Comparison, Vec<usize>) {
     compare_accepting(baseline, change, focus, &[]).await
 }
 
@@ -208,13 +176,7 @@ async fn compare_accepting(
             },
         }
     };
-    let plan = ItemSettings {
-        seed,
-        steps: 300,
-        jobs: 1,
-        keeps_going: false,
-        programs: Default::default(),
-    };
+    let plan = ItemSettings { seed, steps: 300, jobs: 1, keeps_going: false, programs: Default::default() };
     let (baseline, change) = (build("the baseline", baseline), build("the change", change));
     let control = CampaignControl::default();
     let builds = Builds::new(&change, &baseline, Tier::Wording, true, &plan, &control);
@@ -227,10 +189,7 @@ async fn compare_accepting(
         builds.accept(&[], cases.collect()).await?;
         match focus {
             Focus::Recovery => builds.explore_recovery(&mut summary).await,
-            Focus::Items => builds
-                .explore_items(Default::default())
-                .await
-                .map(|it| item_program_count = it.programs),
+            Focus::Items => builds.explore_items(Default::default()).await.map(|it| item_program_count = it.programs),
         }
     };
     builds.search_and_confirm(search).await.unwrap();
@@ -238,14 +197,9 @@ async fn compare_accepting(
     (options.findings_max, options.tries_max) = (1, 200);
     options.folder = Some(folder.path().to_owned());
     let source = lookback_cases::corpus::Source::BuiltIn;
-    builds
-        .save(&source, &options, "test", &Default::default())
-        .await
-        .unwrap();
+    builds.save(&source, &options, "test", &Default::default()).await.unwrap();
     let comparison = Comparison {
-        entries: builds
-            .entries(focus == Focus::Recovery, focus == Focus::Items)
-            .await,
+        entries: builds.entries(focus == Focus::Recovery, focus == Focus::Items).await,
         ..Comparison::default()
     }
     .resting_on(Builds::evidence(&summary, item_program_count));
@@ -254,21 +208,13 @@ async fn compare_accepting(
 }
 
 fn titles(comparison: &Comparison, standing: BaselineStanding) -> Vec<&str> {
-    let entries = comparison
-        .entries
-        .iter()
-        .filter(|it| it.standing == standing);
+    let entries = comparison.entries.iter().filter(|it| it.standing == standing);
     entries.map(|it| it.title.as_str()).collect()
 }
 
 #[tokio::test(start_paused = true)]
 async fn known_defects_and_repairs_pass() {
-    const ALL: &[Defect] = &[
-        IgnoresTime,
-        LosesOldItem,
-        CannotRestoreBackups,
-        ScanAddsAttribute,
-    ];
+    const ALL: &[Defect] = &[IgnoresTime, LosesOldItem, CannotRestoreBackups, ScanAddsAttribute];
     for focus in [Focus::Recovery, Focus::Items] {
         for change in [ALL, &[]] {
             let (comparison, _) = compare(ALL, change, focus).await;
@@ -279,16 +225,8 @@ async fn known_defects_and_repairs_pass() {
 
 #[tokio::test(start_paused = true)]
 async fn a_known_defect_hides_no_new_loss_on_its_path() {
-    let (comparison, saved) = compare(
-        &[IgnoresTime],
-        &[IgnoresTime, LosesOldItem],
-        Focus::Recovery,
-    )
-    .await;
-    assert_eq!(
-        titles(&comparison, BaselineStanding::Worse),
-        ["point in time: wrong items"]
-    );
+    let (comparison, saved) = compare(&[IgnoresTime], &[IgnoresTime, LosesOldItem], Focus::Recovery).await;
+    assert_eq!(titles(&comparison, BaselineStanding::Worse), ["point in time: wrong items"]);
     assert!(matches!(saved[..], [..=12]), "{saved:?}");
 }
 
@@ -296,16 +234,14 @@ async fn a_known_defect_hides_no_new_loss_on_its_path() {
 async fn a_known_defect_hides_no_new_one_in_its_response() {
     let change = &[ScanAddsAttribute, ScanAddsAnother];
     let (comparison, saved) = compare(&[ScanAddsAttribute], change, Focus::Items).await;
-    assert_eq!(
-        titles(&comparison, BaselineStanding::Worse),
-        ["Scan differs at /Items"]
-    );
+    assert_eq!(titles(&comparison, BaselineStanding::Worse), ["Scan differs at /Items"]);
     assert!(comparison.text(None).contains("/another: nothing"));
     // CreateTable and its poll, a write, and the Scan.
     assert!(matches!(saved[..], [..=4]), "{saved:?}");
 }
 
-/// The baseline's chance must acquit the change, which the rule of the turns gets wrong less than once in a thousand times.
+/// The baseline's chance must acquit the change, which the rule of the turns gets wrong less than once in a thousand
+/// times.
 #[tokio::test(start_paused = true)]
 async fn a_defect_that_both_builds_show_by_chance_passes() {
     let (comparison, _) = compare(&[LosesByChance], &[LosesByChance], Focus::Recovery).await;
@@ -326,30 +262,21 @@ async fn an_accepted_case_covers_its_own_regression_and_no_other() {
     assert!(!titles(&comparison, BaselineStanding::Accepted).is_empty());
     let change = &[RejectsBatchWrites, ScanAddsAttribute];
     let (comparison, _) = compare_accepting(&[], change, Focus::Items, &case).await;
-    assert_eq!(
-        titles(&comparison, BaselineStanding::Worse),
-        ["Scan differs at /Items"]
-    );
+    assert_eq!(titles(&comparison, BaselineStanding::Worse), ["Scan differs at /Items"]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_withdrawn_operation_is_worse() {
     let (comparison, _) = compare(&[], &[CannotRestoreBackups], Focus::Recovery).await;
     let worse = titles(&comparison, BaselineStanding::Worse);
-    assert!(
-        worse
-            .iter()
-            .any(|it| it.starts_with("RestoreTableFromBackup rejects")),
-        "{worse:?}"
-    );
+    assert!(worse.iter().any(|it| it.starts_with("RestoreTableFromBackup rejects")), "{worse:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn what_was_not_compared_does_not_pass() {
-    for (baseline, change, focus) in [
-        (&[][..], &[ThrottlesBackups][..], Focus::Recovery),
-        (&[CreatesNoTable], &[CreatesNoTable], Focus::Items),
-    ] {
+    for (baseline, change, focus) in
+        [(&[][..], &[ThrottlesBackups][..], Focus::Recovery), (&[CreatesNoTable], &[CreatesNoTable], Focus::Items)]
+    {
         let (comparison, _) = compare(baseline, change, focus).await;
         assert_eq!(comparison.exit_status(), 3, "{}", comparison.text(None));
     }
@@ -366,10 +293,7 @@ fn the_verdict_comes_first_and_is_in_every_report() {
     assert!(ran.out.starts_with("passed: "), "{}", ran.out);
     let read = |name| std::fs::read_to_string(folder.path().join(name)).unwrap();
     let report: Value = serde_json::from_str(&read("r.json")).unwrap();
-    assert_eq!(
-        report["against_baseline"]["baseline"],
-        lookback_command::program_of(&serve)
-    );
+    assert_eq!(report["against_baseline"]["baseline"], lookback_command::program_of(&serve));
     assert!(ran.out.contains(&format!("seed {}", report["seed"])));
     assert!(read("r.xml").contains("nothing got worse") && read("r.html").contains("passed"));
 }

@@ -22,15 +22,13 @@ use crate::program::{program, run_to_end};
 /// GetItem finds nothing, and any other of the operations is rejected.
 fn broken_in(operations: &'static [&str]) -> TargetFactory {
     Arc::new(move || {
-        let backend =
-            ModifiedBackend::new(
-                Service::new(Default::default()),
-                move |call| match operations.contains(&call.operation) {
-                    true if call.operation == "GetItem" => response(200, &json!({})),
-                    true => response(400, &json!({ "__type": "x#ValidationException" })),
-                    false => call.forward(),
-                },
-            );
+        let backend = ModifiedBackend::new(Service::new(Default::default()), move |call| {
+            match operations.contains(&call.operation) {
+                true if call.operation == "GetItem" => response(200, &json!({})),
+                true => response(400, &json!({ "__type": "x#ValidationException" })),
+                false => call.forward(),
+            }
+        });
         Arc::new(Model::with(Box::new(backend)))
     })
 }
@@ -43,17 +41,9 @@ async fn a_cause_is_a_case_before_anything_is_shrunk() {
     settings.steps = 20;
     let explorer = Explorer::new(broken_in(&["RestoreTableFromBackup"]), settings);
     explorer.explore_saving(&mut summary, Some(&drafts)).await;
-    let (cases, mut replayed) = (
-        load_regressions(folder.path()).unwrap(),
-        RecoverySummary::default(),
-    );
-    explorer
-        .replay_noting(&cases, &mut replayed, Some(&drafts))
-        .await;
-    assert!(
-        replayed.has_new_findings() && cases.len() == summary.findings.len(),
-        "{summary:?}"
-    );
+    let (cases, mut replayed) = (load_regressions(folder.path()).unwrap(), RecoverySummary::default());
+    explorer.replay_noting(&cases, &mut replayed, Some(&drafts)).await;
+    assert!(replayed.has_new_findings() && cases.len() == summary.findings.len(), "{summary:?}");
 
     let pair = ServicePair {
         target: broken_in(&["GetItem"]),
@@ -64,13 +54,7 @@ async fn a_cause_is_a_case_before_anything_is_shrunk() {
         tears_down: false,
         has_unmoved_timers: false,
     };
-    let plan = ItemSettings {
-        seed: 7,
-        steps: 300,
-        jobs: 1,
-        keeps_going: false,
-        programs: Default::default(),
-    };
+    let plan = ItemSettings { seed: 7, steps: 300, jobs: 1, keeps_going: false, programs: Default::default() };
     let control = CampaignControl::default();
     explore_saving(&pair, &plan, Default::default(), &control, Some(&drafts)).await;
     assert!(control.steps.load(Ordering::Relaxed) > 0);
@@ -92,21 +76,9 @@ async fn a_saved_case_is_shrunk_later_only_for_its_own_defect_and_if_nobody_has_
     let (explorer, drafts) = explorer_of(DEFECT, folder.path());
     explorer.explore_saving(&mut found, Some(&drafts)).await;
     let replay = async |operations| {
-        let ((explorer, drafts), mut summary) = (
-            explorer_of(operations, folder.path()),
-            RecoverySummary::default(),
-        );
-        explorer
-            .replay_noting(
-                &load_regressions(folder.path()).unwrap(),
-                &mut summary,
-                Some(&drafts),
-            )
-            .await;
-        (
-            summary.findings[0].cause == found.findings[0].cause,
-            drafts.count(),
-        )
+        let ((explorer, drafts), mut summary) = (explorer_of(operations, folder.path()), RecoverySummary::default());
+        explorer.replay_noting(&load_regressions(folder.path()).unwrap(), &mut summary, Some(&drafts)).await;
+        (summary.findings[0].cause == found.findings[0].cause, drafts.count())
     };
     assert_eq!(replay(DEFECT).await, (true, 1));
     assert_eq!(replay(&["CreateBackup"]).await, (false, 0));
@@ -124,23 +96,11 @@ fn failed_says_what_a_file_is_that_is_no_report_of_check() {
     let folder = tempfile::tempdir().unwrap();
     for (content, cause) in [
         (&br#"{ "version": 2, "seed": 1 }"#[..], "another command"),
-        (
-            br#"{ "version": 2, "format": "lookback-other" }"#,
-            "this is lookback-other",
-        ),
+        (br#"{ "version": 2, "format": "lookback-other" }"#, "this is lookback-other"),
         (b"PK\x03\x04\x14\x00\xff", "unpack it first"),
     ] {
         std::fs::write(folder.path().join("report"), content).unwrap();
-        let ran = run_to_end(program().current_dir(&folder).args([
-            "check",
-            "--in-process",
-            "--failed",
-            "report",
-        ]));
-        assert!(
-            ran.status == Some(2) && ran.err.contains(cause),
-            "{}",
-            ran.err
-        );
+        let ran = run_to_end(program().current_dir(&folder).args(["check", "--in-process", "--failed", "report"]));
+        assert!(ran.status == Some(2) && ran.err.contains(cause), "{}", ran.err);
     }
 }

@@ -30,44 +30,29 @@ impl Hooks for Panics {
         }
         let number = self.call_count.fetch_add(1, Ordering::Relaxed);
         assert!(number != self.rejected_count, "an invariant");
-        inner
-            .call(&Request::of(self.operation, &serde_json::json!({})))
-            .await
+        inner.call(&Request::of(self.operation, &serde_json::json!({}))).await
     }
 }
 
 /// The JUnit report of a run, which has to end with status 2 and name its seed.
 fn report_of(focus: &str, operation: &'static str, rejected_count: usize) -> String {
-    let hooks = Arc::new(Panics {
-        operation,
-        rejected_count,
-        call_count: AtomicUsize::new(0),
-    });
+    let hooks = Arc::new(Panics { operation, rejected_count, call_count: AtomicUsize::new(0) });
     let service = ModifiedTarget::with_hooks(Arc::new(Model::new(Default::default())), hooks);
     let url = format!("{}/{focus}-{rejected_count}", crate::closed_port::url());
     lookback_service::setup::serve_in_process(&url, Arc::new(service));
     let folder = tempfile::tempdir().unwrap();
-    let [junit, saved] =
-        ["junit.xml", "saved"].map(|it| folder.path().join(it).display().to_string());
-    let line =
-        format!("lookback explore --seed 4711 --small-data --focus {focus} --endpoint {url}");
-    let words = line
-        .split(' ')
-        .chain(["--junit", &junit, "--regressions", &saved]);
+    let [junit, saved] = ["junit.xml", "saved"].map(|it| folder.path().join(it).display().to_string());
+    let line = format!("lookback explore --seed 4711 --small-data --focus {focus} --endpoint {url}");
+    let words = line.split(' ').chain(["--junit", &junit, "--regressions", &saved]);
     let cli = Cli::from_arg_matches(&Cli::parser().get_matches_from(words)).unwrap();
     // Unoptimised commands need the stack of a main thread.
     let thread = std::thread::Builder::new().stack_size(8 << 20).spawn(|| {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build();
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         runtime.unwrap().block_on(cli::run(cli))
     });
     assert_eq!(thread.unwrap().join().unwrap(), ExitCode::from(2));
     let report = std::fs::read_to_string(junit).unwrap();
-    assert!(
-        report.contains("not of the service") && report.contains("seed 4711"),
-        "{report}"
-    );
+    assert!(report.contains("not of the service") && report.contains("seed 4711"), "{report}");
     assert!(rejected_count > 0 || std::fs::read_dir(saved).map_or(0, Iterator::count) == 0);
     report
 }

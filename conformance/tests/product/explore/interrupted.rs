@@ -14,23 +14,12 @@ use crate::program::program;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_signal_ends_the_run_and_writes_the_report() {
-    let started = reference::start(Settings::default(), Identities::default())
-        .await
-        .unwrap();
+    let started = reference::start(Settings::default(), Identities::default()).await.unwrap();
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("found.json");
     let mut command = program();
     command
-        .args([
-            "explore",
-            "--focus",
-            "items",
-            "--seed",
-            "7",
-            "--steps",
-            "1000000000",
-            "--endpoint",
-        ])
+        .args(["explore", "--focus", "items", "--seed", "7", "--steps", "1000000000", "--endpoint"])
         .arg(started.endpoint.describe().url.as_deref().unwrap())
         .arg("--json")
         .arg(&file)
@@ -51,22 +40,14 @@ async fn the_first_signal_ends_the_run_and_writes_the_report() {
             break;
         }
         let exit_status = process.child().try_wait().unwrap();
-        assert_eq!(
-            exit_status, None,
-            "the process exited before it was interrupted"
-        );
+        assert_eq!(exit_status, None, "the process exited before it was interrupted");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     process.interrupt();
-    let output = tokio::task::spawn_blocking(|| process.output())
-        .await
-        .unwrap();
+    let output = tokio::task::spawn_blocking(|| process.output()).await.unwrap();
     let summary = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(output.status.code(), Some(130), "{summary}");
-    assert!(
-        summary.contains("ended early: it was interrupted"),
-        "{summary}"
-    );
+    assert!(summary.contains("ended early: it was interrupted"), "{summary}");
     let report: ItemReport = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     assert!(report.interrupted && report.steps > 0);
     assert_eq!(report.causes.len(), 0, "{summary}");

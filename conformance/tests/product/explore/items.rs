@@ -87,20 +87,14 @@ async fn run_campaign(pair: &ServicePair, plan: &ItemSettings) -> CampaignResult
 async fn the_model_matches_itself_with_full_coverage() {
     let campaign = run_campaign(&pair(model(), &KnownCauses::default()), &plan(12_000, true)).await;
     assert!(campaign.causes.is_empty(), "{:?}", campaign.causes);
-    assert_eq!(
-        campaign.coverage.gaps(&campaign.missing),
-        Vec::<String>::new()
-    );
+    assert_eq!(campaign.coverage.gaps(&campaign.missing), Vec::<String>::new());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tags_may_be_listed_late_but_not_be_lost() {
     let differs_in_tags = async |loses_tags: bool| {
         let target = Arc::new(move || -> Arc<dyn Target> {
-            let settings = Settings {
-                choices: Choices::typical(),
-                ..Settings::default()
-            };
+            let settings = Settings { choices: Choices::typical(), ..Settings::default() };
             let service = Service::new(settings).with_buckets(Buckets::Absent);
             let backend = ModifiedBackend::new(service, move |call| {
                 if loses_tags && call.operation == "TagResource" {
@@ -122,14 +116,9 @@ async fn tags_may_be_listed_late_but_not_be_lost() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_may_be_processed_in_parts() {
     let target = Arc::new(|| -> Arc<dyn Target> {
-        let choices = Choices {
-            applies_to: [ChoiceKind::PartialBatches].into_iter().collect(),
-            ..Choices::adversarial(1)
-        };
-        let settings = Settings {
-            choices,
-            ..Settings::default()
-        };
+        let choices =
+            Choices { applies_to: [ChoiceKind::PartialBatches].into_iter().collect(), ..Choices::adversarial(1) };
+        let settings = Settings { choices, ..Settings::default() };
         let service = Service::new(settings).with_buckets(Buckets::Absent);
         Arc::new(Model::with(Box::new(service)))
     });
@@ -142,13 +131,7 @@ async fn a_batch_may_be_processed_in_parts() {
 async fn the_summary_has_no_dangling_separator() {
     let known = KnownCauses::default();
     let campaign = run_campaign(&pair(model(), &known), &plan(1, true)).await;
-    let info = ItemRunInfo {
-        target: "model",
-        against: "model",
-        seed: 7,
-        took_s: 1.0,
-        command: "lookback explore",
-    };
+    let info = ItemRunInfo { target: "model", against: "model", seed: 7, took_s: 1.0, command: "lookback explore" };
     let text = ItemReport::new(info, campaign).text(&known);
     assert!(text.contains(" in 1 program,"), "{text}");
     // The line of an operation that returned no error ends after its parameters.
@@ -160,13 +143,7 @@ async fn the_summary_has_no_dangling_separator() {
 async fn a_stop_while_shrinking_saves_the_program_as_it_is() {
     let mut pair = pair(forward_only_model(), &KnownCauses::default());
     let plan = plan(50_000, false);
-    let info = ItemRunInfo {
-        target: "forward",
-        against: "model",
-        seed: plan.seed,
-        took_s: 0.0,
-        command: "test",
-    };
+    let info = ItemRunInfo { target: "forward", against: "model", seed: plan.seed, took_s: 0.0, command: "test" };
     let report = ItemReport::new(info, run_campaign(&pair, &plan).await);
     let run = Exploration::new(report, Default::default());
     // The signal arrives during the first run of the shrinker.
@@ -194,50 +171,26 @@ async fn a_bug_is_found_shrunk_and_saved_as_a_case() {
     let plan = plan(50_000, false);
     let campaign = run_campaign(&pair, &plan).await;
     let (cause, occurrences) = campaign.unjudged().next().expect("the bug is found");
-    assert_eq!(
-        (cause.operation.as_str(), cause.kind),
-        ("Query", DifferenceKind::Body)
-    );
-    let shrunk = shrink(&pair, &plan, occurrences.examples[0].program, cause, 3_000)
-        .await
-        .unwrap();
+    assert_eq!((cause.operation.as_str(), cause.kind), ("Query", DifferenceKind::Body));
+    let shrunk = shrink(&pair, &plan, occurrences.examples[0].program, cause, 3_000).await.unwrap();
     // The minimum is two puts and a Query.
-    assert!(
-        shrunk.program.steps.len() <= 3,
-        "{:#?}",
-        shrunk.program.steps
-    );
-    assert!(
-        shrunk
-            .difference
-            .request
-            .contains("\"ScanIndexForward\":false")
-    );
+    assert!(shrunk.program.steps.len() <= 3, "{:#?}", shrunk.program.steps);
+    assert!(shrunk.difference.request.contains("\"ScanIndexForward\":false"));
     let text = case_file::text(&shrunk, "forward", "lookback explore");
-    let case = load::parse("traces/x", "x.json", &text)
-        .unwrap_or_else(|error| panic!("{error:?}\n{text}"));
-    assert!(
-        case.unspecified.is_some(),
-        "a case that only records the responses must not fail any service"
-    );
+    let case = load::parse("traces/x", "x.json", &text).unwrap_or_else(|error| panic!("{error:?}\n{text}"));
+    assert!(case.unspecified.is_some(), "a case that only records the responses must not fail any service");
     let text = asserting_case(&pair, &shrunk, "lookback explore")
         .await
         .expect("a documented requirement covers the order of Query results");
-    assert!(
-        text.contains("$item") && !text.contains("unspecified"),
-        "{text}"
-    );
+    assert!(text.contains("$item") && !text.contains("unspecified"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_first_difference_is_the_same_in_every_run() {
     let pair = pair(forward_only_model(), &KnownCauses::default());
-    let (first_run, second_run) = (
-        run_campaign(&pair, &plan(50_000, false)).await,
-        run_campaign(&pair, &plan(50_000, false)).await,
-    );
-    let summary =
-        |campaign: &CampaignResult| format!("{:?}", campaign.unjudged().next().unwrap().1.first);
+    let (first_run, second_run) =
+        (run_campaign(&pair, &plan(50_000, false)).await, run_campaign(&pair, &plan(50_000, false)).await);
+    let summary = |campaign: &CampaignResult| format!("{:?}", campaign.unjudged().next().unwrap().1.first);
     assert_eq!(summary(&first_run), summary(&second_run));
     assert_eq!(first_run.steps, second_run.steps);
 }
@@ -262,18 +215,9 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
         ..KnownCauses::default()
     };
     let campaign = run_campaign(&pair(forward_only_model(), &known), &plan(4_000, true)).await;
-    assert!(
-        campaign.unjudged().next().is_none(),
-        "{:?}",
-        campaign.causes
-    );
-    let run_info = ItemRunInfo {
-        target: "forward",
-        against: "model",
-        seed: 7,
-        took_s: 1.0,
-        command: "lookback explore",
-    };
+    assert!(campaign.unjudged().next().is_none(), "{:?}", campaign.causes);
+    let run_info =
+        ItemRunInfo { target: "forward", against: "model", seed: 7, took_s: 1.0, command: "lookback explore" };
     let mut report = ItemReport::new(run_info, campaign);
     let occurrences = report.seen()[&0];
     assert!(occurrences > 0 && occurrences >= report.differences);
@@ -282,10 +226,7 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
     // Classification applies to each request, so a narrower pattern splits a group of differences.
     let total_count: u64 = report.causes.iter().map(CauseReport::count).sum();
     let consistent_reads_only = KnownCauses {
-        causes: vec![Classification {
-            request: Some("\"ConsistentRead\":true".to_owned()),
-            ..known.causes[0].clone()
-        }],
+        causes: vec![Classification { request: Some("\"ConsistentRead\":true".to_owned()), ..known.causes[0].clone() }],
         ..known.clone()
     };
     report.judge(&Matchers::new(&consistent_reads_only).unwrap());
@@ -293,16 +234,10 @@ async fn differences_that_match_a_known_classification_are_not_reported_as_new()
     for cause_report in &report.causes {
         let is_consistent_read = |request: &str| request.contains("\"ConsistentRead\":true");
         for example in &cause_report.examples {
-            assert_eq!(
-                cause_report.judged.is_some(),
-                is_consistent_read(&example.request)
-            );
+            assert_eq!(cause_report.judged.is_some(), is_consistent_read(&example.request));
         }
     }
-    assert_eq!(
-        report.causes.iter().map(CauseReport::count).sum::<u64>(),
-        total_count
-    );
+    assert_eq!(report.causes.iter().map(CauseReport::count).sum::<u64>(), total_count);
     // Without known causes, every difference is unclassified.
     report.judge(&Matchers::default());
     assert!(report.unjudged().next().is_some() && report.seen().is_empty());
@@ -318,17 +253,9 @@ async fn explore_with_fixed_reads(status: u16, body: Value) -> ItemReport {
         });
         Arc::new(Model::with(Box::new(backend)))
     });
-    let run_info = ItemRunInfo {
-        target: "broken",
-        against: "model",
-        seed: 7,
-        took_s: 1.0,
-        command: "lookback explore",
-    };
-    ItemReport::new(
-        run_info,
-        run_campaign(&pair(target, &KnownCauses::default()), &plan(300, true)).await,
-    )
+    let run_info =
+        ItemRunInfo { target: "broken", against: "model", seed: 7, took_s: 1.0, command: "lookback explore" };
+    ItemReport::new(run_info, run_campaign(&pair(target, &KnownCauses::default()), &plan(300, true)).await)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -353,14 +280,7 @@ async fn no_list_of_known_differences_excuses_a_service_whose_reads_return_nothi
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_repeated_pagination_cursor_is_reported_as_a_difference() {
-    let report = explore_with_fixed_reads(
-        200,
-        json!({ "Items": [], "LastEvaluatedKey": { "pk": { "S": "a" } } }),
-    )
-    .await;
-    assert!(
-        report
-            .unjudged()
-            .any(|cause_report| cause_report.found.contains("repeats a cursor"))
-    );
+    let report =
+        explore_with_fixed_reads(200, json!({ "Items": [], "LastEvaluatedKey": { "pk": { "S": "a" } } })).await;
+    assert!(report.unjudged().any(|cause_report| cause_report.found.contains("repeats a cursor")));
 }

@@ -32,8 +32,7 @@ fn missing_items(strikes: impl Fn(u32) -> bool + Send + Sync + 'static) -> Targe
             let hour = (call.now_us / 1_000_000 / i64::from(HOUR_S) % 24) as u32;
             let is_lookup = call.operation == "GetItem" && call.input["ConsistentRead"] == true;
             let answer = call.forward();
-            let has_item =
-                || serde_json::from_slice::<Value>(&answer.body).unwrap()["Item"].is_object();
+            let has_item = || serde_json::from_slice::<Value>(&answer.body).unwrap()["Item"].is_object();
             match is_lookup && has_item() && strikes(hour) {
                 true => response(200, &json!({})),
                 false => answer,
@@ -44,7 +43,8 @@ fn missing_items(strikes: impl Fn(u32) -> bool + Send + Sync + 'static) -> Targe
     })
 }
 
-/// Explores a service up to its first failure. Returns the saved case, and the story of a failure that depends on the hour.
+/// Explores a service up to its first failure. Returns the saved case, and the story of a failure that depends on the
+/// hour.
 async fn saved(target: TargetFactory, has_drafts: bool) -> (Case, Option<String>) {
     let pair = ServicePair {
         target,
@@ -55,37 +55,20 @@ async fn saved(target: TargetFactory, has_drafts: bool) -> (Case, Option<String>
         tears_down: false,
         has_unmoved_timers: false,
     };
-    let plan = ItemSettings {
-        seed: 7,
-        steps: 3_000,
-        jobs: 1,
-        keeps_going: false,
-        programs: Default::default(),
-    };
+    let plan = ItemSettings { seed: 7, steps: 3_000, jobs: 1, keeps_going: false, programs: Default::default() };
     let folder = tempfile::tempdir().unwrap();
     let mut options = SaveOptions::default();
     options.folder = Some(folder.path().to_owned());
     options.tries_max = 100;
     let drafts = || Drafts::new(folder.path().to_owned(), None, "test".to_owned());
     options.drafts = has_drafts.then(|| Arc::new(drafts()));
-    let control = CampaignControl {
-        confirms: true,
-        ..CampaignControl::default()
-    };
+    let control = CampaignControl { confirms: true, ..CampaignControl::default() };
     let drafts = options.drafts.as_deref();
     let campaign = explore_saving(&pair, &plan, Default::default(), &control, drafts).await;
-    assert_eq!(
-        load_regressions(folder.path()).unwrap().is_empty(),
-        !has_drafts
-    );
+    assert_eq!(load_regressions(folder.path()).unwrap().is_empty(), !has_drafts);
 
-    let info = ItemRunInfo {
-        target: "service",
-        against: "model",
-        seed: plan.seed,
-        took_s: 1.0,
-        command: "lookback explore",
-    };
+    let info =
+        ItemRunInfo { target: "service", against: "model", seed: plan.seed, took_s: 1.0, command: "lookback explore" };
     let run = Exploration::new(ItemReport::new(info, campaign), RecoverySummary::default());
     let explorer = Explorer::new(pair.target.clone(), Default::default());
     let (story, is_stopped) = (RefCell::new(None), AtomicBool::new(false));
@@ -96,10 +79,7 @@ async fn saved(target: TargetFactory, has_drafts: bool) -> (Case, Option<String>
         }
     });
     saving.await.unwrap();
-    (
-        load_regressions(folder.path()).unwrap().remove(0),
-        story.into_inner(),
-    )
+    (load_regressions(folder.path()).unwrap().remove(0), story.into_inner())
 }
 
 #[tokio::test(start_paused = true)]
@@ -122,8 +102,5 @@ async fn a_difference_of_the_evening_is_saved_with_its_time_and_told_with_it() {
     let hour = time_of_day_s / HOUR_S;
     assert!(hour >= 18, "{hour}");
     let story = story.unwrap();
-    assert!(
-        story.contains(&format!("fails if it begins at {hour}:")),
-        "{story}"
-    );
+    assert!(story.contains(&format!("fails if it begins at {hour}:")), "{story}");
 }

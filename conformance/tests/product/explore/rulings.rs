@@ -1,4 +1,5 @@
-//! A difference fails a run unless its row of `corpus/api/fields.txt` allows it or has weak evidence, and its test cites the rule of that row.
+//! A difference fails a run unless its row of `corpus/api/fields.txt` allows it or has weak evidence, and its test
+//! cites the rule of that row.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -13,9 +14,7 @@ use lookback_explore::report::{ItemReport, ItemRunInfo};
 use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::{
-    CampaignControl, FailingCauses, ItemSettings, Settings as ExploreSettings,
-};
+use lookback_explore::settings::{CampaignControl, FailingCauses, ItemSettings, Settings as ExploreSettings};
 use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, Service, Settings};
 use lookback_traffic::program::{Body, Program, ProgramStep, Programs, Reading};
@@ -30,9 +29,7 @@ const PLAN_STEPS: u64 = 1_500;
 fn service(behaviour: Behaviour) -> TargetFactory {
     Arc::new(move || -> Arc<dyn Target> {
         let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
-        Arc::new(Model::with(Box::new(ModifiedBackend::new(
-            service, behaviour,
-        ))))
+        Arc::new(Model::with(Box::new(ModifiedBackend::new(service, behaviour))))
     })
 }
 
@@ -51,13 +48,7 @@ fn pair(behaviour: Behaviour) -> ServicePair {
 }
 
 fn plan() -> ItemSettings {
-    ItemSettings {
-        seed: 35_731,
-        steps: PLAN_STEPS,
-        jobs: 1,
-        keeps_going: true,
-        programs: Programs::default(),
-    }
+    ItemSettings { seed: 35_731, steps: PLAN_STEPS, jobs: 1, keeps_going: true, programs: Programs::default() }
 }
 
 async fn run(pair: &ServicePair) -> Exploration {
@@ -97,10 +88,7 @@ async fn another_wording_is_excused_with_its_reason() {
     let json: Value = run.json().parse().unwrap();
     assert_eq!(json["excused"][0]["reason"], reason);
     let text = run.items.text(&Default::default());
-    assert!(
-        text.contains("in Transact") && text.contains(reason),
-        "{text}"
-    );
+    assert!(text.contains("in Transact") && text.contains(reason), "{text}");
 }
 
 #[tokio::test]
@@ -112,19 +100,13 @@ async fn another_wording_does_not_hide_the_rest_of_an_error() {
         })
     }))
     .await;
-    assert!(
-        run.items
-            .unjudged()
-            .any(|it| it.cause.at == "/CancellationReasons")
-    );
+    assert!(run.items.unjudged().any(|it| it.cause.at == "/CancellationReasons"));
 }
 
 #[tokio::test]
 async fn a_scan_that_ignores_its_segments_gets_a_test() {
     let pair = pair(|mut call| {
-        if call.input["TotalSegments"].as_u64() > call.input["Segment"].as_u64()
-            && call.input["Segment"].is_u64()
-        {
+        if call.input["TotalSegments"].as_u64() > call.input["Segment"].as_u64() && call.input["Segment"].is_u64() {
             call.input["Segment"] = 0.into();
             call.input["TotalSegments"] = 1.into();
             return call.forward_input();
@@ -139,28 +121,13 @@ async fn a_scan_that_ignores_its_segments_gets_a_test() {
     let saver = save::Saver::new(&options, &Source::BuiltIn, &run);
     let explorer = Explorer::new(pair.target.clone(), Default::default());
     let is_stopped = AtomicBool::new(false);
-    saver
-        .save(&explorer, &pair, &plan(), &is_stopped, |_| {})
-        .await
-        .unwrap();
+    saver.save(&explorer, &pair, &plan(), &is_stopped, |_| {}).await.unwrap();
 
-    let files = Vec::from_iter(
-        std::fs::read_dir(folder.path())
-            .unwrap()
-            .map(|it| it.unwrap().path()),
-    );
+    let files = Vec::from_iter(std::fs::read_dir(folder.path()).unwrap().map(|it| it.unwrap().path()));
     assert!(files.iter().all(|it| it.is_file()), "{files:?}");
-    let test = files.iter().find(|it| {
-        it.file_name()
-            .unwrap()
-            .to_string_lossy()
-            .starts_with("test_")
-    });
+    let test = files.iter().find(|it| it.file_name().unwrap().to_string_lossy().starts_with("test_"));
     let text = std::fs::read_to_string(test.unwrap()).unwrap();
-    assert!(
-        text.contains("ITEM-021") && text.contains("TotalSegments"),
-        "{text}"
-    );
+    assert!(text.contains("ITEM-021") && text.contains("TotalSegments"), "{text}");
 }
 
 fn probe_settings() -> ExploreSettings {
@@ -178,9 +145,7 @@ async fn probed(behaviour: Behaviour) -> RecoverySummary {
 
 async fn probed_with(behaviour: Behaviour, settings: ExploreSettings) -> RecoverySummary {
     let mut summary = RecoverySummary::default();
-    Explorer::new(service(behaviour), settings)
-        .explore(&mut summary)
-        .await;
+    Explorer::new(service(behaviour), settings).explore(&mut summary).await;
     summary
 }
 
@@ -196,37 +161,23 @@ fn rejecting_filters_with(field: &str, call: Call<'_>) -> Answer {
 #[tokio::test]
 async fn a_service_that_rejects_one_filter_of_an_export_fails() {
     let summary = probed(|call| rejecting_filters_with("KeyConditionExpression", call)).await;
-    assert!(
-        summary.left_out.is_empty() && !summary.findings.is_empty(),
-        "{summary}"
-    );
+    assert!(summary.left_out.is_empty() && !summary.findings.is_empty(), "{summary}");
 }
 
 #[tokio::test]
 async fn a_service_that_rejects_even_the_simplest_filter_lacks_filters() {
     let summary = probed(|call| rejecting_filters_with("FilterExpression", call)).await;
-    assert!(
-        summary.left_out.contains_key("filtered exports"),
-        "{summary}"
-    );
+    assert!(summary.left_out.contains_key("filtered exports"), "{summary}");
     assert!(summary.findings.is_empty(), "{summary}");
 }
 
 fn refused(error: &str) -> Answer {
-    response(
-        400,
-        &json!({ "__type": format!("x#{error}"), "message": "Not now" }),
-    )
+    response(400, &json!({ "__type": format!("x#{error}"), "message": "Not now" }))
 }
 
 #[tokio::test]
 async fn a_change_that_is_refused_for_ever_fails() {
-    let operations = [
-        "UpdateTable",
-        "UpdateTimeToLive",
-        "TagResource",
-        "UntagResource",
-    ];
+    let operations = ["UpdateTable", "UpdateTimeToLive", "TagResource", "UntagResource"];
     let run = run(&pair(|call| match call.operation {
         "UpdateTable" | "TagResource" => refused("LimitExceededException"),
         "UpdateTimeToLive" | "UntagResource" => refused("ResourceInUseException"),
@@ -235,10 +186,7 @@ async fn a_change_that_is_refused_for_ever_fails() {
     .await;
     for operation in operations {
         let mut causes = run.items.unjudged();
-        assert!(
-            causes.any(|it| it.cause.operation == operation),
-            "{operation}"
-        );
+        assert!(causes.any(|it| it.cause.operation == operation), "{operation}");
     }
 }
 
@@ -267,17 +215,11 @@ async fn causes_of_update(behaviour: Behaviour) -> Vec<String> {
         body: Body::Json(json!({ "TableName": "${t}", "ProvisionedThroughput": capacity(8) })),
         reading: Reading::Whole,
     };
-    let program = Program {
-        tables: vec![table],
-        steps: vec![update],
-    };
+    let program = Program { tables: vec![table], steps: vec![update] };
     let pair = pair(behaviour);
     let result = pair.run(&program, "update").await;
     assert_eq!(result.steps, 2);
-    let failing = result
-        .differences
-        .iter()
-        .filter(|it| pair.known(it).is_none());
+    let failing = result.differences.iter().filter(|it| pair.known(it).is_none());
     failing.map(|it| it.cause.to_string()).collect()
 }
 
@@ -295,26 +237,22 @@ async fn an_update_shows_the_capacity_before_or_after_it_and_no_other() {
     assert_eq!(causes_of_update(showing_units::<5>).await, [""; 0]);
     assert_eq!(causes_of_update(showing_units::<8>).await, [""; 0]);
     let place = "UpdateTable at /TableDescription/ProvisionedThroughput/ReadCapacityUnits";
-    assert_eq!(
-        causes_of_update(showing_units::<6>).await,
-        [format!("{place}: expected a number, got a number")]
-    );
+    assert_eq!(causes_of_update(showing_units::<6>).await, [format!("{place}: expected a number, got a number")]);
 }
 
 #[tokio::test]
 async fn a_change_may_be_refused_for_a_while() {
     static CALL_COUNT: AtomicUsize = AtomicUsize::new(0);
     let causes = causes_of_update(|call| match call.operation {
-        "UpdateTable" if CALL_COUNT.fetch_add(1, Ordering::Relaxed) < 3 => {
-            refused("ResourceInUseException")
-        }
+        "UpdateTable" if CALL_COUNT.fetch_add(1, Ordering::Relaxed) < 3 => refused("ResourceInUseException"),
         _ => call.forward(),
     });
     assert_eq!(causes.await, [""; 0]);
     assert_eq!(CALL_COUNT.load(Ordering::Relaxed), 4);
 }
 
-/// The causes that fail a Scan with a projection, of a table whose index `by-name` has only the keys. `None` if it is not judged.
+/// The causes that fail a Scan with a projection, of a table whose index `by-name` has only the keys. `None` if it is
+/// not judged.
 async fn causes_of_scan(index: &str, behaviour: Behaviour) -> Option<Vec<String>> {
     let key = json!([{ "AttributeName": "pk", "KeyType": "HASH" }]);
     let projection = json!({ "ProjectionType": "KEYS_ONLY" });
@@ -326,16 +264,8 @@ async fn causes_of_scan(index: &str, behaviour: Behaviour) -> Option<Vec<String>
         "GlobalSecondaryIndexes": [{ "IndexName": "by-name", "KeySchema": key, "Projection": projection }],
     });
     let input = json!({ "TableName": "${t}", "IndexName": index, "ProjectionExpression": "a" });
-    let scan = ProgramStep {
-        gap_s: 0,
-        operation: "Scan".to_owned(),
-        body: Body::Json(input),
-        reading: Reading::Whole,
-    };
-    let program = Program {
-        tables: vec![table],
-        steps: vec![scan],
-    };
+    let scan = ProgramStep { gap_s: 0, operation: "Scan".to_owned(), body: Body::Json(input), reading: Reading::Whole };
+    let program = Program { tables: vec![table], steps: vec![scan] };
     let pair = pair(behaviour);
     let result = pair.run(&program, "scan").await;
     let differences = result.differences.iter();
@@ -351,19 +281,14 @@ async fn a_scan_may_name_an_attribute_that_its_index_lacks_but_no_unknown_index(
         _ => call.forward(),
     };
     assert_eq!(causes_of_scan("by-name", accepting).await.unwrap(), [""; 0]);
-    assert_eq!(
-        causes_of_scan("by-nothing", accepting).await.unwrap(),
-        ["Scan"]
-    );
+    assert_eq!(causes_of_scan("by-nothing", accepting).await.unwrap(), ["Scan"]);
 }
 
 #[tokio::test]
 async fn a_new_table_may_be_refused_for_a_while_and_for_ever_only_in_a_full_account() {
     static CALL_COUNT: AtomicUsize = AtomicUsize::new(0);
     let for_a_while = causes_of_scan("by-name", |call| match call.operation {
-        "CreateTable" if CALL_COUNT.fetch_add(1, Ordering::Relaxed) < 3 => {
-            refused("LimitExceededException")
-        }
+        "CreateTable" if CALL_COUNT.fetch_add(1, Ordering::Relaxed) < 3 => refused("LimitExceededException"),
         _ => call.forward(),
     });
     assert_eq!(for_a_while.await.unwrap(), [""; 0]);
@@ -412,10 +337,7 @@ async fn a_single_source_or_an_unknown_member_fails_no_recovery_program() {
     .await;
     assert_eq!(failing, [""; 0]);
     let is_excused = |name| excused.iter().any(|it| it.ends_with(name));
-    assert!(
-        is_excused("ExportViewType") && is_excused("Engine"),
-        "{excused:?}"
-    );
+    assert!(is_excused("ExportViewType") && is_excused("Engine"), "{excused:?}");
     assert!(!is_excused("ExportType"), "{excused:?}");
 }
 
@@ -423,8 +345,7 @@ async fn a_single_source_or_an_unknown_member_fails_no_recovery_program() {
 async fn a_deleted_table_must_not_show_keys_that_it_never_had() {
     let [failing, _] = failing_and_excused(|call| match call.operation {
         "DeleteTable" => with_edited_success(call, |body| {
-            body["TableDescription"]["KeySchema"] =
-                json!([{ "AttributeName": "other", "KeyType": "HASH" }]);
+            body["TableDescription"]["KeySchema"] = json!([{ "AttributeName": "other", "KeyType": "HASH" }]);
         }),
         _ => call.forward(),
     })

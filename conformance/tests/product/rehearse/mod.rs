@@ -20,10 +20,8 @@ use crate::program::{CommandOutput, program, run_to_end};
 const RUNBOOK_FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/runbook");
 
 /// The path of the real Python binary. Starting it through a version manager's shim would take longer than a run.
-pub static PYTHON: LazyLock<String> = LazyLock::new(|| {
-    run_to_end(Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"]))
-        .out
-});
+pub static PYTHON: LazyLock<String> =
+    LazyLock::new(|| run_to_end(Command::new("python3").args(["-c", "import sys; print(sys.executable, end='')"])).out);
 
 /// A `lookback rehearse OPTIONS --` command that runs in `folder`. The caller appends the command to rehearse.
 fn rehearse(folder: &TempDir, options: &str) -> Command {
@@ -42,11 +40,7 @@ fn rehearse(folder: &TempDir, options: &str) -> Command {
 fn rehearse_example(folder: &TempDir, options: &str, mistake: Option<&str>) -> CommandOutput {
     run_to_end(
         rehearse(folder, options)
-            .args([
-                PYTHON.as_str(),
-                "-BS",
-                &format!("{RUNBOOK_FOLDER}/restore_orders.py"),
-            ])
+            .args([PYTHON.as_str(), "-BS", &format!("{RUNBOOK_FOLDER}/restore_orders.py")])
             .args(mistake),
     )
 }
@@ -59,23 +53,14 @@ fn rehearse_python(folder: &TempDir, options: &str, code: &str) -> Command {
 }
 
 fn python(code: &str) -> [String; 3] {
-    let imports =
-        "import sys, time\nfrom transport import *\ndb = Client('dynamodb', use_boto3=False)";
-    [
-        PYTHON.clone(),
-        "-BSc".to_owned(),
-        format!("{imports}\n{code}"),
-    ]
+    let imports = "import sys, time\nfrom transport import *\ndb = Client('dynamodb', use_boto3=False)";
+    [PYTHON.clone(), "-BSc".to_owned(), format!("{imports}\n{code}")]
 }
 
 #[track_caller]
 fn assert_output(output: &CommandOutput, status: i32, text: &str) {
     let all = format!("{}{}", output.out, output.err);
-    assert!(
-        output.status == Some(status) && all.contains(text),
-        "{:?}\n{all}",
-        output.status
-    );
+    assert!(output.status == Some(status) && all.contains(text), "{:?}\n{all}", output.status);
 }
 
 /// The failing scenario that `--save found.json` wrote: its seed, faults and model behaviours.
@@ -85,18 +70,12 @@ fn saved_scenario(folder: &TempDir) -> Value {
 
 #[test]
 fn each_injected_script_bug_is_shrunk_to_one_cause_and_replayed() {
-    // Each `mistake` is a bug in the example script: it ignores UnprocessedItems, fails when a retried restore finds its
-    // own table, backs up right after writing, assumes a five-minute restore lag, takes its own lock for a foreign one,
-    // reads one page of a Scan, or does not look at an export's status.
+    // Each `mistake` is a bug in the example script: it ignores UnprocessedItems, fails when a retried restore finds
+    // its own table, backs up right after writing, assumes a five-minute restore lag, takes its own lock for a foreign
+    // one, reads one page of a Scan, or does not look at an export's status.
     for (mistake, cause) in [
-        (
-            "ignore-unprocessed",
-            "BatchWriteItem returned UnprocessedItems",
-        ),
-        (
-            "repeat-restore",
-            "the answer to the 1st RestoreTableToPointInTime was lost",
-        ),
+        ("ignore-unprocessed", "BatchWriteItem returned UnprocessedItems"),
+        ("repeat-restore", "the answer to the 1st RestoreTableToPointInTime was lost"),
         ("trust-last-minute", "(backup_cut)"),
         ("assume-lag", "(restorable_lag)"),
         ("disown-lock", "the answer to the 1st PutObject was lost"),
@@ -104,41 +83,18 @@ fn each_injected_script_bug_is_shrunk_to_one_cause_and_replayed() {
         ("trust-export", "ended FAILED with S3AccessDenied"),
     ] {
         let folder = tempdir().unwrap();
-        assert_output(
-            &rehearse_example(&folder, "--save found.json", Some(mistake)),
-            1,
-            cause,
-        );
-        assert_eq!(
-            saved_scenario(&folder)["description"]
-                .as_array()
-                .unwrap()
-                .len(),
-            1,
-            "{mistake}"
-        );
-        assert_output(
-            &rehearse_example(&folder, "--replay found.json", Some(mistake)),
-            1,
-            cause,
-        );
+        assert_output(&rehearse_example(&folder, "--save found.json", Some(mistake)), 1, cause);
+        assert_eq!(saved_scenario(&folder)["description"].as_array().unwrap().len(), 1, "{mistake}");
+        assert_output(&rehearse_example(&folder, "--replay found.json", Some(mistake)), 1, cause);
         if mistake == "repeat-restore" {
-            assert_output(
-                &rehearse_example(&folder, "--replay found.json", None),
-                0,
-                "PASS",
-            );
+            assert_output(&rehearse_example(&folder, "--replay found.json", None), 0, "PASS");
         }
     }
 }
 
 #[test]
 fn the_correct_runbook_passes() {
-    assert_output(
-        &rehearse_example(&tempdir().unwrap(), "--seeds 3 --jobs 2", None),
-        0,
-        "PASS  3 seeds",
-    );
+    assert_output(&rehearse_example(&tempdir().unwrap(), "--seeds 3 --jobs 2", None), 0, "PASS  3 seeds");
 }
 
 #[test]
@@ -146,36 +102,16 @@ fn serve_replays_the_faults_and_model_behaviour_of_a_saved_scenario() {
     let fault = json!({"operation": "PutObject", "nth": 1, "kind": "lose_answer"});
     let folder = tempdir().unwrap();
     let file = folder.path().join("found.json");
-    std::fs::write(
-        &file,
-        json!({"seed": 1, "choices": ["backup_cut"], "faults": [fault]}).to_string(),
-    )
-    .unwrap();
-    for (mistake, status, text) in [
-        (Some("disown-lock"), 1, "holds the lock"),
-        (Some("trust-last-minute"), 1, "backup: "),
-        (None, 0, ""),
-    ] {
-        let mut server = Guarded::spawn(
-            program()
-                .args(["serve", "--port", "0", "--replay"])
-                .arg(&file)
-                .stdout(Stdio::piped()),
-        );
-        let banner = BufReader::new(server.child().stdout.take().unwrap())
-            .lines()
-            .next()
-            .unwrap()
-            .unwrap();
+    std::fs::write(&file, json!({"seed": 1, "choices": ["backup_cut"], "faults": [fault]}).to_string()).unwrap();
+    for (mistake, status, text) in
+        [(Some("disown-lock"), 1, "holds the lock"), (Some("trust-last-minute"), 1, "backup: "), (None, 0, "")]
+    {
+        let mut server =
+            Guarded::spawn(program().args(["serve", "--port", "0", "--replay"]).arg(&file).stdout(Stdio::piped()));
+        let banner = BufReader::new(server.child().stdout.take().unwrap()).lines().next().unwrap().unwrap();
         let mut client = Command::new(PYTHON.as_str());
-        client
-            .current_dir(RUNBOOK_FOLDER)
-            .args(["-BS", "restore_orders.py"])
-            .args(mistake);
-        client.env("AWS_ACCESS_KEY_ID", "dummy").env(
-            "LOOKBACK_REHEARSAL_ENDPOINT",
-            banner.rsplit(' ').next().unwrap(),
-        );
+        client.current_dir(RUNBOOK_FOLDER).args(["-BS", "restore_orders.py"]).args(mistake);
+        client.env("AWS_ACCESS_KEY_ID", "dummy").env("LOOKBACK_REHEARSAL_ENDPOINT", banner.rsplit(' ').next().unwrap());
         assert_output(&run_to_end(&mut client), status, text);
     }
 }
@@ -197,15 +133,7 @@ fn inconclusive_commands_exit_with_3() {
         ("db.call('ListTables'); sys.exit(run > 0)", "is flaky"),
     ] {
         let folder = tempdir().unwrap();
-        assert_output(
-            &run_to_end(&mut rehearse_python(
-                &folder,
-                "",
-                &format!("{count_runs}{code}"),
-            )),
-            3,
-            text,
-        );
+        assert_output(&run_to_end(&mut rehearse_python(&folder, "", &format!("{count_runs}{code}"))), 3, text);
     }
 }
 
@@ -269,11 +197,7 @@ fn a_replay_that_never_triggers_its_fault_is_inconclusive() {
     let folder = tempdir().unwrap();
     let file = json!({"seed": 1, "choices": [], "faults": [{"operation": "ListTables", "nth": 2, "kind": "throttle"}]});
     std::fs::write(folder.path().join("found.json"), file.to_string()).unwrap();
-    let output = run_to_end(&mut rehearse_python(
-        &folder,
-        "--replay found.json",
-        "db.call('ListTables')",
-    ));
+    let output = run_to_end(&mut rehearse_python(&folder, "--replay found.json", "db.call('ListTables')"));
     assert_output(&output, 3, "not tried the 2nd ListTables was throttled");
 }
 
@@ -294,11 +218,7 @@ fn another_failure_of_the_same_seed_gets_its_own_file() {
 fn a_sleep_advances_the_server_clock() {
     let folder = tempdir().unwrap();
     let code = "db.call('ListTables'); before = advance_clock(0); time.sleep(1); assert advance_clock(0) >= before + 1";
-    assert_output(
-        &run_to_end(&mut rehearse_python(&folder, "--seeds 1", code)),
-        0,
-        "PASS",
-    );
+    assert_output(&run_to_end(&mut rehearse_python(&folder, "--seeds 1", code)), 0, "PASS");
 }
 
 #[test]
@@ -309,13 +229,7 @@ assert 'of-the-shell' not in env.values() and env['AWS_MAX_ATTEMPTS'] == '5'
 assert env['AWS_ENDPOINT_URL'] == env['AWS_ENDPOINT_URL_S3'] == env['LOOKBACK_REHEARSAL_ENDPOINT']
 assert env['AWS_CONFIG_FILE'] == env['AWS_SHARED_CREDENTIALS_FILE'] == env['BOTO_CONFIG'] == os.devnull";
     let mut command = rehearse_python(&folder, "--seeds 1", code);
-    for name in [
-        "PROFILE",
-        "SECRET_ACCESS_KEY",
-        "SESSION_TOKEN",
-        "WEB_IDENTITY_TOKEN_FILE",
-        "ENDPOINT_URL_SQS",
-    ] {
+    for name in ["PROFILE", "SECRET_ACCESS_KEY", "SESSION_TOKEN", "WEB_IDENTITY_TOKEN_FILE", "ENDPOINT_URL_SQS"] {
         command.env(format!("AWS_{name}"), "of-the-shell");
     }
     assert_output(&run_to_end(command.env("AWS_MAX_ATTEMPTS", "5")), 0, "PASS");
@@ -324,15 +238,10 @@ assert env['AWS_CONFIG_FILE'] == env['AWS_SHARED_CREDENTIALS_FILE'] == env['BOTO
 #[test]
 fn a_hanging_command_is_stopped_with_its_children() {
     let folder = tempdir().unwrap();
-    std::fs::write(
-        folder.path().join("plain.json"),
-        r#"{"seed":1,"choices":[],"faults":[]}"#,
-    )
-    .unwrap();
+    std::fs::write(folder.path().join("plain.json"), r#"{"seed":1,"choices":[],"faults":[]}"#).unwrap();
     // In a replay the child inherits the pipe, which the test reads to its end.
     let hang = "trap '' TERM; (sleep 600; echo survived) & timeout 900 sh -c 'sleep 600; echo survived' & wait";
-    let output =
-        run_to_end(rehearse(&folder, "--timeout 1 --replay plain.json").args(["sh", "-c", hang]));
+    let output = run_to_end(rehearse(&folder, "--timeout 1 --replay plain.json").args(["sh", "-c", hang]));
     assert_output(&output, 1, "did not end within 1 s");
     assert!(!output.out.contains("survived"));
 }
@@ -342,17 +251,12 @@ fn an_interrupt_keeps_the_failure_that_is_being_shrunk() {
     let folder = tempdir().unwrap();
     // Run 0, without faults, passes. Runs 1 and 2 fail, and run 3 hangs while that failure is being shrunk.
     let code = "db.call('ListTables'); run = len(os.listdir()); open(str(run), 'w'); run < 3 or __import__('signal').pause(); sys.exit(run > 0)";
-    let mut process =
-        Guarded::spawn(rehearse_python(&folder, "--save found.json", code).stdout(Stdio::piped()));
+    let mut process = Guarded::spawn(rehearse_python(&folder, "--save found.json", code).stdout(Stdio::piped()));
     while !folder.path().join("3").exists() && process.child().try_wait().unwrap().is_none() {
         std::thread::sleep(Duration::from_millis(20));
     }
     process.interrupt();
-    assert_output(
-        &process.output().into(),
-        130,
-        "rehearse --replay found.json",
-    );
+    assert_output(&process.output().into(), 130, "rehearse --replay found.json");
     assert_eq!(saved_scenario(&folder)["seed"], 1);
 }
 
@@ -365,17 +269,9 @@ fn bad_options_say_what_to_do() {
         ("--seeds 0", Some("true"), "--seeds"),
         ("--from 18446744073709551615", Some("true"), "lower --from"),
         ("--without CreateTabel", Some("true"), "such as CreateTable"),
-        (
-            "--replay missing.json",
-            Some("true"),
-            "cannot replay missing.json",
-        ),
+        ("--replay missing.json", Some("true"), "cannot replay missing.json"),
     ] {
-        assert_output(
-            &run_to_end(rehearse(&folder, options).args(command)),
-            2,
-            text,
-        );
+        assert_output(&run_to_end(rehearse(&folder, options).args(command)), 2, text);
     }
 }
 
@@ -383,28 +279,14 @@ fn bad_options_say_what_to_do() {
 fn local_time_taken_for_utc_fails_and_the_zone_is_named() {
     let folder = tempdir().unwrap();
     let run = |options, to_seconds| {
-        let code = format!(
-            "import calendar\ndb.call('ListTables')\nassert {to_seconds}(time.gmtime(1e9)) == 1e9"
-        );
+        let code = format!("import calendar\ndb.call('ListTables')\nassert {to_seconds}(time.gmtime(1e9)) == 1e9");
         run_to_end(&mut rehearse_python(&folder, options, &code))
     };
-    assert_output(
-        &run("--seeds 8 --save found.json", "time.mktime"),
-        1,
-        "(time_zone): TZ=",
-    );
+    assert_output(&run("--seeds 8 --save found.json", "time.mktime"), 1, "(time_zone): TZ=");
     assert_eq!(saved_scenario(&folder)["choices"], json!(["time_zone"]));
-    assert_output(
-        &run("--replay found.json", "time.mktime"),
-        1,
-        "(time_zone): TZ=",
-    );
+    assert_output(&run("--replay found.json", "time.mktime"), 1, "(time_zone): TZ=");
     assert_output(&run("--seeds 8", "calendar.timegm"), 0, "PASS");
-    assert_output(
-        &run("--seeds 8 --without time_zone", "time.mktime"),
-        0,
-        "PASS",
-    );
+    assert_output(&run("--seeds 8 --without time_zone", "time.mktime"), 0, "PASS");
     // A file without the choice keeps the user's zone, whatever its seed would draw.
     let mut earlier = saved_scenario(&folder);
     earlier["choices"] = json!([]);

@@ -16,14 +16,8 @@ fn listed(page: &'static str, header: &str) -> Vec<&'static str> {
 
 #[test]
 fn every_fault_and_choice_fails_a_script_that_works_without_it() {
-    let faults = listed(
-        include_str!("../../../../docs/server.md"),
-        "| `kind` | what happens |",
-    );
-    let choices = listed(
-        include_str!("../../../../corpus/choices.md"),
-        "| name | in a report |",
-    );
+    let faults = listed(include_str!("../../../../docs/server.md"), "| `kind` | what happens |");
+    let choices = listed(include_str!("../../../../corpus/choices.md"), "| name | in a report |");
     assert!(faults.contains(&"stale_read") && choices.contains(&"long_waits"));
     let folder = tempdir().unwrap();
     // No seed draws a delay.
@@ -38,28 +32,18 @@ fn every_fault_and_choice_fails_a_script_that_works_without_it() {
         };
         let (choices, faults) = match choices.contains(name) {
             true => (json!([name]), json!([])),
-            false => (
-                json!([]),
-                json!([{"operation": operation, "nth": 1, "kind": name}]),
-            ),
+            false => (json!([]), json!([{"operation": operation, "nth": 1, "kind": name}])),
         };
         let script = format!("{RUNBOOK_FOLDER}/naive.py");
         let command = [PYTHON.as_str(), "-BS", &script, name].map(str::to_owned);
         let run = |seed, choices: &Value, faults: &Value| {
-            let scenario =
-                json!({"version": 2, "seed": seed, "choices": choices, "faults": faults});
+            let scenario = json!({"version": 2, "seed": seed, "choices": choices, "faults": faults});
             replay(&folder, &scenario, &command)
         };
         let seed = (1..=10).find(|seed| run(*seed, &choices, &faults).status == Some(1));
         let seed = seed.unwrap_or_else(|| panic!("{name} fails no seed"));
         let output = run(seed, &json!([]), &json!([]));
-        assert_eq!(
-            output.status,
-            Some(0),
-            "{name}: {}{}",
-            output.out,
-            output.err
-        );
+        assert_eq!(output.status, Some(0), "{name}: {}{}", output.out, output.err);
     }
 }
 
@@ -67,8 +51,7 @@ fn every_fault_and_choice_fails_a_script_that_works_without_it() {
 fn some_seed_fails_a_reader_that_starts_at_the_first_data_file() {
     let script = format!("{RUNBOOK_FOLDER}/naive.py");
     let command = [PYTHON.as_str(), "-BS", &script, "export_stages"];
-    let faults =
-        "lose_request,lose_answer,throttle,server_error,short_page,unprocessed,access_denied";
+    let faults = "lose_request,lose_answer,throttle,server_error,short_page,unprocessed,access_denied";
     let options = format!("--seeds 12 --without {faults}");
     let output = run_to_end(rehearse(&tempdir().unwrap(), &options).args(command));
     assert_output(&output, 1, "(export_stages)");
@@ -84,11 +67,7 @@ fn a_failure_of_version_1_keeps_its_clock_and_its_one_server() {
     let fault = json!({"operation": "ListTables", "nth": 2, "kind": "throttle"});
     let scenario = json!({"version": 1, "seed": 1, "choices": [], "faults": [fault]});
     let code = format!("{TESTS}    assert isinstance(db.attempt('ListTables', {{}}), dict), name");
-    assert_output(
-        &replay(&folder, &scenario, &python(&code)),
-        1,
-        "AssertionError: second",
-    );
+    assert_output(&replay(&folder, &scenario, &python(&code)), 1, "AssertionError: second");
 }
 
 /// Python that asks for a server for each of two tests, as the fixtures do. The body of its loop follows.
@@ -120,10 +99,7 @@ fn each_test_has_an_empty_server_and_faults_of_its_own() {
 
 #[test]
 fn a_second_set_up_gets_no_faults() {
-    for (mark, is_all_tried) in [
-        ("exchange('POST /_lookback/faults/stop', {}, b'')", true),
-        ("pass", false),
-    ] {
+    for (mark, is_all_tried) in [("exchange('POST /_lookback/faults/stop', {}, b'')", true), ("pass", false)] {
         let code = format!(
             "for test in range(2):
     {mark}
@@ -131,16 +107,9 @@ fn a_second_set_up_gets_no_faults() {
     exchange('POST /_lookback/faults/start', {{}}, b'')
     db.call('DescribeLimits')"
         );
-        let output = run_to_end(&mut rehearse_python(
-            &tempdir().unwrap(),
-            "--seeds 10",
-            &code,
-        ));
+        let output = run_to_end(&mut rehearse_python(&tempdir().unwrap(), "--seeds 10", &code));
         assert_output(&output, 0, "PASS");
         assert!(!output.out.contains(" 0 faults"), "{}", output.out);
-        assert_eq!(
-            output.out.contains("not tried faults before"),
-            !is_all_tried
-        );
+        assert_eq!(output.out.contains("not tried faults before"), !is_all_tried);
     }
 }

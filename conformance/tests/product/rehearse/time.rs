@@ -3,11 +3,7 @@
 use super::*;
 
 fn without_library(folder: &TempDir, options: &str, code: &str) -> CommandOutput {
-    run_to_end(
-        rehearse(folder, options)
-            .args(["env", "-u", "LD_PRELOAD"])
-            .args(python(code)),
-    )
+    run_to_end(rehearse(folder, options).args(["env", "-u", "LD_PRELOAD"]).args(python(code)))
 }
 
 fn recovering_table() -> String {
@@ -26,19 +22,11 @@ db.call('UpdateContinuousBackups', TableName='orders', PointInTimeRecoverySpecif
 window = db.call('DescribeContinuousBackups', TableName='orders')['ContinuousBackupsDescription']['PointInTimeRecoveryDescription']
 db.call('RestoreTableToPointInTime', SourceTableName='orders', TargetTableName='back', RestoreDateTime=INSTANT)
 sys.exit(1)";
-    for (instant, has_hint) in [
-        ("time.time()", true),
-        ("window['LatestRestorableDateTime']", false),
-    ] {
+    for (instant, has_hint) in [("time.time()", true), ("window['LatestRestorableDateTime']", false)] {
         let folder = tempdir().unwrap();
         let output = without_library(&folder, "--seeds 1", &code.replace("INSTANT", instant));
         assert_output(&output, 3, "fails without faults");
-        assert_eq!(
-            output.out.contains("this machine's clock"),
-            has_hint,
-            "{}",
-            output.out
-        );
+        assert_eq!(output.out.contains("this machine's clock"), has_hint, "{}", output.out);
     }
 }
 
@@ -66,11 +54,7 @@ db.call('DeleteItem', TableName='orders', Key=dict(k=dict(S='kept')))
 time.sleep(900)
 create('RestoreTableToPointInTime', 'copy', SourceTableName='orders', TargetTableName='copy', RestoreDateTime=before)
 assert 'Item' in db.call('GetItem', TableName='copy', Key=dict(k=dict(S='kept')), ConsistentRead=True)";
-    let output = run_to_end(&mut rehearse_python(
-        &tempdir().unwrap(),
-        "--seeds 6",
-        &code,
-    ));
+    let output = run_to_end(&mut rehearse_python(&tempdir().unwrap(), "--seeds 6", &code));
     assert_output(&output, 0, "PASS  6 seeds");
 }
 
@@ -81,50 +65,24 @@ fn a_failure_of_a_clock_that_cannot_follow_is_not_judged() {
         + "create('RestoreTableToPointInTime', 'copy', SourceTableName='orders', TargetTableName='copy', UseLatestRestorableTime=True)
 db.call('ListBackups', TimeRangeLowerBound=time.time() - 3600)
 assert db.call('CreateBackup', TableName='orders', BackupName='late')['BackupDetails']['BackupCreationDateTime'] < time.time() + 60";
-    let options =
-        "--seeds 4 --without lose_request,lose_answer,throttle,server_error,short_page,long_waits";
+    let options = "--seeds 4 --without lose_request,lose_answer,throttle,server_error,short_page,long_waits";
     let output = without_library(&tempdir().unwrap(), options, &code);
-    assert_output(
-        &output,
-        3,
-        "the command's clock does not follow the server's",
-    );
+    assert_output(&output, 3, "the command's clock does not follow the server's");
     let output = run_to_end(&mut rehearse_python(&tempdir().unwrap(), options, &code));
     assert_output(&output, 0, "PASS");
 }
 
 #[test]
 fn an_impatient_runbook_fails_or_is_said_to_be_untried() {
-    let (gives_up, timer) = (
-        "(long_waits)",
-        "not tried a timer, as of `timeout` or `alarm`",
-    );
+    let (gives_up, timer) = ("(long_waits)", "not tried a timer, as of `timeout` or `alarm`");
     for (prefix, before, polls_max, status, text) in [
         ("", "", 25, 1, gives_up),
         // On a slow machine these polls seem to sleep in real time, which changes the rest of the line.
-        (
-            "",
-            "[status() for _ in range(12)]",
-            25,
-            0,
-            "not tried long_waits: the command ",
-        ),
+        ("", "[status() for _ in range(12)]", 25, 0, "not tried long_waits: the command "),
         ("", "signal.alarm(500)", 10_000, 0, timer),
-        (
-            "",
-            "signal.setitimer(signal.ITIMER_REAL, 500)",
-            10_000,
-            0,
-            timer,
-        ),
+        ("", "signal.setitimer(signal.ITIMER_REAL, 500)", 10_000, 0, timer),
         ("timeout 500", "", 10_000, 0, timer),
-        (
-            "timeout 1d",
-            "signal.alarm(500); signal.alarm(0)",
-            10_000,
-            0,
-            "PASS",
-        ),
+        ("timeout 1d", "signal.alarm(500); signal.alarm(0)", 10_000, 0, "PASS"),
     ] {
         let code = format!(
             "{}import signal
@@ -140,12 +98,7 @@ assert any(status() == 'ACTIVE' or time.sleep(20) for _ in range({polls_max}))",
         let mut command = rehearse(&folder, "--replay found.json");
         let output = run_to_end(command.args(prefix.split_whitespace()).args(python(&code)));
         assert_output(&output, status, text);
-        assert_eq!(
-            output.out.contains("not tried"),
-            text.starts_with("not tried"),
-            "{}",
-            output.out
-        );
+        assert_eq!(output.out.contains("not tried"), text.starts_with("not tried"), "{}", output.out);
     }
 }
 

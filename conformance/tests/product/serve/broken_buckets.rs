@@ -1,5 +1,5 @@
-//! Exports and imports on a failing object store. Whichever request fails, the job ends FAILED, can still be described, and
-//! leaves no `manifest-summary.json` (EXPORT-FULL-013, EXPORT-FORMAT-026).
+//! Exports and imports on a failing object store. Whichever request fails, the job ends FAILED, can still be described,
+//! and leaves no `manifest-summary.json` (EXPORT-FULL-013, EXPORT-FORMAT-026).
 
 use std::fmt;
 use std::io;
@@ -16,8 +16,8 @@ use lookback_reference_server::storage::Store;
 use object_store::memory::InMemory;
 use object_store::path::Path;
 use object_store::{
-    CopyOptions, Error, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta,
-    ObjectStore, ObjectStoreExt, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
+    CopyOptions, Error, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt,
+    PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
 use serde_json::{Value, json};
 
@@ -54,31 +54,20 @@ impl fmt::Display for FaultyStore {
 
 impl FaultyStore {
     fn new(fault: Fault, fail_at: usize) -> Arc<Self> {
-        Arc::new(Self {
-            inner: InMemory::new(),
-            fault,
-            fail_at,
-            requests: AtomicUsize::new(0),
-        })
+        Arc::new(Self { inner: InMemory::new(), fault, fail_at, requests: AtomicUsize::new(0) })
     }
 
-    /// Counts a request, and fails it if the fault is due. Reads and deletions count only for [`Fault::ConnectionLost`].
+    /// Counts a request, and fails it if the fault is due. Reads and deletions count only for
+    /// [`Fault::ConnectionLost`].
     fn inject_fault(&self, is_write: bool) -> Result<()> {
         if !is_write && self.fault != Fault::ConnectionLost {
             return Ok(());
         }
         let request_index = self.requests.fetch_add(1, Ordering::SeqCst);
-        let store_error = |error: io::Error| Error::Generic {
-            store: "broken",
-            source: Box::new(error),
-        };
+        let store_error = |error: io::Error| Error::Generic { store: "broken", source: Box::new(error) };
         match self.fault {
-            Fault::FullOnce if request_index == self.fail_at => {
-                Err(store_error(io::ErrorKind::StorageFull.into()))
-            }
-            Fault::FullForever if request_index >= self.fail_at => {
-                Err(store_error(io::ErrorKind::StorageFull.into()))
-            }
+            Fault::FullOnce if request_index == self.fail_at => Err(store_error(io::ErrorKind::StorageFull.into())),
+            Fault::FullForever if request_index >= self.fail_at => Err(store_error(io::ErrorKind::StorageFull.into())),
             Fault::ConnectionLost if request_index >= self.fail_at => {
                 Err(store_error(io::ErrorKind::ConnectionReset.into()))
             }
@@ -95,30 +84,18 @@ impl FaultyStore {
     async fn keys(&self) -> Vec<String> {
         use futures::TryStreamExt;
         let listed: Vec<ObjectMeta> = self.inner.list(None).try_collect().await.unwrap();
-        listed
-            .iter()
-            .map(|meta| meta.location.to_string())
-            .collect()
+        listed.iter().map(|meta| meta.location.to_string()).collect()
     }
 }
 
 #[async_trait]
 impl ObjectStore for FaultyStore {
-    async fn put_opts(
-        &self,
-        path: &Path,
-        body: PutPayload,
-        options: PutOptions,
-    ) -> Result<PutResult> {
+    async fn put_opts(&self, path: &Path, body: PutPayload, options: PutOptions) -> Result<PutResult> {
         self.inject_fault(true)?;
         self.inner.put_opts(path, body, options).await
     }
 
-    async fn put_multipart_opts(
-        &self,
-        path: &Path,
-        options: PutMultipartOptions,
-    ) -> Result<Box<dyn MultipartUpload>> {
+    async fn put_multipart_opts(&self, path: &Path, options: PutMultipartOptions) -> Result<Box<dyn MultipartUpload>> {
         self.inject_fault(true)?;
         self.inner.put_multipart_opts(path, options).await
     }
@@ -128,10 +105,7 @@ impl ObjectStore for FaultyStore {
         self.inner.get_opts(path, options).await
     }
 
-    fn delete_stream(
-        &self,
-        paths: BoxStream<'static, Result<Path>>,
-    ) -> BoxStream<'static, Result<Path>> {
+    fn delete_stream(&self, paths: BoxStream<'static, Result<Path>>) -> BoxStream<'static, Result<Path>> {
         use futures::StreamExt;
         match self.inject_fault(false) {
             Ok(()) => self.inner.delete_stream(paths),
@@ -171,7 +145,8 @@ fn assert_failed(export: &Value) {
     assert!(export.get("ExportManifest").is_none(), "{export}");
 }
 
-/// Injects the fault at request 0, 1, 2 and so on until an export completes. Returns the keys that each failed export left.
+/// Injects the fault at request 0, 1, 2 and so on until an export completes. Returns the keys that each failed export
+/// left.
 async fn fail_each_request(fault: Fault) -> Vec<Vec<String>> {
     let mut leftovers = Vec::new();
     for fail_at in 0.. {
@@ -205,12 +180,11 @@ async fn a_full_disk_at_any_write_fails_the_export_without_a_manifest() {
 #[tokio::test]
 async fn a_lost_connection_at_any_request_fails_the_export_without_a_summary() {
     let leftovers = fail_each_request(Fault::ConnectionLost).await;
-    // One request checks for an earlier export. Each object then takes a write and a metadata read, up to the last write.
+    // One request checks for an earlier export. Each object then takes a write and a metadata read, up to the last
+    // write.
     assert_eq!(leftovers.len(), 18);
     for keys in &leftovers {
-        let summary = keys
-            .iter()
-            .find(|key| key.ends_with("manifest-summary.json"));
+        let summary = keys.iter().find(|key| key.ends_with("manifest-summary.json"));
         assert_eq!(summary, None, "{keys:?}");
     }
 }
@@ -220,11 +194,7 @@ async fn a_worker_panic_fails_the_export() {
     let leftovers = fail_each_request(Fault::Panics).await;
     assert_eq!(leftovers.len(), 9);
     for keys in &leftovers {
-        assert!(
-            keys.iter()
-                .all(|key| !key.ends_with("manifest-summary.json")),
-            "{keys:?}"
-        );
+        assert!(keys.iter().all(|key| !key.ends_with("manifest-summary.json")), "{keys:?}");
     }
 }
 
@@ -233,10 +203,7 @@ async fn an_export_succeeds_after_a_failed_one() {
     let objects = FaultyStore::new(Fault::FullOnce, 3);
     let orders = fixture(objects).await;
     assert_failed(&orders.export(export_request()).await);
-    assert_eq!(
-        orders.export(export_request()).await["ExportStatus"],
-        "COMPLETED"
-    );
+    assert_eq!(orders.export(export_request()).await["ExportStatus"], "COMPLETED");
 }
 
 /// The `_started` object proves that the bucket is writable (EXPORT-FORMAT-004).
@@ -274,15 +241,10 @@ async fn an_import_fails_only_if_its_connection_is_lost() {
         let path = Path::from("files/in/a.json");
         objects.inner.put(&path, line.into()).await.unwrap();
         let orders = fixture(Arc::clone(&objects) as Arc<dyn ObjectStore>).await;
-        let import = orders
-            .import(json!({ "S3Bucket": "files", "S3KeyPrefix": "in/" }), "NONE")
-            .await;
+        let import = orders.import(json!({ "S3Bucket": "files", "S3KeyPrefix": "in/" }), "NONE").await;
         statuses.push(import["ImportStatus"].as_str().unwrap().to_owned());
         assert_eq!(import["ImportStatus"] == "FAILED", objects.has_failed());
     }
     assert_eq!(statuses[0], "FAILED");
-    assert!(
-        statuses.iter().any(|status| status == "COMPLETED"),
-        "{statuses:?}"
-    );
+    assert!(statuses.iter().any(|status| status == "COMPLETED"), "{statuses:?}");
 }

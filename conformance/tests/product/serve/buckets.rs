@@ -33,22 +33,14 @@ impl Deref for Fixture {
 
 impl Fixture {
     async fn new(s3: Location, clock: ClockKind) -> Self {
-        Self::with_config(Config {
-            clock,
-            s3,
-            ..Config::default()
-        })
-        .await
+        Self::with_config(Config { clock, s3, ..Config::default() }).await
     }
 
     async fn with_config(config: Config) -> Self {
         let running = Server::start(config).await.unwrap();
         let identities = Identities::default();
         let endpoint = Endpoint::connect(&running.url(), "test", identities, None).await;
-        Self {
-            orders: OrdersFixture::create_on(endpoint.unwrap()).await,
-            _running: running,
-        }
+        Self { orders: OrdersFixture::create_on(endpoint.unwrap()).await, _running: running }
     }
 
     /// A server that stores its objects in a folder.
@@ -84,9 +76,7 @@ async fn round_trip(fixture: &Fixture, prefix: &str) -> String {
     let source = json!({ "S3Bucket": "files", "S3KeyPrefix": data });
     let import = fixture.import(source, "GZIP").await;
     assert_eq!(import["ImportStatus"], "COMPLETED", "{prefix}: {import}");
-    let scanned = fixture
-        .call_ok("Scan", json!({ "TableName": "again" }))
-        .await;
+    let scanned = fixture.call_ok("Scan", json!({ "TableName": "again" })).await;
     assert_eq!(scanned["Count"], 3);
     manifest
 }
@@ -182,11 +172,7 @@ async fn objects_and_their_etags_outlive_the_server() {
     fixture.buckets().create("files").await.unwrap();
     fixture.export(json!({ "S3Bucket": "files" })).await;
     let plain = b"one piece".to_vec();
-    fixture
-        .buckets()
-        .put("files", "plain", plain)
-        .await
-        .unwrap();
+    fixture.buckets().put("files", "plain", plain).await.unwrap();
     let before = fixture.buckets().list("files", "").await.unwrap();
     drop(fixture);
     let fixture = Fixture::in_folder(&folder).await;
@@ -196,10 +182,7 @@ async fn objects_and_their_etags_outlive_the_server() {
     let multipart_objects = after.iter().filter(|object| object.etag.ends_with("-1"));
     assert_eq!(multipart_objects.count(), 9, "{after:?}");
     // Changing the file changes its ETag.
-    let data = after
-        .iter()
-        .find(|object| object.key.ends_with(".gz"))
-        .unwrap();
+    let data = after.iter().find(|object| object.key.ends_with(".gz")).unwrap();
     let path = folder.path().join("files").join(&data.key);
     std::fs::write(path, "something else").unwrap();
     let changed_object = fixture.buckets().get("files", &data.key).await.unwrap();
@@ -231,9 +214,7 @@ async fn a_missing_bucket_at_an_endpoint_is_reported_as_no_such_bucket() {
 async fn a_wrong_bucket_owner_is_denied() {
     let fixture = Fixture::new(Location::Memory, ClockKind::Manual).await;
     fixture.buckets().create("files").await.unwrap();
-    let export = fixture
-        .export(json!({ "S3Bucket": "files", "S3BucketOwner": "444455556666" }))
-        .await;
+    let export = fixture.export(json!({ "S3Bucket": "files", "S3BucketOwner": "444455556666" })).await;
     assert_eq!(export["ExportStatus"], "FAILED");
     assert_eq!(export["FailureCode"], "S3AccessDenied");
     assert!(fixture.keys("files").await.is_empty());
@@ -254,29 +235,20 @@ async fn a_server_restarted_at_the_same_clock_time_does_not_overwrite_an_export(
     let remote = Fixture::in_folder(&folder).await;
     remote.buckets().create("files").await.unwrap();
     let export = async |s3| {
-        let config = Config {
-            clock: ClockKind::Manual,
-            s3,
-            start_us: Some(1_800_000_000_000_000),
-            ..Config::default()
-        };
-        Fixture::with_config(config)
-            .await
-            .export(json!({ "S3Bucket": "files" }))
-            .await
+        let config =
+            Config { clock: ClockKind::Manual, s3, start_us: Some(1_800_000_000_000_000), ..Config::default() };
+        Fixture::with_config(config).await.export(json!({ "S3Bucket": "files" })).await
     };
     let first = export(Location::Folder(folder.path().to_owned())).await;
     let second = export(Location::Folder(folder.path().to_owned())).await;
     assert_eq!(second["ExportStatus"], "COMPLETED");
     assert_ne!(second["ExportManifest"], first["ExportManifest"]);
     let third = export(Location::Endpoint(remote.url().parse().unwrap())).await;
-    assert!(
-        third["FailureMessage"].to_string().contains("earlier run"),
-        "{third}"
-    );
+    assert!(third["FailureMessage"].to_string().contains("earlier run"), "{third}");
 }
 
-/// Starts a proxy that forwards the first `requests` requests and closes the connection of each later one. Returns its URL.
+/// Starts a proxy that forwards the first `requests` requests and closes the connection of each later one. Returns its
+/// URL.
 async fn proxy_failing_after(url: &str, requests: usize) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
@@ -294,14 +266,10 @@ async fn proxy_failing_after(url: &str, requests: usize) -> String {
                     while let Ok(count @ 1..) = from_client.read(&mut buffer).await {
                         let text = String::from_utf8_lossy(&buffer[..count]).into_owned();
                         let new_requests = text.matches(" HTTP/1.1\r\n").count();
-                        if request_count.fetch_add(new_requests, Ordering::SeqCst) + new_requests
-                            > requests
-                        {
+                        if request_count.fetch_add(new_requests, Ordering::SeqCst) + new_requests > requests {
                             return;
                         }
-                        tokio::io::AsyncWriteExt::write_all(&mut to_server, &buffer[..count])
-                            .await
-                            .unwrap();
+                        tokio::io::AsyncWriteExt::write_all(&mut to_server, &buffer[..count]).await.unwrap();
                     }
                 };
                 tokio::select! {
@@ -319,19 +287,12 @@ async fn a_connection_that_breaks_fails_the_export_and_leaves_no_manifest() {
     let remote = Fixture::new(Location::Memory, ClockKind::Manual).await;
     remote.buckets().create("files").await.unwrap();
     let proxy_url = proxy_failing_after(&remote.url(), 4).await;
-    let local = Fixture::new(
-        Location::Endpoint(proxy_url.parse().unwrap()),
-        ClockKind::Manual,
-    )
-    .await;
+    let local = Fixture::new(Location::Endpoint(proxy_url.parse().unwrap()), ClockKind::Manual).await;
     let export = local.export(json!({ "S3Bucket": "files" })).await;
     assert_eq!(export["ExportStatus"], "FAILED", "{export}");
     assert_eq!(export["FailureCode"], "UNKNOWN");
     let keys = remote.keys("files").await;
-    assert!(
-        !keys.is_empty(),
-        "the connection should break in the middle"
-    );
+    assert!(!keys.is_empty(), "the connection should break in the middle");
     assert!(keys.iter().all(|key| !key.contains("manifest")), "{keys:?}");
 }
 

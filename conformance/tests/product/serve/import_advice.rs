@@ -25,21 +25,14 @@ async fn notes(objects: &[(&str, Vec<u8>)]) -> String {
     let mut server = Guarded::spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped()));
     let mut lines = BufReader::new(server.child().stdout.take().unwrap()).lines();
     let line = lines.next().unwrap().unwrap();
-    let url = line
-        .split_whitespace()
-        .find(|it| it.starts_with("http://"))
-        .unwrap();
+    let url = line.split_whitespace().find(|it| it.starts_with("http://")).unwrap();
     let target = ConnectOptions::default().connect(url, url).await.unwrap();
     let buckets = target.buckets().unwrap();
     buckets.create("files").await.unwrap();
     for (key, content) in objects {
         buckets.put("files", key, content.clone()).await.unwrap();
     }
-    let call = async |operation, input| {
-        retry::call(&target, &Request::of(operation, &input))
-            .await
-            .unwrap()
-    };
+    let call = async |operation, input| retry::call(&target, &Request::of(operation, &input)).await.unwrap();
     let table = json!({
         "TableName": "copy",
         "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "S" }],
@@ -67,27 +60,14 @@ async fn notes(objects: &[(&str, Vec<u8>)]) -> String {
 async fn another_compression_is_advised_only_where_it_helps() {
     let other_compression = "set InputCompressionType";
     let data = ("weekly/AWSDynamoDB/1/data/a.json.gz", gzip(LINE));
-    let manifest = (
-        "weekly/AWSDynamoDB/1/manifest-summary.json",
-        br#"{"version":"2020-06-30"}"#.to_vec(),
-    );
+    let manifest = ("weekly/AWSDynamoDB/1/manifest-summary.json", br#"{"version":"2020-06-30"}"#.to_vec());
     for (objects, advice) in [
-        (
-            vec![data.clone(), manifest],
-            "set S3KeyPrefix to weekly/AWSDynamoDB/1/data/",
-        ),
-        (
-            vec![("README", b"our exports".to_vec()), data],
-            "a prefix that leaves it out",
-        ),
+        (vec![data.clone(), manifest], "set S3KeyPrefix to weekly/AWSDynamoDB/1/data/"),
+        (vec![("README", b"our exports".to_vec()), data], "a prefix that leaves it out"),
         (vec![("a.json", LINE.to_vec())], other_compression),
     ] {
         let notes = notes(&objects).await;
         assert!(notes.contains(advice), "{notes}");
-        assert_eq!(
-            notes.contains(other_compression),
-            advice == other_compression,
-            "{notes}"
-        );
+        assert_eq!(notes.contains(other_compression), advice == other_compression, "{notes}");
     }
 }

@@ -1,9 +1,9 @@
 //! With `--choices typical`, the model answers as each record says, unless the record has the field `not_followed` or
 //! `contradicted_by`. A record about a limit needs `--throttle observed` too.
 //!
-//! A record is shown by a case that cites it. But cases tolerate durations, absent fields and the form of files, so a record
-//! about those of a recovery needs a scenario that demands exactly what it says. `all::stand_in::as_recorded` applies the records
-//! that are not followed.
+//! A record is shown by a case that cites it. But cases tolerate durations, absent fields and the form of files, so a
+//! record about those of a recovery needs a scenario that demands exactly what it says. `all::stand_in::as_recorded`
+//! applies the records that are not followed.
 
 mod scenarios;
 
@@ -20,10 +20,7 @@ use regex::Regex;
 const CATALOGUE_OF_MESSAGES: &str = "7.25";
 
 fn typical() -> Model {
-    Model::new(Settings {
-        choices: Choices::typical(),
-        ..Settings::default()
-    })
+    Model::new(Settings { choices: Choices::typical(), ..Settings::default() })
 }
 
 /// Runs a case in this process, or on a server if it needs HTTP.
@@ -33,15 +30,10 @@ async fn run_on_typical(case: &Case) -> CaseResult {
     if run.reason.as_deref() != Some("needs HTTP") {
         return run;
     }
-    let settings = Settings {
-        choices: Choices::typical(),
-        ..Settings::default()
-    };
+    let settings = Settings { choices: Choices::typical(), ..Settings::default() };
     let server = reference::start(settings, Identities::default()).await;
     let server = server.unwrap();
-    judge_case(&server.endpoint, case, 0, &options)
-        .await
-        .unwrap()
+    judge_case(&server.endpoint, case, 0, &options).await.unwrap()
 }
 
 #[tokio::test]
@@ -94,8 +86,7 @@ fn the_results_count_the_records() {
     let corpus = lookback_cases::corpus::shared().unwrap();
     let records = corpus.records.keys();
     let checked_count = records.filter(|it| *it != CATALOGUE_OF_MESSAGES).count();
-    let count =
-        |is_counted: fn(&&Record) -> bool| corpus.records.values().filter(is_counted).count();
+    let count = |is_counted: fn(&&Record) -> bool| corpus.records.values().filter(is_counted).count();
     let figure = format!(
         "The model is checked against {checked_count} recorded facts. It does not follow {} of them, in whole or in part. Another {} \
          are contradicted by a record that it follows.",

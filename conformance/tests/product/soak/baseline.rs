@@ -18,10 +18,7 @@ use crate::program::{CommandOutput, program, run_to_end};
 fn without_lag(defect: Defect) -> Box<dyn Backend> {
     let mut choices = Choices::exact();
     choices.restorable_lag_us = 0;
-    let settings = Settings {
-        choices,
-        ..Settings::default()
-    };
+    let settings = Settings { choices, ..Settings::default() };
     let model = Service::new(settings).with_buckets(Buckets::Absent);
     Box::new(backend(model, defect))
 }
@@ -47,17 +44,10 @@ async fn gate(baseline: &Running, change: &Running, options: &str) -> CommandOut
 async fn a_new_loss_heads_every_report_and_a_known_one_passes() {
     let folder = tempfile::tempdir().unwrap();
     let [json, html, junit] = ["json", "html", "xml"].map(|it| folder.path().join(it));
-    let options = format!(
-        "--lacks pitr,exports --json {} --html {} --junit {}",
-        json.display(),
-        html.display(),
-        junit.display()
-    );
+    let options =
+        format!("--lacks pitr,exports --json {} --html {} --junit {}", json.display(), html.display(), junit.display());
     let correct = serve(ClockKind::Real, service(Choices::exact())).await;
-    let (losing, also_losing) = (
-        having(Defect::ItemLost).await,
-        having(Defect::ItemLost).await,
-    );
+    let (losing, also_losing) = (having(Defect::ItemLost).await, having(Defect::ItemLost).await);
     let out = gate(&correct, &losing, &options).await;
     assert_eq!(out.status, Some(1), "{}{}", out.out, out.err);
     assert!(out.out.starts_with("WORSE: "), "{}", out.out);
@@ -80,10 +70,7 @@ async fn a_repair_passes_although_it_shows_a_defect_that_the_baseline_never_reac
     let repaired = having(Defect::NamedTimeLosesItem).await;
     let out = gate(&closed, &repaired, "--lacks backups,exports").await;
     assert_eq!(out.status, Some(0), "{}{}", out.out, out.err);
-    for line in [
-        "of a named time",
-        "newly visible  point-in-time-restore: wrong items",
-    ] {
+    for line in ["of a named time", "newly visible  point-in-time-restore: wrong items"] {
         assert!(out.out.contains(line), "{}", out.out);
     }
 }
@@ -104,21 +91,14 @@ fn any_former_kind_of_wrong_items_stands_for_all() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let text = r#"{"version": 1, "seed": 7, "causes": ["a: extra items", "a: duplicate items"], "intermittent": ["b: changed items"]}"#;
     std::fs::write(&file, text).unwrap();
-    let causes = lookback_soak::Expectations::read(file.path())
-        .unwrap()
-        .all();
+    let causes = lookback_soak::Expectations::read(file.path()).unwrap().all();
     let expected = ["a: duplicate items", "a: wrong items", "b: wrong items"];
     assert_eq!(causes, BTreeSet::from(expected.map(str::to_owned)));
 }
 
 #[tokio::test]
 async fn a_baseline_excludes_what_belongs_to_one_service() {
-    for option in [
-        "--expectations a",
-        "--regressions a",
-        "--sql postgres",
-        "--aws",
-    ] {
+    for option in ["--expectations a", "--regressions a", "--sql postgres", "--aws"] {
         let out = soak(format!("--baseline-cmd {{port}} {option}")).await;
         assert_eq!(out.status, Some(2));
         assert!(out.err.contains("cannot be used with"), "{}", out.err);

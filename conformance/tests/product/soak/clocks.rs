@@ -14,12 +14,7 @@ use crate::hooks::modified_target::Hooks;
 
 #[tokio::test(start_paused = true)]
 async fn on_aws_a_soak_waits_until_an_instant_of_its_load_can_be_restored() {
-    let mut plan = Plan {
-        seconds: 10.0,
-        clients: 2,
-        wait_s_max: 600.0,
-        ..plan(7)
-    };
+    let mut plan = Plan { seconds: 10.0, clients: 2, wait_s_max: 600.0, ..plan(7) };
     plan.profile.deeds = vec![(RestoreToMillisecond, 1)];
     // How long after the start of its window each restore time lies.
     let ages_s = Arc::new(Mutex::new(Vec::new()));
@@ -78,18 +73,10 @@ impl Hooks for LateReadings {
 
 #[tokio::test(start_paused = true)]
 async fn a_pause_of_the_run_accuses_no_service_whose_clock_stands_still() {
-    let mut plan = Plan {
-        clients: 1,
-        ..plan(4)
-    };
-    plan.profile.deeds = vec![
-        (RestoreToMillisecond, 1),
-        (lookback_traffic::AdminOperationKind::Backup, 1),
-    ];
+    let mut plan = Plan { clients: 1, ..plan(4) };
+    plan.profile.deeds = vec![(RestoreToMillisecond, 1), (lookback_traffic::AdminOperationKind::Backup, 1)];
     plan.profile.deed_pause_us = (500_000, 1_000_000);
-    let model = Model::with(Box::new(
-        Service::new(Settings::default()).with_buckets(Buckets::Absent),
-    ));
+    let model = Model::with(Box::new(Service::new(Settings::default()).with_buckets(Buckets::Absent)));
     let target = ModifiedTarget::with_hooks(Arc::new(model), Arc::new(LateReadings::default()));
     assert_passes(&verdict(&record(&plan, target).await));
 }

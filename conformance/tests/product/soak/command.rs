@@ -33,9 +33,7 @@ fn lookback(args: &[&str]) -> Command {
 /// Starts a long soak and waits until it has written part of its history.
 fn start_long_soak(args: &[&str], history: &Path) -> Guarded {
     let mut command = lookback(args);
-    command
-        .args(["--seconds", "100000", "--seed", "1", "--history"])
-        .arg(history);
+    command.args(["--seconds", "100000", "--seed", "1", "--history"]).arg(history);
     command.stdout(Stdio::null()).stderr(Stdio::null());
     let mut process = Guarded::spawn(&mut command);
     wait_until(|| {
@@ -72,14 +70,8 @@ async fn an_interrupted_run_deletes_its_resources() {
     let status = status.await.unwrap();
     assert_eq!(status.code(), Some(130));
     let target = endpoint(&running.url(), None).await;
-    for (operation, member) in [
-        ("ListTables", "/TableNames"),
-        ("ListBackups", "/BackupSummaries"),
-    ] {
-        let answer = target
-            .call(&Request::of(operation, &json!({})))
-            .await
-            .unwrap();
+    for (operation, member) in [("ListTables", "/TableNames"), ("ListBackups", "/BackupSummaries")] {
+        let answer = target.call(&Request::of(operation, &json!({}))).await.unwrap();
         let answer = Answer::new(answer);
         assert_eq!(answer.at(member), Some(&json!([])), "{operation}");
     }
@@ -113,29 +105,16 @@ async fn a_violation_is_saved_as_a_regression_and_rerun_by_the_next_soak() {
     let page = folder.join("run.html");
     let run = move |seed: &str| {
         let mut command = lookback(&["--profile", "steady", "--seconds", "15", "--clients", "1"]);
-        command
-            .args(["--endpoint", &url, "--seed", seed, "--regressions"])
-            .arg(&regressions)
-            .arg("--html")
-            .arg(&page);
+        command.args(["--endpoint", &url, "--seed", seed, "--regressions"]).arg(&regressions).arg("--html").arg(&page);
         command.output().unwrap()
     };
-    let (first, second) = tokio::task::spawn_blocking(move || (run("1"), run("2")))
-        .await
-        .unwrap();
+    let (first, second) = tokio::task::spawn_blocking(move || (run("1"), run("2"))).await.unwrap();
     let text = String::from_utf8_lossy(&first.stdout);
     assert_eq!(first.status.code(), Some(1), "{text}");
-    assert!(
-        text.lines()
-            .any(|line| line.starts_with("again     lookback soak --endpoint")),
-        "{text}"
-    );
+    assert!(text.lines().any(|line| line.starts_with("again     lookback soak --endpoint")), "{text}");
     assert!(folder.join("saved/1-item-order.json").exists(), "{text}");
     let page = std::fs::read_to_string(folder.join("run.html")).unwrap();
-    assert!(
-        page.contains("<title>on-demand-backup "),
-        "the HTML timeline shows no backup"
-    );
+    assert!(page.contains("<title>on-demand-backup "), "the HTML timeline shows no backup");
     assert!(page.contains("The broken rule is item-order"), "{page}");
     let text = String::from_utf8_lossy(&second.stdout);
     // The second invocation runs two soaks: the saved regression and its own seed.
@@ -168,10 +147,7 @@ fn a_soak_on_a_movable_clock_lasts_ten_minutes_unless_seconds_are_given() {
         assert!(end_s >= seconds, "{end_s} s");
         // The work after the load may take any time, but the load has only one backup a minute.
         let backups = history.matches(r#""op":"CreateBackup""#).count() as u64;
-        assert!(
-            (1..=seconds / 60 + 2).contains(&backups),
-            "{backups} backups"
-        );
+        assert!((1..=seconds / 60 + 2).contains(&backups), "{backups} backups");
     };
     std::thread::scope(|scope| {
         scope.spawn(|| assert_lasts(&[], 600));
@@ -188,10 +164,7 @@ fn invalid_options_give_a_one_line_error() {
         (&["--profile", "none/such"], "--profile none/such"),
         (&["--seconds", "0"], "0.1 or more"),
         (&["--lacks", "pitr,nothing"], "\"nothing\" is not a feature"),
-        (
-            &["--endpoint", "http://127.0.0.1:1"],
-            "start the service or correct --endpoint",
-        ),
+        (&["--endpoint", "http://127.0.0.1:1"], "start the service or correct --endpoint"),
         (&["--restart-cmd", "true"], "--endpoint"),
         (&["--dry-run", "--faults"], "--dry-run needs --sql"),
         (&["--url", "postgres:///x", "--faults"], "--url needs --sql"),
@@ -199,9 +172,6 @@ fn invalid_options_give_a_one_line_error() {
         let output = lookback(args).output().unwrap();
         let text = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(2), "{args:?}: {text}");
-        assert!(
-            text.contains(message) && text.lines().count() == 1,
-            "{args:?}: {text}"
-        );
+        assert!(text.contains(message) && text.lines().count() == 1, "{args:?}: {text}");
     }
 }

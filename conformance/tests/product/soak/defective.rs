@@ -62,13 +62,11 @@ pub fn backend(model: Service, defect: Defect) -> ModifiedBackend {
     ModifiedBackend::new(model, move |call| answer(call, defect, &mut trigger_count))
 }
 
-/// `trigger_count`: for `WriteLost`, the number of eligible puts so far; for `RestoresFlaky`, 1 once the first restore has failed;
-/// for `NamedTimeLosesItem`, 1 after a restore that named its time.
+/// `trigger_count`: for `WriteLost`, the number of eligible puts so far; for `RestoresFlaky`, 1 once the first restore
+/// has failed; for `NamedTimeLosesItem`, 1 after a restore that named its time.
 fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer {
     let (operation, input) = (call.operation, &mut call.input);
-    let is_restored_table = input["TableName"]
-        .as_str()
-        .is_some_and(|name| name.ends_with("-restored"));
+    let is_restored_table = input["TableName"].as_str().is_some_and(|name| name.ends_with("-restored"));
     let is_ion = input["ExportFormat"] == "ION";
     match (defect, operation) {
         (Defect::PitrDeclined, "UpdateContinuousBackups") => {
@@ -88,9 +86,7 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
             if let Some(time_s) = input["ExportTime"].as_f64() {
                 input["ExportTime"] = (time_s + 300.0).into();
                 let mut answer = call.forward_input();
-                edit_response(&mut answer, |output| {
-                    output["ExportDescription"]["ExportTime"] = time_s.into()
-                });
+                edit_response(&mut answer, |output| output["ExportDescription"]["ExportTime"] = time_s.into());
                 return answer;
             }
         }
@@ -98,9 +94,7 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
             input["IncrementalExportSpecification"]["ExportViewType"] = "NEW_IMAGE".into();
             return call.forward_input();
         }
-        (Defect::IndexesUnreadable, "Scan")
-            if is_restored_table && input["IndexName"].is_string() =>
-        {
+        (Defect::IndexesUnreadable, "Scan") if is_restored_table && input["IndexName"].is_string() => {
             return error_response(400, "ValidationException");
         }
         (Defect::NoBackups, "CreateBackup") => {
@@ -130,10 +124,7 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
             *trigger_count = input.get("RestoreDateTime").is_some().into();
         }
         (Defect::NamedTimeLosesItem, "Scan")
-            if *trigger_count == 1
-                && input["TableName"]
-                    .as_str()
-                    .is_some_and(|it| it.ends_with("-past")) =>
+            if *trigger_count == 1 && input["TableName"].as_str().is_some_and(|it| it.ends_with("-past")) =>
         {
             let mut answer = call.forward();
             edit_response(&mut answer, |output| {
@@ -142,8 +133,7 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
             return answer;
         }
         (Defect::WriteLost, "PutItem")
-            if input.get("ConditionExpression").is_none()
-                && input.get("ReturnValues").is_none() =>
+            if input.get("ConditionExpression").is_none() && input.get("ReturnValues").is_none() =>
         {
             *trigger_count += 1;
             if trigger_count.is_multiple_of(5) {
@@ -155,55 +145,41 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
     let now_s = call.now_us / 1_000_000;
     let mut answer = call.forward();
     match (defect, operation) {
-        (Defect::WindowNeverOpens, "DescribeContinuousBackups") => {
-            edit_response(&mut answer, |output| {
-                for end in ["Earliest", "Latest"] {
-                    let pointer = format!(
-                        "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/{end}RestorableDateTime"
-                    );
-                    if let Some(time) = output.pointer_mut(&pointer) {
-                        *time = now_s.into();
-                    }
+        (Defect::WindowNeverOpens, "DescribeContinuousBackups") => edit_response(&mut answer, |output| {
+            for end in ["Earliest", "Latest"] {
+                let pointer =
+                    format!("/ContinuousBackupsDescription/PointInTimeRecoveryDescription/{end}RestorableDateTime");
+                if let Some(time) = output.pointer_mut(&pointer) {
+                    *time = now_s.into();
                 }
-            })
-        }
-        (Defect::KeysSanitised, "Scan") if is_restored_table => {
-            edit_response(&mut answer, |output| {
-                for item in output["Items"].as_array_mut().unwrap() {
-                    if let Some(Value::String(key)) = item.pointer_mut("/pk/S") {
-                        key.retain(|character| matches!(character, 'a'..='z' | '0'..='9'));
-                    }
+            }
+        }),
+        (Defect::KeysSanitised, "Scan") if is_restored_table => edit_response(&mut answer, |output| {
+            for item in output["Items"].as_array_mut().unwrap() {
+                if let Some(Value::String(key)) = item.pointer_mut("/pk/S") {
+                    key.retain(|character| matches!(character, 'a'..='z' | '0'..='9'));
                 }
-            })
-        }
-        (Defect::IndexesLost, "DescribeTable") if is_restored_table => {
-            edit_response(&mut answer, |output| {
-                let table = output["Table"].as_object_mut().unwrap();
-                table.retain(|member, _| !member.ends_with("SecondaryIndexes"));
-            })
-        }
-        (Defect::IndexKeysReversed, "DescribeTable") if is_restored_table => {
-            edit_response(&mut answer, |output| {
-                if let Some(keys) = output.pointer_mut("/Table/LocalSecondaryIndexes/0/KeySchema") {
-                    keys.as_array_mut().unwrap().reverse();
-                }
-            })
-        }
+            }
+        }),
+        (Defect::IndexesLost, "DescribeTable") if is_restored_table => edit_response(&mut answer, |output| {
+            let table = output["Table"].as_object_mut().unwrap();
+            table.retain(|member, _| !member.ends_with("SecondaryIndexes"));
+        }),
+        (Defect::IndexKeysReversed, "DescribeTable") if is_restored_table => edit_response(&mut answer, |output| {
+            if let Some(keys) = output.pointer_mut("/Table/LocalSecondaryIndexes/0/KeySchema") {
+                keys.as_array_mut().unwrap().reverse();
+            }
+        }),
         (Defect::ItemLost, "Scan") if is_restored_table => edit_response(&mut answer, |output| {
             output["Items"].as_array_mut().and_then(Vec::pop);
         }),
-        (Defect::ValueInvented, "Scan") if is_restored_table => {
-            edit_response(&mut answer, |output| {
-                if let Some(item) = output["Items"].get_mut(0) {
-                    item["v"] = json!({ "S": "never written" });
-                }
-            })
-        }
+        (Defect::ValueInvented, "Scan") if is_restored_table => edit_response(&mut answer, |output| {
+            if let Some(item) = output["Items"].get_mut(0) {
+                item["v"] = json!({ "S": "never written" });
+            }
+        }),
         (Defect::SystemBackupsHidden, "ListBackups") => edit_response(&mut answer, |output| {
-            output["BackupSummaries"]
-                .as_array_mut()
-                .unwrap()
-                .retain(|it| it["BackupType"] != "SYSTEM");
+            output["BackupSummaries"].as_array_mut().unwrap().retain(|it| it["BackupType"] != "SYSTEM");
         }),
         (Defect::ManifestUnnamed, "DescribeExport") => edit_response(&mut answer, |output| {
             output["ExportDescription"]["ExportManifest"].take();
@@ -223,10 +199,7 @@ fn answer(mut call: Call<'_>, defect: Defect, trigger_count: &mut u64) -> Answer
 }
 
 fn error_response(status: u16, name: &str) -> Answer {
-    response(
-        status,
-        &json!({ "__type": format!("com.amazon.coral.service#{name}") }),
-    )
+    response(status, &json!({ "__type": format!("com.amazon.coral.service#{name}") }))
 }
 
 /// Changes the JSON body of a successful response. Errors are left alone.

@@ -11,7 +11,8 @@ const BACKUP: &str = "on-demand-backup";
 const RESTORE: &str = "point-in-time-restore";
 pub const STEPS: u64 = 10_000;
 
-/// A run that puts the items `a` and `b`. Much later it reads the keys `live` from the table, and these keys from artefacts.
+/// A run that puts the items `a` and `b`. Much later it reads the keys `live` from the table, and these keys from
+/// artefacts.
 fn run(live: &str, artefacts: &[(&str, &str)]) -> Report {
     let item = |key: char| json!({ "pk": { "S": key } });
     let items = |keys: &str| Value::from_iter(keys.chars().map(item));
@@ -23,15 +24,11 @@ fn run(live: &str, artefacts: &[(&str, &str)]) -> Report {
     for (id, op, member, value, out) in [
         (10, "PutItem", "Item", item('a'), json!({})),
         (20, "PutItem", "Item", item('b'), json!({})),
-        (
-            90_000_000,
-            "Scan",
-            "ConsistentRead",
-            json!(true),
-            json!({ "Items": items(live) }),
-        ),
+        (90_000_000, "Scan", "ConsistentRead", json!(true), json!({ "Items": items(live) })),
     ] {
-        lines.push(json!({ "call": { "id": id, "at_us": id, "op": op, "in": { "TableName": "music", member: value } } }));
+        lines.push(
+            json!({ "call": { "id": id, "at_us": id, "op": op, "in": { "TableName": "music", member: value } } }),
+        );
         lines.push(json!({ "return": { "id": id, "at_us": id + 1, "out": out } }));
     }
     for (id, (kind, keys)) in (1..).zip(artefacts) {
@@ -51,20 +48,12 @@ fn run(live: &str, artefacts: &[(&str, &str)]) -> Report {
 }
 
 pub fn status(report: Report, expected: &BTreeSet<String>) -> u8 {
-    let listed = Listed {
-        causes: expected.clone(),
-        is_outdated: false,
-    };
+    let listed = Listed { causes: expected.clone(), is_outdated: false };
     status_beside(report, &listed)
 }
 
 fn status_beside(mut report: Report, listed: &Listed) -> u8 {
-    let options = GateOptions {
-        command: "soak",
-        expectations: None,
-        update_expectations: false,
-        junit: None,
-    };
+    let options = GateOptions { command: "soak", expectations: None, update_expectations: false, junit: None };
     report.compare(Some(listed), &mut Gate::open(options).unwrap());
     report.conclusion().status()
 }
@@ -72,16 +61,8 @@ fn status_beside(mut report: Report, listed: &Listed) -> u8 {
 #[test]
 fn known_wrong_items_hide_no_duplicate_and_no_other_path() {
     let known = run("ab", &[(RESTORE, "a")]).causes();
-    assert_eq!(
-        Vec::from_iter(&known),
-        ["point-in-time-restore: wrong items"]
-    );
-    for (restore, backup, expected) in [
-        ("b", "ab", 0),
-        ("ac", "ab", 0),
-        ("aa", "ab", 1),
-        ("a", "a", 1),
-    ] {
+    assert_eq!(Vec::from_iter(&known), ["point-in-time-restore: wrong items"]);
+    for (restore, backup, expected) in [("b", "ab", 0), ("ac", "ab", 0), ("aa", "ab", 1), ("a", "a", 1)] {
         let report = run("ab", &[(RESTORE, restore), (BACKUP, backup)]);
         assert_eq!(status(report, &known), expected, "{restore} {backup}");
     }
@@ -106,17 +87,9 @@ fn a_copy_is_not_blamed_for_duplicates_if_the_live_table_has_some() {
 fn what_was_not_judged_never_passes() {
     let known_run = || run("ab", &[(RESTORE, "a")]);
     let (mut incomplete, mut lacking) = (known_run(), known_run());
-    incomplete
-        .recorded
-        .notes
-        .oddities
-        .insert("a time-out".to_owned(), 1);
+    incomplete.recorded.notes.oddities.insert("a time-out".to_owned(), 1);
     assert_eq!(status(incomplete, &known_run().causes()), 3);
-    lacking
-        .recorded
-        .notes
-        .lacks
-        .insert("CreateBackup".to_owned());
+    lacking.recorded.notes.lacks.insert("CreateBackup".to_owned());
     assert_eq!(status(lacking, &known_run().causes()), 1);
     let wrong_table = || run("a", &[(BACKUP, "a")]);
     assert_eq!(status(wrong_table(), &wrong_table().causes()), 3);
@@ -128,10 +101,7 @@ fn a_known_failure_hides_none_with_the_same_message() {
         let mut report = run("ab", &[(BACKUP, "ab")]);
         let (notes, message) = (&mut report.recorded.notes, "a listed file does not exist");
         notes.contradictions.insert(message.to_owned(), 2);
-        notes.causes.insert(
-            message.to_owned(),
-            causes.iter().map(|it| it.to_string()).collect(),
-        );
+        notes.causes.insert(message.to_owned(), causes.iter().map(|it| it.to_string()).collect());
         report
     };
     let (known, new) = ("export as ION: no summary", "export as ION: no data file");
@@ -142,10 +112,7 @@ fn a_known_failure_hides_none_with_the_same_message() {
 
 #[test]
 fn what_the_file_of_another_release_does_not_list_is_not_judged() {
-    let listed = Listed {
-        causes: run("ab", &[(RESTORE, "a")]).causes(),
-        is_outdated: true,
-    };
+    let listed = Listed { causes: run("ab", &[(RESTORE, "a")]).causes(), is_outdated: true };
     for (backup, expected) in [("ab", 0), ("a", 3)] {
         let report = run("ab", &[(RESTORE, "a"), (BACKUP, backup)]);
         assert_eq!(status_beside(report, &listed), expected, "{backup}");

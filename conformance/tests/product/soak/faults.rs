@@ -11,21 +11,14 @@ use super::*;
 use crate::hooks::modified_backend::{Call, response};
 
 fn short_plan(deeds: AdminOperationKind) -> Plan {
-    let mut plan = Plan {
-        seconds: 15.0,
-        clients: 1,
-        ..plan(8)
-    };
+    let mut plan = Plan { seconds: 15.0, clients: 1, ..plan(8) };
     plan.profile.deeds = vec![(deeds, 1)];
     plan.profile.deed_pause_us = (500_000, 1_000_000);
     plan
 }
 
 fn backend(answer: impl FnMut(Call<'_>) -> Answer + Send + 'static) -> Box<dyn Backend> {
-    Box::new(ModifiedBackend::new(
-        Service::new(Settings::default()),
-        answer,
-    ))
+    Box::new(ModifiedBackend::new(Service::new(Settings::default()), answer))
 }
 
 /// Runs a soak whose recovery calls get faults.
@@ -68,11 +61,9 @@ fn is_away(call: &Call<'_>, file: &Path) -> bool {
 fn restarting(folder: &tempfile::TempDir, deeds: AdminOperationKind) -> (Plan, PathBuf) {
     let file = folder.path().join("restarted");
     let restart = Some(format!("touch '{0}' '{0}.away'", file.display()));
-    let mut plan = Plan {
-        restart,
-        ..short_plan(deeds)
-    };
-    // The command is a process, so the load cannot run in paused time. It has minutes for the few calls before the first restart.
+    let mut plan = Plan { restart, ..short_plan(deeds) };
+    // The command is a process, so the load cannot run in paused time. It has minutes for the few calls before the
+    // first restart.
     plan.seconds = 150.0;
     plan.profile.pace.pause_us = (200_000, 1_000_000);
     plan.profile.pace.burst_per_mille = 0;
@@ -88,8 +79,7 @@ async fn an_index_may_lag_after_a_restart_but_not_stay_empty() {
         plan.profile.mix.0.remove(&lookback_traffic::Family::Scan);
         let mut count = 0;
         let loses_entries = move |call: Call<'_>| {
-            let is_global =
-                call.input["IndexName"].is_string() && call.input["ConsistentRead"] == false;
+            let is_global = call.input["IndexName"].is_string() && call.input["ConsistentRead"] == false;
             count += usize::from(call.operation == "Scan" && is_global);
             match call.operation == "Scan" && is_global && count <= wrong_count && file.exists() {
                 true => response(200, &json!({ "Items": [], "Count": 0, "ScannedCount": 0 })),
@@ -100,15 +90,9 @@ async fn an_index_may_lag_after_a_restart_but_not_stay_empty() {
         let running = serve(ClockKind::Real, backend(loses_entries)).await;
         let recorded = record_over_http(&plan, &running).await;
         let kinds = Vec::from_iter(faults_of(&recorded).into_iter().map(|it| it.0));
-        assert!(
-            kinds.starts_with(&["restart-begun", "restarted"]),
-            "{kinds:?}"
-        );
+        assert!(kinds.starts_with(&["restart-begun", "restarted"]), "{kinds:?}");
         let causes = Vec::from_iter(recorded.notes.causes.values().flatten());
-        assert_eq!(
-            causes,
-            Vec::from_iter(is_violation.then_some("live table: index-entries"))
-        );
+        assert_eq!(causes, Vec::from_iter(is_violation.then_some("live table: index-entries")));
         assert!(is_violation || verdict(&recorded).is_pass());
     }
 }
@@ -124,9 +108,7 @@ async fn a_restore_that_a_restart_has_interrupted_may_be_absent() {
             interrupted.insert(name("TargetTableName"));
         }
         match call.operation == "DescribeTable" && interrupted.contains(&name("TableName")) {
-            true if has_restarted => {
-                response(400, &json!({ "__type": "x#ResourceNotFoundException" }))
-            }
+            true if has_restarted => response(400, &json!({ "__type": "x#ResourceNotFoundException" })),
             true => response(200, &json!({ "Table": { "TableStatus": "CREATING" } })),
             false if is_away(&call, &file) => response(503, &json!({})),
             false => call.forward(),
@@ -134,12 +116,7 @@ async fn a_restore_that_a_restart_has_interrupted_may_be_absent() {
     };
     let running = serve(ClockKind::Real, backend(forgets_restores)).await;
     let recorded = record_over_http(&plan, &running).await;
-    assert!(
-        recorded
-            .notes
-            .skipped
-            .contains_key("a restart has ended a restore or an export")
-    );
+    assert!(recorded.notes.skipped.contains_key("a restart has ended a restore or an export"));
     assert_eq!(recorded.notes.oddities, BTreeMap::new());
     assert_passes(&verdict(&recorded));
 }

@@ -14,12 +14,7 @@ async fn injected_defects_are_found() {
         // During the first minute, a backup may legally show the empty table.
         (Defect::ItemLost, Backup, 130.0, Rule::ItemOrder),
         (Defect::ValueInvented, Backup, 15.0, Rule::ItemOrder),
-        (
-            Defect::RestoreTooEarly,
-            RestoreToSecond,
-            40.0,
-            Rule::ItemOrder,
-        ),
+        (Defect::RestoreTooEarly, RestoreToSecond, 40.0, Rule::ItemOrder),
         (Defect::WriteLost, Backup, 30.0, Rule::ItemOrder),
         // The reported creation time must lie between the request and its response.
         (Defect::WrongBackupTime, Backup, 15.0, Rule::AnchorInCall),
@@ -43,10 +38,6 @@ async fn injected_defects_are_found() {
         }
         let verdict = verdict(&record(&plan, target).await);
         let mut rules = verdict.violations.iter().map(|violation| violation.rule);
-        assert!(
-            rules.any(|it| it == rule),
-            "{defect:?}: {}",
-            findings(&verdict)
-        );
+        assert!(rules.any(|it| it == rule), "{defect:?}: {}", findings(&verdict));
     }
 }

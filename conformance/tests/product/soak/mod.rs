@@ -1,5 +1,6 @@
-//! Soak runs against the reference server, with and without injected defects. The server's clock is advanced artificially,
-//! so minutes take seconds. What needs a certain load runs in this process, in paused time: a slow machine sends fewer calls.
+//! Soak runs against the reference server, with and without injected defects. The server's clock is advanced
+//! artificially, so minutes take seconds. What needs a certain load runs in this process, in paused time: a slow
+//! machine sends fewer calls.
 
 mod baseline;
 mod clocks;
@@ -45,47 +46,28 @@ fn plan(seed: u64) -> Plan {
         wait_s_max: 60.0,
         prefix: lookback_cases::run::Options::new().prefix,
         restart: None,
-        header: Header {
-            version: VERSION,
-            ..Header::default()
-        },
+        header: Header { version: VERSION, ..Header::default() },
         file: None,
     }
 }
 
 /// Starts a local server for `backend`.
 async fn serve(clock: ClockKind, backend: Box<dyn Backend>) -> Running {
-    let config = Config {
-        clock,
-        ..Config::default()
-    };
+    let config = Config { clock, ..Config::default() };
     Server::start_with(config, backend).await.unwrap()
 }
 
 /// The unmodified model with S3.
 fn service(choices: Choices) -> Box<dyn Backend> {
-    Box::new(
-        Service::new(Settings {
-            choices,
-            ..Settings::default()
-        })
-        .with_buckets(Buckets::Served),
-    )
+    Box::new(Service::new(Settings { choices, ..Settings::default() }).with_buckets(Buckets::Served))
 }
 
 /// The model with one defect. It offers exports only if the defect concerns them.
 fn with_defect(defect: defective::Defect) -> ModifiedBackend {
-    let settings = Settings {
-        choices: Choices::exact(),
-        ..Settings::default()
-    };
-    use defective::Defect::{
-        IonIgnored, IonTooLate, IonUnsupported, ManifestUnnamed, OldImagesLost,
-    };
+    let settings = Settings { choices: Choices::exact(), ..Settings::default() };
+    use defective::Defect::{IonIgnored, IonTooLate, IonUnsupported, ManifestUnnamed, OldImagesLost};
     let buckets = match defect {
-        IonIgnored | IonTooLate | IonUnsupported | ManifestUnnamed | OldImagesLost => {
-            Buckets::Served
-        }
+        IonIgnored | IonTooLate | IonUnsupported | ManifestUnnamed | OldImagesLost => Buckets::Served,
         _ => Buckets::Absent,
     };
     defective::backend(Service::new(settings).with_buckets(buckets), defect)
@@ -94,11 +76,7 @@ fn with_defect(defect: defective::Defect) -> ModifiedBackend {
 /// Connects a client to `url`. `clock_url` overrides the address at which it advances the server's clock.
 async fn endpoint(url: &str, clock_url: Option<&str>) -> Arc<dyn Target> {
     let identities = Identities::default();
-    Arc::new(
-        Endpoint::connect(url, "reference", identities, clock_url)
-            .await
-            .unwrap(),
-    )
+    Arc::new(Endpoint::connect(url, "reference", identities, clock_url).await.unwrap())
 }
 
 /// `backend` as a service in this process, for a test in paused time.
@@ -129,10 +107,7 @@ fn verdict(recorded: &Recorded) -> Verdict {
 fn findings(verdict: &Verdict) -> String {
     let violations = verdict.violations.iter();
     let violations = violations.map(|violation| violation.witness.summary.clone());
-    let unknowns = verdict
-        .unknowns
-        .iter()
-        .map(|unknown| format!("{unknown:?}"));
+    let unknowns = verdict.unknowns.iter().map(|unknown| format!("{unknown:?}"));
     violations.chain(unknowns).collect::<Vec<_>>().join("\n")
 }
 
@@ -153,19 +128,12 @@ fn any_request_has(recorded: &Recorded, member: &str) -> bool {
 async fn assert_reference_passes(choices: Choices) {
     let target = in_process(service(choices));
     // A backup may omit the writes of the last minute. Run longer, so that it must contain some.
-    let mut plan = Plan {
-        seconds: 75.0,
-        ..plan(3)
-    };
+    let mut plan = Plan { seconds: 75.0, ..plan(3) };
     plan.profile.pace.pause_us = (1_000, 1_000_000);
     let recorded = record(&plan, target).await;
     let stats = Stats::of(&recorded.history);
     for kind in ["on-demand-backup", "point-in-time-restore"] {
-        assert!(
-            stats.artefacts.contains_key(kind),
-            "{kind}: {:?}",
-            recorded.notes
-        );
+        assert!(stats.artefacts.contains_key(kind), "{kind}: {:?}", recorded.notes);
     }
     // No unsupported operation, no violation noticed during the run (such as a failed restore), and no table that
     // disappeared.
@@ -197,10 +165,7 @@ async fn the_reference_passes_with_the_worst_legal_behaviour() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_frozen_clock_is_advanced() {
     let running = serve(ClockKind::Manual, service(Choices::exact())).await;
-    let plan = Plan {
-        seconds: 20.0,
-        ..plan(4)
-    };
+    let plan = Plan { seconds: 20.0, ..plan(4) };
     let recorded = record_over_http(&plan, &running).await;
     let verdict = verdict(&recorded);
     assert_passes(&verdict);
@@ -217,11 +182,7 @@ async fn a_deleted_table_is_restored_from_its_system_backup() {
     plan.profile.deeds = vec![(RecoveryOn, 3), (DeleteTable, 2)];
     let recorded = record(&plan, target).await;
     let stats = Stats::of(&recorded.history);
-    assert!(
-        stats.artefacts.contains_key("system-backup"),
-        "{:?}",
-        recorded.notes
-    );
+    assert!(stats.artefacts.contains_key("system-backup"), "{:?}", recorded.notes);
     let verdict = verdict(&recorded);
     assert_passes(&verdict);
 }
@@ -231,10 +192,7 @@ async fn a_deleted_table_is_restored_from_its_system_backup() {
 async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
     let service = Service::new(Settings::default()).with_buckets(Buckets::Served);
 
-    let mut plan = Plan {
-        clients: 1,
-        ..plan(3)
-    };
+    let mut plan = Plan { clients: 1, ..plan(3) };
     plan.profile.deeds = vec![(lookback_traffic::AdminOperationKind::RestoreToSecond, 1)];
     let mut target = in_process(Box::new(service));
     target.edit_download = |key, object| {
@@ -247,47 +205,29 @@ async fn an_export_file_that_contradicts_its_manifest_is_a_violation() {
     };
     let recorded = record(&plan, target).await;
     let findings: Vec<&String> = recorded.notes.contradictions.keys().collect();
-    let expected = "the files of an export contradict each other: a data file's checksum or item count differs from the manifest";
+    let expected =
+        "the files of an export contradict each other: a data file's checksum or item count differs from the manifest";
     assert_eq!(findings, [expected]);
     let incomplete_reasons = recorded.notes.oddities.keys();
-    assert!(
-        incomplete_reasons
-            .clone()
-            .all(|why| !why.contains("export")),
-        "{incomplete_reasons:?}"
-    );
+    assert!(incomplete_reasons.clone().all(|why| !why.contains("export")), "{incomplete_reasons:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_unimplemented_operation_is_noted_and_skipped() {
     let backend = with_defect(defective::Defect::NoBackups);
     let target = in_process(Box::new(backend));
-    let mut plan = Plan {
-        seconds: 20.0,
-        ..plan(6)
-    };
+    let mut plan = Plan { seconds: 20.0, ..plan(6) };
     plan.profile.deeds = vec![(lookback_traffic::AdminOperationKind::Backup, 1)];
     let recorded = record(&plan, target).await;
     assert_eq!(recorded.notes.lacks, ["CreateBackup".to_owned()].into());
-    assert_eq!(
-        Stats::of(&recorded.history).operations["CreateBackup"].answered,
-        0
-    );
+    assert_eq!(Stats::of(&recorded.history).operations["CreateBackup"].answered, 0);
     assert_passes(&verdict(&recorded));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn faults_are_recorded_and_cause_no_violation() {
-    let expected = [
-        "answer-delayed",
-        "answer-dropped",
-        "delayed",
-        "duplicated",
-        "reset",
-        "retried",
-        "sent-twice",
-    ]
-    .map(str::to_owned);
+    let expected = ["answer-delayed", "answer-dropped", "delayed", "duplicated", "reset", "retried", "sent-twice"]
+        .map(str::to_owned);
     // A fault is drawn for each call, and a busy machine makes fewer calls in the same time.
     let (mut kinds, mut seconds) = (BTreeSet::new(), 30.0);
     while kinds.len() < expected.len() && seconds < 4_000.0 {
@@ -308,13 +248,7 @@ async fn faults_of_a_sound_run(seconds: f64) -> Vec<String> {
     let target = endpoint(&url, None).await;
     let never_stop = std::future::pending();
     let (plan, progress) = (Plan { seconds, ..plan(8) }, Progress::default());
-    let recorded = soak(
-        &plan,
-        target,
-        Some((faulty_target, &proxy)),
-        &progress,
-        never_stop,
-    );
+    let recorded = soak(&plan, target, Some((faulty_target, &proxy)), &progress, never_stop);
     let recorded = recorded.await.unwrap();
     let mut faults_by_call: BTreeMap<u64, String> = BTreeMap::new();
     for entry in &recorded.history.entries {
@@ -326,18 +260,11 @@ async fn faults_of_a_sound_run(seconds: f64) -> Vec<String> {
         let Entry::Return(returned) = entry else {
             continue;
         };
-        let is_response_lost = faults_by_call
-            .get(&returned.id)
-            .is_some_and(|kind| kind == "answer-dropped" || kind == "reset");
+        let is_response_lost =
+            faults_by_call.get(&returned.id).is_some_and(|kind| kind == "answer-dropped" || kind == "reset");
         // On a loaded machine, a call may time out without a fault.
-        let timed_out = returned
-            .uncertain
-            .as_deref()
-            .is_some_and(|why| why.contains("no answer within"));
-        assert!(
-            timed_out || returned.uncertain.is_some() == is_response_lost,
-            "{returned:?}"
-        );
+        let timed_out = returned.uncertain.as_deref().is_some_and(|why| why.contains("no answer within"));
+        assert!(timed_out || returned.uncertain.is_some() == is_response_lost, "{returned:?}");
     }
     // This contract also judges the responses to the copies of recovery calls.
     let contract = Contract::builtin("dynamodb-exclusive").unwrap();
@@ -350,17 +277,10 @@ async fn faults_of_a_sound_run(seconds: f64) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
-    let plan = Plan {
-        seconds: 10.0,
-        restart: Some("exit 3".to_owned()),
-        ..plan(9)
-    };
+    let plan = Plan { seconds: 10.0, restart: Some("exit 3".to_owned()), ..plan(9) };
     let recorded = record_over_http(&plan, &running).await;
     let failure = "`exit 3` exited with status 3";
-    assert_eq!(
-        faults_of(&recorded),
-        [("restart-begun", None), ("restart-failed", Some(failure))]
-    );
+    assert_eq!(faults_of(&recorded), [("restart-begun", None), ("restart-failed", Some(failure))]);
     let reasons = Vec::from_iter(recorded.notes.oddities.into_keys());
     assert_eq!(reasons, [format!("--restart-cmd failed: {failure}")]);
 }
@@ -368,17 +288,10 @@ async fn a_failed_restart_is_recorded_and_makes_the_run_inconclusive() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restart_command_that_restarts_nothing_makes_the_run_inconclusive() {
     let running = serve(ClockKind::Real, service(Choices::exact())).await;
-    let plan = Plan {
-        seconds: 10.0,
-        restart: Some("true".to_owned()),
-        ..plan(9)
-    };
+    let plan = Plan { seconds: 10.0, restart: Some("true".to_owned()), ..plan(9) };
     let recorded = record_over_http(&plan, &running).await;
     let failure = "`true` has ended, but the service was never away, so no restart took place";
-    assert_eq!(
-        faults_of(&recorded),
-        [("restart-begun", None), ("restart-failed", Some(failure))]
-    );
+    assert_eq!(faults_of(&recorded), [("restart-begun", None), ("restart-failed", Some(failure))]);
     assert_eq!(recorded.notes.oddities.len(), 1);
 }
 
@@ -396,18 +309,14 @@ fn faults_of(recorded: &Recorded) -> Vec<(&str, Option<&str>)> {
 async fn record_with_indexes(defect: defective::Defect) -> Recorded {
     let target = in_process(Box::new(with_defect(defect)));
     let mut plan = plan(1);
-    plan.profile
-        .tables
-        .retain(|table| table.local_index.is_some());
+    plan.profile.tables.retain(|table| table.local_index.is_some());
     (plan.clients, plan.seconds) = (1, 15.0);
     record(&plan, target).await
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_restore_without_the_indexes_is_a_violation() {
-    let notes = record_with_indexes(defective::Defect::IndexesLost)
-        .await
-        .notes;
+    let notes = record_with_indexes(defective::Defect::IndexesLost).await.notes;
     let mut violations = notes.contradictions.keys();
     assert!(violations.any(|it| it.contains("RESTORE-017")), "{notes:?}");
 }

@@ -1,4 +1,5 @@
-//! `lookback soak` reports the same outcome in its exit status, text, JSON and HTML, and an inconclusive run does not pass.
+//! `lookback soak` reports the same outcome in its exit status, text, JSON and HTML, and an inconclusive run does not
+//! pass.
 
 use std::process::Command;
 
@@ -11,15 +12,9 @@ use crate::soak::{serve, with_defect};
 
 /// Runs the program, and checks that its output has no injected escape sequence, noncharacter or CI `::` command.
 fn lookback(args: &[&str]) -> (i32, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_lookback"))
-        .args(args)
-        .output()
-        .unwrap();
+    let output = Command::new(env!("CARGO_BIN_EXE_lookback")).args(args).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert!(
-        !text.contains(['\u{1b}', '\u{fffe}']) && !text.contains("\n::"),
-        "{text:?}"
-    );
+    assert!(!text.contains(['\u{1b}', '\u{fffe}']) && !text.contains("\n::"), "{text:?}");
     (output.status.code().unwrap(), text)
 }
 
@@ -36,8 +31,7 @@ async fn assert_soak_outcome_with(
     reason: &str,
 ) -> String {
     let folder = folder(&format!("{defect:?}{}", options.concat()));
-    let [json, html, history] =
-        ["json", "html", "jsonl"].map(|name| folder.join(name).display().to_string());
+    let [json, html, history] = ["json", "html", "jsonl"].map(|name| folder.join(name).display().to_string());
     let mut args = vec!["soak", "--profile=steady", "--seed=1", "--clients=1"];
     if !options.iter().any(|it| it.starts_with("--seconds")) {
         args.push("--seconds=15");
@@ -47,33 +41,20 @@ async fn assert_soak_outcome_with(
         Some(defect) => Some(serve(ClockKind::Real, Box::new(with_defect(defect))).await),
         None => None,
     };
-    let endpoint = running
-        .as_ref()
-        .map(|running| format!("--endpoint={}", running.url()));
+    let endpoint = running.as_ref().map(|running| format!("--endpoint={}", running.url()));
     args.extend(endpoint.as_deref());
     args.extend(options);
     let (actual_status, text) = lookback(&args);
-    assert!(
-        actual_status == status && text.contains(reason),
-        "{defect:?}: {actual_status}\n{text}"
-    );
+    assert!(actual_status == status && text.contains(reason), "{defect:?}: {actual_status}\n{text}");
     lookback(&["history", "show", &history]);
-    let [json, html, history] =
-        [json, html, history].map(|path| std::fs::read_to_string(path).unwrap());
+    let [json, html, history] = [json, html, history].map(|path| std::fs::read_to_string(path).unwrap());
     let json: Value = serde_json::from_str(&json).unwrap();
-    assert_eq!(
-        [&json["outcome"], &json["verdict"]["outcome"]],
-        [verdict; 2]
-    );
+    assert_eq!([&json["outcome"], &json["verdict"]["outcome"]], [verdict; 2]);
     let label = verdict.replace("unknown", "not judged");
     assert!(text.contains(&format!("verdict   {label}: ")), "{text}");
     assert!(html.contains(&format!("<p>{label}: ")));
     let wrong_item_counts = json["wrong_items"].get(0);
-    assert_eq!(
-        wrong_item_counts.is_some(),
-        text.contains("\nitems "),
-        "{text}"
-    );
+    assert_eq!(wrong_item_counts.is_some(), text.contains("\nitems "), "{text}");
     if let Some(wrong_item_counts) = wrong_item_counts {
         let counts = format!(
             "{} missing, {} extra, {} changed",
@@ -94,24 +75,15 @@ const UNKNOWN: (i32, &str) = (3, "unknown");
 async fn a_default_run_has_edge_case_data_an_incremental_export_and_a_system_backup() {
     let history = assert_soak_outcome(None, PASS, " incremental export, ").await;
     assert!(history.contains("system-backup"));
-    let incremental = history
-        .lines()
-        .filter(|line| line.contains("INCREMENTAL_EXPORT"));
+    let incremental = history.lines().filter(|line| line.contains("INCREMENTAL_EXPORT"));
     let is_ion: Vec<bool> = incremental.map(|line| line.contains("\"ION\"")).collect();
     assert!(is_ion.contains(&true) && is_ion.contains(&false));
-    assert!(
-        history
-            .lines()
-            .any(|line| line.contains("export-at") && line.contains("hard_number"))
-    );
+    assert!(history.lines().any(|line| line.contains("export-at") && line.contains("hard_number")));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn the_shortest_run_takes_every_path_and_names_the_one_without_an_artefact() {
-    let (short, denied) = (
-        ["--seconds=1", "--lacks=exports"],
-        Some(Defect::PitrRestoresDenied),
-    );
+    let (short, denied) = (["--seconds=1", "--lacks=exports"], Some(Defect::PitrRestoresDenied));
     let history = assert_soak_outcome_with(&short, None, PASS, "restore to a point in time").await;
     assert!(history.contains("on-demand-backup") && history.contains("system-backup"));
     let named = "left out  no restore to a point in time was judged";
@@ -142,13 +114,7 @@ async fn a_wrong_ion_export_is_a_violation() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_service_without_ion_passes_only_if_it_rejects_ion_or_ion_is_declared_missing() {
     assert_soak_outcome(Some(Defect::IonIgnored), UNKNOWN, "add --lacks ion").await;
-    assert_soak_outcome_with(
-        &["--lacks=ion"],
-        Some(Defect::IonIgnored),
-        PASS,
-        "export of a past time",
-    )
-    .await;
+    assert_soak_outcome_with(&["--lacks=ion"], Some(Defect::IonIgnored), PASS, "export of a past time").await;
     assert_soak_outcome(Some(Defect::IonUnsupported), PASS, "lacking   ion").await;
 }
 
@@ -156,19 +122,10 @@ async fn a_service_without_ion_passes_only_if_it_rejects_ion_or_ion_is_declared_
 async fn capabilities_declared_missing_are_not_used() {
     assert_soak_outcome(Some(Defect::PitrDeclined), UNKNOWN, "add --lacks pitr").await;
     let missing_feature_args = ["--lacks", "pitr,transactions,global-indexes,Query"];
-    let history = assert_soak_outcome_with(
-        &missing_feature_args,
-        Some(Defect::PitrDeclined),
-        PASS,
-        missing_feature_args[1],
-    )
-    .await;
-    for unused in [
-        "ContinuousBackups",
-        "TransactItems",
-        "GlobalSecondary",
-        "KeyCondition",
-    ] {
+    let history =
+        assert_soak_outcome_with(&missing_feature_args, Some(Defect::PitrDeclined), PASS, missing_feature_args[1])
+            .await;
+    for unused in ["ContinuousBackups", "TransactItems", "GlobalSecondary", "KeyCondition"] {
         assert!(!history.contains(unused), "{unused}");
     }
     assert!(history.contains("LocalSecondaryIndexes"));
@@ -176,31 +133,15 @@ async fn capabilities_declared_missing_are_not_used() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn declaring_missing_features_neither_hides_defects_nor_allows_a_vacuous_pass() {
-    assert_soak_outcome_with(
-        &["--lacks=pitr"],
-        Some(Defect::ItemLost),
-        VIOLATION,
-        "1 missing, 0 extra, 0 changed",
-    )
-    .await;
-    assert_soak_outcome_with(
-        &["--lacks=backups,pitr"],
-        None,
-        UNKNOWN,
-        "no backup, restore or export was read",
-    )
-    .await;
+    assert_soak_outcome_with(&["--lacks=pitr"], Some(Defect::ItemLost), VIOLATION, "1 missing, 0 extra, 0 changed")
+        .await;
+    assert_soak_outcome_with(&["--lacks=backups,pitr"], None, UNKNOWN, "no backup, restore or export was read").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_backup_that_cannot_be_restored_is_a_violation() {
     assert_soak_outcome(Some(Defect::BackupsVanish), VIOLATION, "cannot be restored").await;
-    assert_soak_outcome(
-        Some(Defect::SystemBackupsHidden),
-        VIOLATION,
-        "no SYSTEM backup",
-    )
-    .await;
+    assert_soak_outcome(Some(Defect::SystemBackupsHidden), VIOLATION, "no SYSTEM backup").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -210,22 +151,12 @@ async fn a_restore_that_succeeds_on_retry_passes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_repeated_cursor_ends_the_scan() {
-    assert_soak_outcome(
-        Some(Defect::CursorRepeated),
-        VIOLATION,
-        "Scan repeats a cursor",
-    )
-    .await;
+    assert_soak_outcome(Some(Defect::CursorRepeated), VIOLATION, "Scan repeats a cursor").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_rejected_backup_is_inconclusive_and_its_error_is_sanitised() {
-    assert_soak_outcome(
-        Some(Defect::ControlCharactersInError),
-        UNKNOWN,
-        "CreateBackup: Odd",
-    )
-    .await;
+    assert_soak_outcome(Some(Defect::ControlCharactersInError), UNKNOWN, "CreateBackup: Odd").await;
 }
 
 #[test]
@@ -244,43 +175,19 @@ fn an_empty_history_is_not_judged_in_the_exit_status_and_the_html() {
 async fn the_check_of_a_history_names_its_failed_restart_its_scope_and_its_page() {
     let folder = folder("failed-restart");
     let [history, html] = ["jsonl", "html"].map(|name| folder.join(name).display().to_string());
-    let running = serve(
-        ClockKind::Real,
-        crate::soak::service(lookback_reference::Choices::exact()),
-    )
-    .await;
+    let running = serve(ClockKind::Real, crate::soak::service(lookback_reference::Choices::exact())).await;
     let endpoint = format!("--endpoint={}", running.url());
-    let mut soak = vec![
-        "soak",
-        "--profile=steady",
-        "--seed=1",
-        "--clients=1",
-        "--seconds=10",
-    ];
-    soak.extend([
-        endpoint.as_str(),
-        "--restart-cmd=exit 3",
-        "--history",
-        history.as_str(),
-    ]);
+    let mut soak = vec!["soak", "--profile=steady", "--seed=1", "--clients=1", "--seconds=10"];
+    soak.extend([endpoint.as_str(), "--restart-cmd=exit 3", "--history", history.as_str()]);
     let (status, text) = lookback(&soak);
     let reason = "left out  --restart-cmd failed: `exit` exited with status 3\n";
     assert!(status == 3 && text.contains(reason), "{text}");
 
-    let check = [
-        "history",
-        "check",
-        history.as_str(),
-        "--html",
-        html.as_str(),
-    ];
+    let check = ["history", "check", history.as_str(), "--html", html.as_str()];
     let wrote = format!("wrote {html}\n");
     let (status, text) = lookback(&check);
     assert!(status == 0 && text.ends_with(&wrote), "{text}");
-    assert!(
-        text.contains("faults    restart-begun 1, restart-failed 1\nscope     "),
-        "{text}"
-    );
+    assert!(text.contains("faults    restart-begun 1, restart-failed 1\nscope     "), "{text}");
     assert!(!text.contains("has no end line"), "{text}");
 
     let lines = std::fs::read_to_string(&history).unwrap();

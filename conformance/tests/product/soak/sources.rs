@@ -26,11 +26,8 @@ enum Scope {
 
 /// Soaks a table with a local and a global index, on a service that edits some responses.
 async fn run(scope: Scope, edit: Edit) -> Report {
-    let model = Service::new(Settings {
-        choices: Choices::exact(),
-        ..Settings::default()
-    })
-    .with_buckets(Buckets::Absent);
+    let model =
+        Service::new(Settings { choices: Choices::exact(), ..Settings::default() }).with_buckets(Buckets::Absent);
     let mut copies = BTreeSet::new();
     let backend = ModifiedBackend::new(model, move |call| {
         let target = call.input["TargetTableName"].as_str();
@@ -62,12 +59,7 @@ async fn run(scope: Scope, edit: Edit) -> Report {
     plan.profile.tables.retain(|it| it.local_index.is_some());
     plan.profile.mix = Mix([(Family::Put, 1)].into());
     plan.profile.pace.pause_us = (50_000, 200_000);
-    plan.profile.deeds = vec![
-        (RecoveryOn, 20),
-        (Backup, 20),
-        (RestoreToLatest, 20),
-        (DeleteTable, 1),
-    ];
+    plan.profile.deeds = vec![(RecoveryOn, 20), (Backup, 20), (RestoreToLatest, 20), (DeleteTable, 1)];
     let recorded = record(&plan, target).await;
     let mut report = Report::judge(recorded, &Contract::dynamodb_exclusive(), STEPS);
     report.judge_remaining_paths(STEPS);
@@ -133,19 +125,13 @@ async fn a_defect_is_that_of_the_live_table_if_that_has_it_too() {
         (
             no_global_indexes,
             &[DESCRIPTION, "DescribeTable: wrong GlobalSecondaryIndexes"],
-            &on_every_restore("wrong GlobalSecondaryIndexes")
-                | &causes(&["control plane: RESTORE-002"]),
+            &on_every_restore("wrong GlobalSecondaryIndexes") | &causes(&["control plane: RESTORE-002"]),
         ),
-        (
-            wrong_capacity,
-            &[DESCRIPTION],
-            causes(&["control plane: RESTORE-002"]),
-        ),
+        (wrong_capacity, &[DESCRIPTION], causes(&["control plane: RESTORE-002"])),
         (
             no_indexes,
             &[DESCRIPTION, "DescribeTable: wrong LocalSecondaryIndexes"],
-            &on_every_restore("wrong LocalSecondaryIndexes")
-                | &causes(&["control plane: RESTORE-002"]),
+            &on_every_restore("wrong LocalSecondaryIndexes") | &causes(&["control plane: RESTORE-002"]),
         ),
         (no_entries, &["live table: index-entries"], entries),
     ];
@@ -163,16 +149,11 @@ async fn a_defect_is_that_of_the_live_table_if_that_has_it_too() {
 
 #[tokio::test(start_paused = true)]
 async fn the_first_operation_that_shows_a_wrong_member_is_named() {
-    for (scope, operation) in [
-        (Scope::All, "CreateTable"),
-        (Scope::AllButCreateTable, "DescribeTable"),
-        (Scope::Copies, "RestoreTable"),
-    ] {
+    for (scope, operation) in
+        [(Scope::All, "CreateTable"), (Scope::AllButCreateTable, "DescribeTable"), (Scope::Copies, "RestoreTable")]
+    {
         let violations = run(scope, wrong_capacity).await.verdict.violations;
         let summaries = Vec::from_iter(violations.iter().map(|it| &it.witness.summary));
-        assert!(
-            matches!(summaries[..], [it] if it.starts_with(operation)),
-            "{summaries:?}"
-        );
+        assert!(matches!(summaries[..], [it] if it.starts_with(operation)), "{summaries:?}");
     }
 }

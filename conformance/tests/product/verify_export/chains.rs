@@ -9,17 +9,13 @@ use serde_json::Value;
 use tempfile::tempdir;
 
 use super::fixtures::{
-    FIRST_EXPORT_S, HOUR_S, Table, full_export, incremental_export, objects, options, run_verify,
-    table_of_size,
+    FIRST_EXPORT_S, HOUR_S, Table, full_export, incremental_export, objects, options, run_verify, table_of_size,
 };
 use crate::program::lookback;
 
 /// The table at the end of `day`. Each day adds one item and changes the value of key 3.
 fn table_on_day(day: u32) -> Table {
-    table_of_size(20 + day)
-        .into_iter()
-        .chain([(3, 1_000 + day)])
-        .collect()
+    table_of_size(20 + day).into_iter().chain([(3, 1_000 + day)]).collect()
 }
 
 /// Writes the incremental export of a day, with old images taken from `before`.
@@ -40,31 +36,17 @@ fn an_open_chain_is_checked_for_gaps_and_old_images() {
     let bucket = tempdir().unwrap();
     let report = || run_verify(&options(bucket.path())).unwrap();
     let first = full_export(bucket.path(), 0, Format::DynamoDbJson, 0, &table_on_day(0));
-    let days: Vec<_> = (1..=10)
-        .map(|day| export_day_changes(bucket.path(), day, &table_on_day(day - 1)))
-        .collect();
+    let days: Vec<_> = (1..=10).map(|day| export_day_changes(bucket.path(), day, &table_on_day(day - 1))).collect();
     let unfinished_export = first.with_file_name("01801640000000-ffffffff");
     fs::create_dir(&unfinished_export).unwrap();
     fs::write(unfinished_export.join("_started"), "").unwrap();
-    assert!(
-        report().sound && report().exports.len() == 11,
-        "{}",
-        report().json()
-    );
+    assert!(report().sound && report().exports.len() == 11, "{}", report().json());
 
     fs::remove_dir_all(&days[4]).unwrap();
-    assert!(
-        report().findings[0]
-            .what
-            .contains("no export covers 2027-02-07T05:00:00.000Z to 2027-02-08")
-    );
+    assert!(report().findings[0].what.contains("no export covers 2027-02-07T05:00:00.000Z to 2027-02-08"));
 
     // Fill the gap with an export whose old image of key 3 is wrong.
-    export_day_changes(
-        bucket.path(),
-        5,
-        &table_on_day(4).into_iter().chain([(3, 0)]).collect(),
-    );
+    export_day_changes(bucket.path(), 5, &table_on_day(4).into_iter().chain([(3, 0)]).collect());
     assert!(report().findings.is_empty() && report().json().contains(r#""old-image": 1"#));
 }
 
@@ -101,28 +83,17 @@ fn shards_partition_the_repair_requests_and_a_damaged_export_yields_none() {
         assert_eq!(output.status, Some(1), "{}", output.err);
         let text = fs::read_to_string(&file).ok()?;
         fs::remove_file(&file).unwrap();
-        Some(
-            text.lines()
-                .map(|line| serde_json::from_str(line).unwrap())
-                .collect::<Vec<Value>>(),
-        )
+        Some(text.lines().map(|line| serde_json::from_str(line).unwrap()).collect::<Vec<Value>>())
     };
     let unsharded_requests = repair("0/1").unwrap();
     assert_eq!(
-        ["PutRequest", "DeleteRequest"].map(|kind| unsharded_requests
-            .iter()
-            .filter_map(|it| it.get(kind))
-            .count()),
+        ["PutRequest", "DeleteRequest"].map(|kind| unsharded_requests.iter().filter_map(|it| it.get(kind)).count()),
         [25, 10]
     );
-    let sharded_requests = ["0/3", "1/3", "2/3"]
-        .map(|shard| repair(shard).unwrap())
-        .concat();
+    let sharded_requests = ["0/3", "1/3", "2/3"].map(|shard| repair(shard).unwrap()).concat();
     assert!(
         sharded_requests.len() == unsharded_requests.len()
-            && unsharded_requests
-                .iter()
-                .all(|request| sharded_requests.contains(request))
+            && unsharded_requests.iter().all(|request| sharded_requests.contains(request))
     );
 
     fs::remove_file(&objects(&first.join("data"))[0]).unwrap();
@@ -136,49 +107,24 @@ fn findings_have_the_index_of_their_export_after_sorting() {
     export_day_changes(bucket.path(), 1, &table_on_day(0));
     // This export is loaded before that of day 1. It follows a gap, and has a wrong manifest checksum.
     let last = export_day_changes(bucket.path(), 3, &table_on_day(2));
-    fs::copy(
-        last.join("manifest-files.md5"),
-        last.join("manifest-summary.md5"),
-    )
-    .unwrap();
+    fs::copy(last.join("manifest-files.md5"), last.join("manifest-summary.md5")).unwrap();
     let report = run_verify(&options(bucket.path())).unwrap();
     let indexes: Vec<_> = report.findings.iter().map(|it| it.export).collect();
     assert_eq!(indexes, [2, 2], "{}", report.json());
-    assert!(
-        report.findings[0]
-            .object
-            .starts_with(&report.exports[2].place)
-    );
+    assert!(report.findings[0].object.starts_with(&report.exports[2].place));
 }
 
 #[test]
 fn a_full_export_is_rejected_as_an_incremental_one_and_a_shard_says_what_it_compared() {
     let bucket = tempdir().unwrap();
-    let exports =
-        [1, 2].map(|id| full_export(bucket.path(), id, Format::Ion, 0, &table_of_size(100)));
+    let exports = [1, 2].map(|id| full_export(bucket.path(), id, Format::Ion, 0, &table_of_size(100)));
     let [first, last] = exports.each_ref().map(|path| path.to_str().unwrap());
     let output = lookback(&["verify-export", first, "--incremental", last]);
     assert_eq!(output.status, Some(2));
-    assert!(
-        output.err.contains("is no incremental export"),
-        "{}",
-        output.err
-    );
+    assert!(output.err.contains("is no incremental export"), "{}", output.err);
     let keys = ["0/2", "1/2"].map(|shard| {
-        let out = lookback(&[
-            "verify-export",
-            first,
-            "--against",
-            last,
-            "--key",
-            "pk",
-            "--shard",
-            shard,
-        ])
-        .out;
-        let (_, keys) = out
-            .split_once(&format!("sound: no difference (shard {shard}, which has "))
-            .unwrap();
+        let out = lookback(&["verify-export", first, "--against", last, "--key", "pk", "--shard", shard]).out;
+        let (_, keys) = out.split_once(&format!("sound: no difference (shard {shard}, which has ")).unwrap();
         keys.trim_end_matches(" keys)\n").parse::<u32>().unwrap()
     });
     assert_eq!(keys[0] + keys[1], 100);
@@ -197,11 +143,7 @@ fn a_chain_is_not_verified_while_its_newest_export_has_not_finished() {
         fs::write(unfinished.join("_started"), "").unwrap();
         let output = lookback(&["verify-export", bucket.path().to_str().unwrap()]);
         assert_eq!(output.status, Some(status), "{}", output.out);
-        assert!(
-            output
-                .out
-                .contains(&format!("{name} is still running or has failed"))
-        );
+        assert!(output.out.contains(&format!("{name} is still running or has failed")));
         fs::remove_dir_all(unfinished).unwrap();
     }
 }
@@ -214,13 +156,7 @@ fn a_chain_fails_if_its_end_is_older_than_the_greatest_age() {
     full_export(bucket.path(), 0, Format::DynamoDbJson, now - 54, tables.0);
     incremental_export(bucket.path(), 1, "NEW_IMAGE", (now - 54, now - 30), tables);
     let recent = full_export(other_bucket.path(), 2, Format::DynamoDbJson, now, tables.1);
-    let old = full_export(
-        other_bucket.path(),
-        3,
-        Format::DynamoDbJson,
-        now - 54,
-        tables.1,
-    );
+    let old = full_export(other_bucket.path(), 3, Format::DynamoDbJson, now - 54, tables.1);
     let [chain, recent, old] = [bucket.path(), &recent, &old].map(|it| it.to_str().unwrap());
     for (arguments, is_too_old) in [
         (&[chain, "--max-age", "32h"][..], false),

@@ -77,16 +77,8 @@ fn a_full_export_plus_incrementals_equals_the_later_full_export() {
     for view in [BOTH_IMAGES, "NEW_IMAGE"] {
         let day = export_day([&table_of_size(200), &noon, &evening], &evening, view);
         // The order of the options does not matter: exports are sorted by period.
-        for incrementals in [
-            [&day.halves[0], &day.halves[1]],
-            [&day.halves[1], &day.halves[0]],
-        ] {
-            let report = run_verify(&comparison_options(
-                &day.morning,
-                &incrementals,
-                &day.evening,
-            ))
-            .unwrap();
+        for incrementals in [[&day.halves[0], &day.halves[1]], [&day.halves[1], &day.halves[0]]] {
+            let report = run_verify(&comparison_options(&day.morning, &incrementals, &day.evening)).unwrap();
             assert!(report.sound, "{report:?}");
             assert_eq!(report.key, Some(vec!["pk".to_owned()]));
             assert!(report.comparison.unwrap().holds);
@@ -101,18 +93,9 @@ fn differences_are_reported_by_key_and_attribute() {
     evening.remove(&1);
     evening.insert(2, 999);
     evening.insert(500, 5);
-    let day = export_day(
-        [&table_of_size(50), &table_of_size(60), &after],
-        &evening,
-        BOTH_IMAGES,
-    );
+    let day = export_day([&table_of_size(50), &table_of_size(60), &after], &evening, BOTH_IMAGES);
     let incrementals = [&day.halves[0], &day.halves[1]];
-    let report = run_verify(&comparison_options(
-        &day.morning,
-        &incrementals,
-        &day.evening,
-    ))
-    .unwrap();
+    let report = run_verify(&comparison_options(&day.morning, &incrementals, &day.evening)).unwrap();
     assert!(!report.sound);
     assert!(report.findings.is_empty());
     let expected = [
@@ -123,9 +106,7 @@ fn differences_are_reported_by_key_and_attribute() {
     assert_eq!(differences(&report), expected);
     let comparison = report.comparison.unwrap();
     let item_differences = comparison.differences.iter();
-    let attribute_differences: Vec<_> = item_differences
-        .flat_map(|difference| &difference.attributes)
-        .collect();
+    let attribute_differences: Vec<_> = item_differences.flat_map(|difference| &difference.attributes).collect();
     assert_eq!(attribute_differences[0].expected, Some(json!({"N": "20"})));
     assert_eq!(attribute_differences[0].found, Some(json!({"N": "999"})));
 }
@@ -133,20 +114,8 @@ fn differences_are_reported_by_key_and_attribute() {
 #[test]
 fn differences_are_counted_and_the_first_ones_shown() {
     let bucket = tempdir().unwrap();
-    let expected_export = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(300),
-    );
-    let actual_export = full_export(
-        bucket.path(),
-        2,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(100),
-    );
+    let expected_export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table_of_size(300));
+    let actual_export = full_export(bucket.path(), 2, Format::DynamoDbJson, 24, &table_of_size(100));
     let mut options = comparison_options(&expected_export, &[], &actual_export);
     options.key = Some("pk".parse().unwrap());
     options.differences_max = 5;
@@ -170,12 +139,7 @@ fn an_old_image_that_contradicts_the_earlier_export_is_reported() {
     end.insert(3, 4);
     let second_half = incremental_export(bucket_path, 3, BOTH_IMAGES, (12, 24), (&changed, &end));
     let last = full_export(bucket_path, 4, Format::DynamoDbJson, 24, &end);
-    let report = run_verify(&comparison_options(
-        &first,
-        &[&first_half, &second_half],
-        &last,
-    ))
-    .unwrap();
+    let report = run_verify(&comparison_options(&first, &[&first_half, &second_half], &last)).unwrap();
     let expected = [(key(3), DifferenceKind::OldImage, vec!["value".to_owned()])];
     assert_eq!(differences(&report), expected);
 }
@@ -183,20 +147,10 @@ fn an_old_image_that_contradicts_the_earlier_export_is_reported() {
 #[test]
 fn json_and_ion_exports_of_one_instant_are_equal() {
     let bucket = tempdir().unwrap();
-    let json = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(100),
-    );
+    let json = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table_of_size(100));
     let ion = full_export(bucket.path(), 2, Format::Ion, 24, &table_of_size(100));
     // Even without a key: whole items are compared.
-    assert!(
-        run_verify(&comparison_options(&json, &[], &ion))
-            .unwrap()
-            .sound
-    );
+    assert!(run_verify(&comparison_options(&json, &[], &ion)).unwrap().sound);
 }
 
 #[test]
@@ -230,19 +184,11 @@ fn periods_may_overlap() {
     let last_period = incremental_export(bucket_path, 4, BOTH_IMAGES, (2, 4), (&c, &e));
     // Compares with a final full export of `final_items`. `(true, false)` is a pass, `(false, true)` a failure.
     let sound_and_damaged = |export_number, final_items: &[(u32, u32)]| {
-        let last = full_export(
-            bucket_path,
-            export_number,
-            Format::DynamoDbJson,
-            4,
-            &final_items.iter().copied().collect(),
-        );
-        let report = run_verify(&comparison_options(
-            &first,
-            &[&last_period, &before, &overlapping, &last_period],
-            &last,
-        ))
-        .unwrap();
+        let last =
+            full_export(bucket_path, export_number, Format::DynamoDbJson, 4, &final_items.iter().copied().collect());
+        let report =
+            run_verify(&comparison_options(&first, &[&last_period, &before, &overlapping, &last_period], &last))
+                .unwrap();
         (report.sound, report.is_damaged())
     };
     assert_eq!(sound_and_damaged(5, &[(1, 4), (2, 0)]), (true, false));
@@ -252,29 +198,15 @@ fn periods_may_overlap() {
     // Inconclusive: key 2 may be lost, or may have been created during the overlap and deleted afterwards.
     assert_eq!(sound_and_damaged(9, &[(1, 4)]), (false, false));
     let whole = incremental_export(bucket_path, 10, BOTH_IMAGES, (1, 4), (&b, &e));
-    assert!(
-        run_verify(&comparison_options(&overlapping, &[&last_period], &whole))
-            .unwrap()
-            .sound
-    );
+    assert!(run_verify(&comparison_options(&overlapping, &[&last_period], &whole)).unwrap().sound);
 }
 
 #[test]
 fn a_gap_between_periods_is_a_finding() {
-    let day = export_day(
-        [&table_of_size(1), &table_of_size(2), &table_of_size(3)],
-        &table_of_size(3),
-        BOTH_IMAGES,
-    );
+    let day = export_day([&table_of_size(1), &table_of_size(2), &table_of_size(3)], &table_of_size(3), BOTH_IMAGES);
     for (incrementals, gap) in [
-        (
-            vec![&day.halves[1]],
-            "2027-02-03T05:00:00.000Z to 2027-02-03T17:00:00.000Z",
-        ),
-        (
-            vec![&day.halves[0]],
-            "2027-02-03T17:00:00.000Z to 2027-02-04T05:00:00.000Z",
-        ),
+        (vec![&day.halves[1]], "2027-02-03T05:00:00.000Z to 2027-02-03T17:00:00.000Z"),
+        (vec![&day.halves[0]], "2027-02-03T17:00:00.000Z to 2027-02-04T05:00:00.000Z"),
     ] {
         let options = comparison_options(&day.morning, &incrementals, &day.evening);
         let report = run_verify(&options).unwrap();
@@ -285,31 +217,16 @@ fn a_gap_between_periods_is_a_finding() {
 
 #[test]
 fn exports_that_cannot_be_compared_are_reported() {
-    let day = export_day(
-        [&table_of_size(1), &table_of_size(2), &table_of_size(3)],
-        &table_of_size(3),
-        BOTH_IMAGES,
-    );
+    let day = export_day([&table_of_size(1), &table_of_size(2), &table_of_size(3)], &table_of_size(3), BOTH_IMAGES);
     let error_message = |first: &Path, incrementals: &[&PathBuf], last: &Path| {
-        run_verify(&comparison_options(first, incrementals, last))
-            .unwrap_err()
-            .0
+        run_verify(&comparison_options(first, incrementals, last)).unwrap_err().0
     };
     let incremental_last = error_message(&day.morning, &[], &day.halves[0]);
-    assert!(
-        incremental_last.contains("give the later full export as --against"),
-        "{incremental_last}"
-    );
+    assert!(incremental_last.contains("give the later full export as --against"), "{incremental_last}");
     let incremental_first = error_message(&day.halves[0], &[], &day.evening);
-    assert!(
-        incremental_first.contains("give the earlier full export first"),
-        "{incremental_first}"
-    );
+    assert!(incremental_first.contains("give the earlier full export first"), "{incremental_first}");
     let full_between = error_message(&day.morning, &[&day.evening], &day.evening);
-    assert!(
-        full_between.contains("--incremental wants incremental exports"),
-        "{full_between}"
-    );
+    assert!(full_between.contains("--incremental wants incremental exports"), "{full_between}");
 }
 
 proptest! {

@@ -46,28 +46,16 @@ fn reformatted_manifests_pass_unless_their_content_changed() {
 fn a_flattened_download_passes_unless_a_data_file_is_missing() {
     let buckets = [tempdir().unwrap(), tempdir().unwrap()];
     full_export(buckets[0].path(), 1, Format::Ion, 24, &table_of_size(9));
-    incremental_export(
-        buckets[1].path(),
-        1,
-        "NEW_IMAGE",
-        (0, 24),
-        (&table_of_size(1), &table_of_size(9)),
-    );
+    incremental_export(buckets[1].path(), 1, "NEW_IMAGE", (0, 24), (&table_of_size(1), &table_of_size(9)));
     for bucket in buckets {
         let flat = tempdir().unwrap();
-        let has_extension =
-            |path: &Path, extension: &str| path.extension().is_some_and(|it| it == extension);
-        for path in objects(bucket.path())
-            .iter()
-            .filter(|path| !has_extension(path, "md5"))
-        {
+        let has_extension = |path: &Path, extension: &str| path.extension().is_some_and(|it| it == extension);
+        for path in objects(bucket.path()).iter().filter(|path| !has_extension(path, "md5")) {
             fs::copy(path, flat.path().join(path.file_name().unwrap())).unwrap();
         }
         fs::write(flat.path().join("README.md"), "Monday").unwrap();
         assert_verify_output(flat.path(), 0, "manifest-files.md5 is missing");
-        let data = objects(flat.path())
-            .into_iter()
-            .find(|path| has_extension(path, "gz"));
+        let data = objects(flat.path()).into_iter().find(|path| has_extension(path, "gz"));
         fs::remove_file(data.unwrap()).unwrap();
         assert_verify_output(flat.path(), 1, "manifest-files.json lists it");
     }
@@ -75,11 +63,7 @@ fn a_flattened_download_passes_unless_a_data_file_is_missing() {
 
 #[test]
 fn decompressed_data_files_are_inconclusive_unless_damaged() {
-    for (format, extension) in [
-        (Format::Ion, ""),
-        (Format::DynamoDbJson, ""),
-        (Format::DynamoDbJson, "gz"),
-    ] {
+    for (format, extension) in [(Format::Ion, ""), (Format::DynamoDbJson, ""), (Format::DynamoDbJson, "gz")] {
         let bucket = tempdir().unwrap();
         let data = full_export(bucket.path(), 1, format, 24, &table_of_size(2)).join("data");
         for path in objects(&data) {
@@ -88,9 +72,7 @@ fn decompressed_data_files_are_inconclusive_unless_damaged() {
             fs::write(path.with_extension(extension), text.unwrap()).unwrap();
         }
         assert_verify_output(bucket.path(), 3, "were decompressed");
-        let largest = objects(&data)
-            .into_iter()
-            .max_by_key(|path| path.metadata().unwrap().len());
+        let largest = objects(&data).into_iter().max_by_key(|path| path.metadata().unwrap().len());
         fs::write(largest.unwrap(), "").unwrap();
         assert_verify_output(bucket.path(), 1, "finding");
     }

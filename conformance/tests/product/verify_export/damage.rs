@@ -13,41 +13,25 @@ use proptest::prelude::*;
 use tempfile::{TempDir, tempdir};
 
 use super::fixtures::{
-    finding_locations, full_export, incremental_export_in_format, objects, options, run_verify,
-    table_of_size,
+    finding_locations, full_export, incremental_export_in_format, objects, options, run_verify, table_of_size,
 };
 
 /// A temporary bucket folder, and the path of a full export of `items` items in it.
 fn export(items: u32) -> (TempDir, PathBuf) {
     let bucket = tempdir().unwrap();
-    let export = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(items),
-    );
+    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table_of_size(items));
     (bucket, export)
 }
 
 /// Replaces the lines of a data file, updates the manifests' checksums, and lists `listed_item_count` items for the
 /// file. Returns its path.
-fn rewrite_data_file(
-    export: &Path,
-    file_index: usize,
-    lines: &str,
-    listed_item_count: u64,
-) -> PathBuf {
+fn rewrite_data_file(export: &Path, file_index: usize, lines: &str, listed_item_count: u64) -> PathBuf {
     let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
     gzip.write_all(lines.as_bytes()).unwrap();
     let bytes = gzip.finish().unwrap();
     let files_manifest = export.join("manifest-files.json");
     let mut entries = FileEntry::read_all(&fs::read(&files_manifest).unwrap()).unwrap();
-    let name = entries[file_index]
-        .data_file_s3_key
-        .rsplit('/')
-        .next()
-        .unwrap();
+    let name = entries[file_index].data_file_s3_key.rsplit('/').next().unwrap();
     let path = export.join("data").join(name);
     let md5 = Md5::of(&bytes);
     fs::write(&path, bytes).unwrap();
@@ -90,10 +74,7 @@ fn a_bad_line_is_reported_with_its_position() {
     let name = file_name(&path);
     let expected = [("record", name.clone(), Some(2)), ("record", name, Some(4))];
     assert_eq!(finding_locations(&report), expected);
-    assert_eq!(
-        report.findings[0].offset,
-        Some(item_line("a", "1").len() as u64)
-    );
+    assert_eq!(report.findings[0].offset, Some(item_line("a", "1").len() as u64));
     assert!(report.findings[0].what.contains("numeric"), "{report:?}");
 }
 
@@ -122,10 +103,7 @@ fn an_invalid_field_of_a_manifest_is_named_and_the_items_are_still_compared() {
                 options.against = Some(other.to_str().unwrap().to_owned());
                 let report = run_verify(&options).unwrap();
                 let is_named = report.findings.iter().all(|it| it.what.contains(name));
-                assert!(
-                    is_named && !report.findings.is_empty(),
-                    "{name}: {report:?}"
-                );
+                assert!(is_named && !report.findings.is_empty(), "{name}: {report:?}");
                 let differs = report.comparison.as_ref().is_some_and(|it| !it.holds);
                 assert!(differs, "{name}: {report:?}");
             }
@@ -140,29 +118,17 @@ fn duplicate_keys_are_found_within_and_across_files() {
     let first = file_name(&rewrite_data_file(&export, 0, &with_duplicate, 3));
     let second = file_name(&rewrite_data_file(&export, 1, &item_line("b", "1"), 1));
     let report = run_verify(&options(&export)).unwrap();
-    let expected = [
-        ("duplicate", first.clone(), Some(3)),
-        ("duplicate", second, Some(1)),
-    ];
+    let expected = [("duplicate", first.clone(), Some(3)), ("duplicate", second, Some(1))];
     assert_eq!(finding_locations(&report), expected);
     assert_eq!(report.findings[0].what, "has the key of line 1");
-    assert!(
-        report.findings[1]
-            .what
-            .ends_with(&format!("{first} line 2"))
-    );
+    assert!(report.findings[1].what.ends_with(&format!("{first} line 2")));
 }
 
 #[test]
 fn items_projected_without_their_key_are_compared_as_a_multiset() {
     let export_without_keys = |count: usize| {
         let (bucket, export) = export(0);
-        rewrite_data_file(
-            &export,
-            0,
-            &"{\"Item\":{\"v\":{\"S\":\"1\"}}}\n".repeat(count),
-            count as u64,
-        );
+        rewrite_data_file(&export, 0, &"{\"Item\":{\"v\":{\"S\":\"1\"}}}\n".repeat(count), count as u64);
         (bucket, export)
     };
     let (_bucket, export) = export_without_keys(2);
@@ -172,34 +138,20 @@ fn items_projected_without_their_key_are_compared_as_a_multiset() {
     // Without a key, the duplicate only gets the note "items that equal an earlier one: 1."
     options.key = None;
     let report = run_verify(&options).unwrap();
-    assert!(
-        report.sound && report.notes.concat().contains("earlier one: 1."),
-        "{report:?}"
-    );
+    assert!(report.sound && report.notes.concat().contains("earlier one: 1."), "{report:?}");
     for count in 1..=3 {
         let (_bucket, other) = export_without_keys(count);
         options.against = Some(other.display().to_string());
         let report = run_verify(&options).unwrap();
-        assert_eq!(
-            (report.sound, report.is_damaged()),
-            (count == 2, count != 2)
-        );
+        assert_eq!((report.sound, report.is_damaged()), (count == 2, count != 2));
     }
 }
 
 #[test]
 fn a_key_that_only_some_items_lack_is_damage() {
     let (_bucket, export) = export(0);
-    let path = rewrite_data_file(
-        &export,
-        0,
-        &(item_line("a", "1").replace("pk", "other") + &item_line("b", "1")),
-        2,
-    );
-    assert_eq!(
-        finding_locations(&run_verify(&options(&export)).unwrap()),
-        [("record", file_name(&path), Some(1))]
-    );
+    let path = rewrite_data_file(&export, 0, &(item_line("a", "1").replace("pk", "other") + &item_line("b", "1")), 2);
+    assert_eq!(finding_locations(&run_verify(&options(&export)).unwrap()), [("record", file_name(&path), Some(1))]);
 }
 
 #[test]
@@ -207,7 +159,8 @@ fn images_of_an_incremental_export_may_all_lack_the_key() {
     let change = |key: &str, attribute: &str| {
         let micros = format!("{}000000", super::fixtures::FIRST_EXPORT_S);
         let metadata = serde_json::json!({"WriteTimestampMicros": {"N": micros}});
-        let record = serde_json::json!({"Metadata": metadata, "Keys": {"pk": {"S": key}}, "NewImage": {attribute: {"S": key}}});
+        let record =
+            serde_json::json!({"Metadata": metadata, "Keys": {"pk": {"S": key}}, "NewImage": {attribute: {"S": key}}});
         format!("{record}\n")
     };
     // The image of "a" never has the key attribute. If that of "b" has it, the export is inconsistent.
@@ -243,21 +196,11 @@ fn count_mismatches_are_reported() {
     let (_bucket, export) = export(0);
     let path = rewrite_data_file(&export, 0, &item_line("a", "1"), 2);
     let report = run_verify(&options(&export)).unwrap();
-    assert_eq!(
-        finding_locations(&report),
-        [("count", file_name(&path), None)]
-    );
-    assert!(
-        report.findings[0]
-            .what
-            .contains("1 lines, and the listed itemCount is 2")
-    );
+    assert_eq!(finding_locations(&report), [("count", file_name(&path), None)]);
+    assert!(report.findings[0].what.contains("1 lines, and the listed itemCount is 2"));
     edit_summary(&export, |summary| summary.item_count = 7);
     let report = run_verify(&options(&export)).unwrap();
-    assert_eq!(
-        finding_locations(&report)[0],
-        ("count", "manifest-summary.json".to_owned(), None)
-    );
+    assert_eq!(finding_locations(&report)[0], ("count", "manifest-summary.json".to_owned(), None));
 }
 
 #[test]
@@ -273,10 +216,7 @@ fn missing_and_unlisted_data_files_are_reported() {
     let report = run_verify(&options(&export)).unwrap();
     let mut actual = finding_locations(&report);
     actual.sort();
-    let mut expected = [
-        ("layout", "stranger.json.gz".to_owned(), None),
-        ("layout", file_name(&data[0]), None),
-    ];
+    let mut expected = [("layout", "stranger.json.gz".to_owned(), None), ("layout", file_name(&data[0]), None)];
     expected.sort();
     assert_eq!(actual, expected);
 }
@@ -307,9 +247,7 @@ fn an_etag_mismatch_is_reported() {
     let report = run_verify(&options(&export)).unwrap();
     assert_eq!(finding_locations(&report)[0].0, "etag");
     // With KMS encryption, ETags are not derived from the MD5.
-    edit_summary(&export, |summary| {
-        summary.s3_sse_algorithm = "KMS".to_owned()
-    });
+    edit_summary(&export, |summary| summary.s3_sse_algorithm = "KMS".to_owned());
     assert!(run_verify(&options(&export)).unwrap().sound);
 }
 
@@ -329,10 +267,7 @@ fn findings_are_counted_and_the_first_ones_shown() {
 fn a_file_of_another_form_is_one_finding_in_plain_words() {
     let record: serde_json::Value = item_line("a", "1").parse().unwrap();
     for (text, cause) in [
-        (
-            format!("{record:#}\n{record:#}\n"),
-            "does not end on its line",
-        ),
+        (format!("{record:#}\n{record:#}\n"), "does not end on its line"),
         (format!("[{record},{record}]\n"), "is no JSON object"),
         (format!("{0}\n{0}\n", record["Item"]), "unknown field `pk`"),
         ("{\"Item\":1}\n".repeat(2), "at column 9"),
@@ -358,14 +293,7 @@ fn what_could_not_be_read_is_no_difference() {
         &|_, file| fs::write(file, &fs::read(file).unwrap()[..20]).unwrap(),
         &|export, _| drop(rewrite_data_file(export, 1, "", 2)),
         &|export, _| drop(rewrite_data_file(export, 1, &(lines("c") + "{\n"), 2)),
-        &|export, _| {
-            drop(rewrite_data_file(
-                export,
-                1,
-                &lines("c d").replace(',', ",\n"),
-                2,
-            ))
-        },
+        &|export, _| drop(rewrite_data_file(export, 1, &lines("c d").replace(',', ",\n"), 2)),
         &|export, _| {
             let manifest = export.join("manifest-files.json");
             let mut entries = FileEntry::read_all(&fs::read(&manifest).unwrap()).unwrap();
@@ -397,14 +325,7 @@ fn a_lost_file_of_an_incremental_export_is_no_difference() {
     let (bucket, tables) = (tempdir().unwrap(), [table_of_size(3), table_of_size(40)]);
     let (folder, format) = (bucket.path(), Format::DynamoDbJson);
     let mut options = options(&full_export(folder, 1, format, 0, &tables[0]));
-    let changes = incremental_export_in_format(
-        format,
-        folder,
-        2,
-        "NEW_IMAGE",
-        (0, 24),
-        (&tables[0], &tables[1]),
-    );
+    let changes = incremental_export_in_format(format, folder, 2, "NEW_IMAGE", (0, 24), (&tables[0], &tables[1]));
     options.incrementals = vec![changes.display().to_string()];
     let last = full_export(folder, 3, format, 24, &tables[1]);
     options.against = Some(last.display().to_string());
@@ -416,17 +337,9 @@ fn a_lost_file_of_an_incremental_export_is_no_difference() {
 
 /// Damages one object of a full or incremental export in either format, and asserts that the report
 /// names that object or its checksum file.
-fn assert_damage_is_reported(
-    ion: bool,
-    incremental: bool,
-    damage: impl FnOnce(&[PathBuf]) -> PathBuf,
-) {
+fn assert_damage_is_reported(ion: bool, incremental: bool, damage: impl FnOnce(&[PathBuf]) -> PathBuf) {
     let bucket = tempdir().unwrap();
-    let format = if ion {
-        Format::Ion
-    } else {
-        Format::DynamoDbJson
-    };
+    let format = if ion { Format::Ion } else { Format::DynamoDbJson };
     let export = if incremental {
         let tables = (&table_of_size(3), &table_of_size(40));
         let view = "NEW_AND_OLD_IMAGES";
@@ -439,9 +352,7 @@ fn assert_damage_is_reported(
     assert!(!report.sound);
     let stem = |name: &str| name.split('.').next().unwrap().to_owned();
     let reported = finding_locations(&report);
-    let is_reported = reported
-        .iter()
-        .any(|(_, name, _)| stem(name) == stem(&damaged));
+    let is_reported = reported.iter().any(|(_, name, _)| stem(name) == stem(&damaged));
     assert!(is_reported, "{damaged}: {reported:?}");
 }
 

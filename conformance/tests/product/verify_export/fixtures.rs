@@ -29,11 +29,7 @@ pub type Table = BTreeMap<u32, u32>;
 struct Folder<'f>(&'f Path);
 
 impl Sink for Folder<'_> {
-    fn put(
-        &mut self,
-        key: &str,
-        write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
-    ) -> io::Result<()> {
+    fn put(&mut self, key: &str, write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
         let path = self.0.join(key);
         fs::create_dir_all(path.parent().unwrap())?;
         write(&mut fs::File::create(path)?)
@@ -50,23 +46,11 @@ pub fn item(key: u32, value: u32) -> Arc<Item> {
 }
 
 fn key_schema() -> KeySchema {
-    KeySchema {
-        hash: KeyAttribute {
-            name: "pk".to_owned(),
-            kind: KeyType::S,
-        },
-        range: None,
-    }
+    KeySchema { hash: KeyAttribute { name: "pk".to_owned(), kind: KeyType::S }, range: None }
 }
 
 /// Writes an export and returns its folder. `extra_members` adds members to the common ExportDescription.
-fn write(
-    bucket: &Path,
-    export_number: u32,
-    format: Format,
-    extra_members: Value,
-    records: &[ExportRecord],
-) -> PathBuf {
+fn write(bucket: &Path, export_number: u32, format: Format, extra_members: Value, records: &[ExportRecord]) -> PathBuf {
     let id = format!("01801640000000-{export_number:08x}");
     let table = "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders";
     let mut members = json!({
@@ -94,13 +78,7 @@ fn write(
 
 /// Writes a full export of `table` at `hour` hours after [`FIRST_EXPORT_S`], and returns its folder. `export_number`
 /// makes its id unique.
-pub fn full_export(
-    bucket: &Path,
-    export_number: u32,
-    format: Format,
-    hour: i64,
-    table: &Table,
-) -> PathBuf {
+pub fn full_export(bucket: &Path, export_number: u32, format: Format, hour: i64, table: &Table) -> PathBuf {
     let records = table.iter();
     let records = records.map(|(key, value)| ExportRecord::Item(item(*key, *value)));
     let records: Vec<ExportRecord> = records.collect();
@@ -117,14 +95,7 @@ pub fn incremental_export(
     hours: (i64, i64),
     tables: (&Table, &Table),
 ) -> PathBuf {
-    incremental_export_in_format(
-        Format::DynamoDbJson,
-        bucket,
-        export_number,
-        view_type,
-        hours,
-        tables,
-    )
+    incremental_export_in_format(Format::DynamoDbJson, bucket, export_number, view_type, hours, tables)
 }
 
 /// Like [`incremental_export`], in the given format.
@@ -181,11 +152,7 @@ pub fn options(export: &Path) -> Options {
 
 /// Runs the export verification in process, on a new Tokio runtime.
 pub fn run_verify(options: &Options) -> Result<Report, CommandError> {
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(1)
-        .enable_all()
-        .build()
-        .unwrap();
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     verify(options, runtime.handle(), &ProgressBar::hidden())
 }
 

@@ -13,15 +13,8 @@ use crate::program::lookback;
 /// Compares an export of three items, after `spoil` has changed its folder, with one of two. Returns the output.
 fn compare_spoilt(spoil: impl Fn(&Path)) -> String {
     let bucket = tempdir().unwrap();
-    let [spoilt, other] = [(1, 3), (2, 2)].map(|(id, size)| {
-        full_export(
-            bucket.path(),
-            id,
-            Format::DynamoDbJson,
-            0,
-            &table_of_size(size),
-        )
-    });
+    let [spoilt, other] = [(1, 3), (2, 2)]
+        .map(|(id, size)| full_export(bucket.path(), id, Format::DynamoDbJson, 0, &table_of_size(size)));
     for checksum in ["manifest-summary.md5", "manifest-files.md5"] {
         fs::remove_file(spoilt.join(checksum)).unwrap();
     }
@@ -49,8 +42,5 @@ fn a_list_of_files_that_is_no_json_keeps_its_line_feed() {
     let text = compare_spoilt(|folder| {
         fs::write(folder.join("manifest-files.json"), "data/a.json.gz\n").unwrap();
     });
-    assert!(
-        text.contains("manifest-files.json") && !text.contains("no line feed"),
-        "{text}"
-    );
+    assert!(text.contains("manifest-files.json") && !text.contains("no line feed"), "{text}");
 }

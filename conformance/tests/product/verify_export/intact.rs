@@ -25,13 +25,7 @@ fn a_full_export_passes_in_both_formats() {
 fn the_key_is_inferred_from_an_incremental_export() {
     for view in ["NEW_AND_OLD_IMAGES", "NEW_IMAGE"] {
         let bucket = tempdir().unwrap();
-        let export = incremental_export(
-            bucket.path(),
-            1,
-            view,
-            (0, 24),
-            (&table_of_size(10), &table_of_size(200)),
-        );
+        let export = incremental_export(bucket.path(), 1, view, (0, 24), (&table_of_size(10), &table_of_size(200)));
         let mut options = options(&export);
         options.key = None;
         let report = run_verify(&options).unwrap();
@@ -44,26 +38,14 @@ fn the_key_is_inferred_from_an_incremental_export() {
 #[test]
 fn an_empty_export_passes() {
     let bucket = tempdir().unwrap();
-    let export = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(0),
-    );
+    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table_of_size(0));
     assert!(run_verify(&options(&export)).unwrap().sound);
 }
 
 #[test]
 fn without_a_key_the_report_says_what_was_not_checked() {
     let bucket = tempdir().unwrap();
-    let export = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(5),
-    );
+    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table_of_size(5));
     let mut options = options(&export);
     options.key = None;
     let report = run_verify(&options).unwrap();
@@ -74,19 +56,9 @@ fn without_a_key_the_report_says_what_was_not_checked() {
 #[test]
 fn an_export_is_found_from_a_parent_folder_or_its_summary() {
     let bucket = tempdir().unwrap();
-    let export = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(5),
-    );
+    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table_of_size(5));
     let parent = export.parent().unwrap();
-    for location in [
-        parent,
-        parent.parent().unwrap(),
-        &export.join("manifest-summary.json"),
-    ] {
+    for location in [parent, parent.parent().unwrap(), &export.join("manifest-summary.json")] {
         let report = run_verify(&options(location)).unwrap();
         assert!(report.sound, "{location:?}");
     }
@@ -95,13 +67,7 @@ fn an_export_is_found_from_a_parent_folder_or_its_summary() {
 #[test]
 fn a_full_export_passes_after_its_folder_is_moved_and_renamed() {
     let bucket = tempdir().unwrap();
-    let export = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(5),
-    );
+    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table_of_size(5));
     let copy = bucket.path().join("copied here");
     fs::rename(export, &copy).unwrap();
     assert!(run_verify(&options(&copy)).unwrap().sound);
@@ -110,42 +76,19 @@ fn a_full_export_passes_after_its_folder_is_moved_and_renamed() {
 #[test]
 fn a_folder_with_several_exports_is_an_error_that_lists_them() {
     let bucket = tempdir().unwrap();
-    let export = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(5),
-    );
-    full_export(
-        bucket.path(),
-        2,
-        Format::DynamoDbJson,
-        24,
-        &table_of_size(5),
-    );
-    let error_message = run_verify(&options(export.parent().unwrap()))
-        .unwrap_err()
-        .0;
+    let export = full_export(bucket.path(), 1, Format::DynamoDbJson, 24, &table_of_size(5));
+    full_export(bucket.path(), 2, Format::DynamoDbJson, 24, &table_of_size(5));
+    let error_message = run_verify(&options(export.parent().unwrap())).unwrap_err().0;
     assert!(error_message.contains("2 exports"), "{error_message}");
-    assert!(
-        error_message.contains("01801640000000-00000002"),
-        "{error_message}"
-    );
+    assert!(error_message.contains("01801640000000-00000002"), "{error_message}");
 }
 
 #[test]
 fn a_location_without_an_export_is_an_error() {
     let bucket = tempdir().unwrap();
     let error_message = run_verify(&options(bucket.path())).unwrap_err().0;
-    assert!(
-        error_message.contains("there is no export here"),
-        "{error_message}"
-    );
+    assert!(error_message.contains("there is no export here"), "{error_message}");
     let nowhere = bucket.path().join("nowhere");
     let error_message = run_verify(&options(&nowhere)).unwrap_err().0;
-    assert!(
-        error_message.contains("give the folder of an export"),
-        "{error_message}"
-    );
+    assert!(error_message.contains("give the folder of an export"), "{error_message}");
 }

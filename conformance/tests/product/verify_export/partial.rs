@@ -47,8 +47,7 @@ async fn no_repair_is_written_from_part_of_a_table() {
         ("key", only("KeyConditionExpression", "pk = :v", "o-0")),
         ("keys", json!({ "ProjectionExpression": "pk" })),
     ] {
-        let request =
-            json!({ "S3Bucket": "nightly", "S3Prefix": prefix, "FilterSpecification": filter });
+        let request = json!({ "S3Bucket": "nightly", "S3Prefix": prefix, "FilterSpecification": filter });
         orders.export(request).await;
     }
     put("new").await;
@@ -66,10 +65,7 @@ async fn no_repair_is_written_from_part_of_a_table() {
     ] {
         let (status, text, requests) = run(first, rest);
         assert_eq!((status, requests), (2, None), "{first} {rest}: {text}");
-        assert!(
-            text.contains(&format!("exported with {restriction}")),
-            "{text}"
-        );
+        assert!(text.contains(&format!("exported with {restriction}")), "{text}");
     }
     let (status, text, requests) = run("whole", "dynamodb://orders --if-unchanged");
     assert_eq!((status, requests), (1, Some(1)), "{text}");
@@ -113,10 +109,7 @@ fn between_folders_no_service_is_asked_and_nothing_is_deleted() {
     let bucket = tempdir().unwrap();
     let export = |id, table| full_export(bucket.path(), id, Format::Ion, 0, &table);
     let good = export(1, table_of_size(3));
-    for (damaged, requests) in [
-        (export(2, [(0, 7), (1, 10)].into()), Some(2)),
-        (export(3, table_of_size(4)), None),
-    ] {
+    for (damaged, requests) in [(export(2, [(0, 7), (1, 10)].into()), Some(2)), (export(3, table_of_size(4)), None)] {
         let (good, damaged) = (good.display(), damaged.display());
         let (status, text, written) = repair(&format!("{good} --against {damaged} --key pk"));
         assert_eq!((status, written), (1, requests), "{text}");

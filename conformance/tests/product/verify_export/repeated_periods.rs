@@ -11,7 +11,8 @@ use crate::program::lookback;
 const BOTH: &str = "NEW_AND_OLD_IMAGES";
 const NEW: &str = "NEW_IMAGE";
 
-/// The table at an hour. Key 0 changes every hour, 1 is changed, 2 deleted and 3 created at hour 2, and 4 never changes.
+/// The table at an hour. Key 0 changes every hour, 1 is changed, 2 deleted and 3 created at hour 2, and 4 never
+/// changes.
 fn table_at(hour: i64) -> Table {
     let others = match hour < 2 {
         true => [(1, 0), (2, 0), (4, 0)],
@@ -20,7 +21,8 @@ fn table_at(hour: i64) -> Table {
     others.into_iter().chain([(0, hour as u32)]).collect()
 }
 
-/// A full export of hour 1, and incremental ones in this order. Each has a view, a period, and a key that it leaves out.
+/// A full export of hour 1, and incremental ones in this order. Each has a view, a period, and a key that it leaves
+/// out.
 fn chain(exports: &[(&str, (i64, i64), Option<u32>)]) -> TempDir {
     let bucket = tempdir().unwrap();
     full_export(bucket.path(), 0, Format::Ion, 1, &table_at(1));
@@ -47,11 +49,7 @@ fn disagreements(bucket: &Path) -> usize {
 fn exports_that_cover_one_period_must_agree() {
     for (view, other_view) in [(BOTH, BOTH), (NEW, NEW), (BOTH, NEW), (NEW, BOTH)] {
         // One period twice, also where it overlaps the full export, and one export over two others.
-        for (periods, other) in [
-            (&[(1, 2)][..], (1, 2)),
-            (&[(0, 2)], (0, 2)),
-            (&[(1, 2), (2, 3)], (1, 3)),
-        ] {
+        for (periods, other) in [(&[(1, 2)][..], (1, 2)), (&[(0, 2)], (0, 2)), (&[(1, 2), (2, 3)], (1, 3))] {
             for omitted in [None, Some(1), Some(2), Some(3)] {
                 let mut exports = Vec::from_iter(periods.iter().map(|it| (view, *it, None)));
                 exports.push((other_view, other, omitted));
@@ -87,14 +85,7 @@ fn no_repair_is_written_from_exports_that_disagree() {
     let correct = full_export(other.path(), 1, Format::Ion, 2, &table_at(2));
     let file = other.path().join("repair.jsonl");
     let [chain, correct, path] = [bucket.path(), &correct, &file].map(|it| it.to_str().unwrap());
-    let output = lookback(&[
-        "verify-export",
-        chain,
-        "--against",
-        correct,
-        "--repair",
-        path,
-    ]);
+    let output = lookback(&["verify-export", chain, "--against", correct, "--repair", path]);
     assert_eq!((output.status, file.exists()), (Some(1), false));
     assert!(output.out.contains("disagree"), "{}", output.out);
 }

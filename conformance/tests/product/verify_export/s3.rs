@@ -32,19 +32,11 @@ impl Fixture {
         let s3 = S3Client::new(&running.url(), &Identities::default()).unwrap();
         s3.create(bucket).await.unwrap();
         let folder = tempdir().unwrap();
-        full_export(
-            folder.path(),
-            1,
-            Format::DynamoDbJson,
-            24,
-            &table_of_size(300),
-        );
+        full_export(folder.path(), 1, Format::DynamoDbJson, 24, &table_of_size(300));
         for path in objects(folder.path()) {
             let key = path.strip_prefix(folder.path()).unwrap();
             let bytes = std::fs::read(&path).unwrap();
-            s3.put(bucket, &format!("{prefix}{}", path_str(key)), bytes)
-                .await
-                .unwrap();
+            s3.put(bucket, &format!("{prefix}{}", path_str(key)), bytes).await.unwrap();
         }
         Self { running, s3 }
     }
@@ -60,8 +52,7 @@ impl Fixture {
             ..options(Path::new("."))
         };
         let runtime = Handle::current();
-        let task =
-            tokio::task::spawn_blocking(move || verify(&options, &runtime, &ProgressBar::hidden()));
+        let task = tokio::task::spawn_blocking(move || verify(&options, &runtime, &ProgressBar::hidden()));
         task.await.unwrap()
     }
 }
@@ -75,17 +66,11 @@ const EXPORT_PREFIX: &str = "nightly/AWSDynamoDB/01801640000000-00000001";
 #[tokio::test(flavor = "multi_thread")]
 async fn a_copy_in_another_bucket_verifies() {
     let fixture = Fixture::with_export("copies").await;
-    for location in [
-        format!("s3://copies/{EXPORT_PREFIX}"),
-        "s3://copies/nightly/".to_owned(),
-    ] {
+    for location in [format!("s3://copies/{EXPORT_PREFIX}"), "s3://copies/nightly/".to_owned()] {
         let report = fixture.run_verify(&location).await.unwrap();
         assert!(report.sound, "{report:?}");
         assert_eq!(report.exports[0].read.as_ref().unwrap().records, 300);
-        assert_eq!(
-            report.exports[0].place,
-            format!("s3://copies/{EXPORT_PREFIX}")
-        );
+        assert_eq!(report.exports[0].place, format!("s3://copies/{EXPORT_PREFIX}"));
     }
 }
 
@@ -94,27 +79,12 @@ async fn an_export_is_found_despite_a_leading_slash_and_folder_markers() {
     for slash in ["", "/"] {
         let fixture = Fixture::with_export_under_prefix("copies", slash).await;
         for marker in ["/", "/data/", "/data_$folder$"] {
-            fixture
-                .s3
-                .put(
-                    "copies",
-                    &format!("{slash}{EXPORT_PREFIX}{marker}"),
-                    Vec::new(),
-                )
-                .await
-                .unwrap();
+            fixture.s3.put("copies", &format!("{slash}{EXPORT_PREFIX}{marker}"), Vec::new()).await.unwrap();
         }
-        for location in [
-            "s3://copies",
-            "s3://copies/nightly",
-            &format!("s3://copies//{EXPORT_PREFIX}"),
-        ] {
+        for location in ["s3://copies", "s3://copies/nightly", &format!("s3://copies//{EXPORT_PREFIX}")] {
             let report = fixture.run_verify(location).await.unwrap();
             assert!(report.sound && report.notes.is_empty(), "{report:?}");
-            assert_eq!(
-                report.exports[0].place,
-                format!("s3://copies/{slash}{EXPORT_PREFIX}")
-            );
+            assert_eq!(report.exports[0].place, format!("s3://copies/{slash}{EXPORT_PREFIX}"));
         }
     }
 }
@@ -136,15 +106,9 @@ async fn the_endpoint_of_the_environment_is_used() {
 fn an_endpoint_that_is_no_url_is_reported() {
     for endpoint in ["127.0.0.1:9000", "http://127.0.0.1:99999", "http://[::1"] {
         let mut command = program();
-        command
-            .args(["verify-export", "s3://copies/nightly"])
-            .env("AWS_ENDPOINT_URL", endpoint);
+        command.args(["verify-export", "s3://copies/nightly"]).env("AWS_ENDPOINT_URL", endpoint);
         let output = run_to_end(&mut command);
-        assert!(
-            output.err.contains("is no URL"),
-            "{endpoint}: {}",
-            output.err
-        );
+        assert!(output.err.contains("is no URL"), "{endpoint}: {}", output.err);
         assert_eq!(output.status, Some(2), "{endpoint}");
     }
 }
@@ -161,16 +125,10 @@ async fn a_copy_with_other_etags_is_sound_in_the_bucket_that_the_manifest_names(
 #[tokio::test(flavor = "multi_thread")]
 async fn an_object_that_is_gone_is_reported() {
     let fixture = Fixture::with_export("copies").await;
-    let listed = fixture
-        .s3
-        .list("copies", &format!("{EXPORT_PREFIX}/data/"))
-        .await;
+    let listed = fixture.s3.list("copies", &format!("{EXPORT_PREFIX}/data/")).await;
     let deleted_key = listed.unwrap()[0].key.clone();
     fixture.s3.delete("copies", &deleted_key).await.unwrap();
-    let report = fixture
-        .run_verify(&format!("s3://copies/{EXPORT_PREFIX}"))
-        .await
-        .unwrap();
+    let report = fixture.run_verify(&format!("s3://copies/{EXPORT_PREFIX}")).await.unwrap();
     let name = deleted_key.rsplit('/').next().unwrap().to_owned();
     assert_eq!(finding_locations(&report), [("layout", name, None)]);
 }
@@ -178,13 +136,6 @@ async fn an_object_that_is_gone_is_reported() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_bucket_cannot_be_verified() {
     let fixture = Fixture::with_export("copies").await;
-    let error_message = fixture
-        .run_verify("s3://elsewhere/nightly")
-        .await
-        .unwrap_err()
-        .0;
-    assert!(
-        error_message.contains("s3://elsewhere/nightly: there is no such bucket"),
-        "{error_message}"
-    );
+    let error_message = fixture.run_verify("s3://elsewhere/nightly").await.unwrap_err().0;
+    assert!(error_message.contains("s3://elsewhere/nightly: there is no such bucket"), "{error_message}");
 }

@@ -6,15 +6,12 @@ use std::path::{Path, PathBuf};
 use lookback_formats::Format;
 use tempfile::tempdir;
 
-use super::fixtures::{
-    FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, table_of_size,
-};
+use super::fixtures::{FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, table_of_size};
 use crate::program::lookback;
 
 /// The hour of the fixtures that lies some days back.
 fn hour(days_ago: u32) -> i64 {
-    static NOW_S: std::sync::LazyLock<i64> =
-        std::sync::LazyLock::new(|| jiff::Timestamp::now().as_second());
+    static NOW_S: std::sync::LazyLock<i64> = std::sync::LazyLock::new(|| jiff::Timestamp::now().as_second());
     (*NOW_S - FIRST_EXPORT_S).div_euclid(HOUR_S) - 24 * i64::from(days_ago)
 }
 
@@ -27,23 +24,14 @@ fn full(bucket: &Path, days_ago: u32) -> PathBuf {
 fn changes(bucket: &Path, days_ago: u32) -> PathBuf {
     let [before, after] = [19, 20].map(|size| table_of_size(size - days_ago));
     let hours = (hour(days_ago + 1), hour(days_ago));
-    incremental_export(
-        bucket,
-        100 + days_ago,
-        "NEW_IMAGE",
-        hours,
-        (&before, &after),
-    )
+    incremental_export(bucket, 100 + days_ago, "NEW_IMAGE", hours, (&before, &after))
 }
 
 #[track_caller]
 fn expect(location: &Path, options: &[&str], status: i32, expected: &str) {
     let output = lookback(&[&["verify-export", location.to_str().unwrap()], options].concat());
     let text = output.out + &output.err;
-    assert!(
-        output.status == Some(status) && text.contains(expected),
-        "{text}"
-    );
+    assert!(output.status == Some(status) && text.contains(expected), "{text}");
 }
 
 const RECENT: &[&str] = &["--max-age", "26h"];
@@ -61,12 +49,7 @@ fn a_chain_never_passes_without_its_full_export() {
     let other = changes(elsewhere.path(), 1);
     let more = ["--incremental", other.to_str().unwrap()];
     expect(prefix, &more, 2, "there is no full export here");
-    expect(
-        &last,
-        &[&more, RECENT].concat(),
-        2,
-        "there is no full export here",
-    );
+    expect(&last, &[&more, RECENT].concat(), 2, "there is no full export here");
     // An incremental export can still be checked by itself.
     expect(&last, RECENT, 0, "sound");
     expect(prefix, &[], 0, "checked by itself");
@@ -95,12 +78,7 @@ fn the_greatest_age_chooses_the_newest_full_export() {
     fs::remove_file(&objects(&newest.join("data"))[0]).unwrap();
     expect(prefix, RECENT, 1, "is missing");
     fs::remove_file(newest.join("manifest-summary.json")).unwrap();
-    let id = |days_ago| {
-        format!(
-            "{:014}-ffffffff",
-            (FIRST_EXPORT_S + hour(days_ago) * HOUR_S) * 1_000
-        )
-    };
+    let id = |days_ago| format!("{:014}-ffffffff", (FIRST_EXPORT_S + hour(days_ago) * HOUR_S) * 1_000);
     let [late, early] = [0, 9].map(|days_ago| newest.with_file_name(id(days_ago)));
     fs::rename(newest, &late).unwrap();
     expect(prefix, RECENT, 1, "manifest-summary.json");
@@ -122,17 +100,9 @@ fn the_newest_export_does_not_speak_for_another_table() {
 fn exports_in_deeper_folders_are_not_left_out_in_silence() {
     let bucket = tempdir().unwrap();
     let export = full(bucket.path(), 1);
-    let prefix = export
-        .ancestors()
-        .find(|it| it.join("AWSDynamoDB").is_dir())
-        .unwrap();
+    let prefix = export.ancestors().find(|it| it.join("AWSDynamoDB").is_dir()).unwrap();
     let deeper = changes(&prefix.join("daily"), 0);
-    expect(
-        prefix,
-        &[],
-        0,
-        deeper.file_name().unwrap().to_str().unwrap(),
-    );
+    expect(prefix, &[], 0, deeper.file_name().unwrap().to_str().unwrap());
 }
 
 #[test]

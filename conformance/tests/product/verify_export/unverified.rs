@@ -21,30 +21,19 @@ use tempfile::tempdir;
 use tokio::runtime::Runtime;
 
 use super::fixtures::{
-    FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, options, run_verify,
-    table_of_size,
+    FIRST_EXPORT_S, HOUR_S, full_export, incremental_export, objects, options, run_verify, table_of_size,
 };
 use crate::orders::OrdersFixture;
 
 #[test]
 fn a_data_file_that_vanishes_after_the_listing_is_an_error() {
     let (bucket, runtime) = (tempdir().unwrap(), Runtime::new().unwrap());
-    let folder = full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        0,
-        &table_of_size(20),
-    );
+    let folder = full_export(bucket.path(), 1, Format::DynamoDbJson, 0, &table_of_size(20));
     let location = folder.to_str().unwrap();
-    let store = Objects {
-        place: ExportLocation::find(location, &S3::default()).unwrap(),
-        runtime: runtime.handle().clone(),
-    };
+    let store =
+        Objects { place: ExportLocation::find(location, &S3::default()).unwrap(), runtime: runtime.handle().clone() };
     let findings = Findings::new(1);
-    let exports = [manifests::load(0, store, location, &findings)
-        .unwrap()
-        .unwrap()];
+    let exports = [manifests::load(0, store, location, &findings).unwrap().unwrap()];
     fs::remove_file(&objects(&folder.join("data"))[0]).unwrap();
 
     let (spill, bar) = (Spill::<PLAIN_BYTES>::new(None), ProgressBar::hidden());
@@ -59,30 +48,13 @@ fn differences_are_not_classified_by_an_export_whose_checksums_cannot_be_verifie
     let runtime = Runtime::new().unwrap();
     let live = runtime.block_on(async {
         let orders = OrdersFixture::create_on(Model::new(Settings::default())).await;
-        TableScan::open(Arc::new(orders.target), "orders", NonZero::<u32>::MIN)
-            .await
-            .unwrap()
+        TableScan::open(Arc::new(orders.target), "orders", NonZero::<u32>::MIN).await.unwrap()
     });
-    let mut options = options(&full_export(
-        bucket.path(),
-        1,
-        Format::DynamoDbJson,
-        0,
-        &table_of_size(2),
-    ));
+    let mut options = options(&full_export(bucket.path(), 1, Format::DynamoDbJson, 0, &table_of_size(2)));
     options.against = Some(live.location());
-    let extras = Extras {
-        tables: vec![live],
-        keeps_differences: true,
-        ..Extras::default()
-    };
-    let incremental = incremental_export(
-        changes.path(),
-        2,
-        "NEW_AND_OLD_IMAGES",
-        (0, 1),
-        (&table_of_size(2), &table_of_size(9)),
-    );
+    let extras = Extras { tables: vec![live], keeps_differences: true, ..Extras::default() };
+    let incremental =
+        incremental_export(changes.path(), 2, "NEW_AND_OLD_IMAGES", (0, 1), (&table_of_size(2), &table_of_size(9)));
     // Explains the differences by the incremental export, as for a restore to `end_us`. Its period starts at `base_us`.
     let classify = || {
         let end_us = (FIRST_EXPORT_S + HOUR_S) * 1_000_000;
@@ -91,9 +63,12 @@ fn differences_are_not_classified_by_an_export_whose_checksums_cannot_be_verifie
             base_us: FIRST_EXPORT_S * 1_000_000,
             samples: vec![(end_us, incremental.display().to_string())],
         };
-        verify_with(&options, &extras, runtime.handle(), &ProgressBar::hidden())
-            .unwrap()
-            .classify_differences(window, &options, &extras, runtime.handle())
+        verify_with(&options, &extras, runtime.handle(), &ProgressBar::hidden()).unwrap().classify_differences(
+            window,
+            &options,
+            &extras,
+            runtime.handle(),
+        )
     };
     classify().unwrap();
 

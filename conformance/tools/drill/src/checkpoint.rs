@@ -1,4 +1,5 @@
-//! The file of `drill --resume`: what a later invocation needs to go on with the copy and the exports of an earlier one.
+//! The file of `drill --resume`: what a later invocation needs to go on with the copy and the exports of an earlier
+//! one.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -51,7 +52,8 @@ pub struct State {
     /// The id of the job that restores a recovery point.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub job: Option<String>,
-    /// The description of the source just before a point-in-time restore, which takes over its indexes. The files of 0.5.0 lack it.
+    /// The description of the source just before a point-in-time restore, which takes over its indexes. The files of
+    /// 0.5.0 lack it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<Value>,
 }
@@ -72,9 +74,7 @@ impl Checkpoint {
         let Some(path) = path else {
             return Ok(Self::default());
         };
-        let unusable = |why: &dyn std::fmt::Display| {
-            CommandError(format!("--resume {}: {why}", path.display()))
-        };
+        let unusable = |why: &dyn std::fmt::Display| CommandError(format!("--resume {}: {why}", path.display()));
         let lock = Lock::try_for(path).map_err(|error| match error.kind() {
             ErrorKind::WouldBlock => unusable(&"another drill is using it; wait for its end"),
             _ => unusable(&error),
@@ -85,18 +85,11 @@ impl Checkpoint {
             Err(error) if error.kind() == ErrorKind::NotFound => State::default(),
             Err(error) => return Err(unusable(&error)),
         };
-        Ok(Self {
-            is_resumed: !state.name.is_empty(),
-            file: Some((path.to_owned(), lock)),
-            state: Mutex::new(state),
-        })
+        Ok(Self { is_resumed: !state.name.is_empty(), file: Some((path.to_owned(), lock)), state: Mutex::new(state) })
     }
 
     pub fn get(&self) -> State {
-        self.state
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.state.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Replaces the state, without writing the file.
@@ -110,16 +103,12 @@ impl Checkpoint {
         change(&mut state);
         state.version = VERSION;
         let text = serde_json::to_string_pretty(&*state).unwrap_or_default() + "\n";
-        self.file
-            .iter()
-            .try_for_each(|(path, _)| lookback_command::write(path, &text))
+        self.file.iter().try_for_each(|(path, _)| lookback_command::write(path, &text))
     }
 
     /// Deletes the file, so that the next invocation starts a new drill.
     pub fn discard(&self) -> std::io::Result<()> {
-        self.file
-            .iter()
-            .try_for_each(|(path, _)| lookback_command::discard(path))
+        self.file.iter().try_for_each(|(path, _)| lookback_command::discard(path))
     }
 }
 
@@ -134,14 +123,9 @@ pub fn unfinished(path: &Path) -> Option<(String, String)> {
 }
 
 fn parse(text: &str) -> Result<State, String> {
-    let invalid = |why: &dyn std::fmt::Display| {
-        format!("this is not the file of a drill ({why}); name a new file")
-    };
-    let members: Value =
-        lookback_files::json::parse(text.as_bytes()).map_err(|error| invalid(&error))?;
-    if members.get("subject").is_some()
-        && members.get("version").and_then(Value::as_u64) > Some(VERSION)
-    {
+    let invalid = |why: &dyn std::fmt::Display| format!("this is not the file of a drill ({why}); name a new file");
+    let members: Value = lookback_files::json::parse(text.as_bytes()).map_err(|error| invalid(&error))?;
+    if members.get("subject").is_some() && members.get("version").and_then(Value::as_u64) > Some(VERSION) {
         return Err("a later release wrote it; upgrade to that".to_owned());
     }
     let state: State = serde_json::from_str(text).map_err(|error| invalid(&error))?;

@@ -11,14 +11,12 @@ use crate::service::Service;
 /// The copy and the folders that may exist, for a report.
 pub fn labels(service: &Service) -> Vec<String> {
     let ledger = service.target.ledger();
-    let resources = ledger
-        .remaining()
-        .filter(|it| !matches!(it, Resource::RunningExport(_)));
+    let resources = ledger.remaining().filter(|it| !matches!(it, Resource::RunningExport(_)));
     resources.map(Resource::to_string).collect()
 }
 
-/// Deletes what the drill's ledger holds, and records in `report` what is deleted and what remains. Returns a sentence for each
-/// folder whose files may stay as old versions.
+/// Deletes what the drill's ledger holds, and records in `report` what is deleted and what remains. Returns a sentence
+/// for each folder whose files may stay as old versions.
 pub async fn delete(service: &Service, report: &mut CleanupReport) -> Vec<String> {
     service.target.wait_until_idle(service.patience).await;
     let (mut ledger, copy) = (service.target.ledger().clone(), service.copy());
@@ -28,17 +26,11 @@ pub async fn delete(service: &Service, report: &mut CleanupReport) -> Vec<String
     {
         // No restore turns it on, so somebody wants the table.
         ledger.release(&copy);
-        report.left.push(format!(
-            "{copy}: somebody has turned its deletion protection on"
-        ));
+        report.left.push(format!("{copy}: somebody has turned its deletion protection on"));
     }
     let (target, backoff) = (service.target.as_ref(), service.backoff());
-    let cleanup = ledger
-        .clean_up(target, &mut service.new_wait(), &backoff, |_| {})
-        .await;
-    report
-        .left
-        .extend(cleanup.leftovers().iter().map(|it| without_xml(it)));
+    let cleanup = ledger.clean_up(target, &mut service.new_wait(), &backoff, |_| {}).await;
+    report.left.extend(cleanup.leftovers().iter().map(|it| without_xml(it)));
     let mut caveats = Vec::new();
     for resource in cleanup.deleted {
         let label = resource.to_string();
@@ -49,18 +41,12 @@ pub async fn delete(service: &Service, report: &mut CleanupReport) -> Vec<String
                 Ok(true) => caveats.push(format!(
                     "the bucket is versioned: the {label} stay as old versions until a lifecycle rule removes them"
                 )),
-                Err(error) => caveats.push(format!(
-                    "it is not known whether the {label} stay as old versions ({error})"
-                )),
+                Err(error) => {
+                    caveats.push(format!("it is not known whether the {label} stay as old versions ({error})"))
+                }
             }
         } else {
-            let is_gone = async || {
-                Ok(service
-                    .table(&service.copy_name)
-                    .await?
-                    .is_none()
-                    .then_some(()))
-            };
+            let is_gone = async || Ok(service.table(&service.copy_name).await?.is_none().then_some(()));
             if let Err(error) = service.poll("the deletion of the copy", is_gone).await {
                 report.left.push(format!("{label}: {error}"));
                 continue;

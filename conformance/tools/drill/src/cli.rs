@@ -13,9 +13,7 @@ use lookback_client::Target;
 use lookback_client::clock::shared::{self as shared_clock, ClockUse, cleaning_up};
 use lookback_client::credentials::{CredentialCache, credentials};
 use lookback_client::environment::Environment;
-use lookback_command::{
-    CommandError, INTERRUPTED, listen, print, print_diagnostic, quote, sanitised, write_report,
-};
+use lookback_command::{CommandError, INTERRUPTED, listen, print, print_diagnostic, quote, sanitised, write_report};
 use lookback_service::aws::args::AwsArgs;
 use lookback_service::connection::{At, users_region};
 use lookback_service::setup;
@@ -28,8 +26,8 @@ use args::DrillArgs;
 /// The interval between progress lines during a step, when the output is not a terminal.
 const LOG_PERIOD: Duration = Duration::from_secs(60);
 
-/// Prints the drill's [`Plan`] (its steps and estimated cost), runs it, and returns the exit status of its verdict. With
-/// `--dry-run`, it stops after the plan, and has proved nothing.
+/// Prints the drill's [`Plan`] (its steps and estimated cost), runs it, and returns the exit status of its verdict.
+/// With `--dry-run`, it stops after the plan, and has proved nothing.
 ///
 /// # Errors
 /// The plan cannot be made or exceeds the budget, `--aws` lacks `--i-accept-costs`, or a report cannot be written.
@@ -46,10 +44,7 @@ pub async fn run(mut args: DrillArgs) -> Result<u8, CommandError> {
 }
 
 /// Sets `copy_args` if the copy is in another region or account.
-async fn run_drill(
-    args: &mut DrillArgs,
-    copy_args: &mut Option<DrillArgs>,
-) -> Result<u8, CommandError> {
+async fn run_drill(args: &mut DrillArgs, copy_args: &mut Option<DrillArgs>) -> Result<u8, CommandError> {
     for warning in args.warnings() {
         lookback_command::warn(&warning);
     }
@@ -62,9 +57,7 @@ async fn run_drill(
     }
     let environment = Environment::of(args.profile_name.as_deref()).await;
     args.connection.region = users_region(&args.connection.region, &environment)?;
-    args.connection
-        .resolve_defaults(args.aws, args.profile_name.as_deref())
-        .await?;
+    args.connection.resolve_defaults(args.aws, args.profile_name.as_deref()).await?;
     let [region, copy_region] = args.regions();
     args.connection.region = region;
     let args = &*args;
@@ -107,7 +100,8 @@ async fn run_drill(
     }
     if args.aws && !args.i_accept_costs {
         return Err(CommandError(
-            "this is only the plan, and nothing was changed or checked; add --i-accept-costs to run the drill".to_owned(),
+            "this is only the plan, and nothing was changed or checked; add --i-accept-costs to run the drill"
+                .to_owned(),
         ));
     }
     lookback_command::accept_options();
@@ -121,29 +115,20 @@ async fn run_drill(
     bar.finish_and_clear();
     let (mut report, is_interrupted) = result?;
     if args.send_validation && (is_interrupted || !drill.send_validation(&mut report).await) {
-        print(&row(
-            "not sent",
-            "no result was sent to AWS Backup, because it would be final and the drill has none",
-        ));
+        print(&row("not sent", "no result was sent to AWS Backup, because it would be final and the drill has none"));
     }
     print(&report.conclusion_text());
     if !report.left.is_empty() {
         print_diagnostic(&format!("to delete what is left: {sweep}"));
     }
     if drill.can_resume(&report) && report.checks.iter().all(|it| it.name != "clean-up") {
-        print_diagnostic(
-            "the copy and the exports are kept: run the same command again to go on with them",
-        );
+        print_diagnostic("the copy and the exports are kept: run the same command again to go on with them");
     }
     write_reports(args, &report)?;
     if let Some(why) = shared_clock::why_stopped(args.connection.endpoint.as_deref()) {
         return Err(CommandError(why));
     }
-    Ok(if is_interrupted {
-        INTERRUPTED
-    } else {
-        report.verdict().exit_status()
-    })
+    Ok(if is_interrupted { INTERRUPTED } else { report.verdict().exit_status() })
 }
 
 async fn plan(args: &DrillArgs, copy_args: Option<&DrillArgs>) -> Result<Plan, CommandError> {
@@ -156,11 +141,7 @@ async fn plan(args: &DrillArgs, copy_args: Option<&DrillArgs>) -> Result<Plan, C
 }
 
 fn write_reports(args: &DrillArgs, report: &Report) -> Result<(), CommandError> {
-    for (path, text) in [
-        (&args.json, report.json()),
-        (&args.junit, report.junit()?),
-        (&args.html, report.html()),
-    ] {
+    for (path, text) in [(&args.json, report.json()), (&args.junit, report.junit()?), (&args.html, report.html())] {
         if let Some(path) = path {
             write_report(path, &text)?;
         }
@@ -170,25 +151,16 @@ fn write_reports(args: &DrillArgs, report: &Report) -> Result<(), CommandError> 
 
 async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), CommandError> {
     let (connection, mut options) = (&args.connection, args.options());
-    options.s3.endpoint = connection
-        .s3_endpoint
-        .clone()
-        .or(connection.endpoint.clone());
+    options.s3.endpoint = connection.s3_endpoint.clone().or(connection.endpoint.clone());
     options.s3.region.clone_from(&connection.region);
     if !args.aws {
-        options.s3.credentials = Some((
-            connection.access_key.clone(),
-            connection.secret_key.clone(),
-            connection.session_token.clone(),
-        ));
+        options.s3.credentials =
+            Some((connection.access_key.clone(), connection.secret_key.clone(), connection.session_token.clone()));
         let url = connection.endpoint.as_deref().unwrap_or_default();
         let endpoint = connection.connect(url, "endpoint", ClockUse::Wait).await?;
         return Ok((Arc::new(endpoint), options));
     }
-    let aws = AwsArgs {
-        profile_name: args.profile_name.clone(),
-        ..AwsArgs::default()
-    };
+    let aws = AwsArgs { profile_name: args.profile_name.clone(), ..AwsArgs::default() };
     let (target, _) = setup::connect_to_aws(&aws, connection, []).await?;
     let provider = credentials(&connection.region, aws.profile_name.as_deref())
         .await
@@ -197,8 +169,8 @@ async fn connect(args: &DrillArgs) -> Result<(Arc<dyn Target>, Options), Command
     Ok((target, options))
 }
 
-/// Runs the drill and, unless its resources are to be kept, cleans up, even after a signal. Returns the report and whether a
-/// signal arrived. `sweep` is the command that is printed for a manual clean-up.
+/// Runs the drill and, unless its resources are to be kept, cleans up, even after a signal. Returns the report and
+/// whether a signal arrived. `sweep` is the command that is printed for a manual clean-up.
 async fn execute(
     drill: &Drill,
     args: &DrillArgs,
@@ -220,7 +192,8 @@ async fn execute(
     let mut report = drill.run(interrupt).await;
     bar.suspend(|| print(&report.findings_text()));
     if !args.keep && !drill.can_resume(&report) {
-        // A kill during the clean-up must not take the findings with it. An error recurs when the reports are written again.
+        // A kill during the clean-up must not take the findings with it. An error recurs when the reports are written
+        // again.
         let mut unfinished = report.clone();
         let clean_up = Check::new("clean-up", Status::Error, "it has not ended");
         unfinished.checks.push(clean_up);
@@ -229,9 +202,7 @@ async fn execute(
             if !is_interrupted {
                 signals.next().await;
                 is_interrupted = true;
-                bar.suspend(|| {
-                    print_diagnostic("interrupted: cleaning up; a second Ctrl-C stops at once")
-                });
+                bar.suspend(|| print_diagnostic("interrupted: cleaning up; a second Ctrl-C stops at once"));
             }
             signals.next().await;
         };
@@ -253,10 +224,7 @@ async fn show_progress(progress: &Progress, bar: &ProgressBar) -> Infallible {
         let (step, _) = progress.get();
         let count = progress.items_text().map(|it| format!(", {it}"));
         let count = count.unwrap_or_default();
-        let line = format!(
-            "[{}] {step}{count}",
-            indicatif::FormattedDuration(bar.elapsed())
-        );
+        let line = format!("[{}] {step}{count}", indicatif::FormattedDuration(bar.elapsed()));
         if !bar.is_hidden() {
             bar.set_message(sanitised(&line));
             bar.tick();
@@ -267,25 +235,18 @@ async fn show_progress(progress: &Progress, bar: &ProgressBar) -> Infallible {
     }
 }
 
-/// The commands that delete what this drill has left: a copy of its own in another region or account, and then its files.
+/// The commands that delete what this drill has left: a copy of its own in another region or account, and then its
+/// files.
 fn sweep_commands(args: &DrillArgs, copy_args: Option<&DrillArgs>, name: &str) -> String {
     let of_copy = copy_args.filter(|_| args.restores());
     let of_source = (of_copy.is_none() || args.options().bucket.is_some()).then_some(args);
-    let commands = of_copy
-        .into_iter()
-        .chain(of_source)
-        .map(|it| sweep_command(it, name));
+    let commands = of_copy.into_iter().chain(of_source).map(|it| sweep_command(it, name));
     Vec::from_iter(commands).join("; ")
 }
 
 /// The command that deletes what this drill has left in one place. It never contains a secret key.
 fn sweep_command(args: &DrillArgs, name_prefix: &str) -> String {
-    let At {
-        endpoint,
-        s3_endpoint,
-        region,
-        ..
-    } = &args.connection;
+    let At { endpoint, s3_endpoint, region, .. } = &args.connection;
     // A bucket that `sweep` would reject must not keep the command from deleting the copy.
     let bucket = args
         .options()
@@ -300,16 +261,10 @@ fn sweep_command(args: &DrillArgs, name_prefix: &str) -> String {
         ("profile-name", args.profile_name.as_ref()),
         ("access-key", args.connection.access_key_for_rerun()),
     ];
-    let options: String = options
-        .iter()
-        .filter_map(|(name, value)| Some(format!(" --{name} {}", quote((*value)?))))
-        .collect();
+    let options: String =
+        options.iter().filter_map(|(name, value)| Some(format!(" --{name} {}", quote((*value)?)))).collect();
     format!(
         "lookback sweep{}{options} --prefix {name_prefix} --older-than 0s",
-        if args.aws {
-            " --aws --i-accept-costs"
-        } else {
-            ""
-        }
+        if args.aws { " --aws --i-accept-costs" } else { "" }
     )
 }

@@ -41,11 +41,7 @@ pub async fn content(
     let source = plan.expected_schema();
     if then == SettingsThen::Unknown {
         let key_then = plan.point.as_ref().and_then(Point::partition_key);
-        report.checks.extend(schema::check_without_source(
-            copy,
-            key_then,
-            names_then.as_ref(),
-        ));
+        report.checks.extend(schema::check_without_source(copy, key_then, names_then.as_ref()));
         let limitation = "That the copy has the key, the indexes and the settings of the table of that time, which no longer exists.";
         report.not_proved.push(limitation.to_owned());
     } else {
@@ -60,13 +56,10 @@ pub async fn content(
     let mut scan = TableScan::of(target, plan.copy_name(), copy, plan.options.segments)?;
     scan.units_per_s = capacity::copy_read_rate(plan, None);
     let source_items = plan.source_description.count("/ItemCount");
-    scan.items_estimate
-        .fetch_max(source_items, Ordering::Relaxed);
+    scan.items_estimate.fetch_max(source_items, Ordering::Relaxed);
     // The Scan that compares the data also computes the expected index contents and samples keys to look up.
     let observers = Arc::new((
-        ExpectedIndexes::of(copy, &scan.key, |index| {
-            schema::basis(&source, index, then, names_then.as_ref())
-        }),
+        ExpectedIndexes::of(copy, &scan.key, |index| schema::basis(&source, index, then, names_then.as_ref())),
         ItemSample::new(&scan.key),
         plan.options.copy.is_some().then(Checksum::default),
     ));
@@ -101,11 +94,7 @@ pub async fn reads(work: &Work, scanned: Scanned, report: &mut Report) -> Result
     result
 }
 
-async fn check_reads(
-    work: &Work,
-    scanned: &Scanned,
-    checks: &mut Vec<Check>,
-) -> Result<(), CommandError> {
+async fn check_reads(work: &Work, scanned: &Scanned, checks: &mut Vec<Check>) -> Result<(), CommandError> {
     let ((indexes, sample, _), scan) = (&*scanned.observers, &scanned.scan);
     indexes.check(work, scan, checks).await?;
     work.progress.set("looking up a sample of keys");

@@ -43,11 +43,7 @@ pub fn is_building(table: &Value) -> bool {
 /// What tells a table from its namesakes: its TableId, or else its ARN and creation time.
 pub fn identity(table: &Value) -> String {
     match table.text("/TableId") {
-        "" => format!(
-            "{} of {}",
-            table.text("/TableArn"),
-            table.at("/CreationDateTime")
-        ),
+        "" => format!("{} of {}", table.text("/TableArn"), table.at("/CreationDateTime")),
         id => id.to_owned(),
     }
 }

@@ -24,14 +24,11 @@ impl Drill {
     /// A drill that has not started.
     pub fn new(plan: Plan) -> Self {
         let work = Work::new(plan);
-        Self {
-            progress: work.progress.share(),
-            work,
-        }
+        Self { progress: work.progress.share(), work }
     }
 
-    /// Restores and compares, until that is done or `interrupt` completes. Nothing is deleted yet, so [`Report::left`] lists
-    /// everything that was created.
+    /// Restores and compares, until that is done or `interrupt` completes. Nothing is deleted yet, so [`Report::left`]
+    /// lists everything that was created.
     pub async fn run(&self, interrupt: impl Future<Output = ()>) -> Report {
         let plan = &self.work.plan;
         let mut report = plan.record();
@@ -89,11 +86,7 @@ impl Drill {
     }
 
     /// Saves what a comparison has found, unless it may have read another table than the copy.
-    async fn conclude<T>(
-        &self,
-        result: Result<T, CommandError>,
-        report: &mut Report,
-    ) -> Result<T, CommandError> {
+    async fn conclude<T>(&self, result: Result<T, CommandError>, report: &mut Report) -> Result<T, CommandError> {
         let plan = &self.work.plan;
         if let Err(error) = plan.confirm_given_copy().await {
             if let Some(saved) = plan.checkpoint.get().record {
@@ -109,8 +102,7 @@ impl Drill {
     fn save(&self, report: &mut Report) -> Result<(), CommandError> {
         let plan = &self.work.plan;
         verdict::judge(report, &Limits::of(&plan.options));
-        plan.checkpoint
-            .save(|state| state.record = Some(report.clone()))
+        plan.checkpoint.save(|state| state.record = Some(report.clone()))
     }
 
     /// Whether the drill has ended early, and a later invocation could finish it with what this one has created.
@@ -121,8 +113,8 @@ impl Drill {
             && !report.left.is_empty()
     }
 
-    /// Reports the final verdict to the job of `--restore-job`. Returns false, and sends nothing, if the drill has neither passed
-    /// nor failed.
+    /// Reports the final verdict to the job of `--restore-job`. Returns false, and sends nothing, if the drill has
+    /// neither passed nor failed.
     pub async fn send_validation(&self, report: &mut Report) -> bool {
         let plan = &self.work.plan;
         let Some(job) = &plan.options.restore_job else {
@@ -139,19 +131,13 @@ impl Drill {
         self.progress.set("deleting what the drill created");
         let (plan, mut cleanup) = (&self.work.plan, CleanupReport::default());
         // If the clean-up is cut short, a resumed drill must not rely on half-deleted exports.
-        drop(
-            plan.checkpoint
-                .save(|state| state.round = state.round.wrapping_add(1)),
-        );
+        drop(plan.checkpoint.save(|state| state.round = state.round.wrapping_add(1)));
         let has_unknown_export = self.work.has_unknown_export().await;
         if plan.starts_job() {
             let service = &plan.copy_service;
             service.target.wait_until_idle(service.patience).await;
             if let Err(error) = plan.checkpoint.get().wait_for_job(service).await {
-                cleanup.left.push(format!(
-                    "{}: its restore job may still create it: {error}",
-                    service.copy()
-                ));
+                cleanup.left.push(format!("{}: its restore job may still create it: {error}", service.copy()));
             }
         }
         let mut versioned = Vec::new();
@@ -160,9 +146,7 @@ impl Drill {
         }
         if let Some(bucket) = plan.options.bucket.as_ref().filter(|_| has_unknown_export) {
             let folder = plan.folder(bucket).resource();
-            cleanup.left.push(format!(
-                "{folder}: an export whose response was lost may still write there"
-            ));
+            cleanup.left.push(format!("{folder}: an export whose response was lost may still write there"));
         }
         if cleanup.left.is_empty()
             && let Err(error) = plan.checkpoint.discard()

@@ -28,11 +28,7 @@ impl Folder {
         let prefix = format!("{}{start}", self.prefix);
         match service.s3(|s3| s3.list(&self.bucket, &prefix)).await {
             // The service may ignore the prefix.
-            Ok(objects) => Ok(objects
-                .into_iter()
-                .filter(|it| it.key.starts_with(&prefix))
-                .map(|it| it.etag)
-                .collect()),
+            Ok(objects) => Ok(objects.into_iter().filter(|it| it.key.starts_with(&prefix)).map(|it| it.etag).collect()),
             Err(S3Error::Missing(_)) => Ok(Vec::new()),
             Err(error) => Err(s3_error(error)),
         }
@@ -41,10 +37,7 @@ impl Folder {
     /// Deletes [`PROBE`], which need not exist, and returns whether the bucket keeps old versions.
     pub async fn delete_probe(&self, service: &Service) -> Result<bool, CommandError> {
         let key = format!("{}{PROBE}", self.prefix);
-        match service
-            .s3(|s3| s3.delete_versioned(&self.bucket, &key))
-            .await
-        {
+        match service.s3(|s3| s3.delete_versioned(&self.bucket, &key)).await {
             Err(S3Error::Missing(_)) => Ok(false),
             deleted => deleted.map_err(s3_error),
         }

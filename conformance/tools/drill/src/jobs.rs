@@ -1,5 +1,5 @@
-//! Watches restore jobs of AWS Backup. A job creates its table some time after it is accepted, and cannot be cancelled. So
-//! whoever looks for the table of a drill has to wait for the job first.
+//! Watches restore jobs of AWS Backup. A job creates its table some time after it is accepted, and cannot be cancelled.
+//! So whoever looks for the table of a drill has to wait for the job first.
 
 use lookback_client::listing::Listing;
 use lookback_command::CommandError;
@@ -35,25 +35,18 @@ async fn find_own(service: &Service, id: &str) -> Result<Option<Value>, CommandE
         let unknown_s = now_s - *first_miss_s.get_or_insert(now_s);
         Ok((unknown_s > VISIBILITY_DELAY_S_MAX).then_some(None))
     };
-    service
-        .poll("AWS Backup to know the restore job", look)
-        .await
+    service.poll("AWS Backup to know the restore job", look).await
 }
 
 /// The same, but a job that stays unknown is an error: nothing shows that it has ended.
 pub async fn describe_own(service: &Service, id: &str) -> Result<Value, CommandError> {
-    find_own(service, id).await?.ok_or_else(|| {
-        CommandError(format!(
-            "AWS Backup has accepted the restore job {id}, but does not know it"
-        ))
-    })
+    find_own(service, id)
+        .await?
+        .ok_or_else(|| CommandError(format!("AWS Backup has accepted the restore job {id}, but does not know it")))
 }
 
 pub async fn is_own_running(service: &Service, id: &str) -> Result<bool, CommandError> {
-    Ok(find_own(service, id)
-        .await?
-        .as_ref()
-        .is_some_and(is_unfinished))
+    Ok(find_own(service, id).await?.as_ref().is_some_and(is_unfinished))
 }
 
 /// False while the job runs. Any other end than its completion is an error.
@@ -69,36 +62,26 @@ pub fn has_completed(job: &Value) -> Result<bool, CommandError> {
     }
 }
 
-/// The ids of the unfinished jobs that restore tables, from this `point` if it is known. Nothing shows which table a job is
-/// going to create.
-pub async fn unfinished(
-    service: &Service,
-    point: Option<&str>,
-) -> Result<Vec<String>, CommandError> {
+/// The ids of the unfinished jobs that restore tables, from this `point` if it is known. Nothing shows which table a
+/// job is going to create.
+pub async fn unfinished(service: &Service, point: Option<&str>) -> Result<Vec<String>, CommandError> {
     let may_be_own = |job: &&Value| {
         let restored = job.at("/RecoveryPointArn").as_str();
-        restored
-            .zip(point)
-            .is_none_or(|(restored, point)| restored == point)
+        restored.zip(point).is_none_or(|(restored, point)| restored == point)
     };
     let mut ids = Vec::new();
     for status in UNFINISHED {
         let listing = Listing::of_aws_backup("ListRestoreJobs", "RestoreJobs");
         let request = json!({ "ByStatus": status, "ByResourceType": "DynamoDB" });
         let jobs = service.list(listing, request).await?.unwrap_or_default();
-        ids.extend(
-            jobs.iter()
-                .filter(may_be_own)
-                .map(|it| it.text("/RestoreJobId").to_owned()),
-        );
+        ids.extend(jobs.iter().filter(may_be_own).map(|it| it.text("/RestoreJobId").to_owned()));
     }
     Ok(ids)
 }
 
 pub async fn wait_for(service: &Service, ids: &[String]) -> Result<(), CommandError> {
     for id in ids {
-        let has_ended =
-            async || Ok((!is_unfinished(&describe_own(service, id).await?)).then_some(()));
+        let has_ended = async || Ok((!is_unfinished(&describe_own(service, id).await?)).then_some(()));
         service.poll("a restore job", has_ended).await?;
     }
     Ok(())
@@ -114,13 +97,9 @@ impl State {
     pub async fn wait_for_job(&self, service: &Service) -> Result<(), CommandError> {
         let ids = match &self.job {
             _ if self.timing.active_s.is_some() => Vec::new(),
-            Some(_) if service.now().await? - self.timing.requested_s > JOB_LIFETIME_S => {
-                Vec::new()
-            }
+            Some(_) if service.now().await? - self.timing.requested_s > JOB_LIFETIME_S => Vec::new(),
             Some(id) => vec![id.clone()],
-            None if self.has_unknown_job() => {
-                unfinished(service, self.subject.at("/origin").as_str()).await?
-            }
+            None if self.has_unknown_job() => unfinished(service, self.subject.at("/origin").as_str()).await?,
             None => Vec::new(),
         };
         wait_for(service, &ids).await

@@ -25,10 +25,7 @@ pub trait JsonPointerExt {
 
     /// A timestamp in microseconds since the Unix epoch, rounded to a millisecond.
     fn instant_us(&self, pointer: &str) -> Option<i64> {
-        let seconds = self
-            .at(pointer)
-            .as_f64()
-            .filter(|seconds| (0.0..1e11).contains(seconds))?;
+        let seconds = self.at(pointer).as_f64().filter(|seconds| (0.0..1e11).contains(seconds))?;
         Some((seconds * 1e3).round() as i64 * 1_000)
     }
 }

@@ -19,9 +19,6 @@ pub fn row(label: &str, text: &str) -> String {
 pub fn duration(seconds: f64) -> String {
     match seconds {
         ..60.0 => format!("{seconds:.1}s"),
-        _ => format!(
-            "{:#}",
-            jiff::SignedDuration::from_secs(seconds.round() as i64)
-        ),
+        _ => format!("{:#}", jiff::SignedDuration::from_secs(seconds.round() as i64)),
     }
 }

@@ -1,8 +1,10 @@
-//! The name of a restore drill, also used for its restored table and its S3 folder: `lb-<run id>-drill-<nine random digits>`.
+//! The name of a restore drill, also used for its restored table and its S3 folder:
+//! `lb-<run id>-drill-<nine random digits>`.
 //!
-//! The clean-up code of other commands and of earlier releases does not recognise this form, and so never deletes the table
-//! of a running drill. As for `check --resume`, the run id of a drill that is kept or can be resumed starts with `r`. A drill
-//! whose copy comes from a job of AWS Backup has `job-` before the digits, so that a sweep knows that the copy may be yet to come.
+//! The clean-up code of other commands and of earlier releases does not recognise this form, and so never deletes the
+//! table of a running drill. As for `check --resume`, the run id of a drill that is kept or can be resumed starts with
+//! `r`. A drill whose copy comes from a job of AWS Backup has `job-` before the digits, so that a sweep knows that the
+//! copy may be yet to come.
 
 use lookback_account::names::{self, Disposition, ResourceFilter};
 
@@ -12,11 +14,7 @@ const JOB: &str = "job-";
 /// Generates a unique name. The random digits separate drills that start in the same millisecond.
 pub fn generate(is_kept: bool, starts_job: bool) -> String {
     let run = lookback_account::names::new_prefix();
-    let run = if is_kept {
-        run.replacen('-', "-r", 1)
-    } else {
-        run
-    };
+    let run = if is_kept { run.replacen('-', "-r", 1) } else { run };
     let job = if starts_job { JOB } else { "" };
     format!("{run}{INFIX}{job}{:09}", fastrand::u32(..1_000_000_000))
 }
@@ -41,17 +39,14 @@ pub fn started_ms(name: &str) -> Option<u64> {
 }
 
 /// Applies a clean-up filter to a table or folder name. A name that no drill generated, or that lacks the filter's
-/// prefix, is `Foreign` (never deleted). A kept drill is `Held` unless the prefix has its run id. `Wanted` means that the
-/// resource is to be deleted.
+/// prefix, is `Foreign` (never deleted). A kept drill is `Held` unless the prefix has its run id. `Wanted` means that
+/// the resource is to be deleted.
 pub fn classify(filter: &ResourceFilter, name: &str) -> Disposition {
     let Some(run) = run_of(name).filter(|_| name.starts_with(&filter.prefix)) else {
         return Disposition::Foreign;
     };
     let prefix = Some(run).filter(|run| filter.prefix.starts_with(run));
-    let filter = ResourceFilter {
-        prefix: prefix.unwrap_or_default().to_owned(),
-        ..filter.clone()
-    };
+    let filter = ResourceFilter { prefix: prefix.unwrap_or_default().to_owned(), ..filter.clone() };
     filter.classify(&format!("{run}-0"))
 }
 
@@ -64,12 +59,7 @@ mod tests {
         let (name, filter) = (generate(false, false), ResourceFilter::of_run("lb"));
         assert_eq!(classify(&filter, &name), Disposition::Wanted);
         assert_eq!(filter.classify(&name), Disposition::Foreign);
-        for other in [
-            "lb-orders-drill-123456789",
-            &format!("{name}-mine"),
-            &format!("x{name}"),
-            "orders",
-        ] {
+        for other in ["lb-orders-drill-123456789", &format!("{name}-mine"), &format!("x{name}"), "orders"] {
             assert_eq!(classify(&filter, other), Disposition::Foreign, "{other}");
         }
     }

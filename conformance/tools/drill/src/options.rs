@@ -50,13 +50,9 @@ impl FromStr for Bucket {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (name, prefix) = split_bucket_location(text)
-            .ok_or("give BUCKET or BUCKET/PREFIX, of letters, digits and - _ . =")?;
-        Ok(Self {
-            name: name.to_owned(),
-            prefix,
-            root: format!("s3://{name}"),
-        })
+        let (name, prefix) =
+            split_bucket_location(text).ok_or("give BUCKET or BUCKET/PREFIX, of letters, digits and - _ . =")?;
+        Ok(Self { name: name.to_owned(), prefix, root: format!("s3://{name}") })
     }
 }
 
@@ -67,7 +63,8 @@ pub struct Options {
     pub table: Option<String>,
     /// The point in time or the backup to restore from.
     pub origin: Origin,
-    /// If set, the source table is exported to this bucket as of the restored instant, and the copy is compared with that.
+    /// If set, the source table is exported to this bucket as of the restored instant, and the copy is compared with
+    /// that.
     pub bucket: Option<Bucket>,
     /// Without a bucket: compare with the export at this location instead of the live table.
     pub export: Option<String>,
@@ -75,7 +72,8 @@ pub struct Options {
     pub s3: S3,
     /// Renewable credentials for reading exports.
     pub s3_credentials: Option<AwsCredentialProvider>,
-    /// The limit on read units per second for the live table; by default 500, or a quarter of its capacity if that is less.
+    /// The limit on read units per second for the live table; by default 500, or a quarter of its capacity if that is
+    /// less.
     pub read_units_per_s: Option<NonZero<u32>>,
     /// The number of segments of a parallel Scan.
     pub segments: NonZero<u32>,

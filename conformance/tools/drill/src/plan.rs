@@ -1,5 +1,5 @@
-//! Plans a restore drill, using read-only calls: what to restore into a temporary table, the *copy*, and what to compare it
-//! with.
+//! Plans a restore drill, using read-only calls: what to restore into a temporary table, the *copy*, and what to
+//! compare it with.
 
 pub mod capacity;
 mod cost;
@@ -61,7 +61,8 @@ pub struct Plan {
     pub(crate) table: String,
     /// The description of the source table, unless it has been deleted.
     pub(crate) live_description: Option<Value>,
-    /// The table description that the copy is restored with: that of the live table, or the one that the backup recorded.
+    /// The table description that the copy is restored with: that of the live table, or the one that the backup
+    /// recorded.
     pub(crate) source_description: Value,
     /// The recovery point, if the backup is one.
     pub(crate) point: Option<Point>,
@@ -80,8 +81,8 @@ pub struct Plan {
     pub(crate) given_copy: Option<Value>,
     /// The job of [`Options::restore_job`], which has created that table.
     pub(crate) job: Option<Job>,
-    /// Whether that table has taken the name of its source, of which only an export is left. The descriptions of the source
-    /// are then those of the copy.
+    /// Whether that table has taken the name of its source, of which only an export is left. The descriptions of the
+    /// source are then those of the copy.
     pub(crate) is_copy_successor: bool,
     /// Whether the source table has a resource policy, if that could be read.
     has_resource_policy: Option<bool>,
@@ -104,17 +105,15 @@ impl Plan {
         Self::across_regions(target.clone(), target, options).await
     }
 
-    /// As [`Self::new`], with the copy on `copy_target`. Unless that is the same `Arc`, it is another region or account.
+    /// As [`Self::new`], with the copy on `copy_target`. Unless that is the same `Arc`, it is another region or
+    /// account.
     pub async fn across_regions(
         target: Arc<dyn Target>,
         copy_target: Arc<dyn Target>,
         mut options: Options,
     ) -> Result<Self, CommandError> {
         if let Some(folder) = options.temp_dir.as_ref().filter(|it| !it.is_dir()) {
-            return Err(CommandError(format!(
-                "{} is not a folder; correct --temp-dir",
-                folder.display()
-            )));
+            return Err(CommandError(format!("{} is not a folder; correct --temp-dir", folder.display())));
         }
         let checkpoint = Checkpoint::open(options.resume.as_deref())?;
         let reader = Service::new(copy_target.clone(), "", options.wait_max);
@@ -229,9 +228,8 @@ impl Plan {
         let name = name.ok_or(CommandError("give --table NAME or --backup ARN".to_owned()))?;
         // A table that was created again under the same name is not the backup's source.
         let is_source = |live: &Value| {
-            let has_other_id = |id: &Value| {
-                !id.is_null() && !live.at("/TableId").is_null() && id != live.at("/TableId")
-            };
+            let has_other_id =
+                |id: &Value| !id.is_null() && !live.at("/TableId").is_null() && id != live.at("/TableId");
             live.text("/TableStatus") != "DELETING"
                 && !recorded.is_some_and(|it| has_other_id(it.at("/TableId")))
                 && self.point.iter().all(|it| it.is_of(live))
@@ -243,17 +241,13 @@ impl Plan {
                 "there is no table {name} in {region}; check --table, --region and the account (--profile-name or --access-key), or give --backup ARN"
             )));
         };
-        self.table = live
-            .as_ref()
-            .map_or(name, |it| it.text("/TableName"))
-            .to_owned();
+        self.table = live.as_ref().map_or(name, |it| it.text("/TableName")).to_owned();
         self.source_description = match (&self.point, &live) {
             (Some(_), Some(live)) => live.clone(),
             _ => source.clone(),
         };
         if live.is_some() {
-            let is_needed =
-                options.bucket.is_some() || (backup.is_none() && options.copy.is_none());
+            let is_needed = options.bucket.is_some() || (backup.is_none() && options.copy.is_none());
             self.recovery_window = match RecoveryWindow::of(service, &self.table).await {
                 Err(_) if !is_needed => {
                     self.is_window_unknown = true;
@@ -278,13 +272,8 @@ impl Plan {
         if service.is_aws() {
             if can_choose && overrides.get(capacity::ON_DEMAND).is_none() {
                 let copy_service = self.copy_service.impatient();
-                let live = self
-                    .live_description
-                    .as_ref()
-                    .filter(|_| copy_service.is_beside(&service));
-                self.quotas
-                    .check_capacity(&copy_service, source, live)
-                    .await;
+                let live = self.live_description.as_ref().filter(|_| copy_service.is_beside(&service));
+                self.quotas.check_capacity(&copy_service, source, live).await;
             }
             if self.options.bucket.is_some() {
                 self.quotas.check_exports(&service).await;
@@ -352,26 +341,20 @@ impl Plan {
 
     /// The clients whose ledgers hold what the drill has created, that of the copy first.
     pub(crate) fn services(&self) -> impl Iterator<Item = &Service> {
-        let has_own_ledger =
-            self.options.copy.is_none() && !self.copy_service.is_beside(&self.service);
+        let has_own_ledger = self.options.copy.is_none() && !self.copy_service.is_beside(&self.service);
         let of_copy = has_own_ledger.then_some(&self.copy_service);
         of_copy.into_iter().chain([&self.service])
     }
 
     /// The drill's folder in a bucket.
     pub(crate) fn folder(&self, bucket: &Bucket) -> Folder {
-        Folder {
-            bucket: bucket.name.clone(),
-            prefix: format!("{}{}/", bucket.prefix, self.name()),
-        }
+        Folder { bucket: bucket.name.clone(), prefix: format!("{}{}/", bucket.prefix, self.name()) }
     }
 
     /// The name or ARN of the table that is judged. A namesake of the source in another region goes by its ARN.
     pub(crate) fn copy_name(&self) -> &str {
         match &self.given_copy {
-            Some(copy) if copy.text("/TableName") == self.table && !self.is_copy_successor => {
-                copy.text("/TableArn")
-            }
+            Some(copy) if copy.text("/TableName") == self.table && !self.is_copy_successor => copy.text("/TableArn"),
             _ => self.options.copy.as_deref().unwrap_or(self.name()),
         }
     }
@@ -395,18 +378,11 @@ impl Plan {
     /// Why the estimate may be far too low, if the capacity of the copy is not known.
     pub fn doubt_about_cost(&self) -> Option<&str> {
         let point = self.point.as_ref()?;
-        point
-            .metadata_error()
-            .filter(|_| self.starts_job() && self.ending.is_none())
+        point.metadata_error().filter(|_| self.starts_job() && self.ending.is_none())
     }
 
     /// The estimated cost on AWS.
     pub fn cost(&self) -> Dollars {
-        Dollars(
-            cost::line_items(self)
-                .iter()
-                .map(|(_, amount)| amount)
-                .sum(),
-        )
+        Dollars(cost::line_items(self).iter().map(|(_, amount)| amount).sum())
     }
 }

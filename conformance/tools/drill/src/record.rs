@@ -1,4 +1,5 @@
-//! What a drill has found. The stages write facts into the record, and `verdict` derives the checks that depend on limits.
+//! What a drill has found. The stages write facts into the record, and `verdict` derives the checks that depend on
+//! limits.
 
 use std::collections::BTreeMap;
 
@@ -54,8 +55,8 @@ impl Status {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Check {
-    /// The check's name: `time`, `schema`, `data`, `index NAME`, `lookups`, `clean-up`, `validation`, `age` or `resume` for a
-    /// drill that was resumed too late or cannot go on, or `drill` if it was aborted.
+    /// The check's name: `time`, `schema`, `data`, `index NAME`, `lookups`, `clean-up`, `validation`, `age` or `resume`
+    /// for a drill that was resumed too late or cannot go on, or `drill` if it was aborted.
     pub name: String,
     /// Its result.
     pub status: Status,
@@ -66,11 +67,7 @@ pub struct Check {
 impl Check {
     /// A check with this result.
     pub fn new(name: &str, status: Status, detail: impl Into<String>) -> Self {
-        Self {
-            name: name.to_owned(),
-            status,
-            detail: detail.into(),
-        }
+        Self { name: name.to_owned(), status, detail: detail.into() }
     }
 }
 
@@ -82,7 +79,8 @@ pub struct Times {
     pub active_s: Option<f64>,
     /// From the restore request until the copy's indexes were seen ready too.
     pub indexes_ready_s: Option<f64>,
-    /// From the restore request until the copy was last seen unready. `None` unless the drill or a job has restored the copy.
+    /// From the restore request until the copy was last seen unready. `None` unless the drill or a job has restored the
+    /// copy.
     pub(crate) unready_s: Option<f64>,
     /// From the drill's start to that of its latest invocation. `None` unless it was resumed.
     pub(crate) resumed_after_s: Option<f64>,
@@ -102,7 +100,8 @@ impl Times {
     }
 }
 
-/// The comparison of the items. Each differing key is counted in one of `violations`, `within_band`, `undecided` and `drifted`.
+/// The comparison of the items. Each differing key is counted in one of `violations`, `within_band`, `undecided` and
+/// `drifted`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Data {
@@ -125,8 +124,8 @@ pub struct Data {
     pub undecided: u64,
     /// Keys that differ from the live table, which may have been written since the restored instant.
     pub drifted: u64,
-    /// Sample differences: violations if there are any, else undecided or drifted keys. Keys and values are omitted unless
-    /// they were requested.
+    /// Sample differences: violations if there are any, else undecided or drifted keys. Keys and values are omitted
+    /// unless they were requested.
     pub examples: Vec<Difference>,
     /// How many of the undecided keys would be right in the band of a backup, which the copy is not known to be of.
     #[serde(default)]
@@ -171,7 +170,8 @@ impl Data {
             .join(", ")
     }
 
-    /// The number of items known to be right: equal to their counterpart, or correct for another instant of the allowed window.
+    /// The number of items known to be right: equal to their counterpart, or correct for another instant of the allowed
+    /// window.
     pub(crate) fn confirmed_items(&self) -> u64 {
         let compared = self.items_in_shard.unwrap_or(self.items);
         compared
@@ -241,9 +241,7 @@ impl Proof {
             Self::Unknown => {
                 "give --bucket or --export; the recovery window could not be read, and --bucket needs DescribeContinuousBackups"
             }
-            Self::KeptExport => {
-                "give --export an export that was kept of that instant; keep one with each backup"
-            }
+            Self::KeptExport => "give --export an export that was kept of that instant; keep one with each backup",
             Self::NoRecovery => {
                 "give --export an export that was kept of that instant, or turn point-in-time recovery on for later backups"
             }

@@ -1,11 +1,12 @@
 //! The result of a restore drill, for the terminal and as JSON, JUnit XML and HTML.
 //!
-//! It is printed before the clean-up, and its files are written both before and after that. Each drill first deletes the
-//! earlier reports in these files, even with `--dry-run`.
+//! It is printed before the clean-up, and its files are written both before and after that. Each drill first deletes
+//! the earlier reports in these files, even with `--dry-run`.
 //!
 //! # The observation behind each line
 //!
-//! All formats show the same record. What was not observed is unknown, or is stated as a bound. A new line needs a row here.
+//! All formats show the same record. What was not observed is unknown, or is stated as a bound. A new line needs a row
+//! here.
 //!
 //! | line | observation | without it |
 //! | --- | --- | --- |
@@ -30,7 +31,8 @@
 //! | `validation` | DescribeRestoreJob after the result was sent | "accepted" if only the request has succeeded, else an error; `not sent` on the terminal if there is no result |
 //! | the verdict | the worst check, once every comparison is made | it names tolerated keys, a shard, a live comparison, and a schema that was not compared |
 //!
-//! AWS Backup gets a result only for a failure, or for a pass that is not limited to a shard. Its message is the verdict's line.
+//! AWS Backup gets a result only for a failure, or for a pass that is not limited to a shard. Its message is the
+//! verdict's line.
 
 mod html;
 mod junit;
@@ -45,9 +47,6 @@ impl Report {
     /// The report as JSON, with `version` and `verdict`.
     pub fn json(&self) -> String {
         let report = with_member(json!(self), "version", 1);
-        format!(
-            "{:#}\n",
-            with_member(report, "verdict", json!(self.verdict()))
-        )
+        format!("{:#}\n", with_member(report, "verdict", json!(self.verdict())))
     }
 }

@@ -47,12 +47,10 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
         }
         let copy = wait_for_given_copy(work).await?;
         if let Some(job) = plan.job {
-            // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`). Nothing records when an index
-            // became ready, so all that is known is whether it is ready now.
+            // A job completes when its table is ACTIVE (rule 34 in `corpus/aws-backup.md`). Nothing records when an
+            // index became ready, so all that is known is whether it is ready now.
             let job_s = seconds(job.completed_us - job.created_us);
-            let ready_s = match copy.list("/GlobalSecondaryIndexes").is_empty()
-                && vectors(&copy).is_empty()
-            {
+            let ready_s = match copy.list("/GlobalSecondaryIndexes").is_empty() && vectors(&copy).is_empty() {
                 true => job_s,
                 false => job_s.max(plan.copy_service.now().await? - seconds(job.created_us)),
             };
@@ -60,10 +58,7 @@ pub async fn run(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
             (times.active_s, times.unready_s) = (Some(job_s), Some(job_s));
             times.indexes_ready_s = (!is_building(&copy)).then_some(ready_s);
         }
-        return Ok(Restored {
-            copy,
-            export_arn: None,
-        });
+        return Ok(Restored { copy, export_arn: None });
     }
     work.progress.set("restoring");
     let restore = restore(work, report);
@@ -90,16 +85,13 @@ async fn restore(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
             None => start(plan).await?,
         }
         let accepted_s = plan.copy_service.now().await?;
-        plan.checkpoint
-            .save(|state| state.timing.accepted_s = Some(accepted_s))?;
+        plan.checkpoint.save(|state| state.timing.accepted_s = Some(accepted_s))?;
     }
     // The export runs concurrently with the restore, unless the instant cannot be exported yet: waiting for that would
     // distort the measured restore time.
     let window = plan.recovery_window;
     let export_arn = match &plan.compared_with {
-        ComparedWith::NewExport(bucket)
-            if window.is_some_and(|it| it.latest_us >= plan.instant_us) =>
-        {
+        ComparedWith::NewExport(bucket) if window.is_some_and(|it| it.latest_us >= plan.instant_us) => {
             Some(exports::start_full(work, bucket).await)
         }
         _ => None,
@@ -111,23 +103,14 @@ async fn restore(work: &Work, report: &mut Report) -> Result<Restored, CommandEr
 /// A drill that starts again under its name has to wait until its earlier copy is gone.
 async fn is_earlier_copy_deleting(plan: &Plan) -> Result<bool, CommandError> {
     let is_deleting = |copy: Value| copy.text("/TableStatus") == "DELETING";
-    Ok(plan.options.resume.is_some()
-        && plan
-            .copy_service
-            .table(plan.name())
-            .await?
-            .is_some_and(is_deleting))
+    Ok(plan.options.resume.is_some() && plan.copy_service.table(plan.name()).await?.is_some_and(is_deleting))
 }
 
-/// Requests the restore from DynamoDB. While a quota of the account or another restore of the backup is in its way, the request is
-/// repeated.
+/// Requests the restore from DynamoDB. While a quota of the account or another restore of the backup is in its way, the
+/// request is repeated.
 async fn start(plan: &Plan) -> Result<(), CommandError> {
     let service = &plan.copy_service;
-    let mut request = with_member(
-        plan.checkpoint.get().overrides,
-        "TargetTableName",
-        plan.name(),
-    );
+    let mut request = with_member(plan.checkpoint.get().overrides, "TargetTableName", plan.name());
     if let Some(key) = plan.copy_key() {
         request = with_member(request, "SSESpecificationOverride", key.specification());
     }
@@ -162,16 +145,11 @@ async fn start(plan: &Plan) -> Result<(), CommandError> {
             let requested_s = service.now().await?;
             plan.checkpoint.save(|state| {
                 state.source = source;
-                state.timing = Timing {
-                    requested_s,
-                    ..Timing::default()
-                }
+                state.timing = Timing { requested_s, ..Timing::default() }
             })?;
             let answer = service.send(operation, &request).await;
             // The copy's name is unique. If the table exists despite an error, an earlier attempt has created it.
-            if answer
-                .as_ref()
-                .is_ok_and(|it| !it.is_ok() && !is_over_quota(it))
+            if answer.as_ref().is_ok_and(|it| !it.is_ok() && !is_over_quota(it))
                 && service.table_or_soon(plan.name()).await?.is_some()
             {
                 service.note_possible_copy();
@@ -182,17 +160,12 @@ async fn start(plan: &Plan) -> Result<(), CommandError> {
         .await
 }
 
-/// The response to a request for the copy, or `None` while a quota or another restore rejects it. If the ledger shows that no
-/// attempt can have been served, the request is forgotten, so that the clean-up has nothing to wait for.
-fn settle(
-    plan: &Plan,
-    operation: &str,
-    answer: Result<Answer, CommandError>,
-) -> Result<Option<Value>, CommandError> {
+/// The response to a request for the copy, or `None` while a quota or another restore rejects it. If the ledger shows
+/// that no attempt can have been served, the request is forgotten, so that the clean-up has nothing to wait for.
+fn settle(plan: &Plan, operation: &str, answer: Result<Answer, CommandError>) -> Result<Option<Value>, CommandError> {
     let service = &plan.copy_service;
     if !service.may_have_copy() {
-        plan.checkpoint
-            .save(|state| state.timing = Timing::default())?;
+        plan.checkpoint.save(|state| state.timing = Timing::default())?;
     }
     unless_over_quota(answer?)
         .filter(|answer| !is_backup_in_use(answer))
@@ -219,7 +192,8 @@ async fn wait(work: &Work, report: &mut Report) -> Result<Value, CommandError> {
     let job = plan.checkpoint.get().job;
     let limit_s = plan.options.restore_time_max.map(|it| it.as_secs_f64());
     let mut timing = plan.checkpoint.get().timing;
-    // If the drill was killed before the response arrived, the restore had at least begun when this invocation was planned.
+    // If the drill was killed before the response arrived, the restore had at least begun when this invocation was
+    // planned.
     let accepted_s = *timing.accepted_s.get_or_insert(plan.planned_at_s);
     let deadline_s = limit_s.map(|it| accepted_s + it);
     let mut sightings = Sightings::new(timing.active_s.is_some());

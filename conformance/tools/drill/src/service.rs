@@ -1,5 +1,5 @@
-//! A restore drill's access to DynamoDB, AWS Backup and S3. Its requests can read anything, but change only the table that it
-//! restored (its copy) and the S3 folder that it exports to.
+//! A restore drill's access to DynamoDB, AWS Backup and S3. Its requests can read anything, but change only the table
+//! that it restored (its copy) and the S3 folder that it exports to.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,13 +18,15 @@ use serde_json::{Value, json};
 
 use crate::json::{JsonPointerExt, with_member};
 
-/// The pause between polls, as a fraction of the time waited so far. This bounds the relative error of a measured duration.
+/// The pause between polls, as a fraction of the time waited so far. This bounds the relative error of a measured
+/// duration.
 const PAUSE_FRACTION: f64 = 0.05;
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 /// How many pauses of [`PAUSE_MIN`] precede a deadline. Together they exceed [`PAUSE_MAX`], so no long pause passes it.
 const SHORT_PAUSES: u32 = 24;
-/// DescribeTable may briefly fail to find a new table (TABLE-002). A copy or a job that is missing for this long counts as gone.
+/// DescribeTable may briefly fail to find a new table (TABLE-002). A copy or a job that is missing for this long counts
+/// as gone.
 pub const VISIBILITY_DELAY_S_MAX: f64 = 120.0;
 
 /// How long a copy that DescribeTable has never shown is awaited. DynamoDB documents no bound for that delay.
@@ -38,18 +40,11 @@ pub struct Sightings {
 
 impl Sightings {
     pub fn new(is_seen: bool) -> Self {
-        Self {
-            is_seen,
-            missing_since_s: None,
-        }
+        Self { is_seen, missing_since_s: None }
     }
 
     /// The table's description, or `None` while it may yet show.
-    pub async fn look(
-        &mut self,
-        service: &Service,
-        name: &str,
-    ) -> Result<Option<Value>, CommandError> {
+    pub async fn look(&mut self, service: &Service, name: &str) -> Result<Option<Value>, CommandError> {
         if let Some(table) = service.table(name).await? {
             *self = Self::new(true);
             return Ok(Some(table));
@@ -92,9 +87,7 @@ fn is_allowed(name: &str, operation: &str, body: &Value) -> bool {
         "ExportTableToPointInTime" => "/S3Prefix",
         "TagResource" => "/ResourceArn",
         _ => {
-            return ["Describe", "List", "Get", "Query"]
-                .iter()
-                .any(|verb| operation.starts_with(verb));
+            return ["Describe", "List", "Get", "Query"].iter().any(|verb| operation.starts_with(verb));
         }
     };
     !name.is_empty() && body.text(resource_pointer).rsplit('/').next() == Some(name)
@@ -104,13 +97,10 @@ fn is_allowed(name: &str, operation: &str, body: &Value) -> bool {
 pub fn require_success(operation: &str, answer: Answer) -> Result<Value, CommandError> {
     match answer.json {
         Some(body) if answer.raw.status == 200 => Ok(body),
-        _ if answer.not_implemented().is_some() => Err(CommandError(format!(
-            "the service does not implement {operation}"
-        ))),
-        _ => Err(CommandError(format!(
-            "{operation} failed: {}",
-            answer.outline()
-        ))),
+        _ if answer.not_implemented().is_some() => {
+            Err(CommandError(format!("the service does not implement {operation}")))
+        }
+        _ => Err(CommandError(format!("{operation} failed: {}", answer.outline()))),
     }
 }
 
@@ -137,10 +127,7 @@ impl Service {
 
     /// This client, for requests that the drill can do without. A service may always respond to those with HTTP 500.
     pub fn impatient(&self) -> Self {
-        Self {
-            patience: Duration::ZERO,
-            ..self.clone()
-        }
+        Self { patience: Duration::ZERO, ..self.clone() }
     }
 
     /// Whether both clients are for the same account and region.
@@ -194,19 +181,13 @@ impl Service {
     }
 
     /// Like [`Self::send`], for a change that the user has asked for. Only the guard checks it.
-    pub async fn send_unchecked(
-        &self,
-        operation: &str,
-        body: &Value,
-    ) -> Result<Answer, CommandError> {
+    pub async fn send_unchecked(&self, operation: &str, body: &Value) -> Result<Answer, CommandError> {
         let request = match aws_backup::is_operation(operation) {
             true => aws_backup::request(operation, body),
             false => Request::of(operation, body),
         };
         let answer = self.backoff().send(self.target.as_ref(), &request).await;
-        answer
-            .map(Answer::new)
-            .map_err(|error| CommandError(format!("{operation} failed: {error}")))
+        answer.map(Answer::new).map_err(|error| CommandError(format!("{operation} failed: {error}")))
     }
 
     /// Like [`Self::send`], but returns the body, and fails on an error response.
@@ -221,9 +202,7 @@ impl Service {
             _ => "ResourceNotFoundException",
         };
         let answer = self.send(operation, &body).await?;
-        (answer.error() != Some(not_found_code))
-            .then(|| require_success(operation, answer))
-            .transpose()
+        (answer.error() != Some(not_found_code)).then(|| require_success(operation, answer)).transpose()
     }
 
     /// A table's description, or `None` if it does not exist.
@@ -257,27 +236,17 @@ impl Service {
     }
 
     /// The entries of all pages of a listing. `None` if the service does not implement it.
-    pub async fn list(
-        &self,
-        listing: Listing,
-        body: Value,
-    ) -> Result<Option<Vec<Value>>, CommandError> {
-        match listing
-            .read(self.target.as_ref(), Caller::Own, body, &self.backoff())
-            .await
-        {
+    pub async fn list(&self, listing: Listing, body: Value) -> Result<Option<Vec<Value>>, CommandError> {
+        match listing.read(self.target.as_ref(), Caller::Own, body, &self.backoff()).await {
             Err(ListError::Unsupported(_)) => Ok(None),
-            listed => listed
-                .map(Some)
-                .map_err(|error| CommandError(error.to_string())),
+            listed => listed.map(Some).map_err(|error| CommandError(error.to_string())),
         }
     }
 
     /// The tags of the table with this description. `None` if the service does not implement ListTagsOfResource.
     pub async fn tags(&self, table: &Value) -> Result<Option<Vec<Value>>, CommandError> {
         let listing = Listing::with_token("ListTagsOfResource", "Tags");
-        self.list(listing, json!({ "ResourceArn": table.at("/TableArn") }))
-            .await
+        self.list(listing, json!({ "ResourceArn": table.at("/TableArn") })).await
     }
 
     /// The response to GetResourcePolicy, or `None` if the table has no policy.
@@ -291,8 +260,7 @@ impl Service {
         &'a self,
         request: impl Fn(&'a dyn Buckets) -> BoxFuture<'a, Result<T, S3Error>>,
     ) -> Result<T, S3Error> {
-        let unknown =
-            || S3Error::Refused("the service's S3 is not known; give --s3-endpoint".to_owned());
+        let unknown = || S3Error::Refused("the service's S3 is not known; give --s3-endpoint".to_owned());
         let (buckets, mut backoff) = (self.target.buckets().ok_or_else(unknown)?, self.backoff());
         loop {
             match request(buckets).await {
@@ -340,7 +308,8 @@ impl Service {
         self.poll_around(None, description, check).await
     }
 
-    /// As [`Self::poll`], with short pauses before `deadline_s` and a call just after it. Those show whether it was met.
+    /// As [`Self::poll`], with short pauses before `deadline_s` and a call just after it. Those show whether it was
+    /// met.
     pub async fn poll_around<T>(
         &self,
         deadline_s: Option<f64>,
@@ -356,18 +325,13 @@ impl Service {
                 let left_s = deadline_s - self.now().await?;
                 if (0.0..(PAUSE_MIN * SHORT_PAUSES).as_secs_f64()).contains(&left_s) {
                     short_pauses += 1;
-                    self.wait(Duration::from_secs_f64(left_s + 0.001).min(PAUSE_MIN))
-                        .await?;
+                    self.wait(Duration::from_secs_f64(left_s + 0.001).min(PAUSE_MIN)).await?;
                     continue;
                 }
             }
-            wait.pause(self.target.as_ref())
-                .await
-                .map_err(|timed_out| {
-                    CommandError(format!(
-                        "gave up waiting for {description} {timed_out}; raise --max-wait"
-                    ))
-                })?;
+            wait.pause(self.target.as_ref()).await.map_err(|timed_out| {
+                CommandError(format!("gave up waiting for {description} {timed_out}; raise --max-wait"))
+            })?;
         }
     }
 }
@@ -378,11 +342,7 @@ mod tests {
 
     #[test]
     fn only_the_copy_can_be_changed() {
-        assert!(is_allowed(
-            "copy",
-            "TagResource",
-            &json!({ "ResourceArn": "arn:table/copy" })
-        ));
+        assert!(is_allowed("copy", "TagResource", &json!({ "ResourceArn": "arn:table/copy" })));
         for operation in [
             "DeleteTable",
             "TagResource",
@@ -396,10 +356,7 @@ mod tests {
             "PutRestoreValidationResult",
         ] {
             let body = json!({ "TableName": "orders", "ResourceArn": "arn:table/my-copy" });
-            assert!(
-                !is_allowed("copy", operation, &body) && !is_allowed("", operation, &body),
-                "{operation}"
-            );
+            assert!(!is_allowed("copy", operation, &body) && !is_allowed("", operation, &body), "{operation}");
         }
     }
 }

@@ -20,9 +20,7 @@ pub async fn send(service: &Service, job: &str, report: &Report) -> Option<Check
     let sent = put(service, job, result, &report.headline()).await;
     let status = sent.as_ref().map_or(Status::Error, |_| Status::Passed);
     let detail = match sent {
-        Ok(false) => format!(
-            "AWS Backup has accepted the result {result}, but the job {job} does not show it yet"
-        ),
+        Ok(false) => format!("AWS Backup has accepted the result {result}, but the job {job} does not show it yet"),
         Ok(true) => format!("AWS Backup has the result {result} for the job {job}"),
         Err(error) => format!("AWS Backup has not confirmed the result {result}: {error}"),
     };
@@ -30,12 +28,7 @@ pub async fn send(service: &Service, job: &str, report: &Report) -> Option<Check
 }
 
 /// Returns whether the job shows the result.
-async fn put(
-    service: &Service,
-    job: &str,
-    result: &str,
-    message: &str,
-) -> Result<bool, CommandError> {
+async fn put(service: &Service, job: &str, result: &str, message: &str) -> Result<bool, CommandError> {
     let request = json!({
         "RestoreJobId": job, "ValidationStatus": result, "ValidationStatusMessage": format!("lookback drill: {message}"),
     });
@@ -45,8 +38,6 @@ async fn put(
     match described.text("/ValidationStatus") {
         recorded if recorded == result => Ok(true),
         "" | "VALIDATING" => require_success(PUT, answer?).map(|_| false),
-        recorded => Err(CommandError(format!(
-            "the job {job} already has the result {recorded}, which is final"
-        ))),
+        recorded => Err(CommandError(format!("the job {job} already has the result {recorded}, which is final"))),
     }
 }

@@ -45,10 +45,8 @@ fn derived_checks(record: &Report, limits: &Limits) -> Vec<Check> {
     let data = data.map(|data| data::judge(record, data, limits));
     let age = times.resumed_after_s.filter(|it| *it > STALE_AFTER_S);
     let age = age.map(|after_s| {
-        let detail = format!(
-            "resumed {} after its start, so it says nothing about today's restores",
-            duration(after_s)
-        );
+        let detail =
+            format!("resumed {} after its start, so it says nothing about today's restores", duration(after_s));
         Check::new("age", Status::Unproved, detail)
     });
     [time, data, age].into_iter().flatten().collect()
@@ -60,11 +58,7 @@ pub fn judge(record: &mut Report, limits: &Limits) {
         record.checks.retain(|it| it.name != check.name);
         record.checks.push(check);
     }
-    let rank = |check: &Check| {
-        ["data", "schema", "time"]
-            .iter()
-            .position(|it| *it == check.name)
-    };
+    let rank = |check: &Check| ["data", "schema", "time"].iter().position(|it| *it == check.name);
     record.checks.sort_by_key(|it| std::cmp::Reverse(rank(it)));
 }
 

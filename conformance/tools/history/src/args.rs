@@ -67,9 +67,8 @@ pub struct CheckHistoryArgs {
     /// The history; - reads standard input
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement, postgresql,
-    /// yugabytedb, or a file
-    /// [default: the one named in the history, else dynamodb]
+    /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement,
+    /// postgresql, yugabytedb, or a file [default: the one named in the history, else dynamodb]
     #[arg(long, value_name = "NAME|FILE", long_help = CONTRACTS)]
     pub contract: Option<String>,
     /// Print the verdict as JSON
@@ -135,10 +134,7 @@ mod tests {
     fn the_key_option_requires_a_non_empty_json_object() {
         assert!(attributes(r#"{"pk":{"S":"a"}}"#).is_ok());
         for invalid in ["a", "\"a\"", "{}", "{pk:1}"] {
-            assert!(
-                attributes(invalid).unwrap_err().contains("such as"),
-                "{invalid}"
-            );
+            assert!(attributes(invalid).unwrap_err().contains("such as"), "{invalid}");
         }
     }
 }

@@ -28,12 +28,7 @@ pub fn run(args: &CheckHistoryArgs) -> Result<u8, CommandError> {
     if args.json {
         write_report(Path::new("-"), &shown::json(&checked, &conclusion))?;
     } else {
-        print(&shown::text(
-            &checked,
-            &conclusion,
-            args.violations,
-            args.ascii,
-        ));
+        print(&shown::text(&checked, &conclusion, args.violations, args.ascii));
     }
     if let Some(path) = &args.html
         && write_report(path, &page(args, &checked, &conclusion))?
@@ -79,10 +74,7 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         _ => {}
     })?;
     let Some(checker_input) = checker_input else {
-        return Err(CommandError(format!(
-            "{} has no header",
-            file::name(&args.file)
-        )));
+        return Err(CommandError(format!("{} has no header", file::name(&args.file))));
     };
     let (contract, builder) = checker_input?;
     let trace = builder.finish();
@@ -99,23 +91,14 @@ fn check_history(args: &CheckHistoryArgs) -> Result<(CheckedHistory, Conclusion)
         verdict.remarks.push(Remark {
             rule: Rule::ItemOrder,
             subject: format!("the contract's kind {kind:?}"),
-            text: "not applied: it is not built in, and no artefact has it; check its spelling"
-                .to_owned(),
+            text: "not applied: it is not built in, and no artefact has it; check its spelling".to_owned(),
         });
     }
     let mut conclusion = Conclusion::of(&verdict);
     // A history that requests restores or exports but records the content of none must not pass.
     if trace.has_only_unread_artefacts() {
-        conclusion
-            .unjudged
-            .push("none of its restores and exports was read".to_owned());
+        conclusion.unjudged.push("none of its restores and exports was read".to_owned());
     }
-    let checked = CheckedHistory {
-        header: trace.header,
-        contract,
-        verdict,
-        truncated,
-        run_summary: Some(run_summary),
-    };
+    let checked = CheckedHistory { header: trace.header, contract, verdict, truncated, run_summary: Some(run_summary) };
     Ok((checked, conclusion))
 }

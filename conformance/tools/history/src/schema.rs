@@ -26,10 +26,7 @@ mod tests {
     #[test]
     fn the_checked_in_schema_of_a_line_is_current() {
         let file = include_str!("../../../../docs/schemas/history.schema.json");
-        assert!(
-            file == super::entry_schema(),
-            "run `cargo run -- schema history > docs/schemas/history.schema.json`"
-        );
+        assert!(file == super::entry_schema(), "run `cargo run -- schema history > docs/schemas/history.schema.json`");
     }
 
     #[test]

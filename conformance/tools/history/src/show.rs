@@ -22,25 +22,19 @@ const COLUMN_CHARS: usize = 72;
 pub fn run(args: &ShowHistoryArgs) -> Result<(), CommandError> {
     let history = file::read(&args.file)?;
     let mut out = io::BufWriter::new(io::stdout().lock());
-    let written = lines(args, &history, |line| {
-        writeln!(out, "{}", lookback_command::sanitised(line))
-    })
-    .and_then(|()| out.flush());
+    let written =
+        lines(args, &history, |line| writeln!(out, "{}", lookback_command::sanitised(line))).and_then(|()| out.flush());
     match written {
         // A closed pipe is not an error.
-        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(CommandError(format!(
-            "cannot write to standard output: {error}"
-        ))),
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            Err(CommandError(format!("cannot write to standard output: {error}")))
+        }
         _ => Ok(()),
     }
 }
 
 /// Emits each line, starting with the column headings.
-fn lines(
-    args: &ShowHistoryArgs,
-    history: &History,
-    mut emit: impl FnMut(&str) -> io::Result<()>,
-) -> io::Result<()> {
+fn lines(args: &ShowHistoryArgs, history: &History, mut emit: impl FnMut(&str) -> io::Result<()>) -> io::Result<()> {
     let returns = answer::returns(&history.entries);
     let filter = Filter::new(args.table.as_deref(), args.key.as_ref(), &history.entries);
     let columns = Columns { wide: args.wide };
@@ -71,11 +65,7 @@ fn lines(
             // A measurement of the offset between the clocks of the recorder and the target.
             Entry::Estimate(estimate) => {
                 let (min, max) = (estimate.offset_us_min, estimate.offset_us_max);
-                let description = format!(
-                    "service's clock is {} to {} s ahead",
-                    seconds(min),
-                    seconds(max)
-                );
+                let description = format!("service's clock is {} to {} s ahead", seconds(min), seconds(max));
                 columns.event(Some(estimate.at_us), &description)
             }
             Entry::End(end) => columns.event(Some(end.at_us), "end"),
@@ -120,11 +110,7 @@ impl Columns {
         let items = filter.items(&artefact.items);
         if filter.has_attributes() {
             let texts: Vec<&str> = items.iter().map(|item| item.get()).collect();
-            let matching_items = if texts.is_empty() {
-                "no item".to_owned()
-            } else {
-                texts.join(", ")
-            };
+            let matching_items = if texts.is_empty() { "no item".to_owned() } else { texts.join(", ") };
             let _ = write!(description, " shows {matching_items}");
         } else {
             let _ = write!(description, ", items: {}", items.len());
@@ -135,21 +121,12 @@ impl Columns {
     /// The line of an event without a client or a response.
     fn event(&self, at_us: Option<i64>, description: &str) -> String {
         let time = at_us.map(seconds).unwrap_or_default();
-        format!(
-            "{time:>18}  {:6}  {:>12}  {}",
-            "-",
-            "",
-            replace_control_chars(description)
-        )
+        format!("{time:>18}  {:6}  {:>12}  {}", "-", "", replace_control_chars(description))
     }
 
     fn line(&self, time: &str, client: &str, took: &str, call: &str, answer: &str) -> String {
         let (call, answer) = (replace_control_chars(call), replace_control_chars(answer));
-        let (call, answer) = if self.wide {
-            (call, answer)
-        } else {
-            (shortened(call), shortened(answer))
-        };
+        let (call, answer) = if self.wide { (call, answer) } else { (shortened(call), shortened(answer)) };
         format!("{time:>18}  {client:6}  {took:>12}  {call:COLUMN_CHARS$}  {answer}")
     }
 }
@@ -197,12 +174,7 @@ mod tests {
     }
 
     fn args() -> ShowHistoryArgs {
-        ShowHistoryArgs {
-            file: PathBuf::from("-"),
-            table: None,
-            key: None,
-            wide: false,
-        }
+        ShowHistoryArgs { file: PathBuf::from("-"), table: None, key: None, wide: false }
     }
 
     #[test]
@@ -229,8 +201,7 @@ mod tests {
 
     #[test]
     fn control_characters_do_not_reach_the_terminal() {
-        let text =
-            "{\"history\":{\"version\":1}}\n{\"fault\":{\"at_us\":1,\"kind\":\"\\u001b[31m\"}}\n";
+        let text = "{\"history\":{\"version\":1}}\n{\"fault\":{\"at_us\":1,\"kind\":\"\\u001b[31m\"}}\n";
         assert!(!render(&args(), text.as_bytes()).contains('\u{1b}'));
     }
 }

@@ -53,17 +53,11 @@ pub fn text(stats: &Stats) -> String {
     line("calls on", format_counts(&stats.tables));
     // Backups, restores and exports.
     let counts_by_kind = format_counts(&stats.artefacts);
-    line(
-        "artefacts",
-        format!("{counts_by_kind}; items in them: {}", stats.artefact_items),
-    );
+    line("artefacts", format!("{counts_by_kind}; items in them: {}", stats.artefact_items));
     line("faults", format_counts(&stats.faults));
     for (op, operation) in &stats.operations {
         if !operation.refused.is_empty() {
-            line(
-                "rejected",
-                format!("{op}: {}", format_counts(&operation.refused)),
-            );
+            line("rejected", format!("{op}: {}", format_counts(&operation.refused)));
         }
     }
     text
@@ -105,20 +99,8 @@ fn row(op: &str, operation: &OperationStats) -> Vec<String> {
         operation.unanswered,
     ];
     std::iter::once(op.to_owned())
-        .chain(counts.map(|count| {
-            if count == 0 {
-                String::new()
-            } else {
-                count.to_string()
-            }
-        }))
-        .chain(latencies.map(|us| {
-            if latency.max == 0 {
-                String::new()
-            } else {
-                format!("{:.3}", us as f64 / 1e3)
-            }
-        }))
+        .chain(counts.map(|count| if count == 0 { String::new() } else { count.to_string() }))
+        .chain(latencies.map(|us| if latency.max == 0 { String::new() } else { format!("{:.3}", us as f64 / 1e3) }))
         .collect()
 }
 

@@ -43,8 +43,9 @@ pub struct RehearseArgs {
     jobs: u8,
     /// A run that takes longer is stopped, and fails
     ///
-    /// The polls between skipped sleeps do not count. The command gets SIGTERM, and two seconds to stop. Its children are killed after each run, except on Windows. One that
-    /// leaves the process group is found only on Linux, and only if it keeps its environment.
+    /// The polls between skipped sleeps do not count. The command gets SIGTERM, and two seconds to stop. Its children
+    /// are killed after each run, except on Windows. One that leaves the process group is found only on Linux, and only
+    /// if it keeps its environment.
     #[arg(long, default_value_t = DEFAULT_TIMEOUT_S, value_name = "SECONDS", value_parser = value_parser!(u32).range(1..))]
     timeout: u32,
     /// Operations, faults or choices to leave out: CreateTable,throttle,index_lag
@@ -70,16 +71,9 @@ pub struct RehearseArgs {
 /// Runs the search or the replay, and returns the exit status.
 pub async fn run(args: &RehearseArgs) -> Result<u8, CommandError> {
     if let Some(folder) = args.save.as_ref().filter(|path| path.is_dir()) {
-        return Err(CommandError(format!(
-            "{} is a folder; give --save the name of a file",
-            folder.display()
-        )));
+        return Err(CommandError(format!("{} is a folder; give --save the name of a file", folder.display())));
     }
-    let runner = Runner::new(
-        args.words.clone(),
-        Duration::from_secs(args.timeout.into()),
-        args.clock,
-    );
+    let runner = Runner::new(args.words.clone(), Duration::from_secs(args.timeout.into()), args.clock);
     let (mut signals, runner_to_interrupt) = (listen()?, runner.clone());
     tokio::spawn(async move {
         signals.next().await;
@@ -97,29 +91,23 @@ pub async fn run(args: &RehearseArgs) -> Result<u8, CommandError> {
     if let Some(scenario) = verdict.scenario() {
         let path = args.save.clone().unwrap_or_else(|| default_path(scenario));
         scenario.save(&path)?;
-        print(&format!(
-            "  repeat    {}\n",
-            replay_command(args, &path.to_string_lossy())
-        ));
+        print(&format!("  repeat    {}\n", replay_command(args, &path.to_string_lossy())));
     }
     Ok(verdict.exit_status())
 }
 
-/// The first name for this seed that is free or already holds this failure. An earlier failure may be a regression test by now.
+/// The first name for this seed that is free or already holds this failure. An earlier failure may be a regression test
+/// by now.
 fn default_path(scenario: &Scenario) -> PathBuf {
     let suffixes = std::iter::once(String::new()).chain((2..).map(|number| format!("-{number}")));
-    let mut paths =
-        suffixes.map(|suffix| PathBuf::from(format!("rehearsal-{}{suffix}.json", scenario.seed)));
-    let is_usable = |path: &PathBuf| {
-        !path.exists() || Scenario::load(path).is_ok_and(|saved| saved == *scenario)
-    };
+    let mut paths = suffixes.map(|suffix| PathBuf::from(format!("rehearsal-{}{suffix}.json", scenario.seed)));
+    let is_usable = |path: &PathBuf| !path.exists() || Scenario::load(path).is_ok_and(|saved| saved == *scenario);
     paths.find(is_usable).unwrap_or_default()
 }
 
 async fn search(args: &RehearseArgs, runner: &Runner) -> Result<Verdict, CommandError> {
     let last_seed = args.from.checked_add(u64::from(args.seeds) - 1);
-    let last_seed = last_seed
-        .ok_or_else(|| CommandError(format!("seeds end at {}; give a lower --from", u64::MAX)))?;
+    let last_seed = last_seed.ok_or_else(|| CommandError(format!("seeds end at {}; give a lower --from", u64::MAX)))?;
     let search = Search {
         seeds: args.from..=last_seed,
         jobs: args.jobs.into(),
@@ -128,17 +116,10 @@ async fn search(args: &RehearseArgs, runner: &Runner) -> Result<Verdict, Command
     };
     let bar = Bar::new(args.seeds.into(), "seeds", "first runs");
     let observe = |event: Event<'_>| match event {
-        Event::Passed(totals) => {
-            bar.advance(1, format!("{} injected", counted(totals.faults, "fault")))
+        Event::Passed(totals) => bar.advance(1, format!("{} injected", counted(totals.faults, "fault"))),
+        Event::Shrinking(scenario) => {
+            bar.advance(0, format!("shrinking seed {}, faults and choices left: {}", scenario.seed, scenario.size()))
         }
-        Event::Shrinking(scenario) => bar.advance(
-            0,
-            format!(
-                "shrinking seed {}, faults and choices left: {}",
-                scenario.seed,
-                scenario.size()
-            ),
-        ),
     };
     let verdict = search.run(runner, observe).await;
     bar.finish();
@@ -150,11 +131,7 @@ fn replay_command(args: &RehearseArgs, path: &str) -> String {
     if args.timeout != DEFAULT_TIMEOUT_S {
         arguments.push(format!("--timeout {}", args.timeout));
     }
-    if let Some(clock) = args
-        .clock
-        .to_possible_value()
-        .filter(|_| args.clock != ClockKind::Auto)
-    {
+    if let Some(clock) = args.clock.to_possible_value().filter(|_| args.clock != ClockKind::Auto) {
         arguments.push(format!("--clock {}", clock.get_name()));
     }
     arguments.push("--".to_owned());

@@ -1,11 +1,11 @@
 //! Sets up the environment of the user's command, so that its AWS clients find the local test server and no real
 //! credentials.
 //!
-//! `AWS_ENDPOINT_URL` and its variants for DynamoDB, S3, STS, tagging and AWS Backup name the server, which is also added to `NO_PROXY`.
-//! The fixtures find the rehearsal in `LOOKBACK_REHEARSAL_ENDPOINT`, and then ignore their own options for `serve`. The command
-//! has no instance metadata and no standard input, and naming an AWS profile is an error. The region, `AWS_MAX_ATTEMPTS` and
-//! `AWS_RETRY_MODE` are kept, and all other `AWS_*`, `AMAZON_*` and `BOTO_*` variables are removed. An SDK that ignores
-//! `AWS_ENDPOINT_URL` sends the dummy keys to AWS, which rejects them.
+//! `AWS_ENDPOINT_URL` and its variants for DynamoDB, S3, STS, tagging and AWS Backup name the server, which is also
+//! added to `NO_PROXY`. The fixtures find the rehearsal in `LOOKBACK_REHEARSAL_ENDPOINT`, and then ignore their own
+//! options for `serve`. The command has no instance metadata and no standard input, and naming an AWS profile is an
+//! error. The region, `AWS_MAX_ATTEMPTS` and `AWS_RETRY_MODE` are kept, and all other `AWS_*`, `AMAZON_*` and `BOTO_*`
+//! variables are removed. An SDK that ignores `AWS_ENDPOINT_URL` sends the dummy keys to AWS, which rejects them.
 
 use std::env;
 
@@ -24,22 +24,14 @@ const KEPT_VARIABLES: [&str; 2] = ["AWS_MAX_ATTEMPTS", "AWS_RETRY_MODE"];
 pub(crate) fn isolate(command: &mut Command, endpoint: &str) {
     for (name, _) in env::vars_os() {
         let upper = name.to_string_lossy().to_ascii_uppercase();
-        if REMOVED_PREFIXES
-            .iter()
-            .any(|prefix| upper.starts_with(prefix))
-            && !KEPT_VARIABLES.contains(&upper.as_str())
+        if REMOVED_PREFIXES.iter().any(|prefix| upper.starts_with(prefix)) && !KEPT_VARIABLES.contains(&upper.as_str())
         {
             command.env_remove(name);
         }
     }
-    let first_nonempty_var = |names: [&str; 2]| {
-        names
-            .into_iter()
-            .filter_map(|name| env::var(name).ok())
-            .find(|it| !it.is_empty())
-    };
-    let region = first_nonempty_var(["AWS_REGION", "AWS_DEFAULT_REGION"])
-        .unwrap_or_else(|| DEFAULT_REGION.to_owned());
+    let first_nonempty_var =
+        |names: [&str; 2]| names.into_iter().filter_map(|name| env::var(name).ok()).find(|it| !it.is_empty());
+    let region = first_nonempty_var(["AWS_REGION", "AWS_DEFAULT_REGION"]).unwrap_or_else(|| DEFAULT_REGION.to_owned());
     let no_proxy = match first_nonempty_var(["no_proxy", "NO_PROXY"]) {
         Some(wildcard) if wildcard == "*" => wildcard,
         Some(hosts) => format!("{hosts},127.0.0.1"),

@@ -43,8 +43,7 @@ pub(crate) async fn run(
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let ending = {
-        let reading =
-            futures::future::join(read_tail(stdout, &mut out), read_tail(stderr, &mut err));
+        let reading = futures::future::join(read_tail(stdout, &mut out), read_tail(stderr, &mut err));
         let supervising = supervise(child, strays, limit, excused, cancelled);
         tokio::pin!(reading, supervising);
         tokio::select! {
@@ -56,10 +55,7 @@ pub(crate) async fn run(
             }
         }
     };
-    Ok((
-        ending?,
-        [out, err].map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
-    ))
+    Ok((ending?, [out, err].map(|bytes| String::from_utf8_lossy(&bytes).into_owned())))
 }
 
 async fn supervise(

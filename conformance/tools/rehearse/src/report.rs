@@ -30,9 +30,7 @@ impl Verdict {
     pub fn scenario(&self) -> Option<&Scenario> {
         match self {
             Self::Failed(finding) => Some(&finding.run.activity.scenario),
-            Self::NotRepeatable(run)
-            | Self::OnAnotherClock(run)
-            | Self::Interrupted(_, Some(run)) => {
+            Self::NotRepeatable(run) | Self::OnAnotherClock(run) | Self::Interrupted(_, Some(run)) => {
                 Some(&run.activity.scenario).filter(|it| it.size() > 0)
             }
             _ => None,
@@ -50,68 +48,34 @@ impl Display for Verdict {
             Self::Failed(finding) => {
                 write_failure(f, &finding.run)?;
                 let runs = counted(finding.shrink_runs, "run");
-                write_field(
-                    f,
-                    "shrunk",
-                    [format!(
-                        "from {}, in {runs}",
-                        count_faults_and_choices(&finding.original)
-                    )],
-                )?;
-                write_field(
-                    f,
-                    "hint",
-                    (!finding.is_minimal)
-                        .then_some("shrinking did not finish; raise --shrink-runs"),
-                )
+                write_field(f, "shrunk", [format!("from {}, in {runs}", count_faults_and_choices(&finding.original))])?;
+                write_field(f, "hint", (!finding.is_minimal).then_some("shrinking did not finish; raise --shrink-runs"))
             }
             Self::ReplayFailed(run) => write_failure(f, run),
             Self::FailsWithoutFaults(run) => {
-                writeln!(
-                    f,
-                    "NOT JUDGED  the command fails without faults: it {}",
-                    run.ending
-                )?;
+                writeln!(f, "NOT JUDGED  the command fails without faults: it {}", run.ending)?;
                 write_output_and_hints(f, run)?;
                 write_field(f, "note", &run.activity.remarks)?;
                 write_field(f, "hint", hints_without_faults(run))
             }
             Self::OnAnotherClock(run) => {
-                writeln!(
-                    f,
-                    "NOT JUDGED  the command's clock does not follow the server's, and it {}",
-                    run.ending
-                )?;
+                writeln!(f, "NOT JUDGED  the command's clock does not follow the server's, and it {}", run.ending)?;
                 write_field(f, "when", run.activity.scenario.describe())?;
                 write_output_and_hints(f, run)
             }
             Self::NotRepeatable(run) => {
-                writeln!(
-                    f,
-                    "NOT JUDGED  the command is flaky: the same faults and choices gave different results"
-                )?;
+                writeln!(f, "NOT JUDGED  the command is flaky: the same faults and choices gave different results")?;
                 write_unconfirmed_failure(f, run)?;
-                write_field(
-                    f,
-                    "hint",
-                    ["look for random keys, threads, and files that are shared between runs"],
-                )
+                write_field(f, "hint", ["look for random keys, threads, and files that are shared between runs"])
             }
             Self::NoCalls(run) if run.activity.last_rejection.is_some() => {
-                writeln!(
-                    f,
-                    "NOT JUDGED  the command succeeded, but the server accepted none of its requests"
-                )?;
+                writeln!(f, "NOT JUDGED  the command succeeded, but the server accepted none of its requests")?;
                 write_output_and_hints(f, run)?;
-                let hint =
-                    "requests must be signed, with any keys, as an SDK or `curl --aws-sigv4` does";
+                let hint = "requests must be signed, with any keys, as an SDK or `curl --aws-sigv4` does";
                 write_field(f, "hint", [hint])
             }
             Self::NoCalls(run) => {
-                writeln!(
-                    f,
-                    "NOT JUDGED  the command succeeded without calling the server"
-                )?;
+                writeln!(f, "NOT JUDGED  the command succeeded without calling the server")?;
                 write_output_and_hints(f, run)?;
                 write_field(
                     f,
@@ -122,21 +86,13 @@ impl Display for Verdict {
                 )
             }
             Self::FaultsNotReached(unreached_faults) => {
-                writeln!(
-                    f,
-                    "NOT JUDGED  the command succeeded, but did not make every call that the file names"
-                )?;
+                writeln!(f, "NOT JUDGED  the command succeeded, but did not make every call that the file names")?;
                 write_field(f, "not tried", unreached_faults.describe())?;
-                write_field(
-                    f,
-                    "hint",
-                    ["if the command has changed, rehearse it again without --replay"],
-                )
+                write_field(f, "hint", ["if the command has changed, rehearse it again without --replay"])
             }
             Self::Interrupted(totals, run) => {
                 writeln!(f, "INTERRUPTED  after {totals}")?;
-                run.iter()
-                    .try_for_each(|run| write_unconfirmed_failure(f, run))
+                run.iter().try_for_each(|run| write_unconfirmed_failure(f, run))
             }
         }
     }
@@ -230,26 +186,17 @@ fn hints_without_faults(run: &Run) -> impl Iterator<Item = &'static str> {
 
 fn write_failure(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
     let scenario = &run.activity.scenario;
-    writeln!(
-        f,
-        "FAIL  seed {}: the command {}",
-        scenario.seed, run.ending
-    )?;
+    writeln!(f, "FAIL  seed {}: the command {}", scenario.seed, run.ending)?;
     write_field(f, "when", scenario.describe())?;
     if scenario.size() == 0 {
         write_field(
             f,
             "hint",
-            [
-                "no fault or choice was involved; the seed also decides identifiers and names of files",
-            ],
+            ["no fault or choice was involved; the seed also decides identifiers and names of files"],
         )?;
     }
     write_output_and_hints(f, run)?;
-    for (fault, kind) in [
-        (Fault::AccessDenied, "access_denied"),
-        (Fault::FailJob, "fail_job"),
-    ] {
+    for (fault, kind) in [(Fault::AccessDenied, "access_denied"), (Fault::FailJob, "fail_job")] {
         let hint = format!(
             "check the status in which it ends; here one more try would succeed. If the command is meant to stop here, add --without {kind}"
         );
@@ -264,12 +211,7 @@ fn write_unconfirmed_failure(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
     write_field(
         f,
         "failed",
-        [format!(
-            "seed {}, with {}: the command {}",
-            scenario.seed,
-            count_faults_and_choices(scenario),
-            run.ending
-        )],
+        [format!("seed {}, with {}: the command {}", scenario.seed, count_faults_and_choices(scenario), run.ending)],
     )?;
     write_output_and_hints(f, run)
 }
@@ -295,20 +237,10 @@ fn write_output_and_hints(f: &mut Formatter<'_>, run: &Run) -> fmt::Result {
 }
 
 /// Writes indented lines, with a label before the first.
-fn write_field(
-    f: &mut Formatter<'_>,
-    mut label: &str,
-    lines: impl IntoIterator<Item = impl Display>,
-) -> fmt::Result {
-    lines
-        .into_iter()
-        .try_for_each(|line| writeln!(f, "  {:<9} {line}", std::mem::take(&mut label)))
+fn write_field(f: &mut Formatter<'_>, mut label: &str, lines: impl IntoIterator<Item = impl Display>) -> fmt::Result {
+    lines.into_iter().try_for_each(|line| writeln!(f, "  {:<9} {line}", std::mem::take(&mut label)))
 }
 
 fn count_faults_and_choices(scenario: &Scenario) -> String {
-    format!(
-        "{} and {}",
-        counted(scenario.faults.len(), "fault"),
-        counted(scenario.choices.len(), "choice")
-    )
+    format!("{} and {}", counted(scenario.faults.len(), "fault"), counted(scenario.choices.len(), "choice"))
 }

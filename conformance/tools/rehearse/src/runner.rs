@@ -50,22 +50,14 @@ impl Run {
 
     /// Whether the command seems to have taken a time from this machine's clock, which was behind the server's.
     pub(crate) fn is_on_machine_clock(&self) -> bool {
-        self.clock != ClockKind::Real
-            && self.activity.sent_machine_time
-            && !self.activity.used_server_clock
+        self.clock != ClockKind::Real && self.activity.sent_machine_time && !self.activity.used_server_clock
     }
 }
 
 impl Runner {
     /// A runner for a program and its arguments, with a time limit for each run.
     pub fn new(argv: Vec<OsString>, timeout: Duration, clock: ClockKind) -> Self {
-        Self {
-            argv,
-            timeout,
-            clock,
-            captures_output: true,
-            interrupted: watch::Sender::new(false),
-        }
+        Self { argv, timeout, clock, captures_output: true, interrupted: watch::Sender::new(false) }
     }
 
     /// Cancels the current runs and all later ones.
@@ -80,25 +72,13 @@ impl Runner {
     /// Runs the command once. `session` selects the faults that the server injects, and records the calls.
     pub(crate) async fn run(&self, session: Arc<Session>) -> Result<Run, CommandError> {
         let (program, arguments) = self.argv.split_first().ok_or_else(|| {
-            CommandError(
-                "no command to run; add it after `--`, as in `-- python restore_orders.py`"
-                    .to_owned(),
-            )
+            CommandError("no command to run; add it after `--`, as in `-- python restore_orders.py`".to_owned())
         })?;
-        let server = session
-            .serve(self.clock)
-            .await
-            .map_err(|error| CommandError(error.to_string()))?;
+        let server = session.serve(self.clock).await.map_err(|error| CommandError(error.to_string()))?;
         let mut command = Command::new(program);
         command.args(arguments);
         environment::isolate(&mut command, &server.url());
-        command.envs(
-            session
-                .activity()
-                .scenario
-                .time_zone()
-                .map(|zone| ("TZ", zone)),
-        );
+        command.envs(session.activity().scenario.time_zone().map(|zone| ("TZ", zone)));
         // Without the clock library, sleeps are real, and the session notices that.
         let library = (self.clock == ClockKind::Auto).then(PreloadedClock::new);
         if let Some(Ok(mut library)) = library {
@@ -117,11 +97,6 @@ impl Runner {
         let (ending, output) = process::run(command, self.timeout, || session.polling_time(), cancelled).await.map_err(|error| {
             CommandError(format!("cannot run {program:?}: {error}; give a program and its arguments as separate words, or use `sh -c`"))
         })?;
-        Ok(Run {
-            ending,
-            output,
-            activity: session.activity(),
-            clock: self.clock,
-        })
+        Ok(Run { ending, output, activity: session.activity(), clock: self.clock })
     }
 }

@@ -1,7 +1,8 @@
 //! Runs the user's command under one generated scenario per seed, then shrinks and confirms the first failure.
 //!
 //! The first run has no faults and no choices. The lowest failing seed is shrunk and saved, even if the shrinking is
-//! interrupted. A failure is reported only if it repeats three times, while the run without faults passes three more times.
+//! interrupted. A failure is reported only if it repeats three times, while the run without faults passes three more
+//! times.
 
 use std::cell::Cell;
 use std::ops::RangeInclusive;
@@ -34,12 +35,7 @@ pub struct Search {
 
 impl Default for Search {
     fn default() -> Self {
-        Self {
-            seeds: 1..=200,
-            jobs: 1,
-            shrink_runs_max: 100,
-            without: Vec::new(),
-        }
+        Self { seeds: 1..=200, jobs: 1, shrink_runs_max: 100, without: Vec::new() }
     }
 }
 
@@ -114,19 +110,14 @@ impl Search {
     ///
     /// # Errors
     /// The command or a server cannot be started.
-    pub async fn run(
-        &self,
-        runner: &Runner,
-        on_progress: impl Fn(Event<'_>),
-    ) -> Result<Verdict, CommandError> {
+    pub async fn run(&self, runner: &Runner, on_progress: impl Fn(Event<'_>)) -> Result<Verdict, CommandError> {
         let baseline = Scenario::empty(*self.seeds.start());
         let first = runner.run(Session::replay(&baseline)).await?;
         let baseline_did_not_pass = !first.passed();
         let (totals, not_passed) = if baseline_did_not_pass {
             (Totals::default(), Some(first))
         } else {
-            self.try_seeds(runner, &first.activity, &on_progress)
-                .await?
+            self.try_seeds(runner, &first.activity, &on_progress).await?
         };
         let run = match not_passed {
             None => return Ok(Verdict::Passed(totals)),
@@ -144,16 +135,13 @@ impl Search {
         } else if baseline_did_not_pass {
             return Ok(Verdict::FailsWithoutFaults(run));
         }
-        let finding =
-            tokio::task::block_in_place(|| self.shrink(runner, run.clone(), &on_progress))?;
+        let finding = tokio::task::block_in_place(|| self.shrink(runner, run.clone(), &on_progress))?;
         let is_confirmed = confirm(runner, &finding.run, &baseline).await?;
         Ok(if runner.is_interrupted() {
             Verdict::Interrupted(totals, Some(finding.run))
         } else if !is_confirmed {
             Verdict::NotRepeatable(run)
-        } else if finding.run.is_on_machine_clock()
-            && finding.run.activity.scenario.faults.is_empty()
-        {
+        } else if finding.run.is_on_machine_clock() && finding.run.activity.scenario.faults.is_empty() {
             Verdict::OnAnotherClock(finding.run)
         } else {
             Verdict::Failed(finding)
@@ -208,25 +196,12 @@ impl Search {
         Ok((totals, not_passed.into_iter().min_by_key(order)))
     }
 
-    fn shrink(
-        &self,
-        runner: &Runner,
-        run: Run,
-        on_progress: &impl Fn(Event<'_>),
-    ) -> Result<Finding, CommandError> {
+    fn shrink(&self, runner: &Runner, run: Run, on_progress: &impl Fn(Event<'_>)) -> Result<Finding, CommandError> {
         let original = run.activity.scenario.clone();
-        let mut finding = Finding {
-            run,
-            original: original.clone(),
-            shrink_runs: 0,
-            is_minimal: true,
-        };
+        let mut finding = Finding { run, original: original.clone(), shrink_runs: 0, is_minimal: true };
         let mut error = None;
         shrink(original, |candidate| {
-            if finding.shrink_runs >= self.shrink_runs_max
-                || runner.is_interrupted()
-                || error.is_some()
-            {
+            if finding.shrink_runs >= self.shrink_runs_max || runner.is_interrupted() || error.is_some() {
                 finding.is_minimal = false;
                 return None;
             }
@@ -256,21 +231,12 @@ impl Totals {
 }
 
 async fn fails_again(runner: &Runner, run: &Run) -> Result<bool, CommandError> {
-    Ok(!runner.is_interrupted()
-        && runner
-            .run(Session::replay(&run.activity.scenario))
-            .await?
-            .ending
-            == run.ending)
+    Ok(!runner.is_interrupted() && runner.run(Session::replay(&run.activity.scenario)).await?.ending == run.ending)
 }
 
 /// Whether the failure depends on the scenario. Runs of the failing scenario and of the baseline do not alternate,
 /// because a stateful command may fail on every second run by itself.
-async fn confirm(
-    runner: &Runner,
-    failing: &Run,
-    baseline: &Scenario,
-) -> Result<bool, CommandError> {
+async fn confirm(runner: &Runner, failing: &Run, baseline: &Scenario) -> Result<bool, CommandError> {
     for _ in 0..CONFIRMATIONS {
         if !fails_again(runner, failing).await? {
             return Ok(false);
@@ -295,9 +261,7 @@ pub async fn replay(runner: &Runner, scenario: &Scenario) -> Result<Verdict, Com
     let run = runner.run(Session::replay(scenario)).await?;
     let mut unreached = Scenario::empty(scenario.seed);
     unreached.faults.clone_from(&scenario.faults);
-    unreached
-        .faults
-        .retain(|fault| !run.activity.scenario.faults.contains(fault));
+    unreached.faults.retain(|fault| !run.activity.scenario.faults.contains(fault));
     let mut totals = Totals::default();
     Ok(if run.ending == Ending::Cancelled {
         Verdict::Interrupted(totals, None)

@@ -6,10 +6,7 @@ use lookback_traffic::shrink::remove_chunks;
 
 /// Returns the smallest scenario found. `fails` returns whether the command fails under a candidate, or `None` to end
 /// the search.
-pub(crate) fn shrink(
-    mut best: Scenario,
-    mut fails: impl FnMut(&Scenario) -> Option<bool>,
-) -> Scenario {
+pub(crate) fn shrink(mut best: Scenario, mut fails: impl FnMut(&Scenario) -> Option<bool>) -> Scenario {
     // Each run may take seconds, so no candidate is tried twice.
     let mut passing = Vec::new();
     let mut adopt_if_failing = |best: &mut Scenario, candidate: Scenario| {
@@ -52,8 +49,7 @@ pub(crate) fn shrink(
 ///
 /// A fault or a choice may be needed only because it causes a retry, which shifts the numbers of the later calls.
 fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
-    let is_counted_with =
-        |a: &PlacedFault, b: &PlacedFault| a.operation == b.operation && a.test == b.test;
+    let is_counted_with = |a: &PlacedFault, b: &PlacedFault| a.operation == b.operation && a.test == b.test;
     let shift_faults_earlier = |mut candidate: Scenario, like: &PlacedFault, after_nth: u64| {
         for fault in &mut candidate.faults {
             fault.nth -= u64::from(is_counted_with(fault, like) && fault.nth > after_nth);
@@ -66,10 +62,8 @@ fn renumbered_candidates(scenario: &Scenario) -> Vec<Scenario> {
         candidate.faults.remove(position);
         candidates.push(shift_faults_earlier(candidate, fault, fault.nth));
         let previous = fault.nth.saturating_sub(1);
-        let previous_call_has_no_fault = !scenario
-            .faults
-            .iter()
-            .any(|it| is_counted_with(it, fault) && it.nth == previous);
+        let previous_call_has_no_fault =
+            !scenario.faults.iter().any(|it| is_counted_with(it, fault) && it.nth == previous);
         if previous > 0 && previous_call_has_no_fault {
             for position in 0..scenario.choices.len() {
                 let mut candidate = scenario.clone();
@@ -94,10 +88,7 @@ mod tests {
 
     fn scenario() -> Scenario {
         let mut scenario = Session::random(1, &[]).activity().scenario;
-        scenario.faults = vec![
-            backup_fault(1, Fault::Throttle),
-            backup_fault(3, Fault::LoseAnswer),
-        ];
+        scenario.faults = vec![backup_fault(1, Fault::Throttle), backup_fault(3, Fault::LoseAnswer)];
         scenario
     }
 
@@ -114,17 +105,10 @@ mod tests {
     fn faults_and_choices_that_only_cause_a_retry_are_removed() {
         let (choice, throttle) = (scenario().choices[3], backup_fault(1, Fault::Throttle));
         let shrunk = shrink(scenario(), |candidate| {
-            let retries = u64::from(candidate.choices.contains(&choice))
-                + u64::from(candidate.faults.contains(&throttle));
-            Some(
-                candidate
-                    .faults
-                    .contains(&backup_fault(1 + retries, Fault::LoseAnswer)),
-            )
+            let retries =
+                u64::from(candidate.choices.contains(&choice)) + u64::from(candidate.faults.contains(&throttle));
+            Some(candidate.faults.contains(&backup_fault(1 + retries, Fault::LoseAnswer)))
         });
-        assert_eq!(
-            shrunk.describe(),
-            ["the answer to the 1st CreateBackup was lost"]
-        );
+        assert_eq!(shrunk.describe(), ["the answer to the 1st CreateBackup was lost"]);
     }
 }

@@ -1,5 +1,5 @@
-//! Finds the descendants of a command that have left its process group, as under `timeout` or `setsid`, by a variable that they
-//! inherit. Only Linux shows the environment of other processes.
+//! Finds the descendants of a command that have left its process group, as under `timeout` or `setsid`, by a variable
+//! that they inherit. Only Linux shows the environment of other processes.
 
 /// Kills the processes of one run when it is dropped.
 pub(crate) struct Strays {
@@ -10,9 +10,7 @@ pub(crate) struct Strays {
 
 impl Strays {
     pub fn with_mark(mark: &str) -> Self {
-        Self {
-            mark: mark.to_owned(),
-        }
+        Self { mark: mark.to_owned() }
     }
 }
 
@@ -33,9 +31,7 @@ impl Drop for Strays {
         };
         for _ in 0..PASSES_MAX {
             let processes = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-            let killed = processes
-                .filter_map(marked)
-                .filter(|id| kill_process(*id, Signal::KILL).is_ok());
+            let killed = processes.filter_map(marked).filter(|id| kill_process(*id, Signal::KILL).is_ok());
             if killed.count() == 0 {
                 return;
             }

@@ -59,25 +59,27 @@ pub struct SoakArgs {
     pub aws: AwsArgs,
     #[command(flatten)]
     pub budget: BudgetArgs,
-    /// Check a store that speaks PostgreSQL's protocol, by the commands of a store profile: postgres, pgbackrest, barman,
-    /// yugabyte, or a TOML file (docs/tools/postgresql.md)
+    /// Check a store that speaks PostgreSQL's protocol, by the commands of a store profile: postgres, pgbackrest,
+    /// barman, yugabyte, or a TOML file (docs/tools/postgresql.md)
     #[arg(long, value_name = "NAME|FILE", conflicts_with_all = ["endpoint", "clock_url", "choices", "profile", "regressions", "faults"])]
     pub sql: Option<String>,
     /// An empty database of that store, or several [default: a server that the run starts]
     ///
-    /// A URL or a list of keyword=value. It follows libpq's rules for the service file, the PG variables, the password file,
-    /// sslmode and certificates, and the time-out of a connection defaults to 60 s. GSSAPI, encrypted keys, `sslcrldir`,
-    /// `requirepeer`, `require_auth`, TLS before 1.2 and the verification of X.509 version 1 certificates give an error.
+    /// A URL or a list of keyword=value. It follows libpq's rules for the service file, the PG variables, the password
+    /// file, sslmode and certificates, and the time-out of a connection defaults to 60 s. GSSAPI, encrypted keys,
+    /// `sslcrldir`, `requirepeer`, `require_auth`, TLS before 1.2 and the verification of X.509 version 1 certificates
+    /// give an error.
     ///
-    /// The profile's commands cannot prompt for a password, and its user must be able to read the password file. Passwords are
-    /// removed from messages, histories and reports.
+    /// The profile's commands cannot prompt for a password, and its user must be able to read the password file.
+    /// Passwords are removed from messages, histories and reports.
     #[arg(long, value_name = "URL", requires = "sql", help_heading = SQL_HEADING)]
     pub url: Vec<String>,
-    /// Print every command of the store profile, test that the shell can read it and that its programs are installed; run nothing
+    /// Print every command of the store profile, test that the shell can read it and that its programs are installed;
+    /// run nothing
     #[arg(long, requires = "sql", help_heading = SQL_HEADING)]
     pub dry_run: bool,
-    /// How long the load lasts, in seconds of the service's clock [default: 120 on a real clock; 600 on a movable one, where
-    /// that takes a fraction of the time, and with --aws; 15 with --sql]
+    /// How long the load lasts, in seconds of the service's clock [default: 120 on a real clock; 600 on a movable one,
+    /// where that takes a fraction of the time, and with --aws; 15 with --sql]
     #[arg(long, value_name = "S", default_value = "120", hide_default_value = true, default_value_if("sql", IsPresent, "15"), default_value_if("aws", "true", "600"), value_parser = parse_seconds)]
     pub seconds: f64,
     /// Whether the command line left `--seconds` out.
@@ -86,13 +88,14 @@ pub struct SoakArgs {
     /// The seed of load, backups, restores and faults [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// Put a proxy between clients and service that loses responses, delays and repeats requests, and breaks connections
+    /// Put a proxy between clients and service that loses responses, delays and repeats requests, and breaks
+    /// connections
     ///
     /// A third of the requests for backups, restores and exports are sent twice.
     #[arg(long)]
     pub faults: bool,
-    /// The service of --start-cmd keeps its data through a crash: --faults also kills it up to three times during the load,
-    /// and starts it again
+    /// The service of --start-cmd keeps its data through a crash: --faults also kills it up to three times during the
+    /// load, and starts it again
     #[arg(long, requires_all = ["start_cmd", "faults"], conflicts_with_all = ["endpoint", "aws", "sql"], help_heading = RESTART_HEADING)]
     pub persistent: bool,
     /// With --persistent: stop the service by SIGTERM instead, because it saves its data then
@@ -100,13 +103,13 @@ pub struct SoakArgs {
     pub clean_stops: bool,
     /// A shell command that kills the service and starts it again; it runs up to three times during the load
     ///
-    /// The command has --max-wait, or at least a minute, to exit with 0. The service has to miss a request meanwhile, which
-    /// shows that it was restarted, and then has three minutes to come back.
+    /// The command has --max-wait, or at least a minute, to exit with 0. The service has to miss a request meanwhile,
+    /// which shows that it was restarted, and then has three minutes to come back.
     #[arg(long, value_name = "CMD", requires = "endpoint", conflicts_with_all = ["sql", "choices"], help_heading = RESTART_HEADING)]
     pub restart_cmd: Option<String>,
-    /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement, postgresql,
-    /// yugabytedb, or a file [default: dynamodb with --endpoint or --aws; with --sql what the store profile names; else
-    /// dynamodb-exclusive; a run of --regressions keeps its own]
+    /// What the service promises: dynamodb, dynamodb-observed, dynamodb-exclusive, snapshot, log-prefix, statement,
+    /// postgresql, yugabytedb, or a file [default: dynamodb with --endpoint or --aws; with --sql what the store profile
+    /// names; else dynamodb-exclusive; a run of --regressions keeps its own]
     #[arg(long, value_name = "NAME|FILE", help_heading = "Checker")]
     pub contract: Option<String>,
     /// What the service does not offer, so that the run does not use it: a feature such as pitr, exports or ion, or an
@@ -125,7 +128,8 @@ pub struct SoakArgs {
     /// Write figures, notes and the verdict as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-    /// First repeat the runs in this folder, which found violations before; a new violation is added, one JSON file each
+    /// First repeat the runs in this folder, which found violations before; a new violation is added, one JSON file
+    /// each
     #[arg(long, value_name = "DIR", help_heading = KNOWN_HEADING)]
     pub regressions: Option<PathBuf>,
     /// The violations that the service is known to have; only others fail the run
@@ -142,8 +146,8 @@ pub struct SoakArgs {
     /// Concurrent clients, each with one call at a time [default: 16; 8 with --sql]
     #[arg(long, value_name = "N", default_value = "16", hide_default_value = true, default_value_if("sql", IsPresent, "8"), value_parser = clap::value_parser!(u32).range(1..=1000), help_heading = LOAD_HEADING)]
     pub clients: u32,
-    /// The mix of operations: drawn (random weights from the seed, some of them zero), steady (some of everything), or a JSON
-    /// file
+    /// The mix of operations: drawn (random weights from the seed, some of them zero), steady (some of everything), or
+    /// a JSON file
     #[arg(long, value_name = "NAME|FILE", default_value = "drawn", help_heading = LOAD_HEADING)]
     pub profile: String,
     /// How long unfinished backups, restores and exports may take after the load, and a new table to become ACTIVE, in

@@ -19,8 +19,8 @@ use crate::progress::with_progress;
 use crate::record::{Started, Unrecorded};
 use crate::{FAULTS, LoadSettings, chosen_contract, command, report};
 
-/// The load of the first turn on a movable clock, in seconds. The paths that follow any load are judged exactly there, so
-/// only a race needs more.
+/// The load of the first turn on a movable clock, in seconds. The paths that follow any load are judged exactly there,
+/// so only a race needs more.
 const SHORT_TURN_S: f64 = 30.0;
 
 /// The baseline and the change, in this order.
@@ -40,8 +40,8 @@ struct Pair {
 }
 
 impl Builds {
-    /// Runs `load` on both, each in a new process if Lookback starts them. The first pair settles its length. The inner error
-    /// says that a build has not started.
+    /// Runs `load` on both, each in a new process if Lookback starts them. The first pair settles its length. The inner
+    /// error says that a build has not started.
     async fn run(
         &mut self,
         load: &mut LoadSettings,
@@ -51,12 +51,7 @@ impl Builds {
         let [baseline_launcher, launcher] = &mut self.launchers;
         let [baseline_log, log] = &self.logs;
         let (baseline, change) = tokio::join!(
-            Box::pin(Started::new(
-                baseline_args,
-                load,
-                baseline_launcher,
-                baseline_log
-            )),
+            Box::pin(Started::new(baseline_args, load, baseline_launcher, baseline_log)),
             Box::pin(Started::new(args, load, launcher, log))
         );
         let (baseline, change) = match (baseline.map_err(of_baseline), change) {
@@ -90,28 +85,15 @@ impl Builds {
                 Err(Unrecorded::Abandoned) => (Shown::default(), None),
             }
         });
-        Ok(Ok(Pair {
-            shown: [baseline.0, change.0],
-            of_change: change.1,
-            is_interrupted,
-        }))
+        Ok(Ok(Pair { shown: [baseline.0, change.0], of_change: change.1, is_interrupted }))
     }
 }
 
 /// Compares the builds, and returns the exit status. The incidents of each build go to its log.
-pub async fn run(
-    args: &SoakArgs,
-    seed: u64,
-    [baseline_log, log]: [&IncidentLog; 2],
-) -> Result<u8, CommandError> {
+pub async fn run(args: &SoakArgs, seed: u64, [baseline_log, log]: [&IncidentLog; 2]) -> Result<u8, CommandError> {
     let begun = Instant::now();
     let (start_cmd, at) = args.baseline.in_place_of(&args.start_cmd, &args.at)?;
-    let baseline_args = SoakArgs {
-        start_cmd,
-        at,
-        history: None,
-        ..args.clone()
-    };
+    let baseline_args = SoakArgs { start_cmd, at, history: None, ..args.clone() };
     let mut builds = Builds {
         args: [baseline_args, args.clone()],
         launchers: [None, None],
@@ -144,9 +126,7 @@ pub async fn run(
             of_build.lacks = [&args.lacks[..], &needless].concat();
         }
         let titles = Vec::from_iter(turn.suspects.iter().map(Subject::title)).join("; ");
-        print_diagnostic(&format!(
-            "progress: repetition {number}, of {work}, for {titles}"
-        ));
+        print_diagnostic(&format!("progress: repetition {number}, of {work}, for {titles}"));
         let pair = match builds.run(&mut of_turn, false).await? {
             Ok(pair) => pair,
             Err(error) => {
@@ -167,10 +147,7 @@ pub async fn run(
         entry.repeat = Some(repeat.clone());
     }
     if is_interrupted {
-        entries.insert(
-            0,
-            Entry::new(BaselineStanding::Undecided, "the run was interrupted"),
-        );
+        entries.insert(0, Entry::new(BaselineStanding::Undecided, "the run was interrupted"));
     }
     let mut evidence = suspects.evidence();
     if let Some(report) = first.of_change.as_ref().filter(|_| load.faults) {
@@ -178,9 +155,7 @@ pub async fn run(
     }
     evidence.add_incidents(suspects.incidents(log.incidents(), &baseline_log.incidents()));
     let took_s = begun.elapsed().as_secs_f64();
-    let [baseline, change] = args
-        .names
-        .of(&args.baseline, args.start_cmd.as_ref(), &args.at);
+    let [baseline, change] = args.names.of(&args.baseline, args.start_cmd.as_ref(), &args.at);
     let comparison = Comparison {
         baseline,
         change,
@@ -201,27 +176,18 @@ fn publish(
     (report, load): (Option<Report>, &LoadSettings),
     took_s: f64,
 ) -> Result<u8, CommandError> {
-    let files = Files {
-        junit: args.junit.as_ref(),
-        html: args.html.as_ref().filter(|_| report.is_none()),
-    };
+    let files = Files { junit: args.junit.as_ref(), html: args.html.as_ref().filter(|_| report.is_none()) };
     let status = comparison.publish("soak", files, columns(), took_s)?;
     if let Some(path) = &args.json {
         let json = match &report {
             Some(report) => report::json(report, &json!(load.profile), Some(comparison)),
-            None => format!(
-                "{:#}\n",
-                json!({ "version": 1, "against_baseline": comparison })
-            ),
+            None => format!("{:#}\n", json!({ "version": 1, "against_baseline": comparison })),
         };
         write_report(path, &comparison.evidence.incidents().add_to_json(json))?;
     }
     if let Some((path, report)) = args.html.as_ref().zip(report) {
         let history_file = args.history.as_ref().map(|it| it.display().to_string());
-        write_report(
-            path,
-            &report.html_below(comparison, history_file.as_deref()),
-        )?;
+        write_report(path, &report.html_below(comparison, history_file.as_deref()))?;
     }
     Ok(status)
 }

@@ -36,15 +36,9 @@ pub fn repeat_command(args: &SoakArgs, load: &LoadSettings, contract: &Contract)
     option("seconds", Some(load.seconds.to_string()));
     option("profile", unless_default(&load.profile_name, "drawn"));
     let requested_contract = args.contract.clone();
-    option(
-        "contract",
-        requested_contract.or_else(|| unless_default(&contract.name, default_contract(args))),
-    );
+    option("contract", requested_contract.or_else(|| unless_default(&contract.name, default_contract(args))));
     option("search-steps", custom_search_steps(args));
-    option(
-        "lacks",
-        (!args.lacks.is_empty()).then(|| args.lacks.join(",")),
-    );
+    option("lacks", (!args.lacks.is_empty()).then(|| args.lacks.join(",")));
     let max_wait_s = args.max_wait.to_string();
     // `--aws` has another default.
     let is_default_wait = !args.aws.aws && max_wait_s == DEFAULT_MAX_WAIT_S;

@@ -51,11 +51,7 @@ impl<'a> SoakGate<'a> {
 
     /// Ends an invocation whose run has no report, because of `error`. If `incidents` may be the reason, the files
     /// report them.
-    pub fn end_early(
-        &mut self,
-        error: CommandError,
-        incidents: Incidents,
-    ) -> Result<u8, CommandError> {
+    pub fn end_early(&mut self, error: CommandError, incidents: Incidents) -> Result<u8, CommandError> {
         if !incidents.prevent_pass() {
             return Err(error);
         }
@@ -88,19 +84,15 @@ impl<'a> SoakGate<'a> {
         self.seen.extend(report.causes());
         if self.args.update_expectations {
             self.expectations = self.expectations.updated(self.seed, &self.seen);
-            self.results
-                .set_update(self.expectations.text(), self.expectations.all().len());
+            self.results.set_update(self.expectations.text(), self.expectations.all().len());
         }
-        self.results
-            .set_unseen(self.expectations.unseen(&self.seen));
-        let listed = Listed {
-            causes: self.expectations.all(),
-            is_outdated: self.expectations.is_outdated(),
-        };
+        self.results.set_unseen(self.expectations.unseen(&self.seen));
+        let listed = Listed { causes: self.expectations.all(), is_outdated: self.expectations.is_outdated() };
         report.compare(Some(&listed), &mut self.results);
     }
 
-    /// The line with the command that updates the expectations, if the runs so far call for that. `command` repeats the last of them.
+    /// The line with the command that updates the expectations, if the runs so far call for that. `command` repeats the
+    /// last of them.
     pub fn update_line(&self, command: &str) -> String {
         let has_unlisted_causes = !self.seen.is_subset(&self.expectations.all());
         if !has_unlisted_causes || !self.expectations.is_outdated() {

@@ -66,13 +66,11 @@ pub async fn run(args: &SoakArgs) -> Result<u8, CommandError> {
     gate.results.close(ended)
 }
 
-/// clap waives `requires = "sql"` beside an option that excludes --sql. The load would then run on another service than the
-/// user means, or run although only a plan was asked for.
+/// clap waives `requires = "sql"` beside an option that excludes --sql. The load would then run on another service than
+/// the user means, or run although only a plan was asked for.
 fn refuse_sql_options_without_sql(args: &SoakArgs) -> Result<(), CommandError> {
     let message = match (&args.sql, args.dry_run, args.url.is_empty()) {
-        (None, true, _) => {
-            "--dry-run needs --sql; for AWS, leave out --i-accept-costs to see the plan"
-        }
+        (None, true, _) => "--dry-run needs --sql; for AWS, leave out --i-accept-costs to see the plan",
         (None, _, false) => {
             "--url needs --sql, such as --sql postgres; a service with DynamoDB's API is named by --endpoint"
         }
@@ -93,29 +91,13 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
     };
     let cost_estimate = async {
         let estimate = Default::default();
-        let saved = regressions
-            .iter()
-            .map(|(path, run)| LoadSettings::from_saved(run, path, args.choices));
+        let saved = regressions.iter().map(|(path, run)| LoadSettings::from_saved(run, path, args.choices));
         for load in saved.chain([requested_load.clone()]) {
-            plan::add_soak_cost(
-                &estimate,
-                load.seed,
-                &load.profile,
-                load.clients,
-                load.seconds,
-            )
-            .await;
+            plan::add_soak_cost(&estimate, load.seed, &load.profile, load.clients, load.seconds).await;
         }
         Ok((format!("a soak with --seed {seed}"), estimate))
     };
-    confirm_cost(
-        &args.aws,
-        args.budget,
-        &args.at.region,
-        false,
-        cost_estimate,
-    )
-    .await?;
+    confirm_cost(&args.aws, args.budget, &args.at.region, false, cost_estimate).await?;
     let mut worst_status = 0;
     // After the first run, a service that does not start is no error of the command line.
     let mut may_end_early = false;
@@ -140,14 +122,11 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
             }
             Err(error) => return gate.end_early(error, gate.incidents.incidents()),
         };
-        let outcome = load
-            .run(started, args, &saved_contract, Some(&path), gate)
-            .await?;
+        let outcome = load.run(started, args, &saved_contract, Some(&path), gate).await?;
         may_end_early = args.start_cmd.is_some();
         worst_status = worse_status(worst_status, outcome.status);
         if outcome.interrupted {
-            gate.results
-                .set_incomplete("the requested run was not begun");
+            gate.results.set_incomplete("the requested run was not begun");
             return Ok(worst_status);
         }
     }
@@ -156,17 +135,15 @@ async fn run_loads(args: &SoakArgs, gate: &mut SoakGate<'_>) -> Result<u8, Comma
         Err(error) if may_end_early => return Ok(end_without_service(&error, worst_status, gate)),
         Err(error) => return gate.end_early(error, gate.incidents.incidents()),
     };
-    let outcome = requested_load
-        .run(started, args, &contract, None, gate)
-        .await?;
+    let outcome = requested_load.run(started, args, &contract, None, gate).await?;
     Ok(worse_status(worst_status, outcome.status))
 }
 
-/// The exit status if the service does not start for a further run. The results of the earlier runs, with `status`, still count.
+/// The exit status if the service does not start for a further run. The results of the earlier runs, with `status`,
+/// still count.
 fn end_without_service(error: &CommandError, status: u8, gate: &mut SoakGate<'_>) -> u8 {
     print_diagnostic(&format!("not judged: {error}"));
-    gate.results
-        .set_incomplete("the requested run was not begun");
+    gate.results.set_incomplete("the requested run was not begun");
     worse_status(status, lookback_gate::outcome::NOT_JUDGED)
 }
 
@@ -175,7 +152,8 @@ fn chosen_contract(args: &SoakArgs) -> Result<Contract, CommandError> {
     contract(Some(name), &Header::default())
 }
 
-/// The guarantees that are checked unless `--contract` names others. A service that the run has started gets no other requests.
+/// The guarantees that are checked unless `--contract` names others. A service that the run has started gets no other
+/// requests.
 fn default_contract(args: &SoakArgs) -> &'static str {
     match args.at.endpoint.is_some() || args.aws.aws {
         true => "dynamodb",
@@ -186,8 +164,7 @@ fn default_contract(args: &SoakArgs) -> &'static str {
 /// Filters the values of `check --lacks` (what a service does not support) to those that `soak` accepts too. That
 /// drops the names of test cases and of their groups.
 pub fn applicable_missing_features(names: &[String]) -> Vec<String> {
-    let applies =
-        |name: &&String| MissingCapabilities::declare(std::slice::from_ref(*name)).is_ok();
+    let applies = |name: &&String| MissingCapabilities::declare(std::slice::from_ref(*name)).is_ok();
     names.iter().filter(applies).cloned().collect()
 }
 
@@ -222,13 +199,8 @@ fn profile(name: &str, seed: u64) -> Result<Profile, CommandError> {
         "steady" => return Ok(Profile::steady()),
         _ => {}
     }
-    let to_error = |why: String| {
-        CommandError(format!(
-            "--profile {name}: {why}; give drawn, steady or a file"
-        ))
-    };
-    let text =
-        lookback_command::read(Path::new(name)).map_err(|error| to_error(error.to_string()))?;
+    let to_error = |why: String| CommandError(format!("--profile {name}: {why}; give drawn, steady or a file"));
+    let text = lookback_command::read(Path::new(name)).map_err(|error| to_error(error.to_string()))?;
     // 1 is the newest format version of both kinds of file.
     if let Ok(saved) = lookback_files::read::<SavedRun>(&text, 1) {
         return Ok(saved.profile);
@@ -240,7 +212,8 @@ fn profile(name: &str, seed: u64) -> Result<Profile, CommandError> {
 struct RunOutcome {
     /// The exit status.
     status: u8,
-    /// Whether a signal or expired AWS credentials cut the run or its clean-up on AWS short. No further run starts then.
+    /// Whether a signal or expired AWS credentials cut the run or its clean-up on AWS short. No further run starts
+    /// then.
     interrupted: bool,
 }
 
@@ -283,8 +256,7 @@ impl LoadSettings {
         }
         let progress = Progress::default();
         let recording = started.record(args, &self, contract, &progress);
-        let recording = match with_progress(self.seconds, args.max_wait, &progress, recording).await
-        {
+        let recording = match with_progress(self.seconds, args.max_wait, &progress, recording).await {
             Ok(recording) => recording,
             Err(error) => {
                 return Ok(RunOutcome {
@@ -297,10 +269,7 @@ impl LoadSettings {
         let mut report = match recording.run {
             Ok(run) => run.judge(contract, args.search_steps),
             Err(Unrecorded::Abandoned) => {
-                return Ok(RunOutcome {
-                    status: INTERRUPTED,
-                    interrupted: true,
-                });
+                return Ok(RunOutcome { status: INTERRUPTED, interrupted: true });
             }
             Err(Unrecorded::Clock(why)) => {
                 print_diagnostic(&format!("not judged: {why}"));
@@ -313,10 +282,7 @@ impl LoadSettings {
                 });
             }
         };
-        let location = soak_target
-            .owned
-            .as_ref()
-            .and_then(|it| it.location.as_ref());
+        let location = soak_target.owned.as_ref().and_then(|it| it.location.as_ref());
         gate.compare(&mut report);
         let profile = json!(self.profile);
         let status = write_reports(args, &mut report, &profile, location, self.faults, gate)?;
@@ -340,11 +306,7 @@ impl LoadSettings {
             print_diagnostic(&format!("saved as {}", path.display()));
         }
         Ok(RunOutcome {
-            status: if status == VIOLATION {
-                status
-            } else {
-                completion.status(status)
-            },
+            status: if status == VIOLATION { status } else { completion.status(status) },
             interrupted: report.recorded.interrupted || !completion.is_complete(),
         })
     }

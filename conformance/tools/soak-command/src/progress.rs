@@ -8,12 +8,7 @@ use lookback_command::counted;
 use lookback_soak::run::Progress;
 
 /// Shows the progress of a load of `seconds` until `work` completes.
-pub async fn with_progress<T>(
-    seconds: f64,
-    wait_s_max: f64,
-    progress: &Progress,
-    work: impl Future<Output = T>,
-) -> T {
+pub async fn with_progress<T>(seconds: f64, wait_s_max: f64, progress: &Progress, work: impl Future<Output = T>) -> T {
     let (total_s, started) = (seconds.ceil() as u64, Instant::now());
     let bar = Bar::new(total_s, "s of load", "");
     let refresh = async {

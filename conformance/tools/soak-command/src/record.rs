@@ -73,8 +73,8 @@ impl Started {
         incidents: &IncidentLog,
     ) -> Result<Self, CommandError> {
         let mut options = Options::default();
-        options.lacks = MissingCapabilities::declare(&args.lacks)
-            .map_err(|error| CommandError(format!("--lacks: {error}")))?;
+        options.lacks =
+            MissingCapabilities::declare(&args.lacks).map_err(|error| CommandError(format!("--lacks: {error}")))?;
         let signals = [listen()?, listen()?];
         let first_incident = incidents.next_position();
         let soak_target = SoakTarget::start(args, load, launcher, incidents).await?;
@@ -82,13 +82,7 @@ impl Started {
         options.takes_every_path = load.profile_name == "drawn";
         let instance = soak_target.instance.clone();
         options.restarts = instance.filter(|_| args.persistent && load.faults);
-        Ok(Self {
-            soak_target,
-            options,
-            signals,
-            incidents: incidents.clone(),
-            first_incident,
-        })
+        Ok(Self { soak_target, options, signals, incidents: incidents.clone(), first_incident })
     }
 
     /// Whether the run will move the service's clock.
@@ -115,10 +109,10 @@ impl Started {
             clients: load.clients,
             seconds: load.seconds,
             wait_s_max: args.max_wait,
-            prefix: soak_target.owned.as_ref().map_or_else(
-                || lookback_cases::run::Options::new().prefix,
-                |run| run.prefix.clone(),
-            ),
+            prefix: soak_target
+                .owned
+                .as_ref()
+                .map_or_else(|| lookback_cases::run::Options::new().prefix, |run| run.prefix.clone()),
             restart: args.restart_cmd.clone(),
             header: Header {
                 version: VERSION,
@@ -131,10 +125,7 @@ impl Started {
             file: args.history.clone(),
         };
         if args.at.endpoint.is_some() && !args.aws.aws {
-            print_diagnostic(&format!(
-                "every name of this run starts with {}",
-                plan.prefix
-            ));
+            print_diagnostic(&format!("every name of this run starts with {}", plan.prefix));
         }
         let started = Instant::now();
         let work = async {
@@ -165,15 +156,12 @@ impl Started {
                 }),
             },
         };
-        Ok(Recording {
-            run,
-            completion,
-            soak_target,
-        })
+        Ok(Recording { run, completion, soak_target })
     }
 }
 
-/// Examines the work that the run has waited for in vain. That moves the clock by days, so the history has to be complete.
+/// Examines the work that the run has waited for in vain. That moves the clock by days, so the history has to be
+/// complete.
 async fn log_unfinished_work(recorded: &Recorded, soak_target: &SoakTarget, log: &IncidentLog) {
     for (operation, input) in &recorded.notes.expired_polls {
         let poll = Request::of(operation, input);
@@ -184,7 +172,8 @@ async fn log_unfinished_work(recorded: &Recorded, soak_target: &SoakTarget, log:
     }
 }
 
-/// Stops a started service, and returns its outage, if it has had one. The error says why its clock can no longer be trusted.
+/// Stops a started service, and returns its outage, if it has had one. The error says why its clock can no longer be
+/// trusted.
 async fn inspect_service(soak_target: &SoakTarget) -> Result<Option<Outage>, String> {
     let Some(instance) = &soak_target.instance else {
         return Ok(None);
@@ -220,10 +209,7 @@ async fn run_plan(
     progress: &Progress,
     signals: &mut Signals,
 ) -> Result<Recorded, CommandError> {
-    let fault_proxy = soak_target
-        .fault_proxy
-        .as_ref()
-        .map(|(target, proxy)| (target.clone(), proxy));
+    let fault_proxy = soak_target.fault_proxy.as_ref().map(|(target, proxy)| (target.clone(), proxy));
     let credentials_expired = async { Some(soak_target.owned.as_ref()?.until_expired().await) };
     let service_ended = async { Some(soak_target.instance.as_ref()?.next_outage(0).await) };
     let stop = async {
@@ -233,15 +219,6 @@ async fn run_plan(
             Some(_) = credentials_expired => {}
         }
     };
-    let soak_run = soak_with(
-        plan,
-        options,
-        soak_target.target.clone(),
-        fault_proxy,
-        progress,
-        stop,
-    );
-    soak_run
-        .await
-        .map_err(|error| CommandError(error.to_string()))
+    let soak_run = soak_with(plan, options, soak_target.target.clone(), fault_proxy, progress, stop);
+    soak_run.await.map_err(|error| CommandError(error.to_string()))
 }

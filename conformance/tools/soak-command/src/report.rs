@@ -24,10 +24,7 @@ const WRONG_ITEM_LINES_MAX: usize = 10;
 fn checked_history(report: &Report) -> CheckedHistory {
     CheckedHistory {
         // The command is printed once, at the very end.
-        header: Header {
-            command: None,
-            ..report.recorded.history.header.clone()
-        },
+        header: Header { command: None, ..report.recorded.history.header.clone() },
         contract: report.contract.clone(),
         verdict: report.verdict.clone(),
         truncated: None,
@@ -64,10 +61,7 @@ pub fn text(report: &Report, is_verbose: bool) -> String {
         line("faults", &format_counts(&stats.faults));
     }
     for unsupported in &report.recorded.notes.lacks {
-        line(
-            "lacking",
-            &format!("{unsupported}: the service does not offer it"),
-        );
+        line("lacking", &format!("{unsupported}: the service does not offer it"));
     }
     for reason in Notes::lines(&report.recorded.notes.skipped) {
         line("skipped", &reason);
@@ -88,17 +82,15 @@ pub fn text(report: &Report, is_verbose: bool) -> String {
     if let more @ 1.. = wrong_items.len().saturating_sub(WRONG_ITEM_LINES_MAX) {
         line("items", &format!("and in {more} more (--json has all)"));
     }
-    // Violations found outside the history, such as a failed restore or inconsistent export files. Otherwise they are stories.
+    // Violations found outside the history, such as a failed restore or inconsistent export files. Otherwise they are
+    // stories.
     if is_verbose {
         for reason in Notes::lines(&report.recorded.notes.contradictions) {
             line("violated", &reason);
         }
     }
     for table in &report.recorded.lost {
-        line(
-            "lost",
-            &format!("{table}: gone, though it was never deleted"),
-        );
+        line("lost", &format!("{table}: gone, though it was never deleted"));
     }
     if let Some(outage) = &report.outage {
         line("ended", &format!("early: {}", outage.kind));
@@ -136,16 +128,7 @@ fn copies_read(stats: &Stats) -> String {
 fn latency_table(stats: &Stats) -> String {
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
-    table.set_header([
-        "operation",
-        "calls",
-        "rejected",
-        "uncertain",
-        "p50 ms",
-        "p90 ms",
-        "p99 ms",
-        "max ms",
-    ]);
+    table.set_header(["operation", "calls", "rejected", "uncertain", "p50 ms", "p90 ms", "p99 ms", "max ms"]);
     for (name, operation) in &stats.operations {
         let refused: u64 = operation.refused.values().sum();
         let ms = |us: u64| format!("{:.1}", us as f64 / 1_000.0);
@@ -172,8 +155,7 @@ fn latency_table(stats: &Stats) -> String {
 /// The report for `--json`.
 pub fn json(report: &Report, profile: &Value, comparison: Option<&Comparison>) -> String {
     let conclusion = report.conclusion();
-    let verdict: Value = serde_json::from_str(&shown::json(&checked_history(report), &conclusion))
-        .unwrap_or_default();
+    let verdict: Value = serde_json::from_str(&shown::json(&checked_history(report), &conclusion)).unwrap_or_default();
     let mut document = json!({
         "version": 1,
         "outcome": conclusion.word(),
@@ -215,20 +197,10 @@ pub(super) mod tests {
         let mut notes = Notes::default();
         notes.lacks.insert("ExportTableToPointInTime".to_owned());
         notes.oddities.insert("ListBackups: HTTP 500".to_owned(), 2);
-        let files =
-            "the files of an export contradict each other: a data file is not as it is listed";
+        let files = "the files of an export contradict each other: a data file is not as it is listed";
         notes.contradictions.insert(files.to_owned(), 1);
-        let recorded = Recorded {
-            history,
-            notes,
-            lost: vec!["lb-t".to_owned()],
-            interrupted: true,
-        };
-        let mut report = Report::judge(
-            recorded,
-            &Contract::dynamodb(),
-            Options::default().steps_max,
-        );
+        let recorded = Recorded { history, notes, lost: vec!["lb-t".to_owned()], interrupted: true };
+        let mut report = Report::judge(recorded, &Contract::dynamodb(), Options::default().steps_max);
         report.took_s = 1.5;
         report.command = "lookback soak --seed 7 --clients 2 --seconds 60".to_owned();
         report.about = "2 clients, 60 s, seed 7".to_owned();
@@ -253,22 +225,10 @@ pub(super) mod tests {
                     artefact.anchor_us = artefact.anchor_us.map(|it| it - 10_000_000);
                 }
             }
-            let mut recorded = Recorded {
-                history,
-                lost: Vec::new(),
-                ..example().recorded
-            };
-            recorded
-                .notes
-                .contradictions
-                .values_mut()
-                .for_each(|it| *it = failures);
+            let mut recorded = Recorded { history, lost: Vec::new(), ..example().recorded };
+            recorded.notes.contradictions.values_mut().for_each(|it| *it = failures);
             recorded.notes.contradictions.retain(|_, it| *it > 0);
-            Report::judge(
-                recorded,
-                &Contract::dynamodb(),
-                Options::default().steps_max,
-            )
+            Report::judge(recorded, &Contract::dynamodb(), Options::default().steps_max)
         };
         let late = report_of("1", 0);
         assert_eq!(late.verdict.violations[0].rule.title(), "time-in-call");
@@ -276,20 +236,9 @@ pub(super) mod tests {
 
         let failed = report_of("1", 8);
         let worst = "The files of an export contradict each other: a data file is not as it is listed (8 times)";
-        assert!(
-            text(&failed, false)
-                .lines()
-                .nth(1)
-                .unwrap()
-                .ends_with(worst)
-        );
+        assert!(text(&failed, false).lines().nth(1).unwrap().ends_with(worst));
         assert!(failed.html(None).contains(&format!("<h1>{worst}</h1>")));
-        assert!(
-            failed
-                .conclusion()
-                .sentence()
-                .starts_with("violation: 8 backups")
-        );
+        assert!(failed.conclusion().sentence().starts_with("violation: 8 backups"));
 
         let wrong = report_of("9", 8);
         assert_eq!(wrong.verdict.violations[0].rule.title(), "item-order");
@@ -299,11 +248,9 @@ pub(super) mod tests {
     #[test]
     fn each_tile_of_the_page_has_a_number_of_the_verdict() {
         let page = example().html(None);
-        for tile in [
-            "<dt>Violations</dt><dd>0<",
-            r#"<dt>Failed</dt><dd class="bad">1<"#,
-            r#"<dt>Lost</dt><dd class="bad">1<"#,
-        ] {
+        for tile in
+            ["<dt>Violations</dt><dd>0<", r#"<dt>Failed</dt><dd class="bad">1<"#, r#"<dt>Lost</dt><dd class="bad">1<"#]
+        {
             assert!(page.contains(tile), "{tile}");
         }
     }
@@ -315,8 +262,7 @@ pub(super) mod tests {
         assert_eq!(json["lost"][0], "lb-t");
         assert_eq!(json["left_out"]["ListBackups: HTTP 500"], 2);
         assert!(json["verdict"]["outcome"].is_string());
-        let profile: lookback_traffic::Profile =
-            serde_json::from_value(json["profile"].clone()).unwrap();
+        let profile: lookback_traffic::Profile = serde_json::from_value(json["profile"].clone()).unwrap();
         assert_eq!(profile, lookback_traffic::Profile::steady());
     }
 }

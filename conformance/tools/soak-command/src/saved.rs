@@ -42,31 +42,25 @@ pub struct SavedRun {
 /// # Errors
 /// The folder or one of its JSON files cannot be read.
 pub fn load(folder: &Path) -> Result<Vec<(PathBuf, SavedRun)>, CommandError> {
-    let to_error =
-        |path: &Path, why: String| CommandError(format!("--regressions {}: {why}", path.display()));
+    let to_error = |path: &Path, why: String| CommandError(format!("--regressions {}: {why}", path.display()));
     let contents = Contents::of_optional("--regressions", folder)?;
     contents.print_left_out("--regressions", folder);
     let mut saved = Vec::new();
     for path in contents.json_files {
-        let text =
-            lookback_command::read(&path).map_err(|error| to_error(&path, error.to_string()))?;
+        let text = lookback_command::read(&path).map_err(|error| to_error(&path, error.to_string()))?;
         // 1 is the newest format version.
-        let run =
-            lookback_files::read(&text, 1).map_err(|error| to_error(&path, error.to_string()))?;
+        let run = lookback_files::read(&text, 1).map_err(|error| to_error(&path, error.to_string()))?;
         saved.push((path, run));
     }
     Ok(saved)
 }
 
-/// Saves a run as `SEED-RULE.json`, or as `SEED-failed.json` if its violation is not in the history, and returns the path.
+/// Saves a run as `SEED-RULE.json`, or as `SEED-failed.json` if its violation is not in the history, and returns the
+/// path.
 ///
 /// # Errors
 /// The file cannot be written.
-pub fn save(
-    folder: &Path,
-    run: &SavedRun,
-    violation: Option<&Violation>,
-) -> Result<PathBuf, CommandError> {
+pub fn save(folder: &Path, run: &SavedRun, violation: Option<&Violation>) -> Result<PathBuf, CommandError> {
     let name = violation.map_or("failed", |it| it.rule.name());
     let path = folder.join(format!("{}-{name}.json", run.seed));
     let text = serde_json::to_string_pretty(run)
@@ -104,10 +98,7 @@ mod tests {
         assert_eq!(found, [(folder.join("7-item-order.json"), example_run())]);
         lookback_command::write(&folder.join("older/8.JSON"), "{}").unwrap();
         let error = load(&folder).unwrap_err().to_string();
-        assert!(
-            error.contains("8.JSON") && error.contains("seed"),
-            "{error}"
-        );
+        assert!(error.contains("8.JSON") && error.contains("seed"), "{error}");
         std::fs::remove_dir_all(&folder).unwrap();
     }
 }

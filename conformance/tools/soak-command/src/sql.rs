@@ -20,7 +20,8 @@ use crate::gate::SoakGate;
 use crate::progress::with_progress;
 use crate::{until_interrupted, write_reports};
 
-/// The operations under which the history records statements, and what readers see instead. A name precedes those that it contains.
+/// The operations under which the history records statements, and what readers see instead. A name precedes those that
+/// it contains.
 const STATEMENTS: [(&str, &str); 8] = [
     ("CreateTable", "CREATE TABLE"),
     ("TransactGetItems", "read transaction"),
@@ -37,20 +38,13 @@ const STATEMENTS: [(&str, &str); 8] = [
 ///
 /// # Errors
 /// The profile is invalid, or the run cannot start.
-pub async fn run(
-    args: &SoakArgs,
-    profile_name: &str,
-    gate: &mut SoakGate<'_>,
-) -> Result<u8, CommandError> {
-    let profile =
-        Profile::load(profile_name).map_err(|error| CommandError(format!("--sql {error}")))?;
+pub async fn run(args: &SoakArgs, profile_name: &str, gate: &mut SoakGate<'_>) -> Result<u8, CommandError> {
+    let profile = Profile::load(profile_name).map_err(|error| CommandError(format!("--sql {error}")))?;
     let contract_name = args.contract.clone().unwrap_or_else(|| profile.contract());
     let contract = contract(Some(&contract_name), &Header::default())?;
     if args.dry_run {
         let mut dry_run_result = dry_run(&profile);
-        dry_run_result
-            .wrong
-            .extend(check_commands(&profile, &contract).err());
+        dry_run_result.wrong.extend(check_commands(&profile, &contract).err());
         print(&dry_run_result.text);
         return match dry_run_result.wrong.is_empty() {
             true => Ok(0),
@@ -123,11 +117,7 @@ pub fn name_statements(report: &mut Report) {
     for violation in &mut verdict.violations {
         let Witness { summary, facts, .. } = &mut violation.witness;
         texts.push(summary);
-        texts.extend(
-            facts
-                .iter_mut()
-                .flat_map(|it| [&mut it.what, &mut it.words]),
-        );
+        texts.extend(facts.iter_mut().flat_map(|it| [&mut it.what, &mut it.words]));
     }
     let unknowns = verdict.unknowns.iter_mut();
     texts.extend(unknowns.flat_map(|it| [&mut it.subject, &mut it.reason]));
@@ -167,8 +157,7 @@ fn repeat_command(args: &SoakArgs, profile_name: &str, seed: u64) -> String {
         args.max_wait
     ));
     arguments.extend(custom_search_steps(args).map(|steps| format!("--search-steps {steps}")));
-    arguments
-        .extend(expectations_file(args).map(|file| format!("--expectations {}", quote(&file))));
+    arguments.extend(expectations_file(args).map(|file| format!("--expectations {}", quote(&file))));
     arguments.join(" ")
 }
 
@@ -181,21 +170,13 @@ mod tests {
     #[test]
     fn the_report_speaks_of_statements() {
         let mut example = report::tests::example();
-        let lost_write = include_bytes!(
-            "../../../../corpus/traces/backup-lacks-a-write-of-a-minute-before.jsonl"
-        );
+        let lost_write = include_bytes!("../../../../corpus/traces/backup-lacks-a-write-of-a-minute-before.jsonl");
         let history = lookback_checker::history::read(lost_write).unwrap();
         example.verdict = lookback_checker::judge(&history, &example.contract, &Default::default());
         name_statements(&mut example);
         for text in [report::text(&example, true), example.html(None)] {
-            assert!(
-                text.contains(": UPSERT {") && text.contains("SELECT *"),
-                "{text}"
-            );
-            assert!(
-                !text.contains("PutItem") && !text.contains("Scan"),
-                "{text}"
-            );
+            assert!(text.contains(": UPSERT {") && text.contains("SELECT *"), "{text}");
+            assert!(!text.contains("PutItem") && !text.contains("Scan"), "{text}");
         }
     }
 

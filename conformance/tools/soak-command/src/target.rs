@@ -47,8 +47,7 @@ impl SoakTarget {
     ) -> Result<Self, CommandError> {
         if args.aws.aws && load.faults {
             return Err(CommandError(
-                "a saved run with faults cannot be repeated with --aws; leave out --regressions"
-                    .to_owned(),
+                "a saved run with faults cannot be repeated with --aws; leave out --regressions".to_owned(),
             ));
         }
         let lacks = UnsupportedCapabilities::declare(&args.lacks, &[]).map_err(CommandError)?;
@@ -71,10 +70,7 @@ impl SoakTarget {
                     at: &at,
                     name: &name,
                     // The load leaves out the rest by itself.
-                    lacks: lacks
-                        .needs()
-                        .filter(|it| args.start_cmd.is_some() || *it == Need::MovableClock)
-                        .collect(),
+                    lacks: lacks.needs().filter(|it| args.start_cmd.is_some() || *it == Need::MovableClock).collect(),
                     model: Default::default(),
                     in_process: false,
                     incidents,
@@ -82,13 +78,9 @@ impl SoakTarget {
                 .await?
             }
         };
-        let (prefix, endpoint, options) =
-            (Options::new().prefix, setup.target(), at.connect_options());
+        let (prefix, endpoint, options) = (Options::new().prefix, setup.target(), at.connect_options());
         // A request that the proxy delays, or that a restart cuts off, may create something after its call has ended.
-        let persistent = || {
-            args.persistent
-                .then(|| OwnedRun::on_endpoint(endpoint.clone(), &prefix, &at))
-        };
+        let persistent = || args.persistent.then(|| OwnedRun::on_endpoint(endpoint.clone(), &prefix, &at));
         let owned = setup.own(&args.aws, &args.at, &prefix).or_else(persistent);
         let owned = owned.map(|it| it.searching().announced());
         let instance;
@@ -103,48 +95,34 @@ impl SoakTarget {
         let url = url.trim_end_matches('/');
         let connect = async |url: &str, clock_url: Option<String>| match &instance {
             Some(instance) => instance.connect_through(url, clock_url).await,
-            None => Ok(ConnectOptions {
-                clock_url,
-                ignores_clock: !endpoint.describe().movable_clock,
-                ..options.clone()
+            None => {
+                Ok(ConnectOptions { clock_url, ignores_clock: !endpoint.describe().movable_clock, ..options.clone() }
+                    .connect(url, &name)
+                    .await?)
             }
-            .connect(url, &name)
-            .await?),
         };
         if server.is_none() && !args.aws.aws && endpoint.describe().http {
             let lacks = lacks.needs().chain([Need::TwoAccounts, Need::TwoRegions]);
-            let probed = Arc::new(
-                connect(url, options.clock_url.clone())
-                    .await?
-                    .without(lacks),
-            );
+            let probed = Arc::new(connect(url, options.clock_url.clone()).await?.without(lacks));
             check_clock(probed, &args.at).await?;
         }
         let fault_proxy = if load.faults {
             if !url.starts_with("http://") {
-                return Err(CommandError(format!(
-                    "--faults needs an http:// endpoint, but the endpoint is {url}"
-                )));
+                return Err(CommandError(format!("--faults needs an http:// endpoint, but the endpoint is {url}")));
             }
             let proxy = Proxy::start(url, load.seed).await;
             let proxy = proxy.map_err(|error| CommandError(format!("--faults: {error}")))?;
             // Clock requests bypass the proxy, because their outcome must be certain.
             let direct = connect(url, options.clock_url.clone()).await?;
-            let own_clock_url = direct
-                .describe()
-                .movable_clock
-                .then(|| format!("{url}{}", clock::PATH));
-            let proxied =
-                connect(&proxy.url(), options.clock_url.clone().or(own_clock_url)).await?;
+            let own_clock_url = direct.describe().movable_clock.then(|| format!("{url}{}", clock::PATH));
+            let proxied = connect(&proxy.url(), options.clock_url.clone().or(own_clock_url)).await?;
             let proxied: Arc<dyn Target> = Arc::new(proxied);
             Some((proxied, proxy))
         } else {
             None
         };
         Ok(Self {
-            target: owned
-                .as_ref()
-                .map_or(endpoint.clone(), |it| it.target.clone()),
+            target: owned.as_ref().map_or(endpoint.clone(), |it| it.target.clone()),
             fault_proxy,
             is_embedded: server.is_some(),
             name,

@@ -1,13 +1,14 @@
-//! Runs the admin operations of a soak test: backups, restores, exports and table deletions, concurrently with the load.
+//! Runs the admin operations of a soak test: backups, restores, exports and table deletions, concurrently with the
+//! load.
 //!
-//! The items of each are recorded in the history. Failures are counted in [`Notes`]. An operation is left out if the target
-//! *lacks* a capability that it needs: the user has declared so with `--lacks`, or the target has responded that it does not
-//! implement it. The module `lacks` has the names of the capabilities.
+//! The items of each are recorded in the history. Failures are counted in [`Notes`]. An operation is left out if the
+//! target *lacks* a capability that it needs: the user has declared so with `--lacks`, or the target has responded that
+//! it does not implement it. The module `lacks` has the names of the capabilities.
 //!
-//! The run is patient with a slow service. It tries a backup, restore or export ten times after a throttle, HTTP 5xx or a lost
-//! connection, and a new backup may stay invisible for 60 s, or 10 minutes on a movable clock. It restores points in time at a
-//! whole second, at a millisecond and at the latest restorable time. About half of the exports are in Ion, and on a movable
-//! clock incremental ones are compared, old images included, with the full export before them.
+//! The run is patient with a slow service. It tries a backup, restore or export ten times after a throttle, HTTP 5xx or
+//! a lost connection, and a new backup may stay invisible for 60 s, or 10 minutes on a movable clock. It restores
+//! points in time at a whole second, at a millisecond and at the latest restorable time. About half of the exports are
+//! in Ion, and on a movable clock incremental ones are compared, old images included, with the full export before them.
 
 mod admin_client;
 mod control;
@@ -113,17 +114,11 @@ pub struct Notes {
 }
 
 impl Notes {
-    /// Keeps a poll that has run out, if its work has had the real time that it deserves. Whether that work ever ends can only be
-    /// examined after the run, because days have to pass for it.
-    pub(crate) fn note_expired_poll(
-        &mut self,
-        operation: &str,
-        input: &Value,
-        timed_out: TimedOut,
-    ) {
+    /// Keeps a poll that has run out, if its work has had the real time that it deserves. Whether that work ever ends
+    /// can only be examined after the run, because days have to pass for it.
+    pub(crate) fn note_expired_poll(&mut self, operation: &str, input: &Value, timed_out: TimedOut) {
         if timed_out.real >= lookback_launch::unfinished::REAL_TIME_MIN {
-            self.expired_polls
-                .insert(operation.to_owned(), input.clone());
+            self.expired_polls.insert(operation.to_owned(), input.clone());
         }
     }
 
@@ -136,8 +131,8 @@ impl Notes {
     }
 }
 
-/// The ends of the time windows in which backups may capture items, on the recorder's clock. Clients time bursts of writes
-/// to coincide with these boundaries.
+/// The ends of the time windows in which backups may capture items, on the recorder's clock. Clients time bursts of
+/// writes to coincide with these boundaries.
 #[derive(Debug, Default)]
 pub struct Bands(Mutex<BTreeSet<i64>>);
 
@@ -154,7 +149,8 @@ impl Bands {
 }
 
 impl Driver {
-    /// A driver for the tables of the generated load, `traffic`. Its calls use client ids from `first_client_id` upwards.
+    /// A driver for the tables of the generated load, `traffic`. Its calls use client ids from `first_client_id`
+    /// upwards.
     pub fn new(
         caller: Caller,
         traffic: Traffic,
@@ -169,9 +165,7 @@ impl Driver {
             caller,
             traffic,
             options: Options::default(),
-            free_client_ids: Mutex::new(
-                (first_client_id..first_client_id + CONCURRENCY_MAX).collect(),
-            ),
+            free_client_ids: Mutex::new((first_client_id..first_client_id + CONCURRENCY_MAX).collect()),
             prefix: prefix.to_owned(),
             bucket_created: OnceCell::new(),
             backup_windows,
@@ -187,8 +181,8 @@ impl Driver {
         }
     }
 
-    /// Sets the options, and notes the capabilities that they declare missing. With a `fault_seed`, some recovery calls are
-    /// sent twice. The `descriptions` of the new tables, by their names, are compared with those of their copies.
+    /// Sets the options, and notes the capabilities that they declare missing. With a `fault_seed`, some recovery calls
+    /// are sent twice. The `descriptions` of the new tables, by their names, are compared with those of their copies.
     pub(crate) fn with_options(
         mut self,
         options: Options,
@@ -196,17 +190,15 @@ impl Driver {
         fault_seed: Option<u64>,
         descriptions: BTreeMap<String, Value>,
     ) -> Self {
-        lock(&self.notes)
-            .lacks
-            .extend(options.lacks.names().map(str::to_owned));
+        lock(&self.notes).lacks.extend(options.lacks.names().map(str::to_owned));
         (self.options, self.wait_s_max) = (options, wait_s_max);
         self.faults.seed = fault_seed;
         self.control.descriptions = descriptions;
         self
     }
 
-    /// Starts admin operations until `end_us`, waits for the unfinished ones until `deadline_us`, and deletes the export
-    /// bucket.
+    /// Starts admin operations until `end_us`, waits for the unfinished ones until `deadline_us`, and deletes the
+    /// export bucket.
     pub async fn run(self: &Arc<Self>, end_us: i64, deadline_us: i64) {
         self.set_deadline(deadline_us);
         self.run_random_operations(end_us).await;
@@ -271,10 +263,8 @@ impl Driver {
 
     async fn execute(&self, operation: AdminOperation) {
         let _task = self.caller.time.register_task();
-        let (Some(name), Some(source)) = (
-            self.traffic.names().get(operation.table),
-            self.tables.get(operation.table),
-        ) else {
+        let (Some(name), Some(source)) = (self.traffic.names().get(operation.table), self.tables.get(operation.table))
+        else {
             return;
         };
         let client = lock(&self.free_client_ids).pop_first().unwrap_or_default();
@@ -291,16 +281,8 @@ impl Driver {
             | AdminOperationKind::RestoreToMillisecond
             | AdminOperationKind::RestoreToLatest => match admin.export_seed(operation) {
                 // An export replaces this restore.
-                Some(draw) => {
-                    source
-                        .skip_if_reset(admin.export(AdminOperation { draw, ..operation }, name))
-                        .await
-                }
-                None => {
-                    source
-                        .skip_if_reset(admin.restore_to_point_in_time(operation, name))
-                        .await
-                }
+                Some(draw) => source.skip_if_reset(admin.export(AdminOperation { draw, ..operation }, name)).await,
+                None => source.skip_if_reset(admin.restore_to_point_in_time(operation, name)).await,
             },
             AdminOperationKind::DeleteTable => admin.delete(operation.table, name).await,
         };
@@ -308,8 +290,8 @@ impl Driver {
         self.record_failure(result);
     }
 
-    /// Counts an error in [`Notes`] as a violation (`contradictions`), an incomplete check (`oddities`) or a skipped step,
-    /// or notes an unsupported operation (`lacks`). Does nothing on success.
+    /// Counts an error in [`Notes`] as a violation (`contradictions`), an incomplete check (`oddities`) or a skipped
+    /// step, or notes an unsupported operation (`lacks`). Does nothing on success.
     fn record_failure(&self, result: Result<(), AdminError>) {
         let Err(error) = result else { return };
         // A corrupt export or a missing SYSTEM backup is a violation only if the contract guarantees that feature.
@@ -322,17 +304,11 @@ impl Driver {
                 return;
             }
             AdminError::Violation(..) => &mut notes.contradictions,
-            AdminError::CorruptExport(..)
-                if is_guaranteed("export") || is_guaranteed("export-at") =>
-            {
+            AdminError::CorruptExport(..) if is_guaranteed("export") || is_guaranteed("export-at") => {
                 &mut notes.contradictions
             }
-            AdminError::NoSystemBackup if is_guaranteed("system-backup") => {
-                &mut notes.contradictions
-            }
-            AdminError::Skipped(_) | AdminError::CorruptExport(..) | AdminError::NoSystemBackup => {
-                &mut notes.skipped
-            }
+            AdminError::NoSystemBackup if is_guaranteed("system-backup") => &mut notes.contradictions,
+            AdminError::Skipped(_) | AdminError::CorruptExport(..) | AdminError::NoSystemBackup => &mut notes.skipped,
             AdminError::Rejected { .. }
             | AdminError::RecoveryDisabled
             | AdminError::ExportFailed(_)
@@ -341,9 +317,8 @@ impl Driver {
         // Time-outs that differ only in their times count as the first of them.
         let message = error.to_string();
         let without_times = |text: &str| text.replace(char::is_numeric, "");
-        let is_alike = |other: &&String| {
-            message.ends_with("--max-wait") && without_times(other) == without_times(&message)
-        };
+        let is_alike =
+            |other: &&String| message.ends_with("--max-wait") && without_times(other) == without_times(&message);
         let first = counts.keys().find(is_alike).cloned();
         let message = first.unwrap_or(message);
         let count = counts.entry(message.clone()).or_default();
@@ -375,17 +350,9 @@ impl Driver {
     }
 
     /// Sends a request that is not recorded in the history.
-    async fn request_unrecorded(
-        &self,
-        operation: &str,
-        body: &Value,
-    ) -> Result<Answer, AdminError> {
+    async fn request_unrecorded(&self, operation: &str, body: &Value) -> Result<Answer, AdminError> {
         self.require_capability(operation)?;
-        if let Some(name) = self
-            .options
-            .lacks
-            .needed_by_raw(&Request::of(operation, body))
-        {
+        if let Some(name) = self.options.lacks.needed_by_raw(&Request::of(operation, body)) {
             return Err(AdminError::Unsupported(name.to_owned()));
         }
         self.caller.wait_for_restart().await;

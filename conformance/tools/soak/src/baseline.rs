@@ -1,8 +1,8 @@
 //! Compares a change with its baseline. It has no clock and sends nothing.
 //!
-//! A history cannot be repeated, so runs are compared by their causes. The first pair of runs raises the suspects of the
-//! [`Trial`]. Each further pair is a turn for those that it is made for, and may raise more if it shows wrong data or a crash.
-//! A feature that the change no longer offers is a cause.
+//! A history cannot be repeated, so runs are compared by their causes. The first pair of runs raises the suspects of
+//! the [`Trial`]. Each further pair is a turn for those that it is made for, and may raise more if it shows wrong data
+//! or a crash. A feature that the change no longer offers is a cause.
 
 mod entries;
 
@@ -57,10 +57,7 @@ impl Suspects {
         suspects.raise_causes(&first, |_| true);
         let [baseline, change] = &first;
         let mut raise = |subject, example: &str, of_baseline: &str| {
-            let defect = Defect {
-                example: example.trim_end().to_owned(),
-                ..Defect::default()
-            };
+            let defect = Defect { example: example.trim_end().to_owned(), ..Defect::default() };
             suspects.raise(subject, Charge::NoVerdict, defect, of_baseline.to_owned());
         };
         let reasons = change.unjudged.join("\n");
@@ -84,28 +81,15 @@ impl Suspects {
         (self.suspects.entry(subject)).or_insert(Suspect { defect, baseline });
     }
 
-    fn raise_causes(
-        &mut self,
-        pair @ [baseline, change]: &[Shown; 2],
-        counts: impl Fn(&Defect) -> bool,
-    ) {
+    fn raise_causes(&mut self, pair @ [baseline, change]: &[Shown; 2], counts: impl Fn(&Defect) -> bool) {
         for (causes, run) in self.causes.iter_mut().zip(pair) {
             causes.extend(run.defects.keys().cloned());
         }
         for (cause, defect) in &change.defects {
             if counts(defect) && !self.causes[0].contains(cause) && baseline.reaches(defect) {
-                let charge = if defect.is_grave {
-                    Charge::Grave
-                } else {
-                    Charge::Defect
-                };
+                let charge = if defect.is_grave { Charge::Grave } else { Charge::Defect };
                 let of_baseline = entries::what_went_right(baseline, defect);
-                self.raise(
-                    Subject::Cause(cause.clone()),
-                    charge,
-                    defect.clone(),
-                    of_baseline,
-                );
+                self.raise(Subject::Cause(cause.clone()), charge, defect.clone(), of_baseline);
             }
         }
     }
@@ -117,9 +101,7 @@ impl Suspects {
 
     /// Whether a suspect of this turn has stayed away from an earlier one, which may have been too short for it.
     pub fn needs_longer(&self, turn: &Turn<Subject>) -> bool {
-        turn.suspects
-            .iter()
-            .any(|it| self.trial.has_missed_a_rerun(it))
+        turn.suspects.iter().any(|it| self.trial.has_missed_a_rerun(it))
     }
 
     /// The values of `--lacks` that spare a turn the wait for what the baseline cannot show.
@@ -139,26 +121,19 @@ impl Suspects {
     /// Notes a further run of the baseline and one of the change.
     pub fn note_turn(&mut self, turn: &Turn<Subject>, pair: &[Shown; 2]) {
         self.turn_count += 1;
-        for (subject, suspect) in self
-            .suspects
-            .iter()
-            .filter(|it| turn.suspects.contains(it.0))
-        {
+        for (subject, suspect) in self.suspects.iter().filter(|it| turn.suspects.contains(it.0)) {
             let [baseline, change] = pair.each_ref().map(|run| match subject {
                 Subject::Cause(cause) if run.defects.contains_key(cause) => Some(true),
                 Subject::Cause(cause) => {
                     let mut defects = pair.iter().filter_map(|it| it.defects.get(cause));
-                    run.reaches(defects.next().unwrap_or(&suspect.defect))
-                        .then_some(false)
+                    run.reaches(defects.next().unwrap_or(&suspect.defect)).then_some(false)
                 }
                 Subject::Path(path) => Some(!run.routes().contains(path)),
                 Subject::Unjudged => Some(!run.unjudged.is_empty()),
             });
             // What the baseline shows counts, even if the change has not reached it.
             let change = change.or(baseline.filter(|is_wrong| *is_wrong));
-            let both = baseline
-                .zip(change)
-                .map(|it| <[bool; 2]>::from(it).map(Badness::of));
+            let both = baseline.zip(change).map(|it| <[bool; 2]>::from(it).map(Badness::of));
             self.trial.note(subject, turn.scope, both);
         }
         self.raise_causes(pair, |it| it.is_grave);

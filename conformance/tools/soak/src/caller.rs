@@ -70,10 +70,9 @@ impl Caller {
                 (call_outcome(&answer), Some(answer))
             }
             // The connection was refused, so the request had no effect.
-            Ok(Err(error @ Unreachable::Refused(_))) => (
-                CallOutcome::Refused("NotConnected".to_owned(), error_body(&error)),
-                None,
-            ),
+            Ok(Err(error @ Unreachable::Refused(_))) => {
+                (CallOutcome::Refused("NotConnected".to_owned(), error_body(&error)), None)
+            }
             Ok(Err(error)) => (CallOutcome::Uncertain(error.to_string()), None),
             Err(_) => {
                 let reason = format!("no answer within {} s", CALL_TIMEOUT.as_secs());
@@ -88,17 +87,12 @@ impl Caller {
     }
 
     /// Like [`Self::call`], with a JSON value as the body.
-    pub async fn call_with(
-        &self,
-        client: u32,
-        operation: &str,
-        body: &Value,
-    ) -> (u64, Option<Answer>) {
-        self.call(client, operation, body.to_string().into_bytes())
-            .await
+    pub async fn call_with(&self, client: u32, operation: &str, body: &Value) -> (u64, Option<Answer>) {
+        self.call(client, operation, body.to_string().into_bytes()).await
     }
 
-    /// Sends a request without recording it, and retries temporary failures. Used for polls and for reading restored tables.
+    /// Sends a request without recording it, and retries temporary failures. Used for polls and for reading restored
+    /// tables.
     ///
     /// # Errors
     /// Every attempt was throttled, got HTTP 500 or got no response.
@@ -113,31 +107,17 @@ impl Caller {
         }
     }
 
-    /// The target as the shared wait and ledger need it: calls are not recorded, and waits pass on the recorder's clock.
+    /// The target as the shared wait and ledger need it: calls are not recorded, and waits pass on the recorder's
+    /// clock.
     pub(crate) fn unrecorded(&self) -> Unrecorded<'_> {
         Unrecorded::new(self, self.time.is_movable())
     }
 
     /// Feeds the timestamps of a response to the clock estimate.
-    pub(crate) fn observe_clock(
-        &self,
-        operation: &str,
-        (called_us, returned_us): (i64, i64),
-        answer: &Answer,
-    ) {
-        let reading = |told_us, unit_us, doubted| ClockReading {
-            called_us,
-            returned_us,
-            told_us,
-            unit_us,
-            doubted,
-        };
+    pub(crate) fn observe_clock(&self, operation: &str, (called_us, returned_us): (i64, i64), answer: &Answer) {
+        let reading = |told_us, unit_us, doubted| ClockReading { called_us, returned_us, told_us, unit_us, doubted };
         // A movable clock is read directly. The Date header comes from the web server, and need not follow that clock.
-        if let Some(date_us) = answer
-            .header("date")
-            .and_then(date_us)
-            .filter(|_| !self.time.is_movable())
-        {
+        if let Some(date_us) = answer.header("date").and_then(date_us).filter(|_| !self.time.is_movable()) {
             self.add_clock_reading(reading(date_us, SECOND_US, false));
         }
         let creation_time = match operation {
@@ -145,9 +125,7 @@ impl Caller {
             "CreateTable" => answer.at("/TableDescription/CreationDateTime"),
             _ => None,
         };
-        let creation_time = creation_time
-            .filter(|_| answer.is_ok())
-            .and_then(Value::as_f64);
+        let creation_time = creation_time.filter(|_| answer.is_ok()).and_then(Value::as_f64);
         // Some emulators report whole seconds, which is no more precise than the Date header.
         if let Some(created_s) = creation_time.filter(|seconds| seconds.fract() != 0.0) {
             self.add_clock_reading(reading(micros(created_s), MILLISECOND_US, true));
@@ -201,9 +179,7 @@ pub fn micros(seconds: f64) -> i64 {
 }
 
 fn error_body(error: &Unreachable) -> Vec<u8> {
-    serde_json::json!({ "message": error.to_string() })
-        .to_string()
-        .into_bytes()
+    serde_json::json!({ "message": error.to_string() }).to_string().into_bytes()
 }
 
 /// Classifies a response for the history.
@@ -226,27 +202,15 @@ mod tests {
     use lookback_client::RawAnswer;
 
     fn classify(status: u16, body: &str) -> CallOutcome {
-        call_outcome(&Answer::new(RawAnswer {
-            status,
-            body: body.as_bytes().to_vec(),
-            ..RawAnswer::default()
-        }))
+        call_outcome(&Answer::new(RawAnswer { status, body: body.as_bytes().to_vec(), ..RawAnswer::default() }))
     }
 
     #[test]
     fn only_a_client_error_proves_that_a_call_had_no_effect() {
         assert!(matches!(classify(200, "{}"), CallOutcome::Answered(_)));
         let refused = classify(400, r#"{"__type":"x#ConditionalCheckFailedException"}"#);
-        assert!(
-            matches!(refused, CallOutcome::Refused(error, _) if error == "ConditionalCheckFailedException")
-        );
-        assert!(matches!(
-            classify(500, r#"{"__type":"x#InternalServerError"}"#),
-            CallOutcome::Uncertain(_)
-        ));
-        assert!(matches!(
-            classify(502, "<html>bad gateway</html>"),
-            CallOutcome::Uncertain(_)
-        ));
+        assert!(matches!(refused, CallOutcome::Refused(error, _) if error == "ConditionalCheckFailedException"));
+        assert!(matches!(classify(500, r#"{"__type":"x#InternalServerError"}"#), CallOutcome::Uncertain(_)));
+        assert!(matches!(classify(502, "<html>bad gateway</html>"), CallOutcome::Uncertain(_)));
     }
 }

@@ -20,13 +20,7 @@ const WINDOW_END_WAIT_US_MAX: i64 = 2 * SECOND_US;
 
 /// Runs a client's steps until `end_us`, or until the run stops. `backup_windows` holds the ends of the time windows in
 /// which backups may capture items.
-pub async fn run(
-    caller: &Caller,
-    client_id: u32,
-    steps: Client,
-    backup_windows: &Bands,
-    end_us: i64,
-) {
+pub async fn run(caller: &Caller, client_id: u32, steps: Client, backup_windows: &Bands, end_us: i64) {
     run_steps(caller, client_id, steps, backup_windows, end_us).await;
 }
 
@@ -58,20 +52,15 @@ pub(crate) async fn call_all_pages(caller: &Caller, client_id: u32, call: Call) 
     let mut cursors = Cursors::default();
     for _ in 0..LOAD_PAGES {
         let body = request_body(&request);
-        let (_, answer) = caller
-            .call(client_id, request.operation().name(), body)
-            .await;
+        let (_, answer) = caller.call(client_id, request.operation().name(), body).await;
         let Some(answer) = answer else {
             if caller.is_restarting() {
                 caller.time.sleep(RESTART_PAUSE).await;
             }
             return;
         };
-        let last_evaluated_key = cursors
-            .follow(answer.at("/LastEvaluatedKey"), 0)
-            .unwrap_or_default();
-        let last_evaluated_key =
-            last_evaluated_key.and_then(|key| serde_json::from_value::<WireItem>(key).ok());
+        let last_evaluated_key = cursors.follow(answer.at("/LastEvaluatedKey"), 0).unwrap_or_default();
+        let last_evaluated_key = last_evaluated_key.and_then(|key| serde_json::from_value::<WireItem>(key).ok());
         match last_evaluated_key.and_then(|key| next_page(&request, key)) {
             Some(next) => request = next,
             None => return,
@@ -94,9 +83,7 @@ async fn sleep(caller: &Caller, pause: Pause, backup_windows: &Bands, end_us: i6
         // Wakes just before the end of the time window in which a backup may capture items.
         Pause::BandEdge { before_us } => {
             // On a real clock, a long wait would leave the target without load.
-            let is_near = |boundary_us: &i64| {
-                time.is_movable() || boundary_us - now_us <= WINDOW_END_WAIT_US_MAX
-            };
+            let is_near = |boundary_us: &i64| time.is_movable() || boundary_us - now_us <= WINDOW_END_WAIT_US_MAX;
             let boundary_us = backup_windows.next_edge_us(now_us).filter(is_near);
             (boundary_us, before_us)
         }

@@ -1,7 +1,7 @@
 //! Estimates the offset between the target's clock and the recorder's.
 //!
-//! The target reads its clock between a request and its response, so each timestamp bounds the offset. Intersecting many
-//! recent bounds narrows it to about one round trip, even if the timestamps are whole seconds.
+//! The target reads its clock between a request and its response, so each timestamp bounds the offset. Intersecting
+//! many recent bounds narrows it to about one round trip, even if the timestamps are whole seconds.
 
 use std::collections::VecDeque;
 
@@ -25,19 +25,16 @@ pub struct ClockReading {
     pub told_us: i64,
     /// The resolution to which the reported time was truncated, in microseconds.
     pub unit_us: i64,
-    /// Whether the reported time is the creation time of a table or backup, whose correctness is itself under test. Such a
-    /// reading may narrow an estimate from other readings but never shifts it. If all recent readings are of this kind, the
-    /// estimate starts from the newest.
+    /// Whether the reported time is the creation time of a table or backup, whose correctness is itself under test.
+    /// Such a reading may narrow an estimate from other readings but never shifts it. If all recent readings are of
+    /// this kind, the estimate starts from the newest.
     pub doubted: bool,
 }
 
 impl ClockReading {
     /// The minimum and maximum clock offset that this reading allows, in microseconds.
     fn bounds(self) -> (i64, i64) {
-        (
-            self.told_us - self.returned_us,
-            self.told_us + self.unit_us - self.called_us,
-        )
+        (self.told_us - self.returned_us, self.told_us + self.unit_us - self.called_us)
     }
 }
 
@@ -63,8 +60,8 @@ impl Sample {
 /// Computes bounds of the clock offset from recent readings.
 #[derive(Clone, Debug, Default)]
 pub struct Estimator {
-    /// The margin added to every bound. It covers the lag of a movable target clock that stands still between requests to
-    /// advance it.
+    /// The margin added to every bound. It covers the lag of a movable target clock that stands still between requests
+    /// to advance it.
     slack_us: i64,
     samples: VecDeque<Sample>,
     last_estimate_us: Option<i64>,
@@ -73,10 +70,7 @@ pub struct Estimator {
 impl Estimator {
     /// An estimator that widens every bound by `slack_us`.
     pub fn new(slack_us: i64) -> Self {
-        Self {
-            slack_us,
-            ..Self::default()
-        }
+        Self { slack_us, ..Self::default() }
     }
 
     /// Adds a reading taken at the real time `real_us`. Returns new bounds if an estimate is due.
@@ -92,29 +86,24 @@ impl Estimator {
         while self.samples.front().is_some_and(is_old) {
             self.samples.pop_front();
         }
-        if self
-            .last_estimate_us
-            .is_some_and(|last_estimate_us| real_us - last_estimate_us < INTERVAL_US)
-        {
+        if self.last_estimate_us.is_some_and(|last_estimate_us| real_us - last_estimate_us < INTERVAL_US) {
             return None;
         }
         self.last_estimate_us = Some(real_us);
         self.bounds(real_us)
     }
 
-    /// The minimum and maximum of the target's clock minus the recorder's, in microseconds. `None` before the first reading.
+    /// The minimum and maximum of the target's clock minus the recorder's, in microseconds. `None` before the first
+    /// reading.
     pub fn bounds(&mut self, real_us: i64) -> Option<(i64, i64)> {
         let all_bounds = self.samples.iter().map(|sample| sample.widened(real_us));
         let trusted = self.samples.iter().filter(|sample| !sample.is_under_test);
         let trusted = trusted.map(|sample| sample.widened(real_us));
-        let mut common_bounds = trusted
-            .clone()
-            .reduce(intersection)
-            .or_else(|| all_bounds.clone().next_back())?;
+        let mut common_bounds = trusted.clone().reduce(intersection).or_else(|| all_bounds.clone().next_back())?;
         if common_bounds.0 > common_bounds.1 {
-            // The samples disagree: the clock was set, or a timestamp was stale. Any of them may be right, so cover them all.
-            let enclosing_bounds =
-                trusted.reduce(|left, right| (left.0.min(right.0), left.1.max(right.1)));
+            // The samples disagree: the clock was set, or a timestamp was stale. Any of them may be right, so cover
+            // them all.
+            let enclosing_bounds = trusted.reduce(|left, right| (left.0.min(right.0), left.1.max(right.1)));
             let discarded_count = self.samples.len().saturating_sub(SAMPLES_KEPT);
             self.samples.drain(..discarded_count);
             return enclosing_bounds;
@@ -135,9 +124,7 @@ fn intersection(left: (i64, i64), right: (i64, i64)) -> (i64, i64) {
 
 /// The time of a Date header, in microseconds since the Unix epoch.
 pub(crate) fn date_us(header: &str) -> Option<i64> {
-    let date = jiff::fmt::rfc2822::DateTimeParser::new()
-        .parse_timestamp(header)
-        .ok()?;
+    let date = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(header).ok()?;
     Some(date.as_microsecond())
 }
 
@@ -173,9 +160,7 @@ mod tests {
         let mut last = None;
         for call in 0..2_000_i64 {
             let at_us = call * 4_567;
-            last = estimator
-                .add(at_us, reading(at_us, OFFSET_US, 1_000_000))
-                .or(last);
+            last = estimator.add(at_us, reading(at_us, OFFSET_US, 1_000_000)).or(last);
         }
         let (low, high) = last.unwrap();
         assert!(low <= OFFSET_US && OFFSET_US <= high);
@@ -187,11 +172,7 @@ mod tests {
         let mut estimator = Estimator::new(0);
         for call in 0..4_000_i64 {
             let at_us = call * 10_000;
-            let offset_us = if call < 2_000 {
-                OFFSET_US
-            } else {
-                OFFSET_US - 5_000_000
-            };
+            let offset_us = if call < 2_000 { OFFSET_US } else { OFFSET_US - 5_000_000 };
             if let Some((low, high)) = estimator.add(at_us, reading(at_us, offset_us, 1_000)) {
                 assert!(low <= offset_us && offset_us <= high, "call {call}");
             }
@@ -202,13 +183,8 @@ mod tests {
     fn a_creation_time_narrows_an_estimate_but_never_shifts_it() {
         let mut estimator = Estimator::new(0);
         let from_date_header = estimator.add(0, reading(0, OFFSET_US, 1_000_000)).unwrap();
-        let creation_time = |offset_us| ClockReading {
-            doubted: true,
-            ..reading(600_000, offset_us, 1_000)
-        };
-        let after_wrong_time = estimator
-            .add(600_000, creation_time(OFFSET_US - 30_000_000))
-            .unwrap();
+        let creation_time = |offset_us| ClockReading { doubted: true, ..reading(600_000, offset_us, 1_000) };
+        let after_wrong_time = estimator.add(600_000, creation_time(OFFSET_US - 30_000_000)).unwrap();
         assert!(
             (after_wrong_time.0 - from_date_header.0).abs() < 1_000
                 && (after_wrong_time.1 - from_date_header.1).abs() < 1_000

@@ -46,8 +46,7 @@ impl Expectations {
     /// # Errors
     /// The file is missing or has another format.
     pub fn read(path: &Path) -> Result<Self, CommandError> {
-        let invalid =
-            |why: &dyn std::fmt::Display| lookback_gate::files::invalid(path, "soak", why);
+        let invalid = |why: &dyn std::fmt::Display| lookback_gate::files::invalid(path, "soak", why);
         let text = lookback_command::read(path).map_err(|error| invalid(&error))?;
         lookback_files::read(&text, VERSION).map_err(|error| invalid(&error))
     }

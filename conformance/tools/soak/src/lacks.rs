@@ -35,8 +35,7 @@ impl MissingCapabilities {
     /// # Errors
     /// A name is unknown.
     pub fn declare(names: &[String]) -> Result<Self, UnknownCapability> {
-        let is_unknown =
-            |name: &&String| capability::validate(std::slice::from_ref(name), |_| false).is_err();
+        let is_unknown = |name: &&String| capability::validate(std::slice::from_ref(name), |_| false).is_err();
         match names.iter().find(is_unknown) {
             Some(name) => Err(UnknownCapability(name.clone())),
             None => Ok(Self(names.into())),
@@ -62,8 +61,7 @@ impl MissingCapabilities {
     /// Like [`Self::needed_by`], for a serialised request.
     pub(crate) fn needed_by_raw(&self, request: &lookback_client::Request) -> Option<&str> {
         self.names().find(|name| {
-            capability::capabilities_used(request).any(|used| used == *name)
-                || capability::is_member_of(name, request)
+            capability::capabilities_used(request).any(|used| used == *name) || capability::is_member_of(name, request)
         })
     }
 
@@ -77,10 +75,7 @@ impl MissingCapabilities {
         let can_create = |shape: TableShape| self.allows(&shape.create("table"));
         let mut profile = profile.clone();
         for table in &mut profile.tables {
-            if !can_create(TableShape {
-                global_index: None,
-                ..*table
-            }) {
+            if !can_create(TableShape { global_index: None, ..*table }) {
                 table.local_index = None;
             }
             if !can_create(table.clone()) {

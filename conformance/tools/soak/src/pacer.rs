@@ -1,12 +1,13 @@
 //! Advances a target's movable clock, so that minutes pass in seconds.
 //!
-//! During the load, the clock advances in fractions of a second, and the tasks that wake up run between the steps. A step
-//! never passes the wake-up time of a task that must wake at an exact time. After the load, the clock jumps from one
-//! wake-up time to the next.
+//! During the load, the clock advances in fractions of a second, and the tasks that wake up run between the steps. A
+//! step never passes the wake-up time of a task that must wake at an exact time. After the load, the clock jumps from
+//! one wake-up time to the next.
 //!
-//! A service may read a backup's items some real seconds after the request. A moved clock would be minutes ahead by then, and a
-//! correct backup would seem too new. So 40 s after a backup or export is requested, the clock stops jumping until that job has
-//! ended, or for 12 real seconds. If most jobs take longer, the run no longer waits for them.
+//! A service may read a backup's items some real seconds after the request. A moved clock would be minutes ahead by
+//! then, and a correct backup would seem too new. So 40 s after a backup or export is requested, the clock stops
+//! jumping until that job has ended, or for 12 real seconds. If most jobs take longer, the run no longer waits for
+//! them.
 
 use std::convert::Infallible;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -38,8 +39,8 @@ pub struct Pacer<'a> {
     pub caller: &'a Caller,
     /// Whether the load is still running.
     pub loading: &'a AtomicBool,
-    /// Whether the target's clock stands still, that is, moves only on request. Each step then also adds the real time that has
-    /// passed.
+    /// Whether the target's clock stands still, that is, moves only on request. Each step then also adds the real time
+    /// that has passed.
     pub stands_still: bool,
     /// The random number generator for step lengths.
     pub draws: Rand64,
@@ -81,13 +82,12 @@ impl Pacer<'_> {
         std::future::pending().await
     }
 
-    /// Keeps the recorder's clock from running away from a still one while this task is held up. A write would otherwise be
-    /// recorded seconds after the time that the target gives it, and a correct restore would seem to hold a later write.
+    /// Keeps the recorder's clock from running away from a still one while this task is held up. A write would
+    /// otherwise be recorded seconds after the time that the target gives it, and a correct restore would seem to hold
+    /// a later write.
     pub(crate) fn limit_lag(&self) {
         if self.stands_still {
-            self.caller
-                .time
-                .halt_at(self.followed_us + STILL_CLOCK_LAG_US_MAX);
+            self.caller.time.halt_at(self.followed_us + STILL_CLOCK_LAG_US_MAX);
         }
     }
 
@@ -137,7 +137,8 @@ impl Pacer<'_> {
         Ok(())
     }
 
-    /// Reads the target's clock again after a restart, or after a request to advance it failed and may have taken effect.
+    /// Reads the target's clock again after a restart, or after a request to advance it failed and may have taken
+    /// effect.
     async fn resynchronise(&mut self) {
         let _clock_guard = self.caller.time.lock_exclusively().await;
         self.followed_us = self.caller.time.real_us();

@@ -1,7 +1,7 @@
 //! Records the history of a run.
 //!
-//! One lock orders all entries. A call is timestamped before it is sent and again after its response, so its effect lies
-//! in that interval. Entries are written unbuffered, so a killed run leaves a readable file.
+//! One lock orders all entries. A call is timestamped before it is sent and again after its response, so its effect
+//! lies in that interval. Entries are written unbuffered, so a killed run leaves a readable file.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -10,9 +10,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use lookback_checker::History;
-use lookback_checker::history::{
-    Artefact, Call, ClockMove, End, Entry, Estimate, Fault, Header, Return, append_line,
-};
+use lookback_checker::history::{Artefact, Call, ClockMove, End, Entry, Estimate, Fault, Header, Return, append_line};
 use serde_json::value::RawValue;
 
 use super::time::Time;
@@ -58,22 +56,10 @@ impl Recorder {
     /// The file cannot be created.
     pub fn begin(time: Arc<Time>, header: Header, file: Option<&Path>) -> io::Result<Self> {
         let file = file
-            .map(|path| {
-                lookback_command::create(path, line_of(&Entry::History(header.clone())).as_bytes())
-            })
+            .map(|path| lookback_command::create(path, line_of(&Entry::History(header.clone())).as_bytes()))
             .transpose()?;
-        let inner = Inner {
-            history: History {
-                header,
-                ..History::default()
-            },
-            file,
-            ..Inner::default()
-        };
-        Ok(Self {
-            time,
-            inner: Mutex::new(inner),
-        })
+        let inner = Inner { history: History { header, ..History::default() }, file, ..Inner::default() };
+        Ok(Self { time, inner: Mutex::new(inner) })
     }
 
     /// Records a request that is about to be sent, and returns its id.
@@ -83,13 +69,7 @@ impl Recorder {
         inner.calls += 1;
         let id = inner.calls;
         let at_us = self.time.now_us();
-        inner.push(Entry::Call(Call {
-            id,
-            at_us,
-            client,
-            op: op.to_owned(),
-            input,
-        }));
+        inner.push(Entry::Call(Call { id, at_us, client, op: op.to_owned(), input }));
         id
     }
 
@@ -122,10 +102,7 @@ impl Recorder {
     pub fn artefact(&self, artefact: Artefact) {
         let mut inner = lock(&self.inner);
         inner.recovered_dataset_count += 1;
-        *inner
-            .artefact_kinds
-            .entry(artefact.kind.clone())
-            .or_default() |= !artefact.items.is_empty();
+        *inner.artefact_kinds.entry(artefact.kind.clone()).or_default() |= !artefact.items.is_empty();
         let id = inner.recovered_dataset_count;
         inner.push(Entry::Artefact(Artefact { id, ..artefact }));
     }
@@ -146,12 +123,7 @@ impl Recorder {
     pub fn fault(&self, kind: &str, call: Option<u64>, note: Option<String>) {
         let mut inner = lock(&self.inner);
         let at_us = self.time.now_us();
-        inner.push(Entry::Fault(Fault {
-            at_us,
-            kind: kind.to_owned(),
-            call,
-            note,
-        }));
+        inner.push(Entry::Fault(Fault { at_us, kind: kind.to_owned(), call, note }));
     }
 
     /// Records that the target's movable clock was advanced, and advances the recorder's clock equally.
@@ -166,11 +138,7 @@ impl Recorder {
     pub fn estimate(&self, (offset_us_min, offset_us_max): (i64, i64)) {
         let mut inner = lock(&self.inner);
         let at_us = self.time.now_us();
-        inner.push(Entry::Estimate(Estimate {
-            at_us,
-            offset_us_min,
-            offset_us_max,
-        }));
+        inner.push(Entry::Estimate(Estimate { at_us, offset_us_min, offset_us_max }));
     }
 
     /// Marks the history as complete. Later entries are ignored.
@@ -255,9 +223,7 @@ mod tests {
         recorder.moved(60_000_000);
         recorder.end();
         let history = recorder.take().unwrap();
-        let [Entry::Clock(moved), Entry::End(end)] = history.entries.as_slice() else {
-            panic!("{history:?}")
-        };
+        let [Entry::Clock(moved), Entry::End(end)] = history.entries.as_slice() else { panic!("{history:?}") };
         assert!(end.at_us - moved.at_us >= 60_000_000);
     }
 
@@ -275,9 +241,7 @@ mod tests {
         let id = recorder.call(0, "PutItem", b"{}");
         recorder.returned(id, CallOutcome::Answered(b"<html>".to_vec()));
         let history = recorder.take().unwrap();
-        let Some(Entry::Return(returned)) = history.entries.last() else {
-            panic!("{history:?}")
-        };
+        let Some(Entry::Return(returned)) = history.entries.last() else { panic!("{history:?}") };
         assert!(returned.uncertain.is_some() && returned.output.is_none());
     }
 }

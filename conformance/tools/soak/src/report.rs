@@ -1,8 +1,8 @@
 //! Checks a recorded run against a contract.
 //!
-//! A missing backup is a violation also under the contract `dynamodb`, where `history check` calls it unknown because another
-//! client may have deleted it. The run owns its tables and backups, and reads the recovery status of a table just before it
-//! deletes the table.
+//! A missing backup is a violation also under the contract `dynamodb`, where `history check` calls it unknown because
+//! another client may have deleted it. The run owns its tables and backups, and reads the recovery status of a table
+//! just before it deletes the table.
 
 pub(crate) mod causes;
 pub(crate) mod evidence;
@@ -83,18 +83,12 @@ impl fmt::Display for WrongItems<'_> {
             self.artefact,
             plain::names(self.table)
         )?;
-        self.format
-            .iter()
-            .try_for_each(|format| write!(out, " ({format})"))
+        self.format.iter().try_for_each(|format| write!(out, " ({format})"))
     }
 }
 
 fn checker_options(steps_max: u64) -> Options {
-    Options {
-        threads: std::thread::available_parallelism().map_or(1, usize::from),
-        steps_max,
-        ..Options::default()
-    }
+    Options { threads: std::thread::available_parallelism().map_or(1, usize::from), steps_max, ..Options::default() }
 }
 
 impl Report {
@@ -122,34 +116,21 @@ impl Report {
         self.conclusion_in(self.compared.has_expectations)
     }
 
-    /// A gate asks only whether the service has got worse, so there one that offers no recovery is judged by its live tables.
+    /// A gate asks only whether the service has got worse, so there one that offers no recovery is judged by its live
+    /// tables.
     fn conclusion_in(&self, is_gate: bool) -> Conclusion {
-        let needs_recovery =
-            !is_gate || !evidence::offers_no_recovery(&self.recorded.notes.coverage);
-        let Recorded {
-            notes,
-            lost: lost_tables,
-            interrupted,
-            ..
-        } = &self.recorded;
+        let needs_recovery = !is_gate || !evidence::offers_no_recovery(&self.recorded.notes.coverage);
+        let Recorded { notes, lost: lost_tables, interrupted, .. } = &self.recorded;
         let mut conclusion = Conclusion::of_store(&self.verdict, needs_recovery);
-        let Conclusion {
-            violated, unjudged, ..
-        } = &mut conclusion;
+        let Conclusion { violated, unjudged, .. } = &mut conclusion;
         let of_history = violated.len();
         let failure_count: u32 = notes.contradictions.values().sum();
         match failure_count {
             0 => {}
             1 => violated.push("1 backup, restore, export or read failed".to_owned()),
-            count => violated.push(format!(
-                "{count} backups, restores, exports or reads failed"
-            )),
+            count => violated.push(format!("{count} backups, restores, exports or reads failed")),
         }
-        violated.extend(
-            lost_tables
-                .iter()
-                .map(|table| format!("{table} is gone, though it was never deleted")),
-        );
+        violated.extend(lost_tables.iter().map(|table| format!("{table} is gone, though it was never deleted")));
         if self.worst_outside_history().is_some() {
             violated.rotate_left(of_history);
         }
@@ -162,10 +143,7 @@ impl Report {
         }
         let missing = notes.coverage.iter().filter(|it| it.1.is_missing());
         // An incomplete check is the usual reason.
-        unjudged.extend(
-            (missing.filter(|_| incomplete_checks == 0))
-                .map(|it| format!("no {} was judged", it.0)),
-        );
+        unjudged.extend((missing.filter(|_| incomplete_checks == 0)).map(|it| format!("no {} was judged", it.0)));
         if needs_recovery && self.stats.artefacts.is_empty() {
             unjudged.push("no backup, restore or export was read".to_owned());
         } else if needs_recovery && self.stats.artefact_items == 0 {
@@ -230,7 +208,11 @@ impl Report {
                 && !notes.lacks.contains(*operation)
                 && calls.is_some_and(|calls| calls.answered == 0 && !calls.refused.is_empty())
         });
-        rejected.map(|(operation, feature)| format!("every {operation} was rejected; if the service does not offer it, add --lacks {feature}")).collect()
+        rejected
+            .map(|(operation, feature)| {
+                format!("every {operation} was rejected; if the service does not offer it, add --lacks {feature}")
+            })
+            .collect()
     }
 
     /// The report as a self-contained page. `history_file` is where the history was saved.

@@ -29,7 +29,8 @@ use super::time::Time;
 use lookback_client::Target;
 use lookback_launch::started::Instance;
 
-/// How long to wait for unfinished admin operations on a movable clock. It is longer than any restore is allowed to take.
+/// How long to wait for unfinished admin operations on a movable clock. It is longer than any restore is allowed to
+/// take.
 const DRAIN_US: i64 = 4 * HOUR_US;
 
 /// The parameters of a soak.
@@ -105,9 +106,7 @@ pub enum SoakError {
     #[error("cannot write the history: {0}; give another file")]
     History(#[from] std::io::Error),
     /// A table cannot be created.
-    #[error(
-        "{0}; fix the service; if it only lacks a feature of this table, such as an index, name that with --lacks"
-    )]
+    #[error("{0}; fix the service; if it only lacks a feature of this table, such as an index, name that with --lacks")]
     Table(String),
     /// The target's clock does not respond.
     #[error("the service's clock does not respond: {0}")]
@@ -115,7 +114,8 @@ pub enum SoakError {
 }
 
 /// Runs a plan to its end, or until `stop` completes. `fault_proxy` is a target that is reached through a fault proxy,
-/// and that proxy. If it is given, the load is sent there. Admin operations go directly to `target`, and some are then sent twice.
+/// and that proxy. If it is given, the load is sent there. Admin operations go directly to `target`, and some are then
+/// sent twice.
 ///
 /// # Errors
 /// The run could not start, or its history could not be written.
@@ -142,14 +142,9 @@ pub async fn soak_with(
     progress: &Progress,
     stop: impl Future<Output = ()>,
 ) -> Result<Recorded, SoakError> {
-    let is_movable =
-        target.describe().movable_clock && !options.lacks.names().any(|name| name == MOVABLE_CLOCK);
+    let is_movable = target.describe().movable_clock && !options.lacks.names().any(|name| name == MOVABLE_CLOCK);
     let time = Arc::new(Time::new(is_movable));
-    let recorder = Arc::new(Recorder::begin(
-        time.clone(),
-        plan.header.clone(),
-        plan.file.as_deref(),
-    )?);
+    let recorder = Arc::new(Recorder::begin(time.clone(), plan.header.clone(), plan.file.as_deref())?);
     let mut caller = Caller {
         target,
         recorder: recorder.clone(),
@@ -168,17 +163,11 @@ pub async fn soak_with(
     let run = Run {
         plan,
         options,
-        traffic: Traffic::new(
-            plan.seed,
-            &options.lacks.restrict(&plan.profile),
-            &plan.prefix,
-        )
-        // Adds edge-case attribute values and keys.
-        .with_hard_values()
-        .with_hard_keys(),
-        proxied_caller: fault_proxy
-            .as_ref()
-            .map(|(target, _)| caller.with_target(target.clone())),
+        traffic: Traffic::new(plan.seed, &options.lacks.restrict(&plan.profile), &plan.prefix)
+            // Adds edge-case attribute values and keys.
+            .with_hard_values()
+            .with_hard_keys(),
+        proxied_caller: fault_proxy.as_ref().map(|(target, _)| caller.with_target(target.clone())),
         caller: &caller,
         loading: AtomicBool::new(true),
     };
@@ -210,12 +199,7 @@ pub async fn soak_with(
         recorder.end();
     }
     time.stop();
-    Ok(Recorded {
-        history: recorder.take()?,
-        notes,
-        lost: lost_tables,
-        interrupted,
-    })
+    Ok(Recorded { history: recorder.take()?, notes, lost: lost_tables, interrupted })
 }
 
 async fn update_progress(recorder: &Recorder, time: &Time, progress: &Progress) -> Infallible {
@@ -264,10 +248,7 @@ impl Run<'_> {
                 Ok(description) => descriptions.insert(name.clone(), description),
                 Err(timed_out) => {
                     let mut notes = Notes::default();
-                    notes.oddities.insert(
-                        format!("a new table is not ACTIVE {timed_out}; raise --max-wait"),
-                        1,
-                    );
+                    notes.oddities.insert(format!("a new table is not ACTIVE {timed_out}; raise --max-wait"), 1);
                     let input = serde_json::json!({ "TableName": name });
                     notes.note_expired_poll("DescribeTable", &input, timed_out);
                     return Ok((notes, Vec::new()));
@@ -277,11 +258,7 @@ impl Run<'_> {
         let load_us = (self.plan.seconds * 1e6) as i64;
         let begun_us = time.now_us();
         let end_us = begun_us.saturating_add(load_us);
-        let drain_us = if time.is_movable() {
-            DRAIN_US
-        } else {
-            (self.plan.wait_s_max * 1e6) as i64
-        };
+        let drain_us = if time.is_movable() { DRAIN_US } else { (self.plan.wait_s_max * 1e6) as i64 };
         // The time windows in which backups may capture items. Clients aim writes at their ends.
         let backup_windows = Arc::new(Bands::default());
         let driver = Driver::new(
@@ -300,14 +277,8 @@ impl Run<'_> {
         };
         let restarting = async {
             let by_command = self.plan.restart.as_deref().map(Restart::new);
-            let option = if by_command.is_some() {
-                "--restart-cmd"
-            } else {
-                "the restart"
-            };
-            if let Some(restart) =
-                by_command.or(self.options.restarts.clone().map(Restart::of_instance))
-            {
+            let option = if by_command.is_some() { "--restart-cmd" } else { "the restart" };
+            if let Some(restart) = by_command.or(self.options.restarts.clone().map(Restart::of_instance)) {
                 let times_us = choose_restart_times_us(self.plan.seed, load_us);
                 let times_us = Vec::from_iter(times_us.into_iter().map(|it| begun_us + it));
                 let restart = restart.with_timeout_s(self.plan.wait_s_max);
@@ -321,8 +292,7 @@ impl Run<'_> {
         if lost_tables.is_empty() {
             // A profile from a file takes only the paths that it lists.
             let built_in = [Profile::drawn(self.plan.seed), Profile::steady()];
-            let listed = Some(&self.plan.profile)
-                .filter(|it| !built_in.contains(it) && !self.options.takes_every_path);
+            let listed = Some(&self.plan.profile).filter(|it| !built_in.contains(it) && !self.options.takes_every_path);
             driver.take_every_path(listed, drain_us).await;
         }
         driver.remove_bucket().await;
@@ -340,9 +310,7 @@ impl Run<'_> {
                 Step::Call(call) => missing_capabilities.allows(&call.request),
                 _ => true,
             });
-            tasks.spawn(async move {
-                client::run_steps(&caller, client_id, steps, &backup_windows, end_us).await
-            });
+            tasks.spawn(async move { client::run_steps(&caller, client_id, steps, &backup_windows, end_us).await });
         }
         driver.join_all(tasks).await;
     }

@@ -6,8 +6,8 @@ use tokio::task::JoinSet;
 
 use crate::artefact::Notes;
 
-/// Waits for all tasks. One that has panicked leaves its checks undone, so it is counted in `notes` and makes the outcome
-/// unknown. One that the caller has aborted is not counted.
+/// Waits for all tasks. One that has panicked leaves its checks undone, so it is counted in `notes` and makes the
+/// outcome unknown. One that the caller has aborted is not counted.
 pub async fn join_all(mut tasks: JoinSet<()>, notes: &Mutex<Notes>) {
     while let Some(result) = tasks.join_next().await {
         if result.is_err_and(|error| error.is_panic()) {

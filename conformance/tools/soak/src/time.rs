@@ -1,5 +1,5 @@
-//! The recorder's clock: this machine's monotonic clock plus all *moves*, the jumps by which the run advances the target's
-//! movable clock.
+//! The recorder's clock: this machine's monotonic clock plus all *moves*, the jumps by which the run advances the
+//! target's movable clock.
 //!
 //! Calls hold a shared lock and moves an exclusive one, so the clock never jumps during a call.
 
@@ -38,8 +38,8 @@ struct Sleepers {
     wakes: BTreeMap<u64, (i64, bool)>,
 }
 
-/// A guard that keeps a task registered with the clock. While the task is not sleeping, the run briefly delays advancing a
-/// movable clock.
+/// A guard that keeps a task registered with the clock. While the task is not sleeping, the run briefly delays
+/// advancing a movable clock.
 #[derive(Debug)]
 pub(crate) struct Awake<'a>(&'a Time);
 
@@ -113,7 +113,8 @@ impl Time {
         self.changes.send_replace(());
     }
 
-    /// Registers the current task until the guard is dropped, so that it gets time to run before a movable clock advances.
+    /// Registers the current task until the guard is dropped, so that it gets time to run before a movable clock
+    /// advances.
     pub(crate) fn register_task(&self) -> Awake<'_> {
         self.awake.fetch_add(1, Ordering::Relaxed);
         Awake(self)
@@ -241,8 +242,7 @@ mod tests {
     async fn advancing_the_clock_waits_for_calls_in_flight() {
         let time = Time::new(true);
         let call = time.lock_for_call().await;
-        let lock_attempt =
-            tokio::time::timeout(Duration::from_millis(20), time.lock_exclusively()).await;
+        let lock_attempt = tokio::time::timeout(Duration::from_millis(20), time.lock_exclusively()).await;
         assert!(lock_attempt.is_err());
         drop(call);
         drop(time.lock_exclusively().await);

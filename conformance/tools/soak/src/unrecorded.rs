@@ -10,14 +10,10 @@ use lookback_client::{Answer, Description, RawAnswer, Request, Target, Unreachab
 use crate::caller::Caller;
 
 /// The checker's specification of the control plane needs every attempt of these operations.
-const RECORDED: [&str; 4] = [
-    "DescribeBackup",
-    "DeleteBackup",
-    "ListBackups",
-    "DescribeContinuousBackups",
-];
+const RECORDED: [&str; 4] = ["DescribeBackup", "DeleteBackup", "ListBackups", "DescribeContinuousBackups"];
 
-/// Only the recorder may advance the target's clock, and never during a call, so a wait is a sleep on the recorder's clock.
+/// Only the recorder may advance the target's clock, and never during a call, so a wait is a sleep on the recorder's
+/// clock.
 pub(crate) struct Unrecorded<'a> {
     caller: &'a Caller,
     description: Description,
@@ -25,14 +21,8 @@ pub(crate) struct Unrecorded<'a> {
 
 impl<'a> Unrecorded<'a> {
     pub fn new(caller: &'a Caller, movable_clock: bool) -> Self {
-        let description = Description {
-            movable_clock,
-            ..caller.target.describe().clone()
-        };
-        Self {
-            caller,
-            description,
-        }
+        let description = Description { movable_clock, ..caller.target.describe().clone() };
+        Self { caller, description }
     }
 }
 
@@ -49,9 +39,7 @@ impl lookback_client::wrapper::Wrapper for Unrecorded<'_> {
         Box::pin(async move {
             let (operation, time) = (&*request.operation, &self.caller.time);
             if RECORDED.contains(&operation) {
-                let call = self
-                    .caller
-                    .call(POLLING_CLIENT, operation, request.body.clone());
+                let call = self.caller.call(POLLING_CLIENT, operation, request.body.clone());
                 let unanswered = || Unreachable::Broken(format!("{operation}: no response"));
                 return Ok(call.await.1.ok_or_else(unanswered)?.raw);
             }
@@ -62,8 +50,7 @@ impl lookback_client::wrapper::Wrapper for Unrecorded<'_> {
             drop(clock_guard);
             // Only the headers of these responses tell the time, and their bodies may be large.
             let answer = Answer { raw, json: None };
-            self.caller
-                .observe_clock(&request.operation, interval_us, &answer);
+            self.caller.observe_clock(&request.operation, interval_us, &answer);
             Ok(answer.raw)
         })
     }

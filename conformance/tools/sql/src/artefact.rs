@@ -23,10 +23,11 @@ use crate::store::Store;
 
 /// The first client id of backup and restore commands. The load uses lower ids.
 pub const FIRST_CLIENT: u32 = 1_000;
-/// The number of snapshot group ids reserved for each restore, one per database. Restored tables with the same group id must
-/// reflect the same instant.
+/// The number of snapshot group ids reserved for each restore, one per database. Restored tables with the same group id
+/// must reflect the same instant.
 const GROUP_IDS_PER_RESTORE: u64 = 100;
-/// The wait after an interrupt, so that a server that just started can write the pid file that the `drop` command needs.
+/// The wait after an interrupt, so that a server that just started can write the pid file that the `drop` command
+/// needs.
 const INTERRUPT_GRACE: Duration = Duration::from_millis(500);
 /// The kind of in-place restore whose backup is taken under load. It reports its own time.
 const SNAPSHOT_RESTORE: &str = "snapshot-restore";
@@ -52,16 +53,8 @@ pub(crate) fn plan_restores(seed: u64, profile: &Profile) -> Vec<PlannedRestore>
     for (kind, commands) in profile.artefacts.iter().enumerate() {
         let restore_count = commands.times;
         for repetition in 1..=restore_count {
-            let at = if repetition == restore_count {
-                1.0
-            } else {
-                rng.rand_float()
-            };
-            restores.push(PlannedRestore {
-                at,
-                number: 0,
-                kind,
-            });
+            let at = if repetition == restore_count { 1.0 } else { rng.rand_float() };
+            restores.push(PlannedRestore { at, number: 0, kind });
         }
     }
     restores.sort_by(|a, b| a.at.total_cmp(&b.at));
@@ -115,9 +108,9 @@ impl Driver {
         let _ = self.attempt(client, planned, at_us, time).await;
     }
 
-    /// Like [`Self::run`], but returns whether rows were recorded. Returns an error, and stops the run, if the restored copy
-    /// could harm the source database. Other failures are recorded in `self.notes` without returning an error; that of an
-    /// in-place restore, which overwrites the source database, also stops the run.
+    /// Like [`Self::run`], but returns whether rows were recorded. Returns an error, and stops the run, if the restored
+    /// copy could harm the source database. Other failures are recorded in `self.notes` without returning an error;
+    /// that of an in-place restore, which overwrites the source database, also stops the run.
     pub(crate) async fn attempt(
         &self,
         client: u32,
@@ -125,12 +118,7 @@ impl Driver {
         at_us: i64,
         time: &Time,
     ) -> Result<bool, Failure> {
-        let Some(commands) = self
-            .profile
-            .artefacts
-            .get(planned.kind)
-            .filter(|_| !time.is_stopped())
-        else {
+        let Some(commands) = self.profile.artefacts.get(planned.kind).filter(|_| !time.is_stopped()) else {
             return Ok(false);
         };
         let name = format!("lookback_{}", planned.number);
@@ -159,24 +147,14 @@ impl Driver {
             target_us,
             number: planned.number,
         };
-        let is_in_place = self
-            .contract
-            .promise(&commands.kind)
-            .is_some_and(|guarantees| guarantees.in_place);
+        let is_in_place = self.contract.promise(&commands.kind).is_some_and(|guarantees| guarantees.in_place);
         let outcome = if is_in_place {
             let _exclusive = self.alone.write().await;
             let mut snapshot = None;
             if commands.kind == SNAPSHOT_RESTORE {
                 // The rows are recorded under the call of the restore, since only that call replaces the table.
-                snapshot = Some(
-                    self.take(&job)
-                        .await
-                        .map(|(_, anchor_us)| (None, anchor_us)),
-                );
-                time.sleep_until(
-                    time.now_us() + 2 * self.contract.skew_us + WRITES_AFTER_SNAPSHOT_US,
-                )
-                .await;
+                snapshot = Some(self.take(&job).await.map(|(_, anchor_us)| (None, anchor_us)));
+                time.sleep_until(time.now_us() + 2 * self.contract.skew_us + WRITES_AFTER_SNAPSHOT_US).await;
             }
             // Blocks the clients until the restored rows have been read.
             let _clients_blocked = time.lock_exclusively().await;
@@ -228,11 +206,7 @@ impl Driver {
     }
 
     /// Takes the backup, unless it is already `taken`, and restores it.
-    async fn take_and_restore(
-        &self,
-        job: &RestoreJob<'_>,
-        taken: Option<Taken>,
-    ) -> Result<(), Failure> {
+    async fn take_and_restore(&self, job: &RestoreJob<'_>, taken: Option<Taken>) -> Result<(), Failure> {
         let commands = job.commands;
         let (take_call, anchor_us) = match taken {
             Some(taken) => taken?,
@@ -246,15 +220,10 @@ impl Driver {
         });
         let skips_isolation_check = guarantees.is_some_and(|guarantees| guarantees.in_place)
             || job.folder.join(isolation::ISOLATED_MARKER).exists();
-        let contents = self
-            .store
-            .read_restored(&output.url.into_vec(), !skips_isolation_check)
-            .await;
-        let contents = contents.map_err(|failure| {
-            failure.prefixed_with_step(&format!("reading the result of {}", commands.kind))
-        })?;
-        let spans_all_databases =
-            guarantees.is_some_and(|guarantees| guarantees.tied == Scope::Cluster);
+        let contents = self.store.read_restored(&output.url.into_vec(), !skips_isolation_check).await;
+        let contents = contents
+            .map_err(|failure| failure.prefixed_with_step(&format!("reading the result of {}", commands.kind)))?;
+        let spans_all_databases = guarantees.is_some_and(|guarantees| guarantees.tied == Scope::Cluster);
         for (database, tables) in self.store.databases().into_iter().enumerate() {
             let database = u64::try_from(database).unwrap_or(0);
             for table in tables {
@@ -268,13 +237,8 @@ impl Driver {
                     anchor_us,
                     // The position in the database's log is unknown. Tables of one `group` share a snapshot.
                     position: None,
-                    group: Some(
-                        job.number * GROUP_IDS_PER_RESTORE
-                            + if spans_all_databases { 0 } else { database },
-                    ),
-                    items: rows
-                        .filter_map(|row| raw(row.item().to_string().as_bytes()))
-                        .collect(),
+                    group: Some(job.number * GROUP_IDS_PER_RESTORE + if spans_all_databases { 0 } else { database }),
+                    items: rows.filter_map(|row| raw(row.item().to_string().as_bytes())).collect(),
                     indexes: Vec::new(),
                 });
             }
@@ -283,23 +247,16 @@ impl Driver {
     }
 
     /// Runs a command and records it as a call. Returns the call's id and the command's output.
-    async fn call(
-        &self,
-        job: &RestoreJob<'_>,
-        verb: &str,
-        script: &str,
-    ) -> Result<(u64, CommandOutput), Failure> {
+    async fn call(&self, job: &RestoreJob<'_>, verb: &str, script: &str) -> Result<(u64, CommandOutput), Failure> {
         let step = format!("{verb} of {}", job.commands.kind);
         let call = self.recorder.call(job.client, &step, b"{}");
         match job.shell.execute(script, &job.folder).await {
             Ok(output) => {
-                self.recorder
-                    .returned(call, CallOutcome::Answered(b"{}".to_vec()));
+                self.recorder.returned(call, CallOutcome::Answered(b"{}".to_vec()));
                 Ok((call, output.unwrap_or_default()))
             }
             Err(error) => {
-                self.recorder
-                    .returned(call, CallOutcome::Uncertain(error.to_string()));
+                self.recorder.returned(call, CallOutcome::Uncertain(error.to_string()));
                 Err(error.prefixed_with_step(&step))
             }
         }
@@ -307,11 +264,7 @@ impl Driver {
 
     /// Records an inconclusive check for a restore that was not started before the deadline.
     pub fn left_out(&self, planned: &PlannedRestore) {
-        let kind = self
-            .profile
-            .artefacts
-            .get(planned.kind)
-            .map_or("", |commands| &commands.kind);
+        let kind = self.profile.artefacts.get(planned.kind).map_or("", |commands| &commands.kind);
         let why = format!("{kind}: no time was left for it; raise --max-wait or lower times");
         self.record_inconclusive(kind, &why);
     }
@@ -322,18 +275,14 @@ impl Driver {
 
     /// Counts a failure in `self.notes`. All failures of one step are counted under the first one's message.
     fn record_failure(&self, kind: &str, failure: &Failure) {
-        let message = failure
-            .to_string()
-            .replace(&*self.folder.to_string_lossy(), "$LB_DIR");
+        let message = failure.to_string().replace(&*self.folder.to_string_lossy(), "$LB_DIR");
         let mut notes = self.notes.lock().unwrap_or_else(PoisonError::into_inner);
         let counts = match failure {
             Failure::Violation(_) => &mut notes.contradictions,
             Failure::Inconclusive(_) | Failure::HarmsSource(_) => &mut notes.oddities,
         };
-        let existing = counts
-            .keys()
-            .find(|known_message| known_message.split(": ").next() == message.split(": ").next())
-            .cloned();
+        let existing =
+            counts.keys().find(|known_message| known_message.split(": ").next() == message.split(": ").next()).cloned();
         let message = existing.unwrap_or(message);
         *counts.entry(message.clone()).or_default() += 1;
         if matches!(failure, Failure::Violation(_)) {
@@ -384,11 +333,7 @@ mod tests {
         let restores = plan_restores(7, &profile);
         assert_eq!(restores, plan_restores(7, &profile));
         assert_eq!(restores.len(), 31);
-        assert!(
-            restores
-                .windows(2)
-                .all(|pair| pair[0].at <= pair[1].at && pair[0].number < pair[1].number)
-        );
+        assert!(restores.windows(2).all(|pair| pair[0].at <= pair[1].at && pair[0].number < pair[1].number));
         let last_kinds: Vec<usize> = restores[29..].iter().map(|planned| planned.kind).collect();
         assert_eq!(last_kinds, [0, 1]);
         assert!(restores[28].at < 1.0);

@@ -139,11 +139,12 @@ impl Shell {
         }
     }
 
-    /// Runs `script` and returns the last line of its output, if that is JSON. The output is captured in `output_folder`.
-    /// `command_name` appears in errors.
+    /// Runs `script` and returns the last line of its output, if that is JSON. The output is captured in
+    /// `output_folder`. `command_name` appears in errors.
     ///
     /// # Errors
-    /// The script cannot be started, times out or fails, or its last line starts with `{` but is no valid [`CommandOutput`].
+    /// The script cannot be started, times out or fails, or its last line starts with `{` but is no valid
+    /// [`CommandOutput`].
     pub async fn run(
         &self,
         command_name: &str,
@@ -152,24 +153,16 @@ impl Shell {
     ) -> Result<Option<CommandOutput>, CommandError> {
         self.execute(script, output_folder)
             .await
-            .map_err(|failure| CommandError {
-                what: command_name.to_owned(),
-                why: failure.to_string(),
-            })
+            .map_err(|failure| CommandError { what: command_name.to_owned(), why: failure.to_string() })
     }
 
     /// Like [`Self::run`], but says whether a failure counts against the database. Dropping the future terminates the
     /// command's processes.
-    pub(crate) async fn execute(
-        &self,
-        script: &str,
-        output_folder: &Path,
-    ) -> Result<Option<CommandOutput>, Failure> {
+    pub(crate) async fn execute(&self, script: &str, output_folder: &Path) -> Result<Option<CommandOutput>, Failure> {
         let inconclusive = Failure::Inconclusive;
         // Files instead of pipes: a server that the command starts would keep a pipe open.
         let (stdout, errors) = (output_folder.join("said"), output_folder.join("errors"));
-        let file =
-            |path: &Path| File::create(path).map_err(|error| inconclusive(error.to_string()));
+        let file = |path: &Path| File::create(path).map_err(|error| inconclusive(error.to_string()));
         let mut command = Command::new("sh");
         self.prepare(&mut command);
         command
@@ -178,23 +171,18 @@ impl Shell {
             .stdout(file(&stdout)?)
             .stderr(file(&errors)?)
             .kill_on_drop(true);
-        // A terminal sends Ctrl-C to the whole foreground group: it would look like a failed restore, and abort the clean-up.
+        // A terminal sends Ctrl-C to the whole foreground group: it would look like a failed restore, and abort the
+        // clean-up.
         ProcessGroup::separate(command.as_std_mut());
-        let mut running = command.spawn().map_err(|error| {
-            inconclusive(format!(
-                "cannot run sh in {}: {error}",
-                self.folder.display()
-            ))
-        })?;
+        let mut running = command
+            .spawn()
+            .map_err(|error| inconclusive(format!("cannot run sh in {}: {error}", self.folder.display())))?;
         let _note = running.id().map(|id| GroupNote::write(id, output_folder));
         let mut group = ProcessGroup::new(running.id(), GroupSignal::Terminate);
         let status = match tokio::time::timeout(TIMEOUT, running.wait()).await {
             Ok(status) => status.map_err(|error| inconclusive(error.to_string()))?,
             Err(_) => {
-                return Err(inconclusive(format!(
-                    "did not end within {} s",
-                    TIMEOUT.as_secs()
-                )));
+                return Err(inconclusive(format!("did not end within {} s", TIMEOUT.as_secs())));
             }
         };
         // A server that the command left running is stopped later, by the profile's `drop` or `stop` command.
@@ -218,32 +206,28 @@ impl Shell {
             return Ok(None);
         }
         serde_json::from_str(last).map(Some).map_err(|error| {
-let why = self.redact(&format!("{error}: {last}"));
-inconclusive(format!(
- "its last line is invalid: {why}; end with a line like {{\"url\": \"postgresql://...\"}}"
-))
-})
+            let why = self.redact(&format!("{error}: {last}"));
+            inconclusive(format!(
+                "its last line is invalid: {why}; end with a line like {{\"url\": \"postgresql://...\"}}"
+            ))
+        })
     }
 
     fn redact(&self, text: &str) -> String {
-        let urls = self
-            .variables
-            .iter()
-            .filter(|(name, _)| name.starts_with("LB_URL"));
+        let urls = self.variables.iter().filter(|(name, _)| name.starts_with("LB_URL"));
         redact_for(text, urls.map(|(_, url)| url.as_str()))
     }
 }
 
-/// Whether a failure is due to the setup rather than the backup. The shell exits with 126 or 127 if a program cannot be run;
-/// 130, 143 or no status mean an external signal.
+/// Whether a failure is due to the setup rather than the backup. The shell exits with 126 or 127 if a program cannot be
+/// run; 130, 143 or no status mean an external signal.
 fn is_setup_failure(status: ExitStatus, output: &str) -> bool {
     let is_interrupted = matches!(status.code(), None | Some(130 | 143));
-    is_interrupted
-        || matches!(status.code(), Some(126 | 127))
-        || SETUP_ERRORS.iter().any(|it| output.contains(it))
+    is_interrupted || matches!(status.code(), Some(126 | 127)) || SETUP_ERRORS.iter().any(|it| output.contains(it))
 }
 
-/// The file that names a running command's process group, so that [`crate::guard`] can terminate it if this process is killed.
+/// The file that names a running command's process group, so that [`crate::guard`] can terminate it if this process is
+/// killed.
 struct GroupNote(PathBuf);
 
 impl GroupNote {
@@ -297,25 +281,16 @@ mod tests {
     async fn a_failure_quotes_the_last_output() {
         let output = run("echo of no use >&2; false; echo '{}'").await;
         let output = output.unwrap_err().to_string();
-        assert!(
-            output.starts_with("restore: exit status: 1: of no use"),
-            "{output}"
-        );
+        assert!(output.starts_with("restore: exit status: 1: of no use"), "{output}");
         let output = run(r#"echo '{"ulr": "x"}'"#).await.unwrap_err().to_string();
-        assert!(
-            output.contains("ulr") && output.contains("end with a line"),
-            "{output}"
-        );
+        assert!(output.contains("ulr") && output.contains("end with a line"), "{output}");
     }
 
     #[tokio::test]
     async fn background_processes_are_not_awaited() {
         // The process ends only when the folder does, which is after the command has returned.
         let folder = tempfile::tempdir().unwrap();
-        let lasting = format!(
-            "while [ -d '{}' ]; do sleep 0.1; done",
-            folder.path().display()
-        );
+        let lasting = format!("while [ -d '{}' ]; do sleep 0.1; done", folder.path().display());
         run(&format!("{lasting} & echo '{{}}'")).await.unwrap();
     }
 }

@@ -1,4 +1,5 @@
-//! Connections by libpq's conventions, so that Lookback reaches the same server in the same way as the commands of a profile.
+//! Connections by libpq's conventions, so that Lookback reaches the same server in the same way as the commands of a
+//! profile.
 
 pub mod address;
 pub mod secrets;
@@ -17,8 +18,8 @@ use settings::{Endpoint, Mode, Settings};
 pub enum Cause {
     /// The server is still starting, and will accept connections later.
     Starting,
-    /// The address, the credentials, TLS or a resource limit is at fault, or the attempt timed out: this says nothing about
-    /// the server's data.
+    /// The address, the credentials, TLS or a resource limit is at fault, or the attempt timed out: this says nothing
+    /// about the server's data.
     Access,
     /// Any other failure, such as a refused or closed connection, or a database that does not exist.
     Absent,
@@ -34,11 +35,7 @@ pub struct ConnectError {
 
 impl From<ConnectError> for StoreError {
     fn from(ConnectError { cause, url, why }: ConnectError) -> Self {
-        Self::Connect {
-            url,
-            why,
-            is_starting: cause == Cause::Starting,
-        }
+        Self::Connect { url, why, is_starting: cause == Cause::Starting }
     }
 }
 
@@ -62,24 +59,14 @@ pub async fn open(url: &str) -> Result<Client, ConnectError> {
         (cause, why) = match attempt.await {
             Ok(Ok(client)) => return Ok(client),
             Ok(Err(failure)) => failure,
-            Err(_) => (
-                Cause::Access,
-                format!(
-                    "no response within {} s (connect_timeout)",
-                    settings.timeout.as_secs()
-                ),
-            ),
+            Err(_) => (Cause::Access, format!("no response within {} s (connect_timeout)", settings.timeout.as_secs())),
         };
         reasons.push(why);
     }
     if cause == Cause::Access {
         reasons.extend(settings.warning);
     }
-    Err(ConnectError {
-        cause,
-        url: address::without_password(url),
-        why: reasons.join("; "),
-    })
+    Err(ConnectError { cause, url: address::without_password(url), why: reasons.join("; ") })
 }
 
 /// Tries TLS and plain text in the order that `sslmode` prescribes.
@@ -113,10 +100,10 @@ async fn negotiate(settings: &Settings, endpoint: &Endpoint) -> Result<Client, (
         if cause != Cause::Access || error.code() == Some(&SqlState::INVALID_PASSWORD) {
             return Err((cause, error_message(&error)));
         }
-        reasons.push(error_message(&error).replace(
-            "password missing",
-            "password missing: set PGPASSWORD, or add a line to ~/.pgpass",
-        ));
+        reasons.push(
+            error_message(&error)
+                .replace("password missing", "password missing: set PGPASSWORD, or add a line to ~/.pgpass"),
+        );
     }
     reasons.dedup();
     Err((Cause::Access, reasons.join("; ")))
@@ -124,10 +111,7 @@ async fn negotiate(settings: &Settings, endpoint: &Endpoint) -> Result<Client, (
 
 /// Drives the connection in a background task, which ends when the returned client is dropped.
 fn spawn_connection(
-    (client, connection): (
-        Client,
-        impl Future<Output = Result<(), Error>> + Send + 'static,
-    ),
+    (client, connection): (Client, impl Future<Output = Result<(), Error>> + Send + 'static),
 ) -> Client {
     tokio::spawn(connection);
     client
@@ -138,17 +122,10 @@ fn cause_of(error: &Error) -> Cause {
     let io = std::error::Error::source(error).and_then(|it| it.downcast_ref::<std::io::Error>());
     match (error.code(), io) {
         (Some(&SqlState::CANNOT_CONNECT_NOW), _) => Cause::Starting,
-        // The SQLSTATE classes for failed authorisation (28), missing privileges or bad options (42), and lack of resources (53).
-        (Some(code), _)
-            if ["28", "42", "53"]
-                .iter()
-                .any(|it| code.code().starts_with(it)) =>
-        {
-            Cause::Access
-        }
-        (None, Some(io)) if matches!(io.kind(), InvalidData | InvalidInput | PermissionDenied) => {
-            Cause::Access
-        }
+        // The SQLSTATE classes for failed authorisation (28), missing privileges or bad options (42), and lack of
+        // resources (53).
+        (Some(code), _) if ["28", "42", "53"].iter().any(|it| code.code().starts_with(it)) => Cause::Access,
+        (None, Some(io)) if matches!(io.kind(), InvalidData | InvalidInput | PermissionDenied) => Cause::Access,
         (None, None) if !error.is_closed() => Cause::Access,
         _ => Cause::Absent,
     }

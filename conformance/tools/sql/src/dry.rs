@@ -28,20 +28,14 @@ pub fn dry_run(profile: &Profile) -> DryRun {
     let mut wrong = Vec::new();
     for name in &profile.needs {
         if path_with(std::slice::from_ref(name)).is_err() {
-            wrong.push(format!(
-                "{name} is not installed; to install it: {}",
-                profile.install
-            ));
+            wrong.push(format!("{name} is not installed; to install it: {}", profile.install));
         }
     }
     let variables = [
         ("LB_DIR", "/tmp/lookback-x".to_owned()),
         ("LB_OUT", "/tmp/lookback-x/lookback_1".to_owned()),
         ("LB_CLEANUP", "/tmp/lookback-x/.cleanup".to_owned()),
-        (
-            "LB_ISOLATE",
-            isolation::options("/tmp/lookback-x/lookback_1".as_ref()).replace('\'', ""),
-        ),
+        ("LB_ISOLATE", isolation::options("/tmp/lookback-x/lookback_1".as_ref()).replace('\'', "")),
         ("LB_NAME", "lookback_1".to_owned()),
         ("LB_URL", "the first --url".to_owned()),
         ("LB_TIME", timestamp_text(EXAMPLE_TIME_US)),
@@ -73,10 +67,7 @@ pub fn commands(profile: &Profile) -> Vec<(String, &str)> {
             ("drop", backup.drop.as_deref()),
         ];
         let parts = parts.into_iter();
-        all.extend(
-            parts
-                .filter_map(|(verb, script)| Some((format!("{verb} of {}", backup.kind), script?))),
-        );
+        all.extend(parts.filter_map(|(verb, script)| Some((format!("{verb} of {}", backup.kind), script?))));
     }
     all.extend(server.map(|it| ("stop of the server".to_owned(), it.stop.as_str())));
     all

@@ -16,7 +16,8 @@ pub(crate) const CLEANUP: &str = r#"[ ! -s "$LB_CLEANUP" ] || sh -u "$LB_CLEANUP
 pub struct Guard(Child);
 
 impl Guard {
-    /// Starts the watchdog. `own_server` says that the run started the profile's server, so the watchdog must stop it too.
+    /// Starts the watchdog. `own_server` says that the run started the profile's server, so the watchdog must stop it
+    /// too.
     ///
     /// # Errors
     /// The watchdog process cannot be started.
@@ -107,9 +108,6 @@ mod tests {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
         assert!(!run.exists());
-        assert_eq!(
-            std::fs::read_to_string(log).unwrap(),
-            "lookback_3\nstopped\n"
-        );
+        assert_eq!(std::fs::read_to_string(log).unwrap(), "lookback_3\nstopped\n");
     }
 }

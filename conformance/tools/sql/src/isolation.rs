@@ -1,5 +1,5 @@
-//! Keeps restored PostgreSQL servers from harming the source server. A physical copy inherits its source's settings, but must
-//! not use the source's WAL archive, ports, primary, replication slots or subscriptions.
+//! Keeps restored PostgreSQL servers from harming the source server. A physical copy inherits its source's settings,
+//! but must not use the source's WAL archive, ports, primary, replication slots or subscriptions.
 
 mod commands;
 
@@ -13,7 +13,8 @@ use crate::profile::Profile;
 use crate::store::{StoreError, connect};
 pub use commands::check_commands;
 
-/// A restore creates this file in `$LB_OUT` to declare that its copy has a WAL archive and replication peers of its own.
+/// A restore creates this file in `$LB_OUT` to declare that its copy has a WAL archive and replication peers of its
+/// own.
 pub const ISOLATED_MARKER: &str = "isolated";
 
 const ISOLATION_HINT: &str = "start it with pg_ctl start -o \"$LB_ISOLATE\"";
@@ -49,10 +50,7 @@ const HAZARDS: [(&str, &str); 4] = [
         "deletes from the archive (archive_cleanup_command)",
         "SELECT 1 FROM pg_settings WHERE name = 'archive_cleanup_command' AND setting <> ''",
     ),
-    (
-        "streams from a primary",
-        "SELECT 1 FROM pg_stat_wal_receiver",
-    ),
+    ("streams from a primary", "SELECT 1 FROM pg_stat_wal_receiver"),
     (
         "runs its source's subscriptions",
         "SELECT 1 FROM pg_subscription WHERE subenabled AND NOT pg_is_in_recovery() AND current_setting('max_logical_replication_workers') <> '0'",
@@ -63,11 +61,9 @@ const HAZARDS: [(&str, &str); 4] = [
 /// configuration file, including what ALTER SYSTEM wrote.
 pub fn options(output_folder: &Path) -> String {
     let output_folder = output_folder.display().to_string().replace('\'', r"'\''");
-    // The port only determines the name of the Unix socket. It is the default that clients use if an address has no port.
-    let port = std::env::var("PGPORT")
-        .ok()
-        .and_then(|it| it.parse().ok())
-        .unwrap_or(5432_u16);
+    // The port only determines the name of the Unix socket. It is the default that clients use if an address has no
+    // port.
+    let port = std::env::var("PGPORT").ok().and_then(|it| it.parse().ok()).unwrap_or(5432_u16);
     let settings = ISOLATING_SETTINGS.map(|(name, value)| format!("-c {name}={value}"));
     let settings = settings.join(" ");
     format!(
@@ -77,21 +73,15 @@ pub fn options(output_folder: &Path) -> String {
     )
 }
 
-/// The first value that a query returns; `None` if it fails. Other PostgreSQL-compatible databases do not have the catalogues
-/// that [`HAZARDS`] queries, and do not have those hazards either.
+/// The first value that a query returns; `None` if it fails. Other PostgreSQL-compatible databases do not have the
+/// catalogues that [`HAZARDS`] queries, and do not have those hazards either.
 async fn query_value(client: &Client, query: &str) -> Option<String> {
     let query = format!("SELECT ({query} LIMIT 1)::text");
-    client
-        .query_typed(&query, &[])
-        .await
-        .ok()?
-        .first()?
-        .try_get(0)
-        .ok()
+    client.query_typed(&query, &[]).await.ok()?.first()?.try_get(0).ok()
 }
 
-/// Fails if a restored server is a physical copy of the source and shows one of the [`HAZARDS`], in spite of what the profile's
-/// commands seemed to do.
+/// Fails if a restored server is a physical copy of the source and shows one of the [`HAZARDS`], in spite of what the
+/// profile's commands seemed to do.
 pub async fn check(copy: &Client, source_url: &str) -> Result<(), Failure> {
     let mut found = Vec::new();
     for (hazard, query) in HAZARDS {
@@ -100,9 +90,7 @@ pub async fn check(copy: &Client, source_url: &str) -> Result<(), Failure> {
     if found.is_empty() {
         return Ok(());
     }
-    let source = connect(source_url)
-        .await
-        .map_err(|error| Failure::Inconclusive(error.to_string()))?;
+    let source = connect(source_url).await.map_err(|error| Failure::Inconclusive(error.to_string()))?;
     let start_time_query = "SELECT extract(epoch FROM pg_postmaster_start_time())";
     let system_id_query = "SELECT system_identifier FROM pg_control_system()";
     // A dump may be loaded into the source's own server, or into an unrelated one.
@@ -121,8 +109,8 @@ async fn same_value(first: &Client, second: &Client, query: &str) -> Option<bool
     Some(query_value(first, query).await? == query_value(second, query).await?)
 }
 
-/// Rejects a profile that does not show how it isolates its copies, if they could harm this source. One stray timeline is
-/// enough to damage an archive.
+/// Rejects a profile that does not show how it isolates its copies, if they could harm this source. One stray timeline
+/// is enough to damage an archive.
 pub async fn check_unclear_commands(
     profile: &Profile,
     contract: &Contract,

@@ -100,10 +100,7 @@ impl Calls {
     fn row_id(&mut self, tables: &[usize]) -> RowId {
         let table = self.random_below(tables.len());
         let keys = if self.one_in(2) { HOT_KEYS } else { KEYS };
-        RowId {
-            table: tables.get(table).copied().unwrap_or(0),
-            key: format!("k{:02}", self.rng.rand_range(0..keys)),
-        }
+        RowId { table: tables.get(table).copied().unwrap_or(0), key: format!("k{:02}", self.rng.rand_range(0..keys)) }
     }
 
     fn row(&mut self, row_id: &RowId) -> Row {
@@ -122,8 +119,7 @@ impl Calls {
     /// Distinct rows of one database. Their order is sometimes reversed, to provoke deadlocks.
     fn row_ids(&mut self) -> Vec<RowId> {
         let tables = self.tables();
-        let rows = TRANSACTION_ROWS_MIN
-            + self.random_below(TRANSACTION_ROWS_MAX - TRANSACTION_ROWS_MIN + 1);
+        let rows = TRANSACTION_ROWS_MIN + self.random_below(TRANSACTION_ROWS_MAX - TRANSACTION_ROWS_MIN + 1);
         let mut row_ids: Vec<RowId> = (0..rows).map(|_| self.row_id(&tables)).collect();
         row_ids.sort();
         row_ids.dedup();
@@ -150,11 +146,7 @@ impl Calls {
             }
             let options = TransactionOptions {
                 repeatable: self.one_in(REPEATABLE_ONE_IN),
-                held_us: if self.one_in(HELD_ONE_IN) {
-                    self.rng.rand_range(0..HELD_US_MAX)
-                } else {
-                    0
-                },
+                held_us: if self.one_in(HELD_ONE_IN) { self.rng.rand_range(0..HELD_US_MAX) } else { 0 },
             };
             let rows = row_ids.into_iter().map(|row_id| {
                 let row = (!self.one_in(DELETED_ONE_IN)).then(|| self.row(&row_id));
@@ -180,10 +172,8 @@ impl Operation {
     /// The equivalent DynamoDB operation and request body, for the history. `names` are the table names by index.
     pub fn request(&self, names: &[String]) -> (&'static str, Value) {
         let name = |row_id: &RowId| names.get(row_id.table).cloned().unwrap_or_default();
-        let put =
-            |row_id: &RowId, row: &Row| json!({ "TableName": name(row_id), "Item": row.item() });
-        let key_request =
-            |row_id: &RowId| json!({ "TableName": name(row_id), "Key": row::key(&row_id.key) });
+        let put = |row_id: &RowId, row: &Row| json!({ "TableName": name(row_id), "Item": row.item() });
+        let key_request = |row_id: &RowId| json!({ "TableName": name(row_id), "Key": row::key(&row_id.key) });
         let merged = |mut body: Value, members: Value| {
             if let (Some(body), Value::Object(members)) = (body.as_object_mut(), members) {
                 body.extend(members);
@@ -191,10 +181,7 @@ impl Operation {
             body
         };
         match self {
-            Self::Get(row_id) => (
-                "GetItem",
-                merged(key_request(row_id), json!({ "ConsistentRead": true })),
-            ),
+            Self::Get(row_id) => ("GetItem", merged(key_request(row_id), json!({ "ConsistentRead": true }))),
             Self::Put(row_id, row) => ("PutItem", put(row_id, row)),
             Self::Insert(row_id, row) => {
                 let condition = json!({ "ConditionExpression": "attribute_not_exists(k)" });
@@ -218,23 +205,15 @@ impl Operation {
             }
             Self::Delete(row_id) => ("DeleteItem", key_request(row_id)),
             Self::Look(row_ids) => {
-                let gets = row_ids
-                    .iter()
-                    .map(|row_id| json!({ "Get": key_request(row_id) }));
-                (
-                    "TransactGetItems",
-                    json!({ "TransactItems": gets.collect::<Vec<_>>() }),
-                )
+                let gets = row_ids.iter().map(|row_id| json!({ "Get": key_request(row_id) }));
+                ("TransactGetItems", json!({ "TransactItems": gets.collect::<Vec<_>>() }))
             }
             Self::Write(rows, _) => {
                 let writes = rows.iter().map(|(row_id, row)| match row {
                     Some(row) => json!({ "Put": put(row_id, row) }),
                     None => json!({ "Delete": key_request(row_id) }),
                 });
-                (
-                    "TransactWriteItems",
-                    json!({ "TransactItems": writes.collect::<Vec<_>>() }),
-                )
+                ("TransactWriteItems", json!({ "TransactItems": writes.collect::<Vec<_>>() }))
             }
         }
     }
@@ -281,23 +260,12 @@ mod tests {
         let mut multi_table = 0;
         for rows in written {
             let mut row_ids: Vec<&RowId> = rows.iter().map(|(row_id, _)| row_id).collect();
-            assert!(
-                row_ids
-                    .iter()
-                    .all(|row_id| row_id.table / 2 == row_ids[0].table / 2)
-            );
-            multi_table += u32::from(
-                row_ids
-                    .iter()
-                    .any(|row_id| row_id.table != row_ids[0].table),
-            );
+            assert!(row_ids.iter().all(|row_id| row_id.table / 2 == row_ids[0].table / 2));
+            multi_table += u32::from(row_ids.iter().any(|row_id| row_id.table != row_ids[0].table));
             row_ids.sort();
             row_ids.dedup();
             assert_eq!(row_ids.len(), rows.len());
         }
-        assert!(
-            multi_table > 50,
-            "{multi_table} transactions write several tables"
-        );
+        assert!(multi_table > 50, "{multi_table} transactions write several tables");
     }
 }

@@ -1,8 +1,8 @@
 //! Profiles: TOML files with a database's backup and restore commands.
 //!
-//! Each command runs with `sh -eu` in the profile's folder, with the variables listed in [`crate::command`]. `start` and
-//! `restore` end by printing the address of the server or the restored copy: `{"url": "postgresql://..."}`, or a list
-//! for several databases.
+//! Each command runs with `sh -eu` in the profile's folder, with the variables listed in [`crate::command`]. `start`
+//! and `restore` end by printing the address of the server or the restored copy: `{"url": "postgresql://..."}`, or a
+//! list for several databases.
 
 use std::path::{Path, PathBuf};
 
@@ -124,10 +124,7 @@ impl Profile {
             return Self::read(text, name);
         }
         let path = Path::new(name);
-        let text = lookback_command::read(path).map_err(|why| ProfileError::Unknown {
-            name: name.to_owned(),
-            why,
-        })?;
+        let text = lookback_command::read(path).map_err(|why| ProfileError::Unknown { name: name.to_owned(), why })?;
         let mut profile = Self::read(&text, name)?;
         let folder = path.parent().filter(|folder| *folder != Path::new(""));
         profile.folder = std::path::absolute(folder.unwrap_or(Path::new("."))).ok();
@@ -139,10 +136,7 @@ impl Profile {
     /// # Errors
     /// The text is not a valid profile.
     pub fn read(text: &str, name: &str) -> Result<Self, ProfileError> {
-        let invalid = |why: String| ProfileError::Form {
-            name: name.to_owned(),
-            why,
-        };
+        let invalid = |why: String| ProfileError::Form { name: name.to_owned(), why };
         // TOML keeps CRLF within strings, and the shell takes CR for a part of a word.
         let text = text.replace("\r\n", "\n");
         let profile: Self = toml::from_str(&text).map_err(|error| {
@@ -150,9 +144,7 @@ impl Profile {
             // Such blanks come with text that was copied from a web page, and the parser's message does not name them.
             let is_unusual_blank = |it: &char| it.is_whitespace() && !it.is_ascii();
             if let Some(blank) = why.chars().find(is_unusual_blank).map(u32::from) {
-                why += &format!(
-                    "\nthis line has the unusual blank U+{blank:04X}: replace it with a space"
-                );
+                why += &format!("\nthis line has the unusual blank U+{blank:04X}: replace it with a space");
             }
             invalid(why)
         })?;
@@ -163,39 +155,28 @@ impl Profile {
             )));
         }
         if profile.artefacts.is_empty() {
-            return Err(invalid(
-                "there is nothing to check: add an [[artefact]] with kind and restore".to_owned(),
-            ));
+            return Err(invalid("there is nothing to check: add an [[artefact]] with kind and restore".to_owned()));
         }
         Ok(profile)
     }
 
     /// The contract's name or path. A file is first looked up in the profile's folder.
     pub fn contract(&self) -> String {
-        let in_profile_folder = self
-            .folder
-            .as_ref()
-            .map(|folder| folder.join(&self.contract));
+        let in_profile_folder = self.folder.as_ref().map(|folder| folder.join(&self.contract));
         match in_profile_folder.filter(|file| file.is_file()) {
             Some(file) => file.display().to_string(),
             None => self.contract.clone(),
         }
     }
 
-    /// Whether this profile works only with the server that it starts itself. That is so if it shares its restore commands
-    /// with a built-in profile, because those read the files that this server leaves in `$LB_DIR`.
+    /// Whether this profile works only with the server that it starts itself. That is so if it shares its restore
+    /// commands with a built-in profile, because those read the files that this server leaves in `$LB_DIR`.
     pub(crate) fn needs_own_server(&self) -> bool {
-        let shipped = SHIPPED
-            .iter()
-            .filter_map(|(name, text)| Self::read(text, name).ok());
-        let mut own_server_commands = shipped
-            .filter(|it| it.server.is_some())
-            .flat_map(|it| it.artefacts);
+        let shipped = SHIPPED.iter().filter_map(|(name, text)| Self::read(text, name).ok());
+        let mut own_server_commands = shipped.filter(|it| it.server.is_some()).flat_map(|it| it.artefacts);
         self.server.is_some()
             && own_server_commands.any(|commands| {
-                self.artefacts
-                    .iter()
-                    .any(|it| it.restore == commands.restore && it.prepare == commands.prepare)
+                self.artefacts.iter().any(|it| it.restore == commands.restore && it.prepare == commands.prepare)
             })
     }
 
@@ -219,10 +200,7 @@ mod tests {
     fn a_profile_saved_on_windows_has_the_same_commands() {
         for (name, text) in SHIPPED {
             let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
-            assert_eq!(
-                Profile::read(&windows, name).unwrap(),
-                Profile::load(name).unwrap()
-            );
+            assert_eq!(Profile::read(&windows, name).unwrap(), Profile::load(name).unwrap());
         }
     }
 
@@ -241,14 +219,10 @@ mod tests {
 
     #[test]
     fn an_error_names_its_line() {
-        let text =
-            "about = 'x'\ncontract = 'snapshot'\n[[artefact]]\nkind = 'export'\nrestor = 'x'\n";
+        let text = "about = 'x'\ncontract = 'snapshot'\n[[artefact]]\nkind = 'export'\nrestor = 'x'\n";
         let message = Profile::read(text, "ours.toml").unwrap_err().to_string();
         assert!(message.starts_with("ours.toml: "), "{message}");
-        assert!(
-            message.contains("line 5") && message.contains("restor"),
-            "{message}"
-        );
+        assert!(message.contains("line 5") && message.contains("restor"), "{message}");
     }
 
     #[test]

@@ -18,21 +18,15 @@ const RED_HAT_ROOT: &str = "/usr";
 /// # Errors
 /// The name of the first missing program.
 pub fn path_with(needed: &[String]) -> Result<OsString, String> {
-    let mut folders: Vec<PathBuf> = env::var_os("PATH")
-        .map(|path| env::split_paths(&path).collect())
-        .unwrap_or_default();
+    let mut folders: Vec<PathBuf> =
+        env::var_os("PATH").map(|path| env::split_paths(&path).collect()).unwrap_or_default();
     let is_in = |folder: &PathBuf, name: &String| folder.join(name).is_file();
     let is_missing = |folders: &[PathBuf], name: &String| !folders.iter().any(|it| is_in(it, name));
     if needed.iter().any(|name| is_missing(&folders, name)) {
-        let missing: Vec<&String> = needed
-            .iter()
-            .filter(|it| is_missing(&folders, it))
-            .collect();
+        let missing: Vec<&String> = needed.iter().filter(|it| is_missing(&folders, it)).collect();
         // Prefer one folder that has them all, because different versions are incompatible.
         let all = postgres_bin_folders();
-        let complete_folder = all
-            .iter()
-            .find(|it| missing.iter().all(|name| is_in(it, name)));
+        let complete_folder = all.iter().find(|it| missing.iter().all(|name| is_in(it, name)));
         // The folder goes first, because the psql on PATH may be an older version.
         match complete_folder {
             Some(folder) => folders.insert(0, folder.clone()),
@@ -47,12 +41,8 @@ pub fn path_with(needed: &[String]) -> Result<OsString, String> {
 
 /// PostgreSQL's program folders, newest version first.
 fn postgres_bin_folders() -> Vec<PathBuf> {
-    let versioned = VERSIONED_ROOTS
-        .iter()
-        .flat_map(|root| folders_in(Path::new(root)));
-    let mut found: Vec<PathBuf> = versioned
-        .chain(folders_in(Path::new(RED_HAT_ROOT)))
-        .collect();
+    let versioned = VERSIONED_ROOTS.iter().flat_map(|root| folders_in(Path::new(root)));
+    let mut found: Vec<PathBuf> = versioned.chain(folders_in(Path::new(RED_HAT_ROOT))).collect();
     found.retain(|folder| {
         let name = folder.to_string_lossy();
         name.contains("postgres") || name.contains("pgsql")

@@ -1,6 +1,7 @@
 //! Maps the rows of the test tables to DynamoDB items.
 //!
-//! The history and `--json` name each statement as the DynamoDB operation with its effect, such as `PutItem` for `UPSERT`.
+//! The history and `--json` name each statement as the DynamoDB operation with its effect, such as `PutItem` for
+//! `UPSERT`.
 
 use serde_json::{Value, json};
 

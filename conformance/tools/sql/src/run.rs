@@ -1,8 +1,8 @@
 //! Runs a SQL soak test: starts a server if needed, creates the tables, runs the load and the restores, and cleans up.
 //!
-//! A command has 600 s, and a restored server 300 s more to replay its log. Restores that have not begun `--max-wait` after the
-//! load are left out. Ctrl-C ends the run early and cleans up, but a restore in place is completed first. After a second Ctrl-C
-//! or a kill, a background process drops what was restored, and the next run drops the tables.
+//! A command has 600 s, and a restored server 300 s more to replay its log. Restores that have not begun `--max-wait`
+//! after the load are left out. Ctrl-C ends the run early and cleans up, but a restore in place is completed first.
+//! After a second Ctrl-C or a kill, a background process drops what was restored, and the next run drops the tables.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -77,9 +77,7 @@ pub enum SqlError {
         install: String,
     },
     /// There is neither an address nor a command that starts a server.
-    #[error(
-        "the profile has no [server] of its own; say where yours is: --url postgresql://HOST/EMPTY_DATABASE"
-    )]
+    #[error("the profile has no [server] of its own; say where yours is: --url postgresql://HOST/EMPTY_DATABASE")]
     NoServer,
     /// The commands cannot be run as this user.
     #[error(
@@ -92,43 +90,23 @@ pub enum SqlError {
 ///
 /// # Errors
 /// The run failed without a verdict. It has cleaned up by then.
-pub async fn soak(
-    plan: &Plan,
-    progress: &Progress,
-    stop: impl Future<Output = ()>,
-) -> Result<Recorded, SqlError> {
+pub async fn soak(plan: &Plan, progress: &Progress, stop: impl Future<Output = ()>) -> Result<Recorded, SqlError> {
     validate_plan(plan).await?;
     let folder = tempfile::Builder::new().prefix("lookback-").tempdir()?;
     let shell = shell(plan, &folder)?;
     shell.make_folder(folder.path())?;
-    let own_server = plan
-        .profile
-        .server
-        .as_ref()
-        .filter(|_| plan.urls.is_empty());
+    let own_server = plan.profile.server.as_ref().filter(|_| plan.urls.is_empty());
     let result = match own_server {
-        Some(server) => {
-            run_on_own_server(plan, server, &shell, folder.path(), progress, stop).await
-        }
+        Some(server) => run_on_own_server(plan, server, &shell, folder.path(), progress, stop).await,
         None if plan.urls.is_empty() => Err(SqlError::NoServer),
-        None => {
-            run_on_databases(
-                plan,
-                plan.urls.clone(),
-                shell,
-                folder.path(),
-                progress,
-                stop,
-            )
-            .await
-        }
+        None => run_on_databases(plan, plan.urls.clone(), shell, folder.path(), progress, stop).await,
     };
     folder.close()?;
     result
 }
 
-/// Rejects a plan, before anything is written, if an address is invalid, if the profile's commands could act on a server
-/// other than the one under test, or if a restored copy could write to the source's WAL archive.
+/// Rejects a plan, before anything is written, if an address is invalid, if the profile's commands could act on a
+/// server other than the one under test, or if a restored copy could write to the source's WAL archive.
 async fn validate_plan(plan: &Plan) -> Result<(), StoreError> {
     let profile = &plan.profile;
     let is_set = |name: &&str| std::env::var_os(name).is_some_and(|it| !it.is_empty());
@@ -153,23 +131,15 @@ async fn validate_plan(plan: &Plan) -> Result<(), StoreError> {
 /// The environment of this run's commands.
 fn shell(plan: &Plan, folder: &TempDir) -> Result<Shell, SqlError> {
     let profile = &plan.profile;
-    let path = path_with(&profile.needs).map_err(|name| SqlError::Missing {
-        name,
-        install: profile.install.clone(),
-    })?;
+    let path =
+        path_with(&profile.needs).map_err(|name| SqlError::Missing { name, install: profile.install.clone() })?;
     Ok(Shell {
-        folder: profile
-            .folder
-            .clone()
-            .unwrap_or_else(|| folder.path().to_owned()),
+        folder: profile.folder.clone().unwrap_or_else(|| folder.path().to_owned()),
         path,
         owner: owner(profile.user.as_deref())?,
         variables: vec![
             ("LB_DIR".to_owned(), folder.path().display().to_string()),
-            (
-                "LB_CLEANUP".to_owned(),
-                folder.path().join(".cleanup").display().to_string(),
-            ),
+            ("LB_CLEANUP".to_owned(), folder.path().join(".cleanup").display().to_string()),
         ],
     })
 }
@@ -177,10 +147,7 @@ fn shell(plan: &Plan, folder: &TempDir) -> Result<Shell, SqlError> {
 /// The ids of the profile's user, if this process runs as root.
 fn owner(user: Option<&str>) -> Result<Option<(u32, u32)>, SqlError> {
     let id = |arguments: &[&str]| -> Option<u32> {
-        let output = std::process::Command::new("id")
-            .args(arguments)
-            .output()
-            .ok()?;
+        let output = std::process::Command::new("id").args(arguments).output().ok()?;
         let text = String::from_utf8(output.stdout).ok()?;
         text.trim().parse().ok()
     };
@@ -204,9 +171,7 @@ async fn run_on_own_server(
 ) -> Result<Recorded, SqlError> {
     // This watchdog covers only the server's start. The run gets another one, which knows the database addresses.
     let guard = Guard::spawn(shell, &plan.profile, true)?;
-    let started = shell
-        .run("start of the server", &server.start, folder)
-        .await;
+    let started = shell.run("start of the server", &server.start, folder).await;
     guard.cancel().await;
     let result = match started {
         Ok(output) => {
@@ -220,10 +185,7 @@ async fn run_on_own_server(
     let stopped = shell.run("stop of the server", &server.stop, folder).await;
     guard?.cancel().await;
     let mut recorded = result?;
-    recorded
-        .notes
-        .skipped
-        .extend(stopped.err().map(|error| (error.to_string(), 1)));
+    recorded.notes.skipped.extend(stopped.err().map(|error| (error.to_string(), 1)));
     Ok(recorded)
 }
 
@@ -274,13 +236,7 @@ async fn run_and_record(
         // Lets an in-place restore exclude all other restores.
         alone: tokio::sync::RwLock::new(()),
     });
-    let result = LoadPhase {
-        plan,
-        driver: &driver,
-        time: &time,
-    }
-    .run(progress, stop)
-    .await;
+    let result = LoadPhase { plan, driver: &driver, time: &time }.run(progress, stop).await;
     let cleaned = driver.shell.run("clean-up", CLEANUP, folder).await;
     let driver = Arc::into_inner(driver);
     let Some(driver) = driver else {
@@ -289,18 +245,9 @@ async fn run_and_record(
     let closed = driver.store.close().await;
     let interrupted = result?;
     // A clean-up that fails must not hide the verdict.
-    let mut notes = driver
-        .notes
-        .into_inner()
-        .unwrap_or_else(PoisonError::into_inner);
-    notes
-        .skipped
-        .extend(cleaned.err().map(|error| (error.to_string(), 1)));
-    notes.skipped.extend(
-        closed
-            .err()
-            .map(|error| (format!("drop of the tables: {error}"), 1)),
-    );
+    let mut notes = driver.notes.into_inner().unwrap_or_else(PoisonError::into_inner);
+    notes.skipped.extend(cleaned.err().map(|error| (error.to_string(), 1)));
+    notes.skipped.extend(closed.err().map(|error| (format!("drop of the tables: {error}"), 1)));
     Ok(Recorded {
         history: driver.recorder.take()?,
         notes,
@@ -319,34 +266,20 @@ struct LoadPhase<'a> {
 
 impl LoadPhase<'_> {
     /// Returns whether the run was interrupted.
-    async fn run(
-        &self,
-        progress: &Progress,
-        stop: impl Future<Output = ()>,
-    ) -> Result<bool, SqlError> {
+    async fn run(&self, progress: &Progress, stop: impl Future<Output = ()>) -> Result<bool, SqlError> {
         let (driver, time) = (self.driver, self.time);
         for name in &driver.store.names {
             let request = row::table(name).to_string();
             let call_id = driver.recorder.call(0, "CreateTable", request.as_bytes());
-            driver
-                .recorder
-                .returned(call_id, CallOutcome::Answered(b"{}".to_vec()));
+            driver.recorder.returned(call_id, CallOutcome::Answered(b"{}".to_vec()));
         }
         let first_url = driver.store.url_of(0).to_owned();
         // Takes a first reading of the server's clock, then keeps polling it.
-        driver
-            .clock
-            .ask(&connect(&first_url).await?, &driver.recorder, time)
-            .await;
+        driver.clock.ask(&connect(&first_url).await?, &driver.recorder, time).await;
         let mut clock_poller = JoinSet::new();
         clock_poller.spawn({
             let (driver, time) = (driver.clone(), time.clone());
-            async move {
-                driver
-                    .clock
-                    .watch(&first_url, &driver.recorder, &time)
-                    .await
-            }
+            async move { driver.clock.watch(&first_url, &driver.recorder, &time).await }
         });
         let begun_us = time.now_us();
         // When the clients stop. The schedule sets it after the profile's `prepare` commands have run.
@@ -376,9 +309,7 @@ impl LoadPhase<'_> {
             };
             let loading = async {
                 join_all(clients, &driver.notes).await;
-                let committed = unless_stopped(time, self.commit_out_of_order())
-                    .await
-                    .transpose();
+                let committed = unless_stopped(time, self.commit_out_of_order()).await.transpose();
                 if committed.is_err() {
                     time.stop();
                 }
@@ -396,9 +327,7 @@ impl LoadPhase<'_> {
                 progress.calls.store(calls, Ordering::Relaxed);
                 progress.artefacts.store(restores, Ordering::Relaxed);
                 let elapsed_s = (time.now_us() - begun_us) / 1_000_000;
-                progress
-                    .passed_s
-                    .store(u64::try_from(elapsed_s).unwrap_or(0), Ordering::Relaxed);
+                progress.passed_s.store(u64::try_from(elapsed_s).unwrap_or(0), Ordering::Relaxed);
                 tokio::time::sleep(PROGRESS_INTERVAL).await;
             }
         };
@@ -422,44 +351,27 @@ impl LoadPhase<'_> {
         Ok(interrupted)
     }
 
-    /// Ends the load with two transactions that commit in the opposite order of their starts. This exposes restores that
-    /// assume that the transaction with the highest id committed last.
+    /// Ends the load with two transactions that commit in the opposite order of their starts. This exposes restores
+    /// that assume that the transaction with the highest id committed last.
     async fn commit_out_of_order(&self) -> Result<(), SqlError> {
         let (store, recorder) = (&self.driver.store, &self.driver.recorder);
         let _call_guard = self.time.lock_for_call().await;
         let url = store.url_of(0);
         let (slow, quick) = (connect(url).await?, connect(url).await?);
         let row = |key: &str, writer: &str| {
-            let row_id = RowId {
-                table: 0,
-                key: key.to_owned(),
-            };
-            let row = Row {
-                key: key.to_owned(),
-                number: 1,
-                writer: writer.to_owned(),
-            };
+            let row_id = RowId { table: 0, key: key.to_owned() };
+            let row = Row { key: key.to_owned(), number: 1, writer: writer.to_owned() };
             (row_id, row)
         };
         let (first, second) = (row("overtaken", "slow"), row("overtaken-too", "slow"));
-        let options = load::TransactionOptions {
-            held_us: 100_000,
-            ..load::TransactionOptions::default()
-        };
+        let options = load::TransactionOptions { held_us: 100_000, ..load::TransactionOptions::default() };
         let rows = [first, second].map(|(row_id, row)| (row_id, Some(row)));
         let slow_write = Operation::Write(rows.to_vec(), options);
         let overtaking = async {
             tokio::time::sleep(Duration::from_millis(40)).await;
             let (row_id, row) = row("overtaking", "quick");
             let client = self.plan.clients + 1;
-            client::call(
-                client,
-                &Operation::Put(row_id, row),
-                &quick,
-                &store.names,
-                recorder,
-            )
-            .await
+            client::call(client, &Operation::Put(row_id, row), &quick, &store.names, recorder).await
         };
         let client = self.plan.clients;
         let overtaken = client::call(client, &slow_write, &slow, &store.names, recorder);

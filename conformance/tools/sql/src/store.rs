@@ -42,9 +42,7 @@ pub enum StoreError {
         is_starting: bool,
     },
     /// The database contains other tables.
-    #[error(
-        "{url} holds tables that Lookback did not make: {tables}; give it an empty database, made by createdb"
-    )]
+    #[error("{url} holds tables that Lookback did not make: {tables}; give it an empty database, made by createdb")]
     Foreign {
         /// The address, without its password.
         url: String,
@@ -103,11 +101,7 @@ impl Store {
     /// # Errors
     /// A database is unreachable, in use by another run, or not empty.
     pub async fn open(urls: Vec<String>) -> Result<Self, StoreError> {
-        let mut store = Self {
-            urls,
-            names: Vec::new(),
-            locks: Vec::new(),
-        };
+        let mut store = Self { urls, names: Vec::new(), locks: Vec::new() };
         // Check every database before changing any.
         for url in &store.urls {
             let client = connect(url).await?;
@@ -120,9 +114,8 @@ impl Store {
             for _ in 0..TABLES_PER_DATABASE {
                 let letter = char::from(b'a' + u8::try_from(store.names.len() % 26).unwrap_or(0));
                 let name = format!("lookback_{letter}");
-                let statement = format!(
-                    "CREATE TABLE {name} ({COLUMNS}); COMMENT ON TABLE {name} IS '{TABLE_COMMENT}'"
-                );
+                let statement =
+                    format!("CREATE TABLE {name} ({COLUMNS}); COMMENT ON TABLE {name} IS '{TABLE_COMMENT}'");
                 client.batch_execute(&statement).await?;
                 store.names.push(name);
             }
@@ -133,16 +126,12 @@ impl Store {
     /// For each database, the indexes of its tables in [`Self::names`].
     pub fn databases(&self) -> Vec<Vec<usize>> {
         let databases = 0..self.urls.len();
-        databases
-            .map(|it| (it * TABLES_PER_DATABASE..(it + 1) * TABLES_PER_DATABASE).collect())
-            .collect()
+        databases.map(|it| (it * TABLES_PER_DATABASE..(it + 1) * TABLES_PER_DATABASE).collect()).collect()
     }
 
     /// The address of the database that holds the table with this index.
     pub fn url_of(&self, table: usize) -> &str {
-        self.urls
-            .get(table / TABLES_PER_DATABASE)
-            .map_or("", String::as_str)
+        self.urls.get(table / TABLES_PER_DATABASE).map_or("", String::as_str)
     }
 
     /// Reads all restored tables, from one snapshot per database. A missing table counts as empty.
@@ -154,11 +143,7 @@ impl Store {
     }
 
     /// Like [`Self::read`]. With `is_copy`, it also checks the copy's isolation from the source.
-    pub(crate) async fn read_restored(
-        &self,
-        urls: &[String],
-        is_copy: bool,
-    ) -> Result<Vec<Vec<Row>>, Failure> {
+    pub(crate) async fn read_restored(&self, urls: &[String], is_copy: bool) -> Result<Vec<Vec<Row>>, Failure> {
         if urls.len() != self.urls.len() {
             return Err(Failure::Inconclusive(format!(
                 "the restore printed {} for {}; end it with a line like {{\"url\": \"postgresql://...\"}}",
@@ -169,9 +154,7 @@ impl Store {
         let mut contents = Vec::new();
         for ((url, source), tables) in urls.iter().zip(&self.urls).zip(self.databases()) {
             let client = connect_after_replay(url, is_copy.then_some(source.as_str())).await?;
-            client
-                .batch_execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY")
-                .await?;
+            client.batch_execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY").await?;
             for table in tables {
                 let name = self.names.get(table).map_or("", String::as_str);
                 let rows = rows(&client, name).await;
@@ -199,10 +182,7 @@ impl Store {
 }
 
 async fn lock(client: &Client, url: &str) -> Result<(), StoreError> {
-    match client
-        .query_one("SELECT pg_try_advisory_lock($1)", &[&LOCK])
-        .await
-    {
+    match client.query_one("SELECT pg_try_advisory_lock($1)", &[&LOCK]).await {
         Ok(row) if row.get::<_, bool>(0) => Ok(()),
         Ok(_) => Err(StoreError::Busy(without_password(url))),
         // Some PostgreSQL-compatible databases have no advisory locks.
@@ -213,11 +193,7 @@ async fn lock(client: &Client, url: &str) -> Result<(), StoreError> {
 
 async fn reject_foreign_tables(client: &Client, url: &str) -> Result<(), StoreError> {
     let rows = client.query(LIST_TABLES, &[&TABLE_COMMENT]).await?;
-    let foreign: Vec<String> = rows
-        .iter()
-        .filter(|row| !row.get::<_, bool>(1))
-        .map(|row| row.get(0))
-        .collect();
+    let foreign: Vec<String> = rows.iter().filter(|row| !row.get::<_, bool>(1)).map(|row| row.get(0)).collect();
     match foreign.as_slice() {
         [] => Ok(()),
         [first, rest @ ..] => Err(StoreError::Foreign {
@@ -240,11 +216,11 @@ async fn drop_test_tables(client: &Client) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Connects to a restored server and waits until it has finished or paused WAL replay. Before that, it rejects connections
-/// or shows an intermediate state. Meanwhile, this checks that it cannot harm the server at `source`, if one is given.
+/// Connects to a restored server and waits until it has finished or paused WAL replay. Before that, it rejects
+/// connections or shows an intermediate state. Meanwhile, this checks that it cannot harm the server at `source`, if
+/// one is given.
 async fn connect_after_replay(url: &str, source: Option<&str>) -> Result<Client, Failure> {
-    let replay_query =
-        "SELECT CASE WHEN pg_is_in_recovery() THEN NOT pg_is_wal_replay_paused() ELSE false END";
+    let replay_query = "SELECT CASE WHEN pg_is_in_recovery() THEN NOT pg_is_wal_replay_paused() ELSE false END";
     let pause = || tokio::time::sleep(Duration::from_millis(20));
     let connecting = async {
         let client = loop {
@@ -278,23 +254,14 @@ async fn connect_after_replay(url: &str, source: Option<&str>) -> Result<Client,
 /// # Errors
 /// A query fails, or a column holds NULL or a value of the wrong type.
 pub async fn rows(client: &Client, table: &str) -> Result<Vec<Row>, StoreError> {
-    let exists = client
-        .query_one("SELECT to_regclass($1) IS NOT NULL", &[&table])
-        .await?;
+    let exists = client.query_one("SELECT to_regclass($1) IS NOT NULL", &[&table]).await?;
     if !exists.get::<_, bool>(0) {
         return Ok(Vec::new());
     }
-    let rows = client
-        .query(&format!("SELECT k, v, w FROM {table} ORDER BY k"), &[])
-        .await?;
+    let rows = client.query(&format!("SELECT k, v, w FROM {table} ORDER BY k"), &[]).await?;
     // A damaged restore may hold NULL or another type.
-    let rows = rows.iter().map(|row| {
-        Ok(Row {
-            key: row.try_get(0)?,
-            number: row.try_get(1)?,
-            writer: row.try_get(2)?,
-        })
-    });
+    let rows =
+        rows.iter().map(|row| Ok(Row { key: row.try_get(0)?, number: row.try_get(1)?, writer: row.try_get(2)? }));
     rows.collect()
 }
 
@@ -305,22 +272,10 @@ mod tests {
     #[test]
     fn a_password_is_never_printed() {
         let printed = |url| without_password(url);
-        assert_eq!(
-            printed("postgresql://me:secret@host:5432/db"),
-            "postgresql://me@host:5432/db"
-        );
-        assert_eq!(
-            printed("postgresql://me:s@cr@host/db?x=a@b"),
-            "postgresql://me@host/db?x=a@b"
-        );
-        assert_eq!(
-            printed("postgresql:///db?host=/tmp"),
-            "postgresql:///db?host=/tmp"
-        );
-        assert_eq!(
-            printed("postgresql://h/db?password=a&b=c"),
-            "postgresql://h/db?&b=c"
-        );
+        assert_eq!(printed("postgresql://me:secret@host:5432/db"), "postgresql://me@host:5432/db");
+        assert_eq!(printed("postgresql://me:s@cr@host/db?x=a@b"), "postgresql://me@host/db?x=a@b");
+        assert_eq!(printed("postgresql:///db?host=/tmp"), "postgresql:///db?host=/tmp");
+        assert_eq!(printed("postgresql://h/db?password=a&b=c"), "postgresql://h/db?&b=c");
         assert_eq!(printed("host=h password=a user=b"), "host=h  user=b");
     }
 }

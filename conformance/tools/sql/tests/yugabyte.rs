@@ -20,8 +20,7 @@ case "$3" in
   list_snapshot_restorations) printf 'Restoration UUID State\na3fdc1c0 %s\n' "${RESTORATION:-RESTORED}" ;;
   list_snapshot_schedules) echo '"snapshot_time_utc": "2024-08-08T19:51:00.000000+0000"' ;;
 esac"#;
-const YSQLSH_STUB: &str =
-    r#"case "$*" in *current_database*) echo shop ;; *epoch*) echo 1723146703674480 ;; esac"#;
+const YSQLSH_STUB: &str = r#"case "$*" in *current_database*) echo shop ;; *epoch*) echo 1723146703674480 ;; esac"#;
 
 fn write_stub(folder: &Path, name: &str, script: &str) {
     let path = folder.join(name);
@@ -58,11 +57,7 @@ async fn commands_use_the_documented_arguments() {
     let mut urls = Vec::new();
     for (step, script) in commands(&Profile::load("yugabyte").unwrap()) {
         let output = shell.run(&step, script, dir).await.unwrap();
-        urls.extend(
-            output
-                .into_iter()
-                .flat_map(|CommandOutput { url, .. }| url.into_vec()),
-        );
+        urls.extend(output.into_iter().flat_map(|CommandOutput { url, .. }| url.into_vec()));
     }
     assert_eq!(
         urls,
@@ -75,10 +70,8 @@ async fn commands_use_the_documented_arguments() {
         ]
     );
     let called = std::fs::read_to_string(dir.join("called")).unwrap();
-    let called: Vec<&str> = called
-        .lines()
-        .filter(|it| !it.contains("current_database") && !it.contains("clock_timestamp"))
-        .collect();
+    let called: Vec<&str> =
+        called.lines().filter(|it| !it.contains("current_database") && !it.contains("clock_timestamp")).collect();
     assert_eq!(
         called,
         [
@@ -104,9 +97,6 @@ async fn commands_use_the_documented_arguments() {
     let failing = shell.with([("RESTORATION".to_owned(), "FAILED".to_owned())]);
     // The profile's last kind of backup is the in-place restore.
     let rewind = Profile::load("yugabyte").unwrap().artefacts.pop().unwrap();
-    let error = failing
-        .run("rewind", &rewind.restore, dir)
-        .await
-        .unwrap_err();
+    let error = failing.run("rewind", &rewind.restore, dir).await.unwrap_err();
     assert!(error.why.contains("a3fdc1c0 FAILED"), "{error}");
 }

@@ -2,9 +2,7 @@
 
 use std::sync::Arc;
 
-use lookback_client::credentials::{
-    CredentialCache, NoCredentials, SharedCredentialsProvider, credentials,
-};
+use lookback_client::credentials::{CredentialCache, NoCredentials, SharedCredentialsProvider, credentials};
 use lookback_client::endpoint::Endpoint;
 use lookback_client::http::HttpClient;
 use lookback_client::partition::regional_url;
@@ -53,17 +51,8 @@ pub async fn s3_credentials(
 /// The region of a bucket, if S3 tells it. It does so without credentials, and at the endpoint of any `region`.
 pub async fn bucket_region(bucket: &str, region: &str, endpoint: Option<&str>) -> Option<String> {
     let endpoint = endpoint.map_or_else(|| regional_url("s3", region), str::to_owned);
-    let (http, url) = (
-        HttpClient::default(),
-        format!("{}/{bucket}", endpoint.trim_end_matches('/')),
-    );
+    let (http, url) = (HttpClient::default(), format!("{}/{bucket}", endpoint.trim_end_matches('/')));
     let answer = http.request("HEAD", &url, Vec::new(), None).await.ok()?;
-    let is_name = |it: &&str| {
-        it.bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
-    };
-    answer
-        .header("x-amz-bucket-region")
-        .filter(is_name)
-        .map(str::to_owned)
+    let is_name = |it: &&str| it.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
+    answer.header("x-amz-bucket-region").filter(is_name).map(str::to_owned)
 }

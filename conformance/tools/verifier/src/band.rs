@@ -1,11 +1,12 @@
 //! Classifies the keys in which a restored table differs from a full export of the same instant.
 //!
 //! A restore may read each item at any instant of an allowed time window. Incremental exports show the table's state at
-//! several sample instants in and around that window. Because an export period lasts at least 15 minutes, the periods cannot
-//! run from one sample instant to the next: they all share one end, the base time, and have a sample instant at the other.
+//! several sample instants in and around that window. Because an export period lasts at least 15 minutes, the periods
+//! cannot run from one sample instant to the next: they all share one end, the base time, and have a sample instant at
+//! the other.
 //!
-//! A change that is undone within a period may leave no record (EXPORT-INCR-015, -018). So a difference without a record is
-//! only a violation if the table shows no sign of such changes.
+//! A change that is undone within a period may leave no record (EXPORT-INCR-015, -018). So a difference without a
+//! record is only a violation if the table shows no sign of such changes.
 //!
 //! Records are compared by digest: `old` and `new` are those of a record's images, and `spot` is its position, in which
 //! `export` is the index of its input.
@@ -31,8 +32,8 @@ use crate::{Extras, Options, Verified};
 /// The index of the first incremental export among the compared inputs. The full export is 0 and the table is 1.
 const FIRST_INCREMENTAL: u16 = 2;
 
-/// The time window in which a restore may read items, and the incremental exports that sample the table around it. Instants are
-/// microseconds since the Unix epoch.
+/// The time window in which a restore may read items, and the incremental exports that sample the table around it.
+/// Instants are microseconds since the Unix epoch.
 #[derive(Clone, Debug)]
 pub struct RestoreWindow {
     /// The instants at which the restore may have read an item. Both ends must be among the instants in `samples`.
@@ -83,8 +84,8 @@ struct Tallies {
     unrecorded_absent: Tally,
     /// Keys without a change record whose item should exist.
     unrecorded_present: Tally,
-    /// Keys without a change record whose item only the full export has. That export also reads within a time window, and may
-    /// have caught a short-lived item.
+    /// Keys without a change record whose item only the full export has. That export also reads within a time window,
+    /// and may have caught a short-lived item.
     unrecorded_missing: Tally,
     /// Whether any key has a change record in a shorter period but none in a longer one that contains it.
     has_lost_records: bool,
@@ -106,7 +107,8 @@ struct Classifier<'j> {
 }
 
 impl Verified {
-    /// Classifies the differences between a full export and a table, which [`Extras::keeps_differences`] has kept. This blocks.
+    /// Classifies the differences between a full export and a table, which [`Extras::keeps_differences`] has kept. This
+    /// blocks.
     ///
     /// # Errors
     /// An incremental export cannot be read or verified, is damaged, or is of another period.
@@ -129,55 +131,32 @@ impl Verified {
         extras: &Extras,
         runtime: &Handle,
     ) -> Result<DifferenceClassification, CommandError> {
-        let (Some(differing), Some(table), [_]) = (
-            &self.differing,
-            &self.inputs.last_table,
-            self.inputs.exports.as_slice(),
-        ) else {
-            return Err(CommandError(
-                "only the differences between one export and a table can be judged".to_owned(),
-            ));
+        let (Some(differing), Some(table), [_]) =
+            (&self.differing, &self.inputs.last_table, self.inputs.exports.as_slice())
+        else {
+            return Err(CommandError("only the differences between one export and a table can be judged".to_owned()));
         };
-        window
-            .samples
-            .sort_by_key(|(sample_us, _)| sample_us.abs_diff(window.base_us));
-        let (findings, bar, key) = (
-            Findings::new(1),
-            ProgressBar::hidden(),
-            Some(&table.scan.key),
-        );
-        let loader = Loader {
-            options,
-            extras,
-            runtime,
-            findings: &findings,
-        };
+        window.samples.sort_by_key(|(sample_us, _)| sample_us.abs_diff(window.base_us));
+        let (findings, bar, key) = (Findings::new(1), ProgressBar::hidden(), Some(&table.scan.key));
+        let loader = Loader { options, extras, runtime, findings: &findings };
         let mut exports = Vec::new();
         for (sample_us, location) in &window.samples {
-            let period = (
-                window.base_us.min(*sample_us),
-                window.base_us.max(*sample_us),
-            );
+            let period = (window.base_us.min(*sample_us), window.base_us.max(*sample_us));
             let export = loader.load_single(location)?.filter(|export| {
                 matches!(export.kind, ExportKind::Incremental { from, to, view: View::NewAndOldImages } if (from.0, to.0) == period)
             });
-            exports.push(export.ok_or_else(|| {
-                CommandError(format!(
-                    "{location} is not the incremental export that was requested"
-                ))
-            })?);
+            exports.push(
+                export.ok_or_else(|| {
+                    CommandError(format!("{location} is not the incremental export that was requested"))
+                })?,
+            );
         }
-        let mut scan = Scan::new(&exports, key, differing, &findings, &bar)
-            .for_comparison(FIRST_INCREMENTAL, extras);
+        let mut scan = Scan::new(&exports, key, differing, &findings, &bar).for_comparison(FIRST_INCREMENTAL, extras);
         scan.stores_write_times = true;
         scan.run(options.threads.get())?;
         let remarks = findings.take_remarks();
         if let Some(finding) = findings.finish().1.first() {
-            return Err(CommandError(format!(
-                "{} is damaged ({})",
-                finding.object,
-                finding.check.name()
-            )));
+            return Err(CommandError(format!("{} is damaged ({})", finding.object, finding.check.name())));
         }
         if remarks.is_incomplete {
             return Err(CommandError(Vec::from_iter(remarks.notes).join("; ")));
@@ -204,8 +183,8 @@ impl Verified {
         classifier.tallies.finish(&self.inputs, expiry, options)
     }
 
-    /// Classifies the differences between exports and a table if no write may explain them: each is a violation, unless it is
-    /// a missing item that has expired. This blocks.
+    /// Classifies the differences between exports and a table if no write may explain them: each is a violation, unless
+    /// it is a missing item that has expired. This blocks.
     ///
     /// # Errors
     /// A data file or the table cannot be read.
@@ -214,12 +193,8 @@ impl Verified {
         expiry: Option<&Expiry>,
         options: &Options,
     ) -> Result<DifferenceClassification, CommandError> {
-        let (Some(differing), Some((table_index, _))) =
-            (&self.differing, self.inputs.tables().last())
-        else {
-            return Err(CommandError(
-                "only the differences from a table can be judged".to_owned(),
-            ));
+        let (Some(differing), Some((table_index, _))) = (&self.differing, self.inputs.tables().last()) else {
+            return Err(CommandError("only the differences from a table can be judged".to_owned()));
         };
         let mut tallies = Tallies::default();
         differing.for_each_key(&mut |records| {
@@ -249,34 +224,24 @@ impl Classifier<'_> {
     /// Counts one key in its class. `records` has the key's records from the full export, the table and the incremental
     /// exports.
     fn classify_key(&mut self, records: &[RecordDigests]) {
-        let record = |input_index: u16| {
-            records
-                .iter()
-                .find(|record| record.spot.export == input_index)
-        };
+        let record = |input_index: u16| records.iter().find(|record| record.spot.export == input_index);
         let (exported, restored) = (record(0), record(1));
-        let first_record = records
-            .iter()
-            .find(|record| record.spot.export >= FIRST_INCREMENTAL);
-        let base_state = first_record.map_or(exported.and_then(|it| it.new), |change| {
-            self.base_and_sample_states(change).0
-        });
+        let first_record = records.iter().find(|record| record.spot.export >= FIRST_INCREMENTAL);
+        let base_state =
+            first_record.map_or(exported.and_then(|it| it.new), |change| self.base_and_sample_states(change).0);
         let states_in = |exports: &[u16]| {
             BTreeSet::from_iter(exports.iter().map(|input_index| {
-                record(*input_index)
-                    .map_or(base_state, |change| self.base_and_sample_states(change).1)
+                record(*input_index).map_or(base_state, |change| self.base_and_sample_states(change).1)
             }))
         };
         let window_states = states_in(&self.exports_in_window);
         let restored_state = restored.and_then(|it| it.new);
         let is_proved = states_in(&self.proving_exports).contains(&restored_state);
         // With `Scan::stores_write_times`, `line` holds the time of the write instead of a line number.
-        let mut last_writes_us = self
-            .exports_in_window
-            .iter()
-            .filter_map(|input_index| Some(record(*input_index)?.spot.line.cast_signed()));
-        let is_written_in_window = window_states.len() > 1
-            || last_writes_us.any(|at_us| at_us >= *self.window.instants_us.start());
+        let mut last_writes_us =
+            self.exports_in_window.iter().filter_map(|input_index| Some(record(*input_index)?.spot.line.cast_signed()));
+        let is_written_in_window =
+            window_states.len() > 1 || last_writes_us.any(|at_us| at_us >= *self.window.instants_us.start());
         // A longer period covers every write of a shorter one.
         let end = FIRST_INCREMENTAL + self.window.samples.len() as u16;
         let has_lost_record = first_record.is_some_and(|first_record| {
@@ -301,11 +266,7 @@ impl Classifier<'_> {
             &mut tallies.undecided
         } else if is_written_in_window || is_expiry_unknown {
             &mut tallies.undecided
-        } else if self
-            .exports_in_window
-            .last()
-            .is_some_and(|input_index| record(*input_index).is_some())
-        {
+        } else if self.exports_in_window.last().is_some_and(|input_index| record(*input_index).is_some()) {
             // The longest period covers the whole window, and its record shows that the last write precedes the window.
             &mut tallies.violations
         } else if first_record.is_none() && restored.is_none() {
@@ -323,7 +284,8 @@ impl Classifier<'_> {
 }
 
 impl Tallies {
-    /// Classifies the missing items that may have expired and the keys without a change record, and describes the examples.
+    /// Classifies the missing items that may have expired and the keys without a change record, and describes the
+    /// examples.
     fn finish(
         mut self,
         inputs: &ComparedInputs,

@@ -23,19 +23,11 @@ impl Cancel {
 
     /// Returns an error if the work has been cancelled.
     pub(crate) fn check(&self) -> Result<(), CommandError> {
-        if *self.0.borrow() {
-            Err(cancelled())
-        } else {
-            Ok(())
-        }
+        if *self.0.borrow() { Err(cancelled()) } else { Ok(()) }
     }
 
     /// Blocks on `work`, or returns an error as soon as the flag is set.
-    pub(crate) fn block_on<T>(
-        &self,
-        runtime: &Handle,
-        work: impl Future<Output = T>,
-    ) -> Result<T, CommandError> {
+    pub(crate) fn block_on<T>(&self, runtime: &Handle, work: impl Future<Output = T>) -> Result<T, CommandError> {
         let mut flag = self.0.subscribe();
         runtime.block_on(async {
             tokio::select! {

@@ -1,4 +1,5 @@
-//! Compares the record digests that were spilled to disk, key by key, to find duplicate keys and differences between exports.
+//! Compares the record digests that were spilled to disk, key by key, to find duplicate keys and differences between
+//! exports.
 //!
 //! The inputs (exports and live tables) are numbered in order.
 
@@ -18,9 +19,7 @@ use lookback_formats::verify::Digest;
 use super::finding::{Check, Finding, Findings, Unread};
 use super::manifests::Export;
 use super::overlap::{self, Continuity};
-use super::spill::{
-    IMAGES_BYTES, PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError,
-};
+use super::spill::{IMAGES_BYTES, PARTS, PartitionContent, RecordDigests, RecordPosition, Spill, SpillError};
 use crate::compared_inputs::ComparedInputs;
 use agreement::{Agreement, Disagreement};
 use relation::Image;
@@ -43,20 +42,15 @@ pub fn compare<const N: usize>(
     differences_max: usize,
     findings: &Findings,
 ) -> Result<Differences, SpillError> {
-    let setup = ComparisonSetup {
-        inputs: &ComparedInputs::of(exports),
-        has_key: true,
-        relation,
-        differing: None,
-    };
+    let setup = ComparisonSetup { inputs: &ComparedInputs::of(exports), has_key: true, relation, differing: None };
     compare_inputs(setup, spill, threads, differences_max, findings)
 }
 
 /// The exports and tables to compare, and how to compare them.
 pub(crate) struct ComparisonSetup<'s> {
     pub inputs: &'s ComparedInputs,
-    /// Whether the key attributes are known. If not, full exports are compared as multisets of items, since a projection can
-    /// make items equal.
+    /// Whether the key attributes are known. If not, full exports are compared as multisets of items, since a
+    /// projection can make items equal.
     pub has_key: bool,
     pub relation: Option<Relation>,
     /// Receives the expected and the actual image of every key whose final state differs.
@@ -132,11 +126,7 @@ struct Comparison<'c> {
 }
 
 impl Comparison<'_> {
-    fn compare_partition<const N: usize>(
-        &self,
-        spill: &Spill<N>,
-        partition: usize,
-    ) -> Result<(), SpillError> {
+    fn compare_partition<const N: usize>(&self, spill: &Spill<N>, partition: usize) -> Result<(), SpillError> {
         match spill.take(partition, self.entries_max)? {
             PartitionContent::Sorted(entries) => self.compare_entries(&entries),
             PartitionContent::Parted(subpartitions) => {
@@ -205,78 +195,51 @@ impl Comparison<'_> {
         self.continuities.get(input_index) != Some(&Continuity::Redundant)
     }
 
-    /// Whether what each relevant input holds for a key is known. An export that was not read in full says so only by a record
-    /// from an undamaged file.
-    fn is_fully_read(
-        &self,
-        records: &[RecordDigests],
-        is_relevant: impl Fn(usize) -> bool,
-    ) -> bool {
+    /// Whether what each relevant input holds for a key is known. An export that was not read in full says so only by a
+    /// record from an undamaged file.
+    fn is_fully_read(&self, records: &[RecordDigests], is_relevant: impl Fn(usize) -> bool) -> bool {
         let mut unread = self.unread.iter().filter(|(input, _)| is_relevant(**input));
         unread.all(|(input, garbled_files)| {
             let mut positions = records.iter().map(|it| it.spot);
-            positions
-                .any(|it| usize::from(it.export) == *input && !garbled_files.contains(&it.file))
+            positions.any(|it| usize::from(it.export) == *input && !garbled_files.contains(&it.file))
         })
     }
 
-    /// Whether only the first and the last input have a record of this key, and their items are equal. This is the usual case.
+    /// Whether only the first and the last input have a record of this key, and their items are equal. This is the
+    /// usual case.
     fn is_unchanged<const N: usize>(&self, entries: &[[u8; N]]) -> bool {
         let ([first, last], Some(Relation::LaterFull)) = (entries, self.relation) else {
             return false;
         };
-        let (first, last) = (
-            RecordDigests::from_bytes(first),
-            RecordDigests::from_bytes(last),
-        );
-        first.spot.export == 0
-            && usize::from(last.spot.export) + 1 == self.kinds.len()
-            && first.new == last.new
+        let (first, last) = (RecordDigests::from_bytes(first), RecordDigests::from_bytes(last));
+        first.spot.export == 0 && usize::from(last.spot.export) + 1 == self.kinds.len() && first.new == last.new
     }
 
     /// Whether these entries stand for items that have no key to tell them apart.
     fn are_keyless_items<const N: usize>(&self, entries: &[[u8; N]]) -> bool {
-        let export = |entry| {
-            self.kinds
-                .get(usize::from(RecordDigests::from_bytes(entry).spot.export))
-        };
-        !self.has_key
-            && entries
-                .iter()
-                .filter_map(export)
-                .all(|kind| !kind.is_incremental())
+        let export = |entry| self.kinds.get(usize::from(RecordDigests::from_bytes(entry).spot.export));
+        !self.has_key && entries.iter().filter_map(export).all(|kind| !kind.is_incremental())
     }
 
     /// Equal items are paired off between the first and the last export; those left over are differences.
     fn pair_equal_items<const N: usize>(&self, entries: &[[u8; N]]) {
-        let (first, last) = entries.split_at(
-            entries.partition_point(|entry| RecordDigests::from_bytes(entry).spot.export == 0),
-        );
+        let (first, last) =
+            entries.split_at(entries.partition_point(|entry| RecordDigests::from_bytes(entry).spot.export == 0));
         let repeated = first.len().saturating_sub(1) + last.len().saturating_sub(1);
         if repeated > 0 {
             self.differences().repeated += repeated as u64;
         }
-        for entry in first
-            .iter()
-            .skip(last.len())
-            .chain(last.iter().skip(first.len()))
-        {
+        for entry in first.iter().skip(last.len()).chain(last.iter().skip(first.len())) {
             self.check_relation(&[RecordDigests::from_bytes(entry)]);
         }
     }
 
     /// Checks the relation for one key, of which each export has at most one record.
     fn check_relation(&self, records: &[RecordDigests]) {
-        let has_record = |input_index| {
-            records
-                .iter()
-                .any(|entry| usize::from(entry.spot.export) == input_index)
-        };
+        let has_record = |input_index| records.iter().any(|entry| usize::from(entry.spot.export) == input_index);
         if let (Some(relation), Some(first)) = (self.relation, records.first()) {
             for mismatch in relation.mismatches(&self.kinds, &self.continuities, records) {
-                if self.inputs.ends_with_incremental_export
-                    && !matches!(mismatch, Mismatch::OldImage { .. })
-                {
+                if self.inputs.ends_with_incremental_export && !matches!(mismatch, Mismatch::OldImage { .. }) {
                     continue;
                 }
                 if !self.is_fully_read(records, |input| self.is_applied(input)) {
@@ -292,11 +255,8 @@ impl Comparison<'_> {
     fn report_duplicate(&self, first: RecordPosition, duplicate: RecordPosition) {
         let location_of = |position| self.inputs.location_of(position);
         let is_file = self.inputs.table(duplicate.export).is_none();
-        let first_location = if first.file == duplicate.file {
-            "line".to_owned()
-        } else {
-            format!("{} line", location_of(first))
-        };
+        let first_location =
+            if first.file == duplicate.file { "line".to_owned() } else { format!("{} line", location_of(first)) };
         self.findings.add(Finding {
             export: usize::from(duplicate.export),
             order: duplicate.file as usize + 1,
@@ -335,9 +295,7 @@ impl Comparison<'_> {
     }
 
     fn differences(&self) -> MutexGuard<'_, Differences> {
-        self.differences
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.differences.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn record_difference(&self, key: Digest, mismatch: Mismatch<Image>, is_undecided: bool) {
@@ -345,14 +303,8 @@ impl Comparison<'_> {
         let (kind, expected, found) = match mismatch {
             Mismatch::Missing { expected } => (DifferenceKind::Missing, Some(expected), None),
             Mismatch::Unexpected { found } => (DifferenceKind::Unexpected, None, Some(found)),
-            Mismatch::Differs { expected, found } => {
-                (DifferenceKind::Differs, Some(expected), Some(found))
-            }
-            Mismatch::OldImage {
-                expected,
-                told: old_image,
-                ..
-            } => (DifferenceKind::OldImage, expected, old_image),
+            Mismatch::Differs { expected, found } => (DifferenceKind::Differs, Some(expected), Some(found)),
+            Mismatch::OldImage { expected, told: old_image, .. } => (DifferenceKind::OldImage, expected, old_image),
         };
         if let Some(differing) = self.differing.filter(|_| kind != DifferenceKind::OldImage) {
             for image in expected.into_iter().chain(found) {
@@ -362,12 +314,7 @@ impl Comparison<'_> {
                 }
             }
         }
-        let difference = KeyDifference {
-            key,
-            kind,
-            expected: expected.map(position),
-            found: found.map(position),
-        };
+        let difference = KeyDifference { key, kind, expected: expected.map(position), found: found.map(position) };
         if is_undecided {
             self.differences().add_undecided(difference);
         } else {

@@ -35,10 +35,7 @@ pub struct ComparedInputs {
 impl ComparedInputs {
     /// Inputs that consist of these exports and no live table.
     pub fn of(exports: &[Export]) -> Self {
-        Self {
-            exports: exports.to_vec(),
-            ..Self::default()
-        }
+        Self { exports: exports.to_vec(), ..Self::default() }
     }
 
     /// The index of the first export: 1 if a table precedes it, otherwise 0.
@@ -46,19 +43,13 @@ impl ComparedInputs {
         u16::from(self.first_table.is_some())
     }
 
-    /// The export type of each input. A live table counts as a full export that is later than all others. If the last input is
-    /// an incremental export, such a full export is appended as a placeholder.
+    /// The export type of each input. A live table counts as a full export that is later than all others. If the last
+    /// input is an incremental export, such a full export is appended as a placeholder.
     pub fn kinds(&self) -> Vec<ExportKind> {
-        let table_kind = ExportKind::Full {
-            at: ManifestTime(i64::MAX),
-        };
+        let table_kind = ExportKind::Full { at: ManifestTime(i64::MAX) };
         let first = self.first_table.iter().map(|_| table_kind);
-        let last =
-            (self.ends_with_incremental_export || self.last_table.is_some()).then_some(table_kind);
-        first
-            .chain(self.exports.iter().map(|export| export.kind))
-            .chain(last)
-            .collect()
+        let last = (self.ends_with_incremental_export || self.last_table.is_some()).then_some(table_kind);
+        first.chain(self.exports.iter().map(|export| export.kind)).chain(last).collect()
     }
 
     /// The live tables, each with its index among the inputs.
@@ -82,24 +73,18 @@ impl ComparedInputs {
 
     /// The input with this index, if it is a live table.
     pub fn table(&self, input_index: u16) -> Option<&LiveTable> {
-        self.tables()
-            .find(|(index, _)| *index == input_index)
-            .map(|(_, table)| table)
+        self.tables().find(|(index, _)| *index == input_index).map(|(_, table)| table)
     }
 
     /// The input with this index, if it is an export.
     pub fn export(&self, input_index: u16) -> Option<&Export> {
-        self.exports.get(usize::from(
-            input_index.checked_sub(self.first_export_index())?,
-        ))
+        self.exports.get(usize::from(input_index.checked_sub(self.first_export_index())?))
     }
 
     /// The location, for messages, of the data file or table that a record is in.
     pub fn location_of(&self, position: RecordPosition) -> String {
         match (self.export(position.export), self.table(position.export)) {
-            (Some(export), _) if let Some(file) = export.files.get(position.file as usize) => {
-                file.shown.clone()
-            }
+            (Some(export), _) if let Some(file) = export.files.get(position.file as usize) => file.shown.clone(),
             (_, table) => table.map_or_else(String::new, |it| it.scan.location()),
         }
     }
@@ -124,9 +109,9 @@ impl AttributeNames {
     }
 }
 
-/// A live table in a comparison. Its keys go to one temporary file for each segment, so that differing items can be fetched
-/// without a second Scan. In the [`RecordPosition`] of an item, `file` is the segment and `line` is the key's byte offset in
-/// that segment's file.
+/// A live table in a comparison. Its keys go to one temporary file for each segment, so that differing items can be
+/// fetched without a second Scan. In the [`RecordPosition`] of an item, `file` is the segment and `line` is the key's
+/// byte offset in that segment's file.
 pub struct LiveTable {
     pub scan: TableScan,
     runtime: Handle,
@@ -136,16 +121,11 @@ pub struct LiveTable {
 
 impl LiveTable {
     pub fn new(scan: TableScan, runtime: &Handle) -> Self {
-        Self {
-            scan,
-            runtime: runtime.clone(),
-            key_files: Mutex::default(),
-            attribute_names: Mutex::default(),
-        }
+        Self { scan, runtime: runtime.clone(), key_files: Mutex::default(), attribute_names: Mutex::default() }
     }
 
-    /// Scans the table, adding each item's digests to `spill` and its key to a temporary file in `folder`. `input_index` is
-    /// the table's index among the inputs. `extras` supplies this job's shard and the cancel flag.
+    /// Scans the table, adding each item's digests to `spill` and its key to a temporary file in `folder`.
+    /// `input_index` is the table's index among the inputs. `extras` supplies this job's shard and the cancel flag.
     pub fn read_into<const N: usize>(
         &self,
         spill: &Spill<N>,
@@ -153,48 +133,32 @@ impl LiveTable {
         folder: Option<&Path>,
         extras: &Extras,
     ) -> Result<(), CommandError> {
-        self.scan.run(
-            extras.read_shard(),
-            &self.runtime,
-            &extras.cancel,
-            |segment| {
-                let mut key_file = BufWriter::with_capacity(64 * 1024, temporary_file(folder)?);
-                let (mut writer, mut text) = (Writer::new(spill), String::new());
-                let mut position = RecordPosition {
-                    export: input_index,
-                    file: segment.number,
-                    line: 0,
-                };
-                let mut names = AttributeNames::default();
-                segment.for_each(|item| {
-                    if extras.repair.is_some() {
-                        item.attributes().iter().for_each(|it| names.add(&it.name));
-                    }
-                    let (key, _) = item.key(&self.scan.key).ok_or_else(|| {
-                        CommandError(format!(
-                            "the table {} returns an item without a valid key",
-                            self.scan.name
-                        ))
-                    })?;
-                    if !is_in_shard(extras.key_shard(), key) {
-                        return Ok(());
-                    }
-                    writer.put(RecordDigests::of_item(key, position, item.digest()).to_bytes())?;
-                    text.clear();
-                    item.write_key(&self.scan.key, &mut text);
-                    position.line += text.len() as u64;
-                    Ok(key_file
-                        .write_all(text.as_bytes())
-                        .map_err(SpillError::from)?)
+        self.scan.run(extras.read_shard(), &self.runtime, &extras.cancel, |segment| {
+            let mut key_file = BufWriter::with_capacity(64 * 1024, temporary_file(folder)?);
+            let (mut writer, mut text) = (Writer::new(spill), String::new());
+            let mut position = RecordPosition { export: input_index, file: segment.number, line: 0 };
+            let mut names = AttributeNames::default();
+            segment.for_each(|item| {
+                if extras.repair.is_some() {
+                    item.attributes().iter().for_each(|it| names.add(&it.name));
+                }
+                let (key, _) = item.key(&self.scan.key).ok_or_else(|| {
+                    CommandError(format!("the table {} returns an item without a valid key", self.scan.name))
                 })?;
-                let file = key_file
-                    .into_inner()
-                    .map_err(|error| SpillError::from(error.into_error()))?;
-                self.key_files().insert(segment.number, file);
-                self.attribute_names().merge(&names);
-                Ok(writer.finish()?)
-            },
-        )
+                if !is_in_shard(extras.key_shard(), key) {
+                    return Ok(());
+                }
+                writer.put(RecordDigests::of_item(key, position, item.digest()).to_bytes())?;
+                text.clear();
+                item.write_key(&self.scan.key, &mut text);
+                position.line += text.len() as u64;
+                Ok(key_file.write_all(text.as_bytes()).map_err(SpillError::from)?)
+            })?;
+            let file = key_file.into_inner().map_err(|error| SpillError::from(error.into_error()))?;
+            self.key_files().insert(segment.number, file);
+            self.attribute_names().merge(&names);
+            Ok(writer.finish()?)
+        })
     }
 
     /// The names that the Scan has met, if a repair is written.
@@ -205,17 +169,13 @@ impl LiveTable {
 
     /// The temporary files of keys, by Scan segment.
     pub fn key_files(&self) -> MutexGuard<'_, BTreeMap<u32, File>> {
-        self.key_files
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.key_files.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The key at a position, in DynamoDB JSON.
     pub fn key(&self, position: RecordPosition) -> Result<Value, SpillError> {
         let files = self.key_files();
-        let mut file = files
-            .get(&position.file)
-            .ok_or_else(|| std::io::Error::other("a file of keys is missing"))?;
+        let mut file = files.get(&position.file).ok_or_else(|| std::io::Error::other("a file of keys is missing"))?;
         file.seek(SeekFrom::Start(position.line))?;
         let mut reader = serde_json::Deserializer::from_reader(BufReader::with_capacity(256, file));
         Ok(Value::deserialize(&mut reader).map_err(std::io::Error::from)?)
@@ -226,9 +186,7 @@ impl LiveTable {
         let item = self.runtime.block_on(self.scan.get(&self.key(position)?))?;
         if let Some(rate) = self.scan.units_per_s {
             // One read unit covers 4 KiB.
-            let units = item.as_ref().map_or(1, |item| {
-                lookback_protocol::value::item_size_bytes(item).div_ceil(4096)
-            });
+            let units = item.as_ref().map_or(1, |item| lookback_protocol::value::item_size_bytes(item).div_ceil(4096));
             std::thread::sleep(std::time::Duration::from_secs_f64(units as f64 / rate));
         }
         Ok(item)

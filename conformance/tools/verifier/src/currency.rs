@@ -8,9 +8,7 @@ use crate::manifests::Export;
 
 /// The export that reaches furthest.
 fn last(chain: &[Export]) -> Option<&Export> {
-    chain
-        .iter()
-        .max_by_key(|it| (it.kind.ends(), it.summary.start_time))
+    chain.iter().max_by_key(|it| (it.kind.ends(), it.summary.start_time))
 }
 
 /// When the export in this folder began. Its id is that time in milliseconds, a hyphen and a random number.
@@ -20,21 +18,17 @@ pub fn start_time(location: &str) -> Option<ManifestTime> {
     Some(ManifestTime(start_ms.parse::<i64>().ok()? * 1_000))
 }
 
-/// Reports the exports that have only their start marker. One does no harm if the last of `exports` began after it: that is
-/// its repetition, or it follows a gap, which is a finding.
+/// Reports the exports that have only their start marker. One does no harm if the last of `exports` began after it:
+/// that is its repetition, or it follows a gap, which is a finding.
 pub fn report_unfinished(locations: &[String], exports: &[Export], findings: &Findings) {
     let last_start = last(exports).map(|it| it.summary.start_time);
     for location in locations {
         let state = format!("{location} is still running or has failed");
         match start_time(location).zip(last_start) {
             Some((start, last_start)) if start < last_start => {
-                findings.note(format!(
-                    "{state}, and is left out, since a later one has finished"
-                ));
+                findings.note(format!("{state}, and is left out, since a later one has finished"));
             }
-            _ => findings.unverified(&format!(
-                "{state}, and no later export has finished; wait for it, or repeat it"
-            )),
+            _ => findings.unverified(&format!("{state}, and no later export has finished; wait for it, or repeat it")),
         }
     }
 }
@@ -45,9 +39,8 @@ pub fn check_age(
     (end_min, end_max): (ManifestTime, Option<ManifestTime>),
     findings: &Findings,
 ) -> Result<(), CommandError> {
-    let last = last(chain).ok_or_else(|| {
-        CommandError("a table has no age; give --max-age only with an export".to_owned())
-    })?;
+    let last =
+        last(chain).ok_or_else(|| CommandError("a table has no age; give --max-age only with an export".to_owned()))?;
     if end_max.is_some_and(|it| !last.is_bare() && last.kind.ends() > it) {
         findings.unverified(&format!(
             "{} is dated {}, in the future, so --max-age cannot be checked; correct this machine's clock, or move the export away",
@@ -57,10 +50,8 @@ pub fn check_age(
     }
     // An export without manifests has no time, and is never sound.
     if !last.is_bare() && last.kind.ends() < end_min {
-        let what = format!(
-            "is too old: the exports end at {}, and --max-age demands {end_min} or later",
-            last.kind.ends()
-        );
+        let what =
+            format!("is too old: the exports end at {}, and --max-age demands {end_min} or later", last.kind.ends());
         findings.add(Finding::of_layout(last.number, 0, last.location(), what));
     }
     Ok(())

@@ -1,5 +1,5 @@
-//! Finds out whether exports hold their whole table. Their files do not show a filter or a projection, but DescribeExport does
-//! (EXPORT-FULL-023).
+//! Finds out whether exports hold their whole table. Their files do not show a filter or a projection, but
+//! DescribeExport does (EXPORT-FULL-023).
 //!
 //! It asks the service of the table. Between two exports it asks `--endpoint`; for exports in S3, that defaults to
 //! `AWS_ENDPOINT_URL`, and to AWS only if the bucket is on AWS.
@@ -33,11 +33,10 @@ impl Extent {
                 return Self::Unknown("no --endpoint was given for DescribeExport".to_owned());
             };
             let request = json!({ "ExportArn": export.summary.export_arn });
-            let answer =
-                match send_within(Duration::ZERO, service, "DescribeExport", &request).await {
-                    Ok(raw) => Answer::new(raw),
-                    Err(error) => return Self::Unknown(error.0),
-                };
+            let answer = match send_within(Duration::ZERO, service, "DescribeExport", &request).await {
+                Ok(raw) => Answer::new(raw),
+                Err(error) => return Self::Unknown(error.0),
+            };
             match Self::described(export, &answer) {
                 Self::Whole => {}
                 part @ Self::Part(_) => return part,
@@ -60,9 +59,7 @@ impl Extent {
         }
         let has = |name: &str| {
             let expression = member(&format!("FilterSpecification/{name}"));
-            expression
-                .and_then(Value::as_str)
-                .is_some_and(|it| !it.is_empty())
+            expression.and_then(Value::as_str).is_some_and(|it| !it.is_empty())
         };
         let has_filter = has("FilterExpression") || has("KeyConditionExpression");
         let restriction = match (has_filter, has("ProjectionExpression")) {
@@ -71,8 +68,6 @@ impl Extent {
             (false, true) => "a projection",
             (true, true) => "a filter and a projection",
         };
-        Self::Part(format!(
-            "{location} was exported with {restriction}, so it holds only part of its table"
-        ))
+        Self::Part(format!("{location} was exported with {restriction}, so it holds only part of its table"))
     }
 }

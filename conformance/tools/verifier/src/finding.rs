@@ -68,15 +68,7 @@ pub struct Finding {
 impl Finding {
     /// A defect in the presence or the name of a whole file or folder.
     pub(crate) fn of_layout(export: usize, order: usize, object: String, what: String) -> Self {
-        Self {
-            export,
-            order,
-            line: None,
-            offset: None,
-            check: Check::Layout,
-            object,
-            what,
-        }
+        Self { export, order, line: None, offset: None, check: Check::Layout, object, what }
     }
 
     /// Cuts a long message short.
@@ -89,8 +81,8 @@ impl Finding {
     }
 }
 
-/// The exports that could not be read in full, by their indexes. Each has the indexes of its data files whose compression is
-/// damaged, and whose records may therefore be garbled.
+/// The exports that could not be read in full, by their indexes. Each has the indexes of its data files whose
+/// compression is damaged, and whose records may therefore be garbled.
 pub(crate) type Unread = BTreeMap<usize, BTreeSet<u32>>;
 
 /// The longest text of a finding, in characters: a damaged line may be long.
@@ -122,10 +114,7 @@ pub(crate) struct Remarks {
 impl Findings {
     /// An empty collection that keeps up to `kept_max` findings.
     pub fn new(kept_max: usize) -> Self {
-        Self {
-            kept_max,
-            inner: Mutex::default(),
-        }
+        Self { kept_max, inner: Mutex::default() }
     }
 
     fn inner(&self) -> MutexGuard<'_, Inner> {

@@ -65,7 +65,8 @@ pub(crate) fn is_uncompressed(beginning: &[u8]) -> bool {
     matches!(beginning.first(), Some(b'{' | b'$'))
 }
 
-/// A reader of the stored bytes, with a gzip decoder if they are compressed. Boxed, since it moves from thread to thread.
+/// A reader of the stored bytes, with a gzip decoder if they are compressed. Boxed, since it moves from thread to
+/// thread.
 enum Source<B> {
     Gzip(Box<MultiGzDecoder<B>>),
     Uncompressed(Box<B>),
@@ -131,12 +132,7 @@ pub enum Step {
 impl<R: Read> Inflater<R> {
     /// Starts reading a data file from `object`.
     pub fn new(object: R) -> Self {
-        let reader = Md5Reader {
-            inner: object,
-            digest: Md5Writer::new(io::sink()),
-            bytes: 0,
-            io_error: None,
-        };
+        let reader = Md5Reader { inner: object, digest: Md5Writer::new(io::sink()), bytes: 0, io_error: None };
         Self {
             source: Source::new(BufReader::with_capacity(READ_BYTES, reader)),
             pending: Vec::new(),
@@ -152,7 +148,8 @@ impl<R: Read> Inflater<R> {
         self.source.get_ref().get_ref().bytes
     }
 
-    /// Reads the next batch of lines, or the totals at the end of the file. Also returns the reader, until the file ends.
+    /// Reads the next batch of lines, or the totals at the end of the file. Also returns the reader, until the file
+    /// ends.
     ///
     /// # Errors
     /// An I/O error or a line beyond the limit. Neither says that the file differs from what was exported.
@@ -233,19 +230,13 @@ impl<R: Read> Inflater<R> {
         let line_feeds = memchr::memchr_iter(b'\n', &lines).count() as u64;
         let is_unterminated = lines.last().is_some_and(|byte| *byte != b'\n');
         self.lines += line_feeds + u64::from(is_unterminated);
-        LineBatch {
-            lines,
-            first_line,
-            offset,
-        }
+        LineBatch { lines, first_line, offset }
     }
 }
 
 impl<R> std::fmt::Debug for Inflater<R> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Inflater")
-            .field("lines", &self.lines)
-            .finish_non_exhaustive()
+        f.debug_struct("Inflater").field("lines", &self.lines).finish_non_exhaustive()
     }
 }
 
@@ -355,10 +346,7 @@ mod tests {
             let (_, totals) = read_all(&bad);
             assert_eq!(totals.md5, Md5::of(&bad));
             let damage = totals.damage.unwrap();
-            assert!(
-                damage.what.starts_with("cannot be decompressed"),
-                "{damage:?}"
-            );
+            assert!(damage.what.starts_with("cannot be decompressed"), "{damage:?}");
             assert!(damage.offset.unwrap() <= bad.len() as u64);
         }
     }

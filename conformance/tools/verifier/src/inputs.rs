@@ -30,8 +30,8 @@ struct Found {
 }
 
 impl Loader<'_> {
-    /// Loads all inputs that the options name. If any export's manifests are unusable, the inner error lists the locations of
-    /// all exports.
+    /// Loads all inputs that the options name. If any export's manifests are unusable, the inner error lists the
+    /// locations of all exports.
     pub fn load_all(&self) -> Result<Result<ComparedInputs, Vec<String>>, CommandError> {
         let (export, against) = (&self.options.export, &self.options.against);
         let incrementals = &self.options.incrementals;
@@ -52,10 +52,7 @@ impl Loader<'_> {
             _ => Selection::Chain,
         };
         let first = inputs.first_table.is_none().then_some((export, chain));
-        let last = against
-            .iter()
-            .filter(|_| is_against_export)
-            .map(|name| (name, Selection::Single));
+        let last = against.iter().filter(|_| is_against_export).map(|name| (name, Selection::Single));
         let (mut locations, mut unfinished) = (Vec::new(), Vec::new());
         let mut is_first_prefix = None;
         let between = incrementals.iter().map(|it| (it, Selection::Incrementals));
@@ -66,20 +63,13 @@ impl Loader<'_> {
             for objects in found.exports {
                 let input_index = usize::from(inputs.first_export_index()) + locations.len();
                 locations.push(objects.shown(&objects.place.folder));
-                inputs.exports.extend(manifests::load_for(
-                    self.purpose(),
-                    input_index,
-                    objects,
-                    name,
-                    self.findings,
-                )?);
+                inputs.exports.extend(manifests::load_for(self.purpose(), input_index, objects, name, self.findings)?);
             }
         }
         currency::report_unfinished(&unfinished, &inputs.exports, self.findings);
         // Incremental exports cannot follow one whose time is unknown. If that is due to a defect, the report names it.
-        let is_chain_broken = inputs.has_incremental_export()
-            && inputs.exports.iter().any(Export::is_bare)
-            && !self.findings.is_empty();
+        let is_chain_broken =
+            inputs.has_incremental_export() && inputs.exports.iter().any(Export::is_bare) && !self.findings.is_empty();
         if inputs.exports.len() != locations.len() || is_chain_broken {
             return Ok(Err(locations));
         }
@@ -103,21 +93,14 @@ impl Loader<'_> {
 
     /// The live table that a location names, if it names one.
     fn live_table(&self, name: &str) -> Option<LiveTable> {
-        let scan = self
-            .extras
-            .tables
-            .iter()
-            .find(|table| table.location() == name)?;
+        let scan = self.extras.tables.iter().find(|table| table.location() == name)?;
         Some(LiveTable::new(scan.clone(), self.runtime))
     }
 
     /// The exports at a location.
     fn find_exports(&self, name: &str, selection: Selection) -> Result<Found, CommandError> {
         for place in ExportLocation::candidates(name, &self.options.s3, self.extras)? {
-            let objects = Objects {
-                place,
-                runtime: self.runtime.clone(),
-            };
+            let objects = Objects { place, runtime: self.runtime.clone() };
             let mut folders = match selection {
                 Selection::Single => Vec::from_iter(locate::find(&objects, name, self.findings)?),
                 _ => locate::find_all(&objects, name, self.findings)?,
@@ -130,10 +113,7 @@ impl Loader<'_> {
             }
             if !folders.is_empty() {
                 let narrowed = |folder| Objects {
-                    place: ExportLocation {
-                        folder,
-                        ..objects.place.clone()
-                    },
+                    place: ExportLocation { folder, ..objects.place.clone() },
                     runtime: self.runtime.clone(),
                 };
                 return Ok(Found {
@@ -146,31 +126,20 @@ impl Loader<'_> {
         Err(locate::not_found(name))
     }
 
-    /// Rejects a chain without its full export. Incremental exports can also be checked by themselves or against another one,
-    /// so the options tell whether a chain is meant. `is_prefix` is about the first location.
-    fn require_full_export(
-        &self,
-        inputs: &ComparedInputs,
-        is_prefix: bool,
-    ) -> Result<(), CommandError> {
+    /// Rejects a chain without its full export. Incremental exports can also be checked by themselves or against
+    /// another one, so the options tell whether a chain is meant. `is_prefix` is about the first location.
+    fn require_full_export(&self, inputs: &ComparedInputs, is_prefix: bool) -> Result<(), CommandError> {
         if inputs.first_table.is_some() || inputs.has_full_export() {
             return Ok(());
         }
-        let (has_age, has_more) = (
-            self.extras.end_min.is_some(),
-            !self.options.incrementals.is_empty(),
-        );
+        let (has_age, has_more) = (self.extras.end_min.is_some(), !self.options.incrementals.is_empty());
         let is_chain = match self.options.against {
             Some(_) => inputs.last_table.is_some(),
             None if is_prefix => has_age || has_more,
             None => has_age && has_more,
         };
         if is_chain {
-            return Err(no_full_export(
-                &self.options.export,
-                inputs.exports.len(),
-                None,
-            ));
+            return Err(no_full_export(&self.options.export, inputs.exports.len(), None));
         }
         if is_prefix && self.options.against.is_none() {
             self.findings.note(

@@ -50,35 +50,26 @@ impl Invariant {
         let choose = |held: &str, violated: &str| if holds { held } else { violated }.to_owned();
         let equals = choose("equals", "differs from");
         match self {
-            Self::OldImages => choose(
-                "each old image in the chain equals the state before it",
-                WRONG_OLD_IMAGE,
-            ),
-            Self::SameSides => choose(
-                "both sides hold the same items",
-                "the two sides hold different items",
-            ),
+            Self::OldImages => choose("each old image in the chain equals the state before it", WRONG_OLD_IMAGE),
+            Self::SameSides => choose("both sides hold the same items", "the two sides hold different items"),
             Self::ChainEqualsTable => {
                 format!("the full export with its incremental ones applied {equals} the table")
             }
-            Self::ChainEqualsExport(0) => choose(
-                "both full exports hold the same items",
-                "the two full exports hold different items",
-            ),
-            Self::ChainEqualsExport(1) => format!(
-                "the first full export with the incremental one applied {equals} the last one"
-            ),
-            Self::ChainEqualsExport(count) => format!(
-                "the first full export with {count} incremental ones applied {equals} the last one"
-            ),
-            Self::Composed(View::NewAndOldImages) => format!(
-                "the incremental exports {} to the last one",
-                choose("add up", "do not add up")
-            ),
-            Self::Composed(View::NewImage) => format!(
-                "the incremental exports {} the last one",
-                choose("do not contradict", "contradict")
-            ),
+            Self::ChainEqualsExport(0) => {
+                choose("both full exports hold the same items", "the two full exports hold different items")
+            }
+            Self::ChainEqualsExport(1) => {
+                format!("the first full export with the incremental one applied {equals} the last one")
+            }
+            Self::ChainEqualsExport(count) => {
+                format!("the first full export with {count} incremental ones applied {equals} the last one")
+            }
+            Self::Composed(View::NewAndOldImages) => {
+                format!("the incremental exports {} to the last one", choose("add up", "do not add up"))
+            }
+            Self::Composed(View::NewImage) => {
+                format!("the incremental exports {} the last one", choose("do not contradict", "contradict"))
+            }
         }
     }
 }
@@ -116,26 +107,11 @@ mod tests {
     fn a_failed_comparison_states_what_is_wrong() {
         for (invariant, expected) in [
             (Invariant::SameSides, "the two sides hold different items"),
-            (
-                Invariant::ChainEqualsTable,
-                "applied differs from the table",
-            ),
-            (
-                Invariant::ChainEqualsExport(0),
-                "the two full exports hold different items",
-            ),
-            (
-                Invariant::ChainEqualsExport(3),
-                "3 incremental ones applied differs from the last one",
-            ),
-            (
-                Invariant::Composed(View::NewAndOldImages),
-                "exports do not add up to the last one",
-            ),
-            (
-                Invariant::Composed(View::NewImage),
-                "exports contradict the last one",
-            ),
+            (Invariant::ChainEqualsTable, "applied differs from the table"),
+            (Invariant::ChainEqualsExport(0), "the two full exports hold different items"),
+            (Invariant::ChainEqualsExport(3), "3 incremental ones applied differs from the last one"),
+            (Invariant::Composed(View::NewAndOldImages), "exports do not add up to the last one"),
+            (Invariant::Composed(View::NewImage), "exports contradict the last one"),
         ] {
             let text = outcome(&failed(invariant, &[DifferenceKind::Missing]));
             assert!(text.ends_with(expected), "{text}");
@@ -145,10 +121,7 @@ mod tests {
     #[test]
     fn items_are_said_to_differ_only_if_they_do() {
         let chain = Invariant::ChainEqualsExport(1);
-        assert_eq!(
-            outcome(&failed(chain, &[DifferenceKind::OldImage])),
-            WRONG_OLD_IMAGE
-        );
+        assert_eq!(outcome(&failed(chain, &[DifferenceKind::OldImage])), WRONG_OLD_IMAGE);
         assert!(outcome(&failed(chain, &[])).starts_with("it is not known whether"));
     }
 }

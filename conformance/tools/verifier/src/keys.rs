@@ -9,15 +9,10 @@ use crate::compared_inputs::ComparedInputs;
 use crate::inflate::{Inflater, Step};
 use crate::manifests::Export;
 
-/// Determines the key attribute names. The names given by `--key` and those of any live tables must agree. Without either,
-/// the names are inferred from the exports.
-pub fn resolve(
-    inputs: &ComparedInputs,
-    user_key: Option<&KeyNames>,
-) -> Result<Option<KeyNames>, CommandError> {
-    let mut keys = user_key
-        .into_iter()
-        .chain(inputs.tables().map(|(_, table)| &table.scan.key));
+/// Determines the key attribute names. The names given by `--key` and those of any live tables must agree. Without
+/// either, the names are inferred from the exports.
+pub fn resolve(inputs: &ComparedInputs, user_key: Option<&KeyNames>) -> Result<Option<KeyNames>, CommandError> {
+    let mut keys = user_key.into_iter().chain(inputs.tables().map(|(_, table)| &table.scan.key));
     let Some(key) = keys.next() else {
         return infer_key(&inputs.exports);
     };
@@ -46,8 +41,8 @@ fn infer_key(exports: &[Export]) -> Result<Option<KeyNames>, CommandError> {
     Ok(None)
 }
 
-/// Whether a projection has removed a key attribute, so that none of the export's item images has it. If only some images
-/// lack the attribute, that is corruption.
+/// Whether a projection has removed a key attribute, so that none of the export's item images has it. If only some
+/// images lack the attribute, that is corruption.
 pub fn is_projected(export: &Export, key: &KeyNames) -> Result<bool, CommandError> {
     let mut missing_attributes: Vec<&str> = key.iter().collect();
     let mut has_images = false;
@@ -68,11 +63,7 @@ pub(crate) fn find_map<T>(
     export: &Export,
     mut extract: impl FnMut(ExportRecord) -> Option<T>,
 ) -> Result<Option<T>, CommandError> {
-    for file in export
-        .files
-        .iter()
-        .filter(|file| file.entry.item_count > 0 && file.listed.is_some())
-    {
+    for file in export.files.iter().filter(|file| file.entry.item_count > 0 && file.listed.is_some()) {
         let mut inflater = export.objects.open(&file.path)?.map(Inflater::new);
         while let Some(Ok((next, Step::Piece(batch)))) = inflater.map(Inflater::step) {
             let lines = batch.lines.split(|byte| *byte == b'\n');

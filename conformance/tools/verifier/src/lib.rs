@@ -7,9 +7,9 @@
 //! 3. [`spill`] stores digests of the records, partitioned by key, in memory and then in temporary files.
 //! 4. [`compare`] finds duplicate keys and differences between exports; [`lookup`] rereads the records to report.
 //!
-//! [`verify_with`] also accepts a live [`table`] on either side of the comparison. [`band`] checks whether writes within a
-//! restore's allowed time window explain the differences of the restored table. [`access`] finds the credentials for
-//! tables and buckets.
+//! [`verify_with`] also accepts a live [`table`] on either side of the comparison. [`band`] checks whether writes
+//! within a restore's allowed time window explain the differences of the restored table. [`access`] finds the
+//! credentials for tables and buckets.
 //!
 //! A record's digests take 32 bytes, or 64 when exports are compared. They overflow to disk, so memory use is bounded.
 //!

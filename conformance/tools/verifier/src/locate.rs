@@ -18,11 +18,7 @@ const FOLDERS_MAX: usize = 1_000;
 const DEEPER_FOLDERS_MAX: usize = 100;
 
 /// The folder of the only export at or below the location, if there is one. Several exports are an error.
-pub fn find(
-    objects: &Objects,
-    location: &str,
-    findings: &Findings,
-) -> Result<Option<String>, CommandError> {
+pub fn find(objects: &Objects, location: &str, findings: &Findings) -> Result<Option<String>, CommandError> {
     let mut exports = search(objects, location, LISTED_EXPORTS_MAX, findings)?;
     match exports.len() {
         0 | 1 => Ok(exports.pop()),
@@ -30,13 +26,9 @@ pub fn find(
     }
 }
 
-/// The folders of the exports at or below the location. If there are exports directly under it, deeper ones are left out,
-/// which a note says.
-pub fn find_all(
-    objects: &Objects,
-    location: &str,
-    findings: &Findings,
-) -> Result<Vec<String>, CommandError> {
+/// The folders of the exports at or below the location. If there are exports directly under it, deeper ones are left
+/// out, which a note says.
+pub fn find_all(objects: &Objects, location: &str, findings: &Findings) -> Result<Vec<String>, CommandError> {
     let exports = search(objects, location, EXPORTS_MAX, findings)?;
     if exports.len() > EXPORTS_MAX {
         return Err(CommandError(format!(
@@ -79,9 +71,8 @@ fn search(
         }
         let links = objects.broken_links(&folder);
         for link in links.iter().take(LISTED_EXPORTS_MAX) {
-            findings.unverified(&format!(
-                "{link} is a broken link, and may have led to an export; repair or remove it"
-            ));
+            findings
+                .unverified(&format!("{link} is a broken link, and may have led to an export; repair or remove it"));
         }
         if folder.rsplit('/').next() == Some("AWSDynamoDB") {
             let children = objects.children(&folder)?.into_iter();
@@ -102,11 +93,7 @@ fn search(
         let is_packed_copy = || exports.iter().any(|export| it.starts_with(export.as_str()));
         exports.len() <= exports_max && !is_packed_copy() && !deeper.contains(it)
     };
-    for path in named_as_exports
-        .iter()
-        .filter(is_unread)
-        .take(LISTED_EXPORTS_MAX)
-    {
+    for path in named_as_exports.iter().filter(is_unread).take(LISTED_EXPORTS_MAX) {
         findings.unverified(&format!(
             "{} has the name of an export, but is no folder with {SUMMARY_MANIFEST} or {STARTED_MARKER}; restore or unpack it, or move it away",
             objects.shown(path)
@@ -126,17 +113,12 @@ fn subfolders(objects: &Objects, folder: &str) -> Result<Vec<String>, CommandErr
 /// Whether a name begins as the id of an export does, such as `01795286390133-23ef7cc7`.
 fn has_export_id(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or_default();
-    name.split_once('-')
-        .is_some_and(|(time, _)| time.len() >= 13 && time.bytes().all(|it| it.is_ascii_digit()))
+    name.split_once('-').is_some_and(|(time, _)| time.len() >= 13 && time.bytes().all(|it| it.is_ascii_digit()))
 }
 
-/// Names the exports in and below `folders`. The user may not be allowed to read those, so an error only ends the search.
-fn note_deeper(
-    objects: &Objects,
-    location: &str,
-    mut folders: VecDeque<String>,
-    findings: &Findings,
-) {
+/// Names the exports in and below `folders`. The user may not be allowed to read those, so an error only ends the
+/// search.
+fn note_deeper(objects: &Objects, location: &str, mut folders: VecDeque<String>, findings: &Findings) {
     let mut exports = Vec::new();
     let mut search = || {
         for _ in 0..DEEPER_FOLDERS_MAX {
@@ -176,21 +158,9 @@ fn has_data_files(objects: &Objects) -> Result<bool, CommandError> {
 
 /// The error for a location with several exports.
 pub fn ambiguous(objects: &Objects, location: &str, exports: &[String]) -> CommandError {
-    let names: Vec<String> = exports
-        .iter()
-        .take(LISTED_EXPORTS_MAX)
-        .map(|folder| objects.shown(folder))
-        .collect();
-    let more = if exports.len() > LISTED_EXPORTS_MAX {
-        "more than "
-    } else {
-        ""
-    };
-    CommandError(format!(
-        "{location}: there are {more}{} exports here; give one of {}",
-        names.len(),
-        names.join(", ")
-    ))
+    let names: Vec<String> = exports.iter().take(LISTED_EXPORTS_MAX).map(|folder| objects.shown(folder)).collect();
+    let more = if exports.len() > LISTED_EXPORTS_MAX { "more than " } else { "" };
+    CommandError(format!("{location}: there are {more}{} exports here; give one of {}", names.len(), names.join(", ")))
 }
 
 /// The error for a location without an export.

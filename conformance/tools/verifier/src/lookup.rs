@@ -70,9 +70,7 @@ pub(crate) fn describe(
             records.extend(item.map(|it| (position, ExportRecord::Item(it.into()))));
             continue;
         }
-        let lines = lines_by_file
-            .entry((position.export, position.file))
-            .or_default();
+        let lines = lines_by_file.entry((position.export, position.file)).or_default();
         lines.insert(position.line);
     }
     for ((export, file), lines) in lines_by_file {
@@ -81,15 +79,8 @@ pub(crate) fn describe(
             Ok(())
         })?;
     }
-    let lookup = Lookup {
-        inputs,
-        key,
-        records,
-    };
-    Ok(differences
-        .iter()
-        .map(|difference| lookup.describe(difference))
-        .collect())
+    let lookup = Lookup { inputs, key, records };
+    Ok(differences.iter().map(|difference| lookup.describe(difference)).collect())
 }
 
 /// Visits the records on some lines of a data file, given in ascending order.
@@ -100,34 +91,25 @@ pub(crate) fn read_lines(
     lines: impl Iterator<Item = u64>,
     mut visit: impl FnMut(u64, ExportRecord) -> Result<(), CommandError>,
 ) -> Result<(), CommandError> {
-    let Some((export, data_file)) = inputs
-        .export(input_index)
-        .and_then(|export| Some((export, export.files.get(file as usize)?)))
+    let Some((export, data_file)) =
+        inputs.export(input_index).and_then(|export| Some((export, export.files.get(file as usize)?)))
     else {
         return Ok(());
     };
     let read_error = |cause: &dyn std::fmt::Display| {
-        CommandError(format!(
-            "reading {} broke off: {cause}; try again",
-            data_file.shown
-        ))
+        CommandError(format!("reading {} broke off: {cause}; try again", data_file.shown))
     };
     let changed_error = || read_error(&"the file has changed");
     let mut lines = lines.peekable();
     let mut inflater = export.objects.open(&data_file.path)?.map(Inflater::new);
     while lines.peek().is_some() {
-        let (next, Step::Piece(batch)) = inflater
-            .ok_or_else(changed_error)?
-            .step()
-            .map_err(|error| read_error(&error))?
+        let (next, Step::Piece(batch)) =
+            inflater.ok_or_else(changed_error)?.step().map_err(|error| read_error(&error))?
         else {
             return Err(changed_error());
         };
         inflater = next;
-        for (line, bytes) in batch
-            .numbered_lines()
-            .filter(|(line, _)| lines.next_if_eq(line).is_some())
-        {
+        for (line, bytes) in batch.numbered_lines().filter(|(line, _)| lines.next_if_eq(line).is_some()) {
             let text = bytes.strip_suffix(b"\n").unwrap_or(bytes);
             let record = export.format.read_record(text);
             visit(line, record.map_err(|_| changed_error())?)?;
@@ -146,9 +128,7 @@ impl Lookup<'_> {
     /// Builds the report entry for a difference from the records that were reread.
     fn describe(&self, difference: &KeyDifference) -> Difference {
         let any_image = difference.expected.or(difference.found);
-        let expected = difference
-            .expected
-            .and_then(|position| self.image(position));
+        let expected = difference.expected.and_then(|position| self.image(position));
         let actual = difference.found.and_then(|position| self.image(position));
         Difference {
             kind: difference.kind,
@@ -183,10 +163,7 @@ impl Lookup<'_> {
     fn location(&self, (position, _): ImagePosition) -> Location {
         Location {
             object: self.inputs.location_of(position),
-            line: self
-                .inputs
-                .table(position.export)
-                .map_or(position.line, |_| 0),
+            line: self.inputs.table(position.export).map_or(position.line, |_| 0),
         }
     }
 }

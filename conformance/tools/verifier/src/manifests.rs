@@ -22,13 +22,8 @@ const FILES: &str = "manifest-files.json";
 /// The empty marker file that DynamoDB writes when an export starts.
 pub(crate) const STARTED_MARKER: &str = "_started";
 /// The files of an export other than data files (EXPORT-FORMAT-002).
-const METADATA_FILES: [&str; 5] = [
-    STARTED_MARKER,
-    SUMMARY_MANIFEST,
-    "manifest-summary.md5",
-    FILES,
-    "manifest-files.md5",
-];
+const METADATA_FILES: [&str; 5] =
+    [STARTED_MARKER, SUMMARY_MANIFEST, "manifest-summary.md5", FILES, "manifest-files.md5"];
 
 /// An export whose manifests could be read.
 #[derive(Clone, Debug)]
@@ -103,15 +98,9 @@ pub(crate) fn load_for(
     location: &str,
     findings: &Findings,
 ) -> Result<Option<Export>, CommandError> {
-    let folder =
-        locate::find(&objects, location, findings)?.ok_or_else(|| locate::not_found(location))?;
-    let loader = ManifestLoader {
-        number,
-        objects: &objects,
-        folder: &folder,
-        findings,
-        listed: objects.list(&folder)?,
-    };
+    let folder = locate::find(&objects, location, findings)?.ok_or_else(|| locate::not_found(location))?;
+    let loader =
+        ManifestLoader { number, objects: &objects, folder: &folder, findings, listed: objects.list(&folder)? };
     if let Some(export) = loader.load_bare()? {
         return Ok(Some(export));
     }
@@ -122,28 +111,15 @@ pub(crate) fn load_for(
     let Some((summary, files)) = loader.read_manifests()? else {
         return without_manifests();
     };
-    let (Ok(kind), Some(format)) = (summary.kind(), Format::from_name(&summary.output_format))
-    else {
+    let (Ok(kind), Some(format)) = (summary.kind(), Format::from_name(&summary.output_format)) else {
         return without_manifests();
     };
     let files = loader.data_files(&summary, kind, format, files)?;
-    Ok(Some(Export {
-        number,
-        folder: folder.clone(),
-        objects,
-        summary,
-        kind,
-        format,
-        files,
-    }))
+    Ok(Some(Export { number, folder: folder.clone(), objects, summary, kind, format, files }))
 }
 
 pub(crate) fn join_path(folder: &str, name: &str) -> String {
-    if folder.is_empty() {
-        name.to_owned()
-    } else {
-        format!("{folder}/{name}")
-    }
+    if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") }
 }
 
 /// Whether a file is hidden or file manager metadata, such as `.DS_Store`.
@@ -173,15 +149,12 @@ impl ManifestLoader<'_> {
     fn add_finding(&self, name: &str, line: Option<u64>, check: Check, message: String) {
         let object = self.objects.shown(&self.path(name));
         let finding = Finding::of_layout(self.number, 0, object, message);
-        self.findings.add(Finding {
-            line,
-            check,
-            ..finding
-        });
+        self.findings.add(Finding { line, check, ..finding });
     }
 
-    /// Reads a manifest, undoes any reformatting, and verifies it against its checksum file. A wrong checksum adds a finding
-    /// and a missing one a note; the content is returned in both cases. A missing manifest adds a finding and gives `None`.
+    /// Reads a manifest, undoes any reformatting, and verifies it against its checksum file. A wrong checksum adds a
+    /// finding and a missing one a note; the content is returned in both cases. A missing manifest adds a finding and
+    /// gives `None`.
     fn read_verified(&self, name: &str) -> Result<Option<bytes::Bytes>, CommandError> {
         let Some(bytes) = self.objects.read_manifest(&self.path(name))? else {
             self.add_finding(name, None, Check::Layout, "is missing".to_owned());
@@ -192,16 +165,11 @@ impl ManifestLoader<'_> {
         // AWS documents the suffix .checksum; the service has been seen to write .md5 (EXPORT-FORMAT-003).
         let checksum_file = match self.objects.read_manifest(&self.path(&md5_name))? {
             Some(checksum_file) => Some(checksum_file),
-            None => self
-                .objects
-                .read_manifest(&self.path(&format!("{stem}.checksum")))?,
+            None => self.objects.read_manifest(&self.path(&format!("{stem}.checksum")))?,
         };
-        let (manifest_location, is_json_lines) =
-            (self.objects.shown(&self.path(name)), name == FILES);
+        let (manifest_location, is_json_lines) = (self.objects.shown(&self.path(name)), name == FILES);
         let Some(checksum_file) = checksum_file else {
-            self.findings.note(format!(
-                "{md5_name} is missing: {manifest_location} is checked by its content alone"
-            ));
+            self.findings.note(format!("{md5_name} is missing: {manifest_location} is checked by its content alone"));
             return Ok(Some(reformatted::compact(&bytes, is_json_lines).into()));
         };
         let text = String::from_utf8_lossy(&checksum_file);
@@ -210,13 +178,10 @@ impl ManifestLoader<'_> {
         if expected_md5 == Some(md5) {
             return Ok(Some(bytes));
         }
-        if let Some(original) =
-            expected_md5.and_then(|md5| reformatted::recover_original(&bytes, is_json_lines, md5))
-        {
+        if let Some(original) = expected_md5.and_then(|md5| reformatted::recover_original(&bytes, is_json_lines, md5)) {
             let cause = reformatted::describe_change(&bytes, &original);
-            self.findings.note(format!(
-                "{manifest_location} was reformatted ({cause}); with that undone its MD5 is right"
-            ));
+            self.findings
+                .note(format!("{manifest_location} was reformatted ({cause}); with that undone its MD5 is right"));
             return Ok(Some(original.into()));
         }
         let message = format!(
@@ -241,10 +206,7 @@ impl ManifestLoader<'_> {
         let (Some(summary), Some(files)) = (summary, files) else {
             return Ok(None);
         };
-        let Salvaged {
-            content: summary,
-            mut faults,
-        } = Summary::salvage(&summary);
+        let Salvaged { content: summary, mut faults } = Summary::salvage(&summary);
         // What stands in for an invalid field would contradict the others.
         match &summary {
             Some(summary) if faults.is_empty() => faults = summary_faults(summary),
@@ -305,12 +267,7 @@ impl ManifestLoader<'_> {
             if listed.is_none() {
                 self.report_missing(entry_index + 1, &shown);
             }
-            files.push(DataFile {
-                path,
-                shown,
-                entry,
-                listed,
-            });
+            files.push(DataFile { path, shown, entry, listed });
         }
         let items = files.iter().map(|file| u128::from(file.entry.item_count));
         let items: u128 = items.sum();
@@ -325,27 +282,17 @@ impl ManifestLoader<'_> {
         Ok(files)
     }
 
-    /// Finds a data file, with or without `.gz`: in the `usual` data folder or, as a downloaded copy may have it, in the
-    /// export's folder or its `data` subfolder.
-    fn data_path(
-        &self,
-        usual: &str,
-        name: &str,
-        existing: &BTreeMap<String, ListedFile>,
-    ) -> String {
+    /// Finds a data file, with or without `.gz`: in the `usual` data folder or, as a downloaded copy may have it, in
+    /// the export's folder or its `data` subfolder.
+    fn data_path(&self, usual: &str, name: &str, existing: &BTreeMap<String, ListedFile>) -> String {
         let folders = [usual, &self.path("data"), self.folder];
         for name in [name, name.trim_end_matches(".gz")] {
-            let Some(folder) = folders
-                .iter()
-                .find(|folder| existing.contains_key(&join_path(folder, name)))
-            else {
+            let Some(folder) = folders.iter().find(|folder| existing.contains_key(&join_path(folder, name))) else {
                 continue;
             };
             if *folder != usual {
                 let (found, usual) = (self.objects.shown(folder), self.objects.shown(usual));
-                self.findings.note(format!(
-                    "data files were found in {found} instead of {usual}"
-                ));
+                self.findings.note(format!("data files were found in {found} instead of {usual}"));
             }
             return join_path(folder, name);
         }
@@ -365,49 +312,33 @@ impl ManifestLoader<'_> {
     fn report_missing(&self, order: usize, location: &str) {
         self.findings.mark_unread(self.number, None);
         let what = format!("is missing, and {FILES} lists it");
-        self.findings.add(Finding::of_layout(
-            self.number,
-            order,
-            location.to_owned(),
-            what,
-        ));
+        self.findings.add(Finding::of_layout(self.number, order, location.to_owned(), what));
     }
 
-    /// The folder of the data files: inside a full export's folder, beside an incremental one's (EXPORT-FORMAT-005, -006).
+    /// The folder of the data files: inside a full export's folder, beside an incremental one's (EXPORT-FORMAT-005,
+    /// -006).
     fn data_folder(&self, kind: ExportKind) -> String {
         let parent_folder = if kind.is_incremental() {
-            self.folder
-                .rsplit_once('/')
-                .map_or("", |(parent, _)| parent)
+            self.folder.rsplit_once('/').map_or("", |(parent, _)| parent)
         } else {
             self.folder
         };
         join_path(parent_folder, "data")
     }
 
-    /// Reports files that the manifests do not list. An unlisted data file is a finding, since an import of `data/` would
-    /// read it; other files only get a note.
+    /// Reports files that the manifests do not list. An unlisted data file is a finding, since an import of `data/`
+    /// would read it; other files only get a note.
     fn check_unlisted_files(&self, files: &[DataFile]) {
-        let known: BTreeSet<&str> = files
-            .iter()
-            .map(|file| file.path.trim_end_matches(".gz"))
-            .collect();
+        let known: BTreeSet<&str> = files.iter().map(|file| file.path.trim_end_matches(".gz")).collect();
         let mut ignored = Vec::new();
         for (path, listed) in &self.listed {
             let name = path.strip_prefix(&format!("{}/", self.folder));
             let name = name.unwrap_or(path);
             let is_metadata = METADATA_FILES.contains(&name) || name.ends_with(".checksum");
-            if is_metadata
-                || is_desktop_metadata(name)
-                || known.contains(path.trim_end_matches(".gz"))
-            {
+            if is_metadata || is_desktop_metadata(name) || known.contains(path.trim_end_matches(".gz")) {
                 continue;
             }
-            if name.starts_with("data/")
-                && [".gz", ".json", ".ion"]
-                    .iter()
-                    .any(|end| name.ends_with(end))
-            {
+            if name.starts_with("data/") && [".gz", ".json", ".ion"].iter().any(|end| name.ends_with(end)) {
                 self.findings.mark_unread(self.number, None);
                 let message = format!("is not listed in {FILES}");
                 self.add_finding(name, None, Check::Layout, message);
@@ -418,7 +349,9 @@ impl ManifestLoader<'_> {
         }
         if let Some(first) = ignored.first() {
             let (count, folder) = (ignored.len(), self.objects.shown(self.folder));
-            self.findings.note(format!("files in {folder} that are no part of the export were ignored: {count}, such as {first:?}"));
+            self.findings.note(format!(
+                "files in {folder} that are no part of the export were ignored: {count}, such as {first:?}"
+            ));
         }
     }
 }

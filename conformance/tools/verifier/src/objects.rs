@@ -47,21 +47,16 @@ impl Objects {
 
     fn read_error(&self, path: &str, error: &Error) -> CommandError {
         let (cause, advice) = match without_xml(&chain(error)) {
-            cause if cause.contains("NoSuchBucket") => (
-                "there is no such bucket (NoSuchBucket)".to_owned(),
-                "check its name, and the endpoint",
-            ),
+            cause if cause.contains("NoSuchBucket") => {
+                ("there is no such bucket (NoSuchBucket)".to_owned(), "check its name, and the endpoint")
+            }
             cause => (cause, "see that it can be read, and try again"),
         };
-        CommandError(format!(
-            "cannot read {}: {cause}; {advice}",
-            self.shown(path),
-        ))
+        CommandError(format!("cannot read {}: {cause}; {advice}", self.shown(path),))
     }
 
     fn path(&self, path: &str) -> Result<Path, CommandError> {
-        Path::parse(path)
-            .map_err(|error| CommandError(format!("{} cannot be read: {error}", self.shown(path))))
+        Path::parse(path).map_err(|error| CommandError(format!("{} cannot be read: {error}", self.shown(path))))
     }
 
     /// Reads a manifest or a checksum file into memory. Returns `None` if it does not exist.
@@ -96,10 +91,7 @@ impl Objects {
         let listed = listed.map_err(|error| self.read_error(folder, &error))?;
         let to_entry = |meta: object_store::ObjectMeta| {
             let etag = meta.e_tag.filter(|_| self.place.bucket.is_some());
-            let listed = ListedFile {
-                size: meta.size,
-                etag: etag.map(|etag| etag.trim_matches('"').to_owned()),
-            };
+            let listed = ListedFile { size: meta.size, etag: etag.map(|etag| etag.trim_matches('"').to_owned()) };
             (meta.location.to_string(), listed)
         };
         Ok(listed.into_iter().map(to_entry).collect())
@@ -124,13 +116,8 @@ impl Objects {
     /// The symbolic links in a folder on disk that lead nowhere. Listings leave them out.
     pub(crate) fn broken_links(&self, folder: &str) -> Vec<String> {
         let on_disk = self.place.bucket.is_none().then(|| self.shown(folder));
-        let entries = on_disk
-            .into_iter()
-            .flat_map(std::fs::read_dir)
-            .flatten()
-            .flatten();
-        let broken = entries
-            .filter(|it| it.file_type().is_ok_and(|it| it.is_symlink()) && !it.path().exists());
+        let entries = on_disk.into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+        let broken = entries.filter(|it| it.file_type().is_ok_and(|it| it.is_symlink()) && !it.path().exists());
         let mut paths = Vec::from_iter(broken.map(|it| it.path().display().to_string()));
         paths.sort();
         paths
@@ -169,10 +156,7 @@ impl Objects {
                 }
             }
         });
-        Ok(Some(Object::Pieces {
-            receive,
-            rest: Bytes::new(),
-        }))
+        Ok(Some(Object::Pieces { receive, rest: Bytes::new() }))
     }
 }
 

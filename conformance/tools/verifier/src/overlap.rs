@@ -1,7 +1,7 @@
 //! Classifies overlaps between the periods of incremental exports, and the differences that an overlap may cause.
 //!
-//! An item that is created in the overlap and deleted in the same period looks like a lost one, so the exports are then not
-//! fully verified.
+//! An item that is created in the overlap and deleted in the same period looks like a lost one, so the exports are then
+//! not fully verified.
 
 use lookback_formats::laws::Mismatch;
 use lookback_formats::manifest::ExportKind;
@@ -11,8 +11,8 @@ use lookback_formats::manifest::ExportKind;
 pub enum Continuity {
     /// The period does not overlap the earlier ones: it begins where they end, or after a gap.
     Adjacent,
-    /// The period begins before the earlier ones end, so its old images refer to an instant at which the table's state is
-    /// unknown.
+    /// The period begins before the earlier ones end, so its old images refer to an instant at which the table's state
+    /// is unknown.
     Overlapping,
     /// The whole period is covered by other exports.
     Redundant,
@@ -36,36 +36,22 @@ pub fn classify_periods(exports: &[ExportKind]) -> Vec<Continuity> {
         if to <= covered_until || later.any(|later| start_of(later) <= from) {
             return Continuity::Redundant;
         }
-        if from < std::mem::replace(&mut covered_until, to) {
-            Continuity::Overlapping
-        } else {
-            Continuity::Adjacent
-        }
+        if from < std::mem::replace(&mut covered_until, to) { Continuity::Overlapping } else { Continuity::Adjacent }
     };
     exports.iter().enumerate().map(classify).collect()
 }
 
-/// Whether an overlap can produce this difference between correct exports. An item that is created within an overlap and
-/// deleted before the overlapping period ends has no record in that period, and so seems to vanish. `has_record` says whether
-/// the export with a given index has a record of the key.
-pub fn may_explain<V>(
-    continuities: &[Continuity],
-    mismatch: &Mismatch<V>,
-    has_record: impl Fn(usize) -> bool,
-) -> bool {
+/// Whether an overlap can produce this difference between correct exports. An item that is created within an overlap
+/// and deleted before the overlapping period ends has no record in that period, and so seems to vanish. `has_record`
+/// says whether the export with a given index has a record of the key.
+pub fn may_explain<V>(continuities: &[Continuity], mismatch: &Mismatch<V>, has_record: impl Fn(usize) -> bool) -> bool {
     let export_without_item = match mismatch {
         Mismatch::Missing { .. } => continuities.len().saturating_sub(1),
         // The record has no old image (`told`). `change` counts the incremental exports, which follow the first export.
-        Mismatch::OldImage {
-            change, told: None, ..
-        } => change + 1,
+        Mismatch::OldImage { change, told: None, .. } => change + 1,
         _ => return false,
     };
-    let earlier_exports = continuities
-        .iter()
-        .enumerate()
-        .take(export_without_item)
-        .rev();
+    let earlier_exports = continuities.iter().enumerate().take(export_without_item).rev();
     earlier_exports
         .take_while(|(index, _)| !has_record(*index))
         .any(|(_, continuity)| *continuity == Continuity::Overlapping)

@@ -1,8 +1,8 @@
-//! Splits the reading across sharded jobs. Each job saves the record digests of its data files and Scan segments in a shared
-//! folder, and a final run compares them.
+//! Splits the reading across sharded jobs. Each job saves the record digests of its data files and Scan segments in a
+//! shared folder, and a final run compares them.
 //!
-//! The folder is given by `--parts`, and messages call a shard's result a "part". Shard K saves `K.digests`, a file of keys
-//! per segment, and finally `K.json`. The final run records in `compared.json` which results it has used.
+//! The folder is given by `--parts`, and messages call a shard's result a "part". Shard K saves `K.digests`, a file of
+//! keys per segment, and finally `K.json`. The final run records in `compared.json` which results it has used.
 
 use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Seek, Write};
@@ -56,23 +56,16 @@ pub struct ShardResults<'p, const N: usize> {
 pub fn clear_shard_result(folder: &Path, shard: Shard) -> Result<(), CommandError> {
     let (shard_index, shard_count) = (shard.index(), shard.count());
     if shard_count > SHARDS_MAX {
-        return Err(CommandError(format!(
-            "--parts takes at most {SHARDS_MAX} shards"
-        )));
+        return Err(CommandError(format!("--parts takes at most {SHARDS_MAX} shards")));
     }
-    match fs::create_dir_all(folder)
-        .and_then(|()| fs::remove_file(folder.join(format!("{shard_index}.json"))))
-    {
+    match fs::create_dir_all(folder).and_then(|()| fs::remove_file(folder.join(format!("{shard_index}.json")))) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(cannot_write(folder, &error)),
         _ => Ok(()),
     }
 }
 
 fn cannot_write(folder: &Path, error: &io::Error) -> CommandError {
-    CommandError(format!(
-        "cannot write to {}: {error}; give --parts another folder",
-        folder.display()
-    ))
+    CommandError(format!("cannot write to {}: {error}; give --parts another folder", folder.display()))
 }
 
 impl<const N: usize> ShardResults<'_, N> {
@@ -81,15 +74,13 @@ impl<const N: usize> ShardResults<'_, N> {
     fn fingerprint(&self) -> String {
         let exports = Vec::from_iter(self.inputs.exports.iter().map(|it| &it.summary.export_arn));
         let scans = self.inputs.tables().map(|(index, it)| (index, &it.scan));
-        let tables =
-            Vec::from_iter(scans.map(|(index, it)| (index, &it.name, &it.id, it.segments)));
+        let tables = Vec::from_iter(scans.map(|(index, it)| (index, &it.name, &it.id, it.segments)));
         let key = self.key.map(|key| Vec::from_iter(key.iter()));
         serde_json::json!([VERSION, N, exports, tables, key]).to_string()
     }
 
     fn keys_path(&self, input_index: u16, segment: u32) -> PathBuf {
-        self.folder
-            .join(format!("side-{input_index}-segment-{segment}.keys"))
+        self.folder.join(format!("side-{input_index}-segment-{segment}.keys"))
     }
 
     /// Saves this shard's digests, table keys and totals.
@@ -101,17 +92,13 @@ impl<const N: usize> ShardResults<'_, N> {
             .map(|it| [it.records, it.stored_bytes, it.plain_bytes])
             .collect();
         // `PARTS` is the number of partitions of the digest store (`spill`), not the number of shards.
-        let entries = (0..PARTS)
-            .map(|partition| self.spill.entries(partition))
-            .sum();
+        let entries = (0..PARTS).map(|partition| self.spill.entries(partition)).sum();
         self.write(ShardMetadata {
             subject: self.fingerprint(),
             part,
             parts,
             entries,
-            stored_us: SystemTime::now()
-                .duration_since(UNIX_EPOCH)
-                .map_or(0, |elapsed| elapsed.as_micros() as i64),
+            stored_us: SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_micros() as i64),
             totals,
             segments: Vec::new(),
         })
@@ -122,9 +109,7 @@ impl<const N: usize> ShardResults<'_, N> {
         let mut digests = File::create(self.folder.join(format!("{}.digests", metadata.part)))?;
         for partition in 0..PARTS {
             self.spill
-                .drain(partition, |batch| {
-                    Ok(digests.write_all(batch.as_flattened())?)
-                })
+                .drain(partition, |batch| Ok(digests.write_all(batch.as_flattened())?))
                 .map_err(|error| error.0)?;
         }
         digests.sync_all()?;
@@ -142,11 +127,7 @@ impl<const N: usize> ShardResults<'_, N> {
 
     /// Loads the digests of every shard, and adds their totals to `reports`. Notes when a live table was read, and
     /// keeps the run from passing if no job has run for it.
-    pub fn load_all(
-        &self,
-        reports: &mut [ExportReport],
-        findings: &Findings,
-    ) -> Result<(), CommandError> {
+    pub fn load_all(&self, reports: &mut [ExportReport], findings: &Findings) -> Result<(), CommandError> {
         let (mut shard_count, mut stored_us) = (None, Vec::new());
         for shard_index in 0..SHARDS_MAX {
             let metadata = self.read(shard_index, shard_count).map_err(|error| {
@@ -175,13 +156,12 @@ impl<const N: usize> ShardResults<'_, N> {
         self.check_freshness(&stored_us, findings)
     }
 
-    /// Keeps a stale result from standing in for a job that did not run: some shard must have run since the last comparison,
-    /// and every shard if there is a live table, which changes. Records `stored_us`, the time at which each shard saved its
-    /// result, in `compared.json`.
+    /// Keeps a stale result from standing in for a job that did not run: some shard must have run since the last
+    /// comparison, and every shard if there is a live table, which changes. Records `stored_us`, the time at which each
+    /// shard saved its result, in `compared.json`.
     fn check_freshness(&self, stored_us: &[i64], findings: &Findings) -> Result<(), CommandError> {
         let path = self.folder.join("compared.json");
-        let earlier =
-            lookback_command::read(&path).and_then(|text| Ok(serde_json::from_str(&text)?));
+        let earlier = lookback_command::read(&path).and_then(|text| Ok(serde_json::from_str(&text)?));
         let earlier_us: Vec<i64> = match earlier {
             Ok(earlier_us) => earlier_us,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
@@ -210,20 +190,13 @@ impl<const N: usize> ShardResults<'_, N> {
         }
         // Exports do not change, so their parts may be compared in a folder that this run cannot write to.
         let written = lookback_command::write(&path, &serde_json::json!(stored_us).to_string());
-        written.or_else(|error| {
-            if self.inputs.has_table() {
-                Err(error)
-            } else {
-                Ok(())
-            }
-        })
+        written.or_else(|error| if self.inputs.has_table() { Err(error) } else { Ok(()) })
     }
 
     /// Validates and loads one shard's result. `shard_count` comes from the results loaded so far.
     fn read(&self, shard_index: u64, shard_count: Option<u64>) -> io::Result<ShardMetadata> {
-        let metadata: ShardMetadata = serde_json::from_str(&lookback_command::read(
-            &self.folder.join(format!("{shard_index}.json")),
-        )?)?;
+        let metadata: ShardMetadata =
+            serde_json::from_str(&lookback_command::read(&self.folder.join(format!("{shard_index}.json")))?)?;
         if metadata.subject != self.fingerprint()
             || metadata.part != shard_index
             || !(2..=SHARDS_MAX).contains(&metadata.parts)
@@ -235,11 +208,8 @@ impl<const N: usize> ShardResults<'_, N> {
         if metadata.entries.checked_mul(N as u64) != Some(digests.metadata()?.len()) {
             return Err(io::Error::other("its file of digests has the wrong size"));
         }
-        let (mut digests, mut writer, mut entry) = (
-            BufReader::with_capacity(1 << 20, digests),
-            Writer::new(self.spill),
-            [0; N],
-        );
+        let (mut digests, mut writer, mut entry) =
+            (BufReader::with_capacity(1 << 20, digests), Writer::new(self.spill), [0; N]);
         for _ in 0..metadata.entries {
             digests.read_exact(&mut entry)?;
             writer.put(entry).map_err(io::Error::other)?;

@@ -12,8 +12,8 @@ use crate::overlap::{self, Continuity};
 /// The allowed mismatch between the ends of periods: users give whole seconds, whereas manifests have fractions.
 const TOLERANCE_US: i64 = lookback_protocol::time::SECOND_US;
 
-/// Sorts the incremental exports, and returns the relation to check, if any, with notes for the report. `has_against` says
-/// whether `--against` names an export or table to compare with.
+/// Sorts the incremental exports, and returns the relation to check, if any, with notes for the report. `has_against`
+/// says whether `--against` names an export or table to compare with.
 pub fn sort_and_choose_comparison(
     inputs: &mut ComparedInputs,
     has_against: bool,
@@ -31,15 +31,8 @@ pub fn sort_and_choose_comparison(
         )));
     }
     let ends_with_export = has_against && inputs.last_table.is_none();
-    let end = inputs
-        .exports
-        .len()
-        .saturating_sub(usize::from(ends_with_export));
-    inputs
-        .exports
-        .get_mut(1..end)
-        .unwrap_or_default()
-        .sort_by_key(|export| export.kind.ends());
+    let end = inputs.exports.len().saturating_sub(usize::from(ends_with_export));
+    inputs.exports.get_mut(1..end).unwrap_or_default().sort_by_key(|export| export.kind.ends());
     // The report lists the exports in the new order.
     let new_indexes = (usize::from(inputs.first_export_index())..)
         .zip(&mut inputs.exports)
@@ -49,17 +42,14 @@ pub fn sort_and_choose_comparison(
         let relation = Relation::of(&inputs.exports).map_err(CommandError)?;
         return check_periods(inputs, relation, findings);
     }
-    if !inputs
-        .exports
-        .iter()
-        .enumerate()
-        .all(|(number, export)| export.kind.is_incremental() == (number > 0))
-    {
+    if !inputs.exports.iter().enumerate().all(|(number, export)| export.kind.is_incremental() == (number > 0)) {
         let rule = "give one full export, and only incremental ones by --incremental";
         let first_table = inputs.exports.first().map(|it| &it.summary.table_id);
-        let stranger = inputs.exports.iter().skip(1).find(|export| {
-            !export.kind.is_incremental() || Some(&export.summary.table_id) != first_table
-        });
+        let stranger = inputs
+            .exports
+            .iter()
+            .skip(1)
+            .find(|export| !export.kind.is_incremental() || Some(&export.summary.table_id) != first_table);
         if let Some(export) = stranger.filter(|_| !has_against) {
             return Err(CommandError(format!(
                 "{} is no incremental export of the first export's table: {rule}; --against compares two full exports",
@@ -67,14 +57,10 @@ pub fn sort_and_choose_comparison(
             )));
         }
         return match has_against {
-            true => Err(CommandError(format!(
-                "these exports cannot be compared with a table: {rule}"
-            ))),
+            true => Err(CommandError(format!("these exports cannot be compared with a table: {rule}"))),
             false => Ok((
                 None,
-                vec![format!(
-                    "each export is checked by itself, not for gaps and old images: for that, {rule}"
-                )],
+                vec![format!("each export is checked by itself, not for gaps and old images: for that, {rule}")],
             )),
         };
     }
@@ -99,11 +85,7 @@ fn check_chain_without_final_export(
         ));
     };
 
-    if let Some(other) = inputs
-        .exports
-        .iter()
-        .find(|export| export.summary.table_id != first.summary.table_id)
-    {
+    if let Some(other) = inputs.exports.iter().find(|export| export.summary.table_id != first.summary.table_id) {
         return Err(CommandError(format!(
             "{} and {} are of different tables; name the exports of one table by --incremental",
             first.location(),
@@ -119,9 +101,7 @@ fn check_chain_without_final_export(
                 true => "an unknown time".to_owned(),
                 false => covered_until.to_string(),
             };
-            notes.push(format!(
-                "the exported state is that of {time}: later writes to the table make them differ"
-            ));
+            notes.push(format!("the exported state is that of {time}: later writes to the table make them differ"));
         }
         return Ok((relation, notes));
     }
@@ -137,29 +117,24 @@ fn check_chain_without_final_export(
 /// An export, and the start and end of an uncovered period before it.
 type Gap<'s> = (&'s Export, ManifestTime, ManifestTime);
 
-/// The time that the chain `inputs.exports[..end]` covers: its end, its gaps, and notes for the report. `first` is the first
-/// export, which the incremental ones follow.
-fn coverage<'s>(
-    inputs: &'s ComparedInputs,
-    first: &Export,
-    end: usize,
-) -> (ManifestTime, Vec<Gap<'s>>, Vec<String>) {
+/// The time that the chain `inputs.exports[..end]` covers: its end, its gaps, and notes for the report. `first` is the
+/// first export, which the incremental ones follow.
+fn coverage<'s>(inputs: &'s ComparedInputs, first: &Export, end: usize) -> (ManifestTime, Vec<Gap<'s>>, Vec<String>) {
     let (mut covered_until, mut gaps, mut notes) = (first.kind.ends(), Vec::new(), Vec::new());
-    for (export, continuity) in inputs
-        .exports
-        .iter()
-        .zip(overlap::classify_periods(&inputs.kinds()))
-        .take(end)
-        .skip(1)
+    for (export, continuity) in inputs.exports.iter().zip(overlap::classify_periods(&inputs.kinds())).take(end).skip(1)
     {
         let ExportKind::Incremental { from, to, .. } = export.kind else {
             continue;
         };
         match continuity {
             Continuity::Adjacent => {}
-            Continuity::Overlapping => notes.push(format!("periods overlap from {from} to {covered_until}: the old images of {from} are not compared")),
+            Continuity::Overlapping => notes.push(format!(
+                "periods overlap from {from} to {covered_until}: the old images of {from} are not compared"
+            )),
             Continuity::Redundant => {
-                notes.push(format!("other exports cover {from} to {to}: the export of that period is checked, but not applied"));
+                notes.push(format!(
+                    "other exports cover {from} to {to}: the export of that period is checked, but not applied"
+                ));
                 continue;
             }
         }
@@ -171,9 +146,9 @@ fn coverage<'s>(
     (covered_until, gaps, notes)
 }
 
-/// Checks that the periods cover the time from the first export to the last without a gap of more than [`TOLERANCE_US`].
-/// Two full exports with no incremental one between them may be of any times. Returns the relation, unless there is a gap,
-/// and notes for the report.
+/// Checks that the periods cover the time from the first export to the last without a gap of more than
+/// [`TOLERANCE_US`]. Two full exports with no incremental one between them may be of any times. Returns the relation,
+/// unless there is a gap, and notes for the report.
 fn check_periods(
     inputs: &ComparedInputs,
     relation: Relation,
@@ -215,18 +190,14 @@ fn check_periods(
     }
     if let Relation::Composed(_) = relation
         && let ExportKind::Incremental { from, .. } = first.kind
-        && let ExportKind::Incremental {
-            from: last_from, ..
-        } = last.kind
+        && let ExportKind::Incremental { from: last_from, .. } = last.kind
         && from != last_from
     {
         return Err(CommandError(format!(
             "the first export begins at {from}, and the last one at {last_from}: they must begin at the same instant"
         )));
     }
-    let is_same_table = exports
-        .iter()
-        .all(|export| export.summary.table_id == first.summary.table_id);
+    let is_same_table = exports.iter().all(|export| export.summary.table_id == first.summary.table_id);
     if !is_same_table {
         notes.push("the exports are not all of the same table".to_owned());
     }
@@ -240,12 +211,7 @@ fn report_gaps(gaps: Vec<Gap<'_>>, findings: &Findings) -> bool {
             "nothing is compared across a gap: if that period has an export, give it by --incremental".to_owned(),
         );
         let what = format!("follows a gap: no export covers {from} to {to}");
-        findings.add(Finding::of_layout(
-            export.number,
-            0,
-            export.location(),
-            what,
-        ));
+        findings.add(Finding::of_layout(export.number, 0, export.location(), what));
     }
     !gaps.is_empty()
 }

@@ -61,34 +61,24 @@ impl ExportLocation {
     ///
     /// # Errors
     /// As for [`ExportLocation::find`].
-    pub(crate) fn find_as(
-        text: &str,
-        s3: &S3,
-        provider: Option<&AwsCredentialProvider>,
-    ) -> Result<Self, CommandError> {
+    pub(crate) fn find_as(text: &str, s3: &S3, provider: Option<&AwsCredentialProvider>) -> Result<Self, CommandError> {
         match text.split_once("://") {
             Some(("s3", _)) => Self::in_s3(text, s3, provider, KeyRoot::Bucket, false),
             Some((scheme, _)) => Err(CommandError(format!(
                 "{text}: objects are not read through {scheme}; give a folder or s3://BUCKET/PREFIX"
             ))),
-            None if text.starts_with("arn:") && !FilePath::new(text).exists() => {
-                Err(CommandError(format!(
-                    "an ARN does not say where the files are; give s3://BUCKET/MANIFEST with the two values of `aws dynamodb \
+            None if text.starts_with("arn:") && !FilePath::new(text).exists() => Err(CommandError(format!(
+                "an ARN does not say where the files are; give s3://BUCKET/MANIFEST with the two values of `aws dynamodb \
                  describe-export --export-arn {} --query 'ExportDescription.[S3Bucket,ExportManifest]'`",
-                    quote(text)
-                )))
-            }
+                quote(text)
+            ))),
             None => Self::on_disk(text),
         }
     }
 
-    /// The locations that `text` may refer to. In S3 there are two, because an export's keys may begin with a slash. The
-    /// variant with the slash comes first if the path in `text` has a double slash.
-    pub(crate) fn candidates(
-        text: &str,
-        s3: &S3,
-        extras: &Extras,
-    ) -> Result<Vec<Self>, CommandError> {
+    /// The locations that `text` may refer to. In S3 there are two, because an export's keys may begin with a slash.
+    /// The variant with the slash comes first if the path in `text` has a double slash.
+    pub(crate) fn candidates(text: &str, s3: &S3, extras: &Extras) -> Result<Vec<Self>, CommandError> {
         let provider = extras.credentials.as_ref();
         let Some(bucket_and_prefix) = text.strip_prefix("s3://") else {
             return Ok(vec![Self::find_as(text, s3, provider)?]);
@@ -103,9 +93,7 @@ impl ExportLocation {
 
     fn on_disk(text: &str) -> Result<Self, CommandError> {
         let invalid = |reason: &dyn std::fmt::Display| {
-            CommandError(format!(
-                "{text}: {reason}; give the folder of an export, or one that it lies in"
-            ))
+            CommandError(format!("{text}: {reason}; give the folder of an export, or one that it lies in"))
         };
         let path_argument = FilePath::new(text);
         // The path of a manifest stands for its folder.
@@ -115,11 +103,7 @@ impl ExportLocation {
             }
             _ => path_argument,
         };
-        let folder = if folder.as_os_str().is_empty() {
-            FilePath::new(".")
-        } else {
-            folder
-        };
+        let folder = if folder.as_os_str().is_empty() { FilePath::new(".") } else { folder };
         let meta = std::fs::metadata(folder).map_err(|error| invalid(&error))?;
         if !meta.is_dir() {
             return Err(invalid(&"this is a file"));
@@ -140,9 +124,8 @@ impl ExportLocation {
         root: KeyRoot,
         is_patient: bool,
     ) -> Result<Self, CommandError> {
-        let invalid = |reason: &dyn std::fmt::Display| {
-            CommandError(format!("{text}: {reason}; give s3://BUCKET/PREFIX"))
-        };
+        let invalid =
+            |reason: &dyn std::fmt::Display| CommandError(format!("{text}: {reason}; give s3://BUCKET/PREFIX"));
         let path = text.strip_prefix("s3://").unwrap_or(text);
         let (bucket, folder) = path.split_once('/').unwrap_or((path, ""));
         if bucket.is_empty() {
@@ -156,11 +139,7 @@ impl ExportLocation {
         let endpoint = s3.endpoint.as_deref().map(endpoint_url).transpose()?;
         let credentials = provider.cloned().or_else(|| {
             let (key_id, secret_key, token) = s3.credentials.clone()?;
-            Some(Arc::new(StaticCredentialProvider::new(AwsCredential {
-                key_id,
-                secret_key,
-                token,
-            })))
+            Some(Arc::new(StaticCredentialProvider::new(AwsCredential { key_id, secret_key, token })))
         });
         let store = BucketReader::open(endpoint.as_ref(), &s3.region, credentials, bucket, root);
         let store = store.map_err(|error| invalid(&error))?;

@@ -1,5 +1,5 @@
-//! A thread pool for data files. A thread validates pending lines if there are any, and decompresses more otherwise. So even a
-//! single large file keeps two cores busy, and few lines wait in memory.
+//! A thread pool for data files. A thread validates pending lines if there are any, and decompresses more otherwise. So
+//! even a single large file keeps two cores busy, and few lines wait in memory.
 
 use std::collections::VecDeque;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
@@ -30,12 +30,7 @@ pub trait FileProcessor: Sync {
     ///
     /// # Errors
     /// Writing the spill file failed.
-    fn lines(
-        &self,
-        thread_state: &mut Self::Own,
-        file: usize,
-        batch: &LineBatch,
-    ) -> Result<(), CommandError>;
+    fn lines(&self, thread_state: &mut Self::Own, file: usize, batch: &LineBatch) -> Result<(), CommandError>;
 
     /// Called when a file has been read to its end.
     fn ended(&self, file: usize, totals: FileTotals);
@@ -81,19 +76,9 @@ struct Pool<'w, W> {
 ///
 /// # Errors
 /// The first error of a callback or a read, which stops all threads.
-pub fn run<W: FileProcessor>(
-    processor: &W,
-    file_count: usize,
-    threads: usize,
-) -> Result<(), CommandError> {
-    let pool = Pool {
-        processor,
-        state: Mutex::new(State {
-            file_count,
-            ..State::default()
-        }),
-        task_available: Condvar::new(),
-    };
+pub fn run<W: FileProcessor>(processor: &W, file_count: usize, threads: usize) -> Result<(), CommandError> {
+    let pool =
+        Pool { processor, state: Mutex::new(State { file_count, ..State::default() }), task_available: Condvar::new() };
     thread::scope(|scope| {
         for _ in 0..threads.max(1) {
             scope.spawn(|| pool.run());
@@ -128,7 +113,8 @@ impl<W: FileProcessor> Pool<'_, W> {
         self.task_available.notify_all();
     }
 
-    /// Waits for a task. Pending lines come first, to bound memory; then files that are already open, to bound file handles.
+    /// Waits for a task. Pending lines come first, to bound memory; then files that are already open, to bound file
+    /// handles.
     fn next_task(&self) -> Option<Task> {
         let mut state = self.state();
         loop {
@@ -151,10 +137,7 @@ impl<W: FileProcessor> Pool<'_, W> {
             if state.inflating_threads == 0 {
                 return None;
             }
-            state = self
-                .task_available
-                .wait(state)
-                .unwrap_or_else(PoisonError::into_inner);
+            state = self.task_available.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
     }
 
@@ -179,13 +162,11 @@ impl<W: FileProcessor> Pool<'_, W> {
         match step {
             Step::Piece(batch) => {
                 let stored_bytes = next_inflater.as_ref().map(Inflater::stored_bytes);
-                self.processor
-                    .read(stored_bytes.map_or(0, |it| it - stored_bytes_before));
+                self.processor.read(stored_bytes.map_or(0, |it| it - stored_bytes_before));
                 self.finish_inflate_task(file, Some(batch), next_inflater);
             }
             Step::Ended(totals) => {
-                self.processor
-                    .read(totals.stored_bytes - stored_bytes_before);
+                self.processor.read(totals.stored_bytes - stored_bytes_before);
                 self.processor.ended(file, totals);
                 self.finish_inflate_task(file, None, None);
             }
@@ -194,12 +175,7 @@ impl<W: FileProcessor> Pool<'_, W> {
     }
 
     /// Ends a decompression task: queues the lines that it produced, and the file's reader if the file has more.
-    fn finish_inflate_task(
-        &self,
-        file: usize,
-        lines: Option<LineBatch>,
-        rest: Option<Inflater<Object>>,
-    ) {
+    fn finish_inflate_task(&self, file: usize, lines: Option<LineBatch>, rest: Option<Inflater<Object>>) {
         let mut state = self.state();
         state.inflating_threads -= 1;
         state.lines.extend(lines.map(|it| (file, it)));

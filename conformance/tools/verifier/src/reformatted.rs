@@ -5,8 +5,8 @@ use lookback_formats::manifest::{FileEntry, Summary};
 
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
-/// The manifest as the service formats it: no white space, except a line feed after each entry if it is in JSON Lines format
-/// (manifest-files.json). What is no JSON stays as it is, so that its faults are reported as they are.
+/// The manifest as the service formats it: no white space, except a line feed after each entry if it is in JSON Lines
+/// format (manifest-files.json). What is no JSON stays as it is, so that its faults are reported as they are.
 pub fn compact(bytes: &[u8], is_json_lines: bool) -> Vec<u8> {
     if parse_json_values(bytes).is_none() {
         return bytes.to_vec();
@@ -33,10 +33,7 @@ pub fn compact(bytes: &[u8], is_json_lines: bool) -> Vec<u8> {
 
 /// Recovers the original bytes: a formatting of the same content whose MD5 is `md5`, if there is one.
 pub fn recover_original(bytes: &[u8], is_json_lines: bool, md5: Md5) -> Option<Vec<u8>> {
-    let mut with_lf_endings = bytes
-        .strip_prefix(BYTE_ORDER_MARK)
-        .unwrap_or(bytes)
-        .to_vec();
+    let mut with_lf_endings = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes).to_vec();
     with_lf_endings.retain(|byte| *byte != b'\r');
     let compact = compact(bytes, is_json_lines);
     let content = parse_json_values(bytes)?;
@@ -44,11 +41,7 @@ pub fn recover_original(bytes: &[u8], is_json_lines: bool, md5: Md5) -> Option<V
         true => FileEntry::read_all(&compact).map(|entries| FileEntry::write_all(&entries)),
         false => Summary::read(&compact).map(|summary| summary.write()),
     };
-    let candidates = [
-        with_lf_endings.trim_ascii_end().to_vec(),
-        with_lf_endings,
-        compact,
-    ];
+    let candidates = [with_lf_endings.trim_ascii_end().to_vec(), with_lf_endings, compact];
     candidates
         .into_iter()
         .chain(reordered)
@@ -59,10 +52,7 @@ pub fn recover_original(bytes: &[u8], is_json_lines: bool, md5: Md5) -> Option<V
 
 fn parse_json_values(bytes: &[u8]) -> Option<Vec<serde_json::Value>> {
     let bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
-    serde_json::Deserializer::from_slice(bytes)
-        .into_iter()
-        .map(Result::ok)
-        .collect()
+    serde_json::Deserializer::from_slice(bytes).into_iter().map(Result::ok).collect()
 }
 
 /// Names the most visible formatting difference between `bytes` and `original`, for a note in the report.

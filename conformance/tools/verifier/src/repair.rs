@@ -29,8 +29,8 @@ const PENDING_KEYS_MAX: usize = 500_000;
 /// A key that differs: where its expected item is, and what the repaired side has.
 type Difference = (Option<RecordPosition>, Option<RecordDigests>);
 
-/// The output file of `--repair`. It is written as a temporary file and renamed when complete. It holds table data, so only
-/// its owner can read it.
+/// The output file of `--repair`. It is written as a temporary file and renamed when complete. It holds table data, so
+/// only its owner can read it.
 pub struct RepairFile<'p> {
     path: &'p Path,
     file: BufWriter<NamedTempFile>,
@@ -47,26 +47,16 @@ pub struct RepairFile<'p> {
 }
 
 fn cannot_write(path: &Path, error: impl std::fmt::Display) -> CommandError {
-    CommandError(format!(
-        "cannot write {}: {error}; give --repair another file",
-        path.display()
-    ))
+    CommandError(format!("cannot write {}: {error}; give --repair another file", path.display()))
 }
 
 impl<'p> RepairFile<'p> {
     pub fn create(path: &'p Path, doubt: Option<&'p str>) -> Result<Self, CommandError> {
-        if path
-            .symlink_metadata()
-            .is_ok_and(|metadata| !metadata.is_file())
-        {
+        if path.symlink_metadata().is_ok_and(|metadata| !metadata.is_file()) {
             return Err(cannot_write(path, "it is not a regular file"));
         }
-        let folder = path
-            .parent()
-            .filter(|folder| !folder.as_os_str().is_empty())
-            .unwrap_or(Path::new("."));
-        let file = std::fs::create_dir_all(folder)
-            .and_then(|()| NamedTempFile::with_prefix_in(".lookback-", folder));
+        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let file = std::fs::create_dir_all(folder).and_then(|()| NamedTempFile::with_prefix_in(".lookback-", folder));
         Ok(Self {
             path,
             file: BufWriter::new(file.map_err(|error| cannot_write(path, error))?),
@@ -80,8 +70,8 @@ impl<'p> RepairFile<'p> {
         })
     }
 
-    /// Writes a WriteRequest for each key in `differing`, which holds the digests of the expected and the actual items. Returns a
-    /// note for the report.
+    /// Writes a WriteRequest for each key in `differing`, which holds the digests of the expected and the actual items.
+    /// Returns a note for the report.
     pub fn write(
         mut self,
         inputs: &ComparedInputs,
@@ -91,8 +81,8 @@ impl<'p> RepairFile<'p> {
         let repaired_input = inputs.kinds().len().saturating_sub(1) as u16;
         let mut lines = LineSet::default();
         differing.for_each_key(&mut |records| {
-            // The expected image sorts first. If the first record is from the input being repaired, no image is expected,
-            // and the item must be deleted.
+            // The expected image sorts first. If the first record is from the input being repaired, no image is
+            // expected, and the item must be deleted.
             let Some(position) = records.first().map(|record| record.spot) else {
                 return Ok(());
             };
@@ -100,9 +90,7 @@ impl<'p> RepairFile<'p> {
                 self.losses.add_change_at(inputs, position, found.spot)?;
             }
             match inputs.table(position.export) {
-                Some(table) if position.export == repaired_input => {
-                    self.delete(&table.key(position)?)
-                }
+                Some(table) if position.export == repaired_input => self.delete(&table.key(position)?),
                 Some(table) => match table.item(position)? {
                     Some(item) => self.put(&item),
                     None => self.delete(&table.key(position)?),
@@ -113,14 +101,12 @@ impl<'p> RepairFile<'p> {
                 }
             }
         })?;
-        lines.read(inputs, |position, record| {
-            match lookup::new_image(&record) {
-                Some(item) if position.export == repaired_input => {
-                    self.delete(&lookup::json(&key.of_item(item).map_err(CommandError)?))
-                }
-                Some(item) => self.put(item),
-                None => Ok(()),
+        lines.read(inputs, |position, record| match lookup::new_image(&record) {
+            Some(item) if position.export == repaired_input => {
+                self.delete(&lookup::json(&key.of_item(item).map_err(CommandError)?))
             }
+            Some(item) => self.put(item),
+            None => Ok(()),
         })?;
         let note = format!(
             "{} has the requests that repair the table or export of --against: {} to put, {} to delete",
@@ -157,10 +143,7 @@ impl<'p> RepairFile<'p> {
             self.deletes
         );
         let width = format!("more than {} attributes", conditional::ATTRIBUTES_MAX);
-        for (count, reason) in [
-            (self.overtaken, "a write since the Scan"),
-            (self.too_wide, &width),
-        ] {
+        for (count, reason) in [(self.overtaken, "a write since the Scan"), (self.too_wide, &width)] {
             if count > 0 {
                 note += &format!("; NONE for {} with {reason}", counted(count, "item"));
             }
@@ -169,16 +152,8 @@ impl<'p> RepairFile<'p> {
     }
 
     /// Writes the conditional requests for some keys, and reads each data file once for them.
-    fn repair_batch(
-        &mut self,
-        side: &mut RepairedSide<'_>,
-        batch: Vec<Difference>,
-    ) -> Result<(), CommandError> {
-        side.prepare(
-            batch
-                .iter()
-                .filter_map(|(_, found)| Some(found.as_ref()?.spot)),
-        )?;
+    fn repair_batch(&mut self, side: &mut RepairedSide<'_>, batch: Vec<Difference>) -> Result<(), CommandError> {
+        side.prepare(batch.iter().filter_map(|(_, found)| Some(found.as_ref()?.spot)))?;
         let (mut lines, mut found_by_expected) = (LineSet::default(), BTreeMap::new());
         for (expected, found) in batch {
             let Some(position) = expected else {
@@ -208,9 +183,7 @@ impl<'p> RepairFile<'p> {
     ) -> Result<(), CommandError> {
         let Some(found) = found else {
             self.puts += u64::from(expected.is_some());
-            return expected.map_or(Ok(()), |it| {
-                self.write_line(&conditional::put(side.table_name, side.key, it))
-            });
+            return expected.map_or(Ok(()), |it| self.write_line(&conditional::put(side.table_name, side.key, it)));
         };
         let Some(item) = side.item(found)? else {
             self.overtaken += 1;
@@ -254,9 +227,7 @@ impl<'p> RepairFile<'p> {
         let path = self.path;
         let file = self.file.into_inner();
         let file = file.map_err(|error| cannot_write(path, error))?;
-        file.persist(path)
-            .map(drop)
-            .map_err(|error| cannot_write(path, error))
+        file.persist(path).map(drop).map_err(|error| cannot_write(path, error))
     }
 
     fn put(&mut self, item: &Item) -> Result<(), CommandError> {

@@ -13,8 +13,8 @@ use super::lookup::Difference;
 pub struct Report {
     /// Whether the verification passed: all data was checked, no defect was found, and the compared exports agree.
     pub sound: bool,
-    /// The exports, in this order: the export under verification, the incremental exports (by end time, if all manifests are
-    /// usable), then the export or table that it is compared with.
+    /// The exports, in this order: the export under verification, the incremental exports (by end time, if all
+    /// manifests are usable), then the export or table that it is compared with.
     pub exports: Vec<ExportReport>,
     /// The key attributes used to find duplicates and differences. `None` if whole items were compared.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -85,14 +85,11 @@ pub struct Comparison {
 }
 
 impl Report {
-    /// Whether there is a finding or a difference. If there is none but `sound` is false, some data could not be checked, and
-    /// the notes say why.
+    /// Whether there is a finding or a difference. If there is none but `sound` is false, some data could not be
+    /// checked, and the notes say why.
     pub fn is_damaged(&self) -> bool {
         !self.finding_counts.is_empty()
-            || self
-                .comparison
-                .iter()
-                .any(|comparison| !comparison.difference_counts.is_empty())
+            || self.comparison.iter().any(|comparison| !comparison.difference_counts.is_empty())
     }
 
     /// The report as indented JSON.

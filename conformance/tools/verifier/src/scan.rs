@@ -25,8 +25,8 @@ use invalid_lines::InvalidLines;
 use lookback_command::{CommandError, Shard};
 use lookback_protocol::export::ExportRecord;
 
-/// One pass over the data files of several exports (not DynamoDB's Scan operation). `N` is the encoded size of one record's
-/// digests.
+/// One pass over the data files of several exports (not DynamoDB's Scan operation). `N` is the encoded size of one
+/// record's digests.
 #[derive(Debug)]
 pub struct Scan<'s, const N: usize> {
     exports: &'s [Export],
@@ -74,12 +74,10 @@ impl<'s, const N: usize> Scan<'s, N> {
         progress_bar: &'s ProgressBar,
     ) -> Self {
         let files = exports.iter().enumerate();
-        let files = files.flat_map(|(export_index, export)| {
-            (0..export.files.len()).map(move |file| (export_index, file))
-        });
+        let files =
+            files.flat_map(|(export_index, export)| (0..export.files.len()).map(move |file| (export_index, file)));
         let mut files: Vec<(usize, usize)> = files.collect();
-        let listed =
-            |export: usize, file: usize| exports.get(export)?.files.get(file)?.listed.as_ref();
+        let listed = |export: usize, file: usize| exports.get(export)?.files.get(file)?.listed.as_ref();
         let size = |(export, file): &(usize, usize)| listed(*export, *file).map_or(0, |it| it.size);
         files.sort_by_key(|file| (std::cmp::Reverse(size(file)), *file));
         progress_bar.set_length(files.iter().map(size).sum());
@@ -109,14 +107,8 @@ impl<'s, const N: usize> Scan<'s, N> {
 
     /// Applies the shard and the cancel flag of `extras`, and numbers the exports from `first_input_index`.
     pub(crate) fn for_comparison(mut self, first_input_index: u16, extras: &Extras) -> Self {
-        self.files
-            .retain(|(export, file)| extras.read_shard().contains((export + file) as u64));
-        Self {
-            first_input_index,
-            shard: extras.key_shard(),
-            cancel: extras.cancel.clone(),
-            ..self
-        }
+        self.files.retain(|(export, file)| extras.read_shard().contains((export + file) as u64));
+        Self { first_input_index, shard: extras.key_shard(), cancel: extras.cancel.clone(), ..self }
     }
 
     /// Reads all files on so many threads.
@@ -186,13 +178,8 @@ impl<'s, const N: usize> Scan<'s, N> {
                 entry.md5_checksum
             );
             self.add_finding(file, Check::Checksum, message);
-        } else if export.summary.s3_sse_algorithm == "AES256"
-            && ETag::fits(&entry.etag, md5) == Some(false)
-        {
-            let message = format!(
-                "the listed etag {} does not follow from the bytes",
-                entry.etag
-            );
+        } else if export.summary.s3_sse_algorithm == "AES256" && ETag::fits(&entry.etag, md5) == Some(false) {
+            let message = format!("the listed etag {} does not follow from the bytes", entry.etag);
             self.add_finding(file, Check::Etag, message);
         }
     }
@@ -209,9 +196,7 @@ impl<'s, const N: usize> Scan<'s, N> {
             let update = first_type_code.try_update(Ordering::Relaxed, Ordering::Relaxed, if_unset);
             if let Some(first) = update.err().filter(|first| *first != code) {
                 let types = [KeyType::S, KeyType::N, KeyType::B];
-                let other = types
-                    .into_iter()
-                    .find(|key_type| *key_type as u8 + 1 == first);
+                let other = types.into_iter().find(|key_type| *key_type as u8 + 1 == first);
                 return Err(format!(
                     "a key attribute has the type {}, and the type {} elsewhere",
                     kind.name(),
@@ -238,8 +223,7 @@ fn is_decompressed(export: &Export, file: &DataFile) -> bool {
     let sample = std::iter::once(file).chain(&export.files).find(has_bytes);
     let object = sample.and_then(|file| export.objects.open(&file.path).ok().flatten());
     let mut first = [0];
-    object.is_some_and(|mut object| object.read_exact(&mut first).is_ok())
-        && is_uncompressed(&first)
+    object.is_some_and(|mut object| object.read_exact(&mut first).is_ok()) && is_uncompressed(&first)
 }
 
 impl From<SpillError> for CommandError {
@@ -260,12 +244,9 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         match self.file_at(file) {
             Some((_, _, export, data_file)) if data_file.listed.is_some() => {
                 let object = export.objects.open(&data_file.path)?;
-                object.map(Some).ok_or_else(|| {
-                    CommandError(format!(
-                        "{} was listed, but is gone now; try again",
-                        data_file.shown
-                    ))
-                })
+                object
+                    .map(Some)
+                    .ok_or_else(|| CommandError(format!("{} was listed, but is gone now; try again", data_file.shown)))
             }
             // A file that was not listed has a finding already.
             _ => Ok(None),
@@ -276,12 +257,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
         self.progress_bar.inc(bytes);
     }
 
-    fn lines(
-        &self,
-        writer: &mut Self::Own,
-        file: usize,
-        batch: &LineBatch,
-    ) -> Result<(), CommandError> {
+    fn lines(&self, writer: &mut Self::Own, file: usize, batch: &LineBatch) -> Result<(), CommandError> {
         let Some((export_index, file_index, ..)) = self.file_at(file) else {
             return Ok(());
         };
@@ -308,13 +284,8 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
                         spot: RecordPosition {
                             export: export_index as u16 + self.first_input_index,
                             file: file_index as u32,
-                            line: match self
-                                .stores_write_times
-                                .then(|| rules.format.read_record(text))
-                            {
-                                Some(Ok(ExportRecord::Change(change))) => {
-                                    change.write_timestamp_us.cast_unsigned()
-                                }
+                            line: match self.stores_write_times.then(|| rules.format.read_record(text)) {
+                                Some(Ok(ExportRecord::Change(change))) => change.write_timestamp_us.cast_unsigned(),
                                 _ => line,
                             },
                         },
@@ -348,8 +319,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             add(&totals.stored_bytes, file_totals.stored_bytes);
             add(&totals.plain_bytes, file_totals.plain_bytes);
         }
-        let is_decompressed = file_totals.stored_bytes == file_totals.plain_bytes
-            && is_decompressed(export, data_file);
+        let is_decompressed = file_totals.stored_bytes == file_totals.plain_bytes && is_decompressed(export, data_file);
         if !is_decompressed {
             self.check_digests(file, file_totals.md5);
         } else if Md5::from_base64(&data_file.entry.md5_checksum) == Some(file_totals.md5) {
@@ -363,12 +333,10 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             ));
         }
         let is_empty_text = is_decompressed && file_totals.stored_bytes == 0;
-        let (input_index, listed_count) =
-            (self.input_index(export_index), data_file.entry.item_count);
+        let (input_index, listed_count) = (self.input_index(export_index), data_file.entry.item_count);
         let mut miscount = None;
         if let Some(damage) = file_totals.damage.filter(|_| !is_empty_text) {
-            self.findings
-                .mark_unread(input_index, Some(file_index as u32));
+            self.findings.mark_unread(input_index, Some(file_index as u32));
             if let Some(mut finding) = self.finding(file, Check::Compression, damage.what) {
                 (finding.line, finding.offset) = (Some(damage.line), damage.offset);
                 self.findings.add(finding);
@@ -377,10 +345,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
             if file_totals.lines < listed_count {
                 self.findings.mark_unread(input_index, None);
             }
-            let message = format!(
-                "there are {} lines, and the listed itemCount is {listed_count}",
-                file_totals.lines
-            );
+            let message = format!("there are {} lines, and the listed itemCount is {listed_count}", file_totals.lines);
             miscount = self.finding(file, Check::Count, message);
         }
         let mut invalid_lines = self.invalid_lines();
@@ -389,9 +354,7 @@ impl<'s, const N: usize> FileProcessor for Scan<'s, N> {
     }
 
     fn broken(&self, file: usize, error: &std::io::Error) -> CommandError {
-        let object = self
-            .file_at(file)
-            .map_or("", |(.., data_file)| data_file.shown.as_str());
+        let object = self.file_at(file).map_or("", |(.., data_file)| data_file.shown.as_str());
         CommandError(match error.kind() {
             std::io::ErrorKind::FileTooLarge => format!("{object}: {error}"),
             _ => format!("reading {object} broke off: {error}; try again"),

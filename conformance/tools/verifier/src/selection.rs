@@ -1,7 +1,7 @@
 //! Chooses the exports to verify, where a location holds several.
 //!
-//! Without `--max-age`, or against another export, the user has to name the full export to begin with. If a prefix has an
-//! export of its own, those in deeper folders are only named in a note.
+//! Without `--max-age`, or against another export, the user has to name the full export to begin with. If a prefix has
+//! an export of its own, those in deeper folders are only named in a note.
 
 use lookback_command::{CommandError, counted};
 use lookback_formats::manifest::{ExportKind, Summary};
@@ -46,11 +46,7 @@ pub struct Inventory<'i> {
 
 impl<'i> Inventory<'i> {
     /// Reads the summaries in the `folders` that were found at `location`.
-    pub fn read(
-        objects: &'i Objects,
-        location: &'i str,
-        folders: &'i [String],
-    ) -> Result<Self, CommandError> {
+    pub fn read(objects: &'i Objects, location: &'i str, folders: &'i [String]) -> Result<Self, CommandError> {
         let mut inventory = Self {
             objects,
             location,
@@ -69,11 +65,7 @@ impl<'i> Inventory<'i> {
             }
             let listed = bytes.and_then(|bytes| {
                 let summary = Summary::salvage(&reformatted::compact(&bytes, false)).content?;
-                Some(Listed {
-                    folder: folder.clone(),
-                    kind: summary.kind().ok()?,
-                    summary,
-                })
+                Some(Listed { folder: folder.clone(), kind: summary.kind().ok()?, summary })
             });
             match listed {
                 Some(it) if it.kind.is_incremental() => inventory.incremental.push(it),
@@ -85,11 +77,7 @@ impl<'i> Inventory<'i> {
     }
 
     /// The folders that `selection` asks for, the full export first.
-    pub fn select(
-        &self,
-        selection: Selection,
-        findings: &Findings,
-    ) -> Result<Vec<String>, CommandError> {
+    pub fn select(&self, selection: Selection, findings: &Findings) -> Result<Vec<String>, CommandError> {
         let ambiguous = || locate::ambiguous(self.objects, self.location, self.folders);
         let incremental = self.incremental.iter().map(|it| &it.folder);
         let mut rest = Vec::from_iter(incremental.chain(&self.damaged).cloned());
@@ -100,11 +88,7 @@ impl<'i> Inventory<'i> {
             (_, []) if self.incremental.is_empty() => Err(ambiguous()),
             (_, []) => {
                 let damaged = self.damaged.first().map(|it| self.objects.shown(it));
-                Err(no_full_export(
-                    self.location,
-                    self.incremental.len(),
-                    damaged,
-                ))
+                Err(no_full_export(self.location, self.incremental.len(), damaged))
             }
             (_, [full]) => {
                 rest.insert(0, full.folder.clone());
@@ -116,16 +100,10 @@ impl<'i> Inventory<'i> {
     }
 
     fn newest_chain(&self, findings: &Findings) -> Result<Vec<String>, CommandError> {
-        let newest = self
-            .full
-            .iter()
-            .max_by_key(|it| (it.kind.ends(), it.summary.start_time));
+        let newest = self.full.iter().max_by_key(|it| (it.kind.ends(), it.summary.start_time));
         let newest = newest.ok_or_else(|| locate::not_found(self.location))?;
         // One table's recent export would hide that those of another have stopped.
-        let (table, mut all) = (
-            &newest.summary.table_arn,
-            self.full.iter().chain(&self.incremental),
-        );
+        let (table, mut all) = (&newest.summary.table_arn, self.full.iter().chain(&self.incremental));
         if let Some(other) = all.find(|it| it.summary.table_arn != *table) {
             return Err(CommandError(format!(
                 "{}: there are exports of {table} and of {} here; give a prefix with those of one table",
@@ -140,22 +118,18 @@ impl<'i> Inventory<'i> {
         let later = self.incremental.iter();
         let later = later.filter(|it| it.kind.ends() > newest.kind.ends());
         // A damaged export that began after the time of the chosen one may be the newest.
-        let maybe_later = self.damaged.iter().filter(|folder| {
-            currency::start_time(folder).is_none_or(|start| start >= newest.kind.ends())
-        });
+        let maybe_later = self
+            .damaged
+            .iter()
+            .filter(|folder| currency::start_time(folder).is_none_or(|start| start >= newest.kind.ends()));
         let chain = std::iter::once(newest).chain(later).map(|it| &it.folder);
         Ok(chain.chain(maybe_later).cloned().collect())
     }
 }
 
 /// The error for a chain without a full export. `damaged` is the location of an export of unknown type.
-pub fn no_full_export(
-    location: &str,
-    incremental_count: usize,
-    damaged: Option<String>,
-) -> CommandError {
-    let exception = damaged
-        .map(|it| format!(" (unless it is {it}, whose {SUMMARY_MANIFEST} is missing or damaged)"));
+pub fn no_full_export(location: &str, incremental_count: usize, damaged: Option<String>) -> CommandError {
+    let exception = damaged.map(|it| format!(" (unless it is {it}, whose {SUMMARY_MANIFEST} is missing or damaged)"));
     CommandError(format!(
         "{location}: there is no full export here{}, and {} cannot bring back the table; make a full export, or name one and \
          give this location by --incremental. To check an incremental export by itself, name its folder",

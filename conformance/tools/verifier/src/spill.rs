@@ -22,8 +22,8 @@ const PARTITION_MEMORY_BYTES: usize = 1024 * 1024;
 /// The size of a thread's buffer for one partition.
 const WRITE_BUFFER_BYTES: usize = 8 * 1024;
 
-/// A store of `N`-byte entries (encoded [`RecordDigests`]), partitioned by key digest, that overflows from memory to temporary
-/// files.
+/// A store of `N`-byte entries (encoded [`RecordDigests`]), partitioned by key digest, that overflows from memory to
+/// temporary files.
 #[derive(Debug)]
 pub struct Spill<const N: usize> {
     folder: Option<PathBuf>,
@@ -45,8 +45,8 @@ struct Partition {
 pub struct SpillError(#[from] pub(crate) io::Error);
 
 impl<const N: usize> Spill<N> {
-    /// An empty store that spills to `folder`, by default the system's temporary folder. The files are unnamed, so they disappear
-    /// however the process ends.
+    /// An empty store that spills to `folder`, by default the system's temporary folder. The files are unnamed, so they
+    /// disappear however the process ends.
     pub fn new(folder: Option<&Path>) -> Self {
         Self::with_level(folder, 0)
     }
@@ -76,7 +76,8 @@ impl<const N: usize> Spill<N> {
             return Ok(());
         };
         partition.entries += (entries.len() / N) as u64;
-        // A full write buffer means a large input. Growing step by step would copy the entries and touch twice the memory.
+        // A full write buffer means a large input. Growing step by step would copy the entries and touch twice the
+        // memory.
         if partition.memory.capacity() == 0 && entries.len() >= WRITE_BUFFER_BYTES {
             partition.memory.reserve_exact(PARTITION_MEMORY_BYTES);
         }
@@ -109,9 +110,7 @@ impl<const N: usize> Spill<N> {
                 PartitionContent::Parted(subpartitions) => subpartitions.for_each_key(visit)?,
                 PartitionContent::Sorted(entries) | PartitionContent::OneKey { entries, .. } => {
                     // An entry begins with the 16 bytes of its key digest.
-                    for key_entries in entries
-                        .chunk_by(|left, right| left.first_chunk::<16>() == right.first_chunk())
-                    {
+                    for key_entries in entries.chunk_by(|left, right| left.first_chunk::<16>() == right.first_chunk()) {
                         let records = key_entries.iter().map(RecordDigests::from_bytes);
                         visit(&Vec::from_iter(records))?;
                     }
@@ -123,8 +122,7 @@ impl<const N: usize> Spill<N> {
 
     /// The number of entries in a partition.
     pub fn entries(&self, partition_index: usize) -> u64 {
-        self.lock_partition(partition_index)
-            .map_or(0, |partition| partition.entries)
+        self.lock_partition(partition_index).map_or(0, |partition| partition.entries)
     }
 
     /// Empties a partition, passing its entries to `visit_batch` in batches.
@@ -153,11 +151,7 @@ impl<const N: usize> Spill<N> {
     ///
     /// # Errors
     /// Reading or writing a spill file failed.
-    pub fn take(
-        &self,
-        partition_index: usize,
-        entries_max: u64,
-    ) -> Result<PartitionContent<N>, SpillError> {
+    pub fn take(&self, partition_index: usize, entries_max: u64) -> Result<PartitionContent<N>, SpillError> {
         let entries = self.entries(partition_index);
         if entries <= entries_max {
             let mut sorted = Vec::with_capacity(entries as usize);
@@ -166,20 +160,15 @@ impl<const N: usize> Spill<N> {
                 Ok(())
             })?;
             // Sorts in byte order, but compares the first 8 bytes as one integer, which decides most comparisons.
-            let head = |entry: &[u8; N]| {
-                entry
-                    .first_chunk()
-                    .map_or(0, |head| u64::from_be_bytes(*head))
-            };
-            sorted.sort_unstable_by(|left, right| {
-                head(left).cmp(&head(right)).then_with(|| left.cmp(right))
-            });
+            let head = |entry: &[u8; N]| entry.first_chunk().map_or(0, |head| u64::from_be_bytes(*head));
+            sorted.sort_unstable_by(|left, right| head(left).cmp(&head(right)).then_with(|| left.cmp(right)));
             return Ok(PartitionContent::Sorted(sorted));
         }
         let subpartitions = Self::with_level(self.folder.as_deref(), self.level + 1);
         let is_deepest_level = PARTITION_BITS * (self.level + 2) > 48;
         if is_deepest_level {
-            // So many entries can only share a 48-bit digest prefix if they have the same key, so splitting further is useless.
+            // So many entries can only share a 48-bit digest prefix if they have the same key, so splitting further is
+            // useless.
             let mut kept = Vec::new();
             self.drain(partition_index, |batch| {
                 let remaining_capacity = (entries_max as usize).saturating_sub(kept.len());
@@ -187,15 +176,10 @@ impl<const N: usize> Spill<N> {
                 Ok(())
             })?;
             kept.sort_unstable();
-            return Ok(PartitionContent::OneKey {
-                left_out: entries - kept.len() as u64,
-                entries: kept,
-            });
+            return Ok(PartitionContent::OneKey { left_out: entries - kept.len() as u64, entries: kept });
         }
         let mut writer = Writer::new(&subpartitions);
-        self.drain(partition_index, |batch| {
-            batch.iter().try_for_each(|entry| writer.put(*entry))
-        })?;
+        self.drain(partition_index, |batch| batch.iter().try_for_each(|entry| writer.put(*entry)))?;
         writer.finish()?;
         Ok(PartitionContent::Parted(subpartitions))
     }
@@ -233,10 +217,7 @@ pub struct Writer<'s, const N: usize> {
 impl<'s, const N: usize> Writer<'s, N> {
     /// A writer with empty buffers.
     pub fn new(spill: &'s Spill<N>) -> Self {
-        Self {
-            spill,
-            buffers: vec![Vec::new(); PARTS],
-        }
+        Self { spill, buffers: vec![Vec::new(); PARTS] }
     }
 
     /// Adds an entry.
@@ -276,26 +257,13 @@ mod tests {
     use super::*;
 
     fn record(key: u128, line: u64) -> RecordDigests {
-        let position = RecordPosition {
-            export: 3,
-            file: 70_000,
-            line,
-        };
-        RecordDigests {
-            key: Digest(key),
-            spot: position,
-            old: None,
-            new: Some(Digest(u128::MAX)),
-        }
+        let position = RecordPosition { export: 3, file: 70_000, line };
+        RecordDigests { key: Digest(key), spot: position, old: None, new: Some(Digest(u128::MAX)) }
     }
 
-    /// Collects all entries into `found`, and returns how many were left out. `PLAIN_BYTES` is the size of an entry without
-    /// image digests.
-    fn collect_all(
-        spill: &Spill<PLAIN_BYTES>,
-        entries_max: u64,
-        found: &mut Vec<RecordDigests>,
-    ) -> u64 {
+    /// Collects all entries into `found`, and returns how many were left out. `PLAIN_BYTES` is the size of an entry
+    /// without image digests.
+    fn collect_all(spill: &Spill<PLAIN_BYTES>, entries_max: u64, found: &mut Vec<RecordDigests>) -> u64 {
         let mut left_out_sum = 0;
         for partition_index in 0..PARTS {
             match spill.take(partition_index, entries_max).unwrap() {

@@ -25,8 +25,8 @@ pub const SCHEME: &str = "dynamodb://";
 const SEGMENT_UNITS_PER_S: f64 = 1_000.0;
 /// The size of a strongly consistent read unit.
 const READ_UNIT_BYTES: f64 = 4096.0;
-/// How long a request is repeated while the service fails or throttles it. A table with little capacity needs minutes to
-/// recover from reading one page, and hours of reading should outlast an outage.
+/// How long a request is repeated while the service fails or throttles it. A table with little capacity needs minutes
+/// to recover from reading one page, and hours of reading should outlast an outage.
 pub const PATIENCE: Duration = Duration::from_secs(600);
 
 /// A callback for every item of a Scan.
@@ -94,18 +94,12 @@ pub fn key_of(description: &Value) -> Option<KeyNames> {
         let element = elements.find(|it| it.get("KeyType").is_some_and(|it| it == role))?;
         Some(element.get("AttributeName")?.as_str()?.to_owned())
     };
-    Some(KeyNames {
-        hash: name("HASH")?,
-        range: name("RANGE"),
-    })
+    Some(KeyNames { hash: name("HASH")?, range: name("RANGE") })
 }
 
 /// The read units per second that a table or a global index has: its provisioned capacity, or its maximum on demand.
 pub fn read_capacity(description: &Value) -> Option<u64> {
-    let pointers = [
-        "/ProvisionedThroughput/ReadCapacityUnits",
-        "/OnDemandThroughput/MaxReadRequestUnits",
-    ];
+    let pointers = ["/ProvisionedThroughput/ReadCapacityUnits", "/OnDemandThroughput/MaxReadRequestUnits"];
     let units = pointers.map(|it| description.pointer(it).and_then(Value::as_u64));
     units.into_iter().flatten().filter(|it| *it > 0).min()
 }
@@ -116,16 +110,12 @@ pub fn sparing_rate(read_capacity: u64, shard: Shard) -> f64 {
     (read_capacity as f64 / 2.0 / shard.count() as f64).max(1e-6)
 }
 
-/// Sends an idempotent request, retrying on throttles, server errors and broken connections for up to ten minutes. Unlike
-/// `retry::call`, it does not parse a successful response.
+/// Sends an idempotent request, retrying on throttles, server errors and broken connections for up to ten minutes.
+/// Unlike `retry::call`, it does not parse a successful response.
 ///
 /// # Errors
 /// No response arrived.
-pub async fn send(
-    target: &dyn Target,
-    operation: &str,
-    body: &Value,
-) -> Result<RawAnswer, CommandError> {
+pub async fn send(target: &dyn Target, operation: &str, body: &Value) -> Result<RawAnswer, CommandError> {
     send_within(PATIENCE, target, operation, body).await
 }
 
@@ -157,10 +147,7 @@ async fn read(
         true => "try again later",
         false => "check its name, the region and the permissions",
     };
-    Err(CommandError(format!(
-        "{operation} of the table {table} failed ({}); {advice}",
-        answer.outline()
-    )))
+    Err(CommandError(format!("{operation} of the table {table} failed ({}); {advice}", answer.outline())))
 }
 
 /// The error for an invalid response. It omits the parser's message, which may quote an item.
@@ -175,11 +162,7 @@ impl TableScan {
     ///
     /// # Errors
     /// The table cannot be described.
-    pub async fn open(
-        target: Arc<dyn Target>,
-        name: &str,
-        segments: NonZero<u32>,
-    ) -> Result<Self, CommandError> {
+    pub async fn open(target: Arc<dyn Target>, name: &str, segments: NonZero<u32>) -> Result<Self, CommandError> {
         // The endpoint may be wrong, so the first request is not repeated for long.
         let request = json!({ "TableName": name });
         let body = read(Duration::ZERO, &*target, name, "DescribeTable", &request).await?;
@@ -204,11 +187,7 @@ impl TableScan {
             target,
             name: name.to_owned(),
             id: description.get("TableId").cloned(),
-            arn: description
-                .get("TableArn")
-                .and_then(Value::as_str)
-                .unwrap_or_default()
-                .to_owned(),
+            arn: description.get("TableArn").and_then(Value::as_str).unwrap_or_default().to_owned(),
             key,
             index: None,
             segments,
@@ -247,9 +226,7 @@ impl TableScan {
     /// # Errors
     /// A request fails, a response is invalid, or the work is cancelled.
     pub fn observe(&self, runtime: &Handle, cancel: &Cancel) -> Result<(), CommandError> {
-        self.run(Shard::default(), runtime, cancel, |segment| {
-            segment.for_each(|_| Ok(()))
-        })
+        self.run(Shard::default(), runtime, cancel, |segment| segment.for_each(|_| Ok(())))
     }
 
     /// Limits the read units per second, and drops the segments that such a rate cannot keep busy.
@@ -269,19 +246,9 @@ impl TableScan {
     ) -> Result<(), CommandError> {
         let total_segments = self.segments.get() * shard.count() as u32;
         let next_read_at = &Mutex::new(Instant::now());
-        cancel.in_parallel(
-            (0..total_segments).filter(|number| shard.contains(u64::from(*number))),
-            |number| {
-                read(Segment {
-                    scan: self,
-                    number,
-                    total_segments,
-                    next_read_at,
-                    runtime,
-                    cancel,
-                })
-            },
-        )
+        cancel.in_parallel((0..total_segments).filter(|number| shard.contains(u64::from(*number))), |number| {
+            read(Segment { scan: self, number, total_segments, next_read_at, runtime, cancel })
+        })
     }
 }
 
@@ -313,15 +280,12 @@ impl Segment<'_> {
                 scan.observer.iter().for_each(|observer| observer(item));
                 visit(item)
             })?;
-            let page =
-                page.ok_or_else(|| invalid_response(name, "an invalid Scan page or item"))?;
+            let page = page.ok_or_else(|| invalid_response(name, "an invalid Scan page or item"))?;
             scan.items_read.fetch_add(page.items, Ordering::Relaxed);
             let Some(next) = &page.last_evaluated_key else {
                 return Ok(());
             };
-            cursors
-                .advance(next)
-                .map_err(|error| invalid_response(name, &error.to_string()))?;
+            cursors.advance(next).map_err(|error| invalid_response(name, &error.to_string()))?;
             if let Some(rate) = scan.units_per_s {
                 limit = Some(self.pace(rate, &page, body.len())?);
             }
@@ -336,45 +300,28 @@ impl Segment<'_> {
             ("IndexName", self.scan.index.clone().map(Value::from)),
             ("ConsistentRead", Some(json!(self.scan.index.is_none()))),
             ("Segment", is_parallel.then(|| json!(self.number))),
-            (
-                "TotalSegments",
-                is_parallel.then(|| json!(self.total_segments)),
-            ),
+            ("TotalSegments", is_parallel.then(|| json!(self.total_segments))),
             ("ExclusiveStartKey", cursor),
             ("Limit", limit.map(Value::from)),
             ("ReturnConsumedCapacity", limit.map(|_| json!("TOTAL"))),
         ];
-        members
-            .into_iter()
-            .filter_map(|(name, value)| Some((name, value?)))
-            .collect()
+        members.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
-    /// Sleeps until the capacity that a page consumed fits the rate limit. Returns the Limit for the next page, sized to use
-    /// about one second of this segment's share of the rate.
+    /// Sleeps until the capacity that a page consumed fits the rate limit. Returns the Limit for the next page, sized
+    /// to use about one second of this segment's share of the rate.
     fn pace(&self, rate: f64, page: &Page, body_bytes: usize) -> Result<u32, CommandError> {
-        let reported_units = page
-            .consumed_capacity
-            .as_ref()
-            .and_then(|it| it.get("CapacityUnits")?.as_f64());
+        let reported_units = page.consumed_capacity.as_ref().and_then(|it| it.get("CapacityUnits")?.as_f64());
         let units_by_size = body_bytes as f64 / READ_UNIT_BYTES;
         // Some emulators report one unit for any page, so count at least a quarter of the size-based estimate: JSON is
         // rarely four times as large as its items.
-        let units = reported_units
-            .unwrap_or(units_by_size)
-            .max(units_by_size / 4.0)
-            .clamp(1.0, 1e5);
+        let units = reported_units.unwrap_or(units_by_size).max(units_by_size / 4.0).clamp(1.0, 1e5);
         let until = {
-            let mut until = self
-                .next_read_at
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner);
+            let mut until = self.next_read_at.lock().unwrap_or_else(PoisonError::into_inner);
             *until = (*until + Duration::from_secs_f64(units / rate)).max(Instant::now());
             *until
         };
-        self.cancel.block_on(self.runtime, async {
-            tokio::time::sleep_until(until.into()).await
-        })?;
+        self.cancel.block_on(self.runtime, async { tokio::time::sleep_until(until.into()).await })?;
         let items = page.items as f64;
         // Even the smallest page costs a unit.
         let page_units = (rate / f64::from(self.scan.segments.get())).max(1.0);

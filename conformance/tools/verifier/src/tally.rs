@@ -1,4 +1,5 @@
-//! Counts the differing keys of one class, and tells items that a table may have let expire from those that it has lost.
+//! Counts the differing keys of one class, and tells items that a table may have let expire from those that it has
+//! lost.
 
 use std::collections::BTreeSet;
 
@@ -42,12 +43,7 @@ pub(crate) struct Tally {
 
 impl Tally {
     /// Counts a key, given the records of the item that is expected and of the one that is found.
-    pub fn add(
-        &mut self,
-        expected: Option<&RecordDigests>,
-        found: Option<&RecordDigests>,
-        examples_max: usize,
-    ) {
+    pub fn add(&mut self, expected: Option<&RecordDigests>, found: Option<&RecordDigests>, examples_max: usize) {
         let (kind, key) = match (expected, found) {
             (None, None) => return,
             (Some(record), None) => (DifferenceKind::Missing, record.key),

@@ -1,4 +1,5 @@
-//! The entry points and options of a verification, which checks exports and compares them with each other or with a live table.
+//! The entry points and options of a verification, which checks exports and compares them with each other or with a
+//! live table.
 
 mod run;
 
@@ -60,14 +61,16 @@ pub struct Extras {
     pub tables: Vec<TableScan>,
     /// This job's share of the work: of the keys or, if `parts` is set, of the data files and Scan segments.
     pub shard: Shard,
-    /// A shared folder for splitting a verification across jobs. A job with a `shard` reads its share of the data and saves the
-    /// record digests here, without comparing them. A final run without a shard loads and compares all saved digests.
+    /// A shared folder for splitting a verification across jobs. A job with a `shard` reads its share of the data and
+    /// saves the record digests here, without comparing them. A final run without a shard loads and compares all saved
+    /// digests.
     pub parts: Option<PathBuf>,
-    /// The file for the put and delete requests that would bring [`Options::against`] to the expected state. It is not written
-    /// from an export with a filter or a projection. If no table's service can rule those out, it is written only if it deletes
-    /// and removes nothing.
+    /// The file for the put and delete requests that would bring [`Options::against`] to the expected state. It is not
+    /// written from an export with a filter or a projection. If no table's service can rule those out, it is written
+    /// only if it deletes and removes nothing.
     pub repair: Option<PathBuf>,
-    /// Whether to keep the digests of all differing items, which [`Verified::classify_differences`] needs. Ignored if `repair` is set.
+    /// Whether to keep the digests of all differing items, which [`Verified::classify_differences`] needs. Ignored if
+    /// `repair` is set.
     pub keeps_differences: bool,
     /// Ends the verification early.
     pub cancel: Cancel,
@@ -77,7 +80,8 @@ pub struct Extras {
     pub end_min: Option<ManifestTime>,
     /// With `end_min`: exports that end after this instant are dated in the future.
     pub end_max: Option<ManifestTime>,
-    /// Whether the requests of `repair` have no conditions. Otherwise each holds only while its item is as it was compared.
+    /// Whether the requests of `repair` have no conditions. Otherwise each holds only while its item is as it was
+    /// compared.
     pub repair_overwrites: bool,
     /// The service that describes the exports before a repair, if no table is compared.
     pub export_service: Option<Arc<dyn Target>>,
@@ -86,12 +90,10 @@ pub struct Extras {
 }
 
 impl Extras {
-    /// The folder in which to save this shard's digests. `None` unless this is a sharded job that leaves the comparison to a
-    /// final run (see [`Self::parts`]).
+    /// The folder in which to save this shard's digests. `None` unless this is a sharded job that leaves the comparison
+    /// to a final run (see [`Self::parts`]).
     pub fn stores_part(&self) -> Option<&PathBuf> {
-        self.parts
-            .as_ref()
-            .filter(|_| self.shard != Shard::default())
+        self.parts.as_ref().filter(|_| self.shard != Shard::default())
     }
 
     /// Which data files and Scan segments to read: all of them, unless this job saves its digests for a final run.
@@ -137,15 +139,12 @@ impl Verified {
     }
 }
 
-/// Verifies exports. This blocks, so call it outside the runtime's worker threads. `progress_bar` shows the stored bytes read.
+/// Verifies exports. This blocks, so call it outside the runtime's worker threads. `progress_bar` shows the stored
+/// bytes read.
 ///
 /// # Errors
 /// An export cannot be found or read, or the exports cannot be compared with each other.
-pub fn verify(
-    options: &Options,
-    runtime: &Handle,
-    progress_bar: &ProgressBar,
-) -> Result<Report, CommandError> {
+pub fn verify(options: &Options, runtime: &Handle, progress_bar: &ProgressBar) -> Result<Report, CommandError> {
     verify_as(options, None, runtime, progress_bar)
 }
 
@@ -159,10 +158,7 @@ pub(crate) fn verify_as(
     runtime: &Handle,
     progress_bar: &ProgressBar,
 ) -> Result<Report, CommandError> {
-    let extras = Extras {
-        credentials: provider.cloned(),
-        ..Extras::default()
-    };
+    let extras = Extras { credentials: provider.cloned(), ..Extras::default() };
     Ok(verify_with(options, &extras, runtime, progress_bar)?.report)
 }
 
@@ -180,14 +176,7 @@ pub fn verify_with(
         parts::clear_shard_result(folder, extras.shard)?;
     }
     let findings = Findings::new(options.findings_max);
-    let mut inputs = match (Loader {
-        options,
-        extras,
-        runtime,
-        findings: &findings,
-    })
-    .load_all()?
-    {
+    let mut inputs = match (Loader { options, extras, runtime, findings: &findings }).load_all()? {
         Ok(inputs) => inputs,
         Err(locations) => {
             return Ok(Verified {
@@ -200,19 +189,17 @@ pub fn verify_with(
         }
     };
     let is_against_export = options.against.is_some() && inputs.last_table.is_none();
-    let (relation, mut notes) =
-        periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
+    let (relation, mut notes) = periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     let key = keys::resolve(&inputs, options.key.as_ref())?;
     let mut repair_doubt = None;
     if let Some(path) = &extras.repair {
         // After a gap nothing is compared, and the report says that no file was written.
         let has_gap = relation.is_none() && !findings.is_empty();
-        if !has_gap
-            && (key.is_none()
-                || relation != Some(Relation::LaterFull)
-                || inputs.ends_with_incremental_export)
-        {
-            return Err(CommandError("--repair needs a table or a full export as --against, and the key: between full exports, give --key".to_owned()));
+        if !has_gap && (key.is_none() || relation != Some(Relation::LaterFull) || inputs.ends_with_incremental_export) {
+            return Err(CommandError(
+                "--repair needs a table or a full export as --against, and the key: between full exports, give --key"
+                    .to_owned(),
+            ));
         }
         // Fails now rather than after the comparison.
         RepairFile::create(path, None)?;
@@ -228,11 +215,7 @@ pub fn verify_with(
         currency::check_age(chain, (end_min, extras.end_max), &findings)?;
     }
     // A table's own statistic is hours old, and that of a new table is 0.
-    if let Some(full) = inputs
-        .exports
-        .first()
-        .filter(|it| it.summary.item_count != UNKNOWN_COUNT)
-    {
+    if let Some(full) = inputs.exports.first().filter(|it| it.summary.item_count != UNKNOWN_COUNT) {
         for (_, table) in inputs.tables() {
             let estimate = &table.scan.items_estimate;
             estimate.fetch_max(full.summary.item_count, Ordering::Relaxed);
@@ -244,17 +227,7 @@ pub fn verify_with(
             extras.shard
         ));
     }
-    let run = Run {
-        options,
-        extras,
-        inputs,
-        key,
-        relation,
-        repair_doubt,
-        notes,
-        findings,
-        progress_bar,
-    };
+    let run = Run { options, extras, inputs, key, relation, repair_doubt, notes, findings, progress_bar };
     // A comparison needs the digests of the item images; validating exports on their own needs only those of the keys.
     let mut verified = match relation {
         Some(_) => run.execute::<IMAGES_BYTES>(),
@@ -270,38 +243,20 @@ pub fn verify_with(
 ///
 /// # Errors
 /// An export cannot be found or read, or its manifests are damaged.
-pub fn check_manifests(
-    options: &Options,
-    extras: &Extras,
-    runtime: &Handle,
-) -> Result<(), CommandError> {
+pub fn check_manifests(options: &Options, extras: &Extras, runtime: &Handle) -> Result<(), CommandError> {
     // Only the first defect is reported.
     let findings = Findings::new(1);
-    let inputs = Loader {
-        options,
-        extras,
-        runtime,
-        findings: &findings,
-    }
-    .load_all()?;
+    let inputs = Loader { options, extras, runtime, findings: &findings }.load_all()?;
     if let Ok(mut inputs) = inputs {
         if let Some(bare) = inputs.exports.iter().find(|export| export.is_bare()) {
-            return Err(CommandError(format!(
-                "{} lacks DynamoDB's manifests; give an intact export",
-                bare.location()
-            )));
+            return Err(CommandError(format!("{} lacks DynamoDB's manifests; give an intact export", bare.location())));
         }
         periods::sort_and_choose_comparison(&mut inputs, options.against.is_some(), &findings)?;
     }
     let remarks = findings.take_remarks();
     match findings.finish().1.first() {
-        Some(finding) => Err(CommandError(format!(
-            "{}: {}; give an intact export",
-            finding.object, finding.what
-        ))),
-        None if remarks.is_incomplete => {
-            Err(CommandError(Vec::from_iter(remarks.notes).join("; ")))
-        }
+        Some(finding) => Err(CommandError(format!("{}: {}; give an intact export", finding.object, finding.what))),
+        None if remarks.is_incomplete => Err(CommandError(Vec::from_iter(remarks.notes).join("; "))),
         None => Ok(()),
     }
 }

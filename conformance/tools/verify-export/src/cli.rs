@@ -91,15 +91,17 @@ pub struct VerifyExportArgs {
     pub incrementals: Vec<String>,
     /// The names of the key attributes of the table
     ///
-    /// Do not give it if the export's projection leaves out the key. Two such exports must then hold each item equally often.
+    /// Do not give it if the export's projection leaves out the key. Two such exports must then hold each item equally
+    /// often.
     #[arg(long, value_name = "HASH[,RANGE]", value_parser = str::parse::<KeyNames>)]
     pub key: Option<KeyNames>,
     /// Write the requests that would repair the side of --against; each holds only while its item is as it was compared
     ///
-    /// Each line is an action of TransactWriteItems: a Put for a missing item, an Update for one that differs, and a Delete for
-    /// an extra one. A condition can name 132 attributes: the item's own, and then those of other items. It cannot notice a new
-    /// attribute of another name, which Update keeps and Delete removes with the item. An item gets no line if it was written
-    /// between the Scan and the writing of the file, or if it has too many attributes. The report counts those.
+    /// Each line is an action of TransactWriteItems: a Put for a missing item, an Update for one that differs, and a
+    /// Delete for an extra one. A condition can name 132 attributes: the item's own, and then those of other items. It
+    /// cannot notice a new attribute of another name, which Update keeps and Delete removes with the item. An item gets
+    /// no line if it was written between the Scan and the writing of the file, or if it has too many attributes. The
+    /// report counts those.
     #[arg(long, value_name = "FILE", requires = "against")]
     repair: Option<PathBuf>,
     /// With --repair: write WriteRequests of BatchWriteItem, which overwrite and delete whatever the table then holds
@@ -111,24 +113,26 @@ pub struct VerifyExportArgs {
     /// With --repair: confirm that the exports have no filter and no projection, where DescribeExport cannot tell
     #[arg(long, requires = "repair")]
     unfiltered: bool,
-    /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h; of several full exports, check the newest
+    /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h; of
+    /// several full exports, check the newest
     #[arg(long, value_name = "TIME", value_parser = lookback_service::values::age)]
     max_age: Option<Duration>,
     /// Compare only part K of N of the keys, K from 0; with --parts, read only that part of the data
     #[arg(long, value_name = "K/N", help_heading = LIMITS_HEADING)]
     shard: Option<Shard>,
-    /// A folder that jobs share: each --shard stores what it has read there, and a last run without --shard compares it all
+    /// A folder that jobs share: each --shard stores what it has read there, and a last run without --shard compares it
+    /// all
     ///
-    /// The last run rejects parts that are missing, left from an earlier comparison, or of other inputs. --read-rate applies to
-    /// each job. Without a shared folder, each --shard reads everything and checks its part of the keys, and the export is
-    /// intact only if every shard passes.
+    /// The last run rejects parts that are missing, left from an earlier comparison, or of other inputs. --read-rate
+    /// applies to each job. Without a shared folder, each --shard reads everything and checks its part of the keys, and
+    /// the export is intact only if every shard passes.
     #[arg(long, value_name = "DIR", help_heading = LIMITS_HEADING)]
     parts: Option<PathBuf>,
     /// The DynamoDB endpoint, where it is not that of AWS; also the default for S3 [default: AWS_ENDPOINT_URL]
     #[arg(long, value_name = "URL", value_parser = lookback_service::values::url, help_heading = TABLES_HEADING)]
     endpoint: Option<String>,
-    /// Read units per second on each table [default: half of its provisioned capacity or of its maximum on demand, divided among
-    /// the shards]
+    /// Read units per second on each table [default: half of its provisioned capacity or of its maximum on demand,
+    /// divided among the shards]
     #[arg(long, value_name = "UNITS", help_heading = TABLES_HEADING)]
     read_rate: Option<NonZero<u32>>,
     /// Segments of a parallel Scan
@@ -198,12 +202,11 @@ fn report_file(text: &str) -> Result<PathBuf, &'static str> {
 /// # Errors
 /// There is no export, or it cannot be read.
 pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
-    // `--shard 0/1` equals the default, so this job would be mistaken for the final run, which compares whatever results
-    // the other shards have saved in the `--parts` folder.
+    // `--shard 0/1` equals the default, so this job would be mistaken for the final run, which compares whatever
+    // results the other shards have saved in the `--parts` folder.
     if args.parts.is_some() && args.shard == Some(Shard::default()) {
         return Err(CommandError(
-            "--parts needs at least two shards; for a single job, leave out both options"
-                .to_owned(),
+            "--parts needs at least two shards; for a single job, leave out both options".to_owned(),
         ));
     }
     let in_s3 = args.first_bucket().is_some();
@@ -222,8 +225,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     // Only a service that the user has named is asked: files on disk or in another store are no reason to call AWS.
     let describes_without_table = args.repair.is_some()
         && args.table_names().is_empty()
-        && (args.endpoint.is_some()
-            || (in_s3 && (table_endpoint.is_some() || s3_endpoint.is_none())));
+        && (args.endpoint.is_some() || (in_s3 && (table_endpoint.is_some() || s3_endpoint.is_none())));
     let uses_dynamodb = describes_without_table || !args.table_names().is_empty();
     let is_plain_http = |url: &String| url.starts_with("http:");
     let uses_tls = (in_s3 && !s3_endpoint.as_ref().is_some_and(is_plain_http))
@@ -254,11 +256,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         findings_max: args.findings,
         threads: threads.unwrap_or(available_parallelism().unwrap_or(NonZero::<usize>::MIN)),
         temp_dir: args.temp_dir.clone(),
-        s3: S3 {
-            endpoint: s3_endpoint,
-            credentials: None,
-            region: found_region.unwrap_or_else(|| region.to_owned()),
-        },
+        s3: S3 { endpoint: s3_endpoint, credentials: None, region: found_region.unwrap_or_else(|| region.to_owned()) },
     };
     let tables = open_tables(args, region, table_endpoint.as_deref()).await?;
     let export_service = if describes_without_table {
@@ -293,8 +291,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let runtime = Handle::current();
     let worker_bar = bar.clone();
     let verified = tokio::task::spawn_blocking(move || {
-        verify_with(&options, &extras, &runtime, &worker_bar)
-            .map(|it| (it.report, it.keys, it.circumstances))
+        verify_with(&options, &extras, &runtime, &worker_bar).map(|it| (it.report, it.keys, it.circumstances))
     });
     let verified = tokio::select! {
         verified = verified => verified,
@@ -309,15 +306,11 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
         let note = "both sides are the same export, so their comparison proves nothing; give --against another one";
         report.notes.push(note.to_owned());
     }
-    let shard = args
-        .shard
-        .filter(|it| *it != Shard::default() && !only_saves_shard_result);
+    let shard = args.shard.filter(|it| *it != Shard::default() && !only_saves_shard_result);
     let scope = shard.map(|shard| format!("shard {shard}, which has {}", counted(keys, "key")));
     let json = args.json.then(|| {
         let count = report.notes.len();
-        let note = scope
-            .iter()
-            .map(|scope| format!("the verdict is on {scope}"));
+        let note = scope.iter().map(|scope| format!("the verdict is on {scope}"));
         report.notes.extend(note);
         let json = report.json();
         report.notes.truncate(count);
@@ -326,10 +319,7 @@ pub async fn run(args: &VerifyExportArgs) -> Result<u8, CommandError> {
     let text = if only_saves_shard_result && report.sound {
         report.notes.join("\n") + "\n"
     } else if let Some(scope) = scope {
-        format!(
-            "{} ({scope})\n",
-            text_under(&report, circumstances).trim_end()
-        )
+        format!("{} ({scope})\n", text_under(&report, circumstances).trim_end())
     } else {
         text_under(&report, circumstances)
     };
@@ -357,9 +347,7 @@ async fn open_tables(
     match names.as_slice() {
         [] => return Ok(Vec::new()),
         [first, second] if first == second => {
-            return Err(CommandError(format!(
-                "both sides are the table {first}; give --against another one"
-            )));
+            return Err(CommandError(format!("both sides are the table {first}; give --against another one")));
         }
         _ => {}
     }
@@ -372,7 +360,8 @@ async fn open_tables(
         if let Some(rate) = args.read_rate {
             table.limit_rate(f64::from(rate.get()));
         } else if let Some(capacity) = table.read_capacity {
-            // The number of segments stays, since the jobs of --parts must agree on it although the capacity may change.
+            // The number of segments stays, since the jobs of --parts must agree on it although the capacity may
+            // change.
             table.units_per_s = Some(sparing_rate(capacity, args.shard.unwrap_or_default()));
             print_diagnostic(&format!(
                 "{name} has {} a second, and keeps half for its clients; --read-rate sets another rate",
@@ -385,10 +374,7 @@ async fn open_tables(
 }
 
 /// Tells how far the Scans of this job's share of the tables have come. `None` before the first item.
-fn scan_progress(
-    tables: Vec<TableScan>,
-    shard: Shard,
-) -> impl Fn() -> Option<String> + Clone + Send + Sync + 'static {
+fn scan_progress(tables: Vec<TableScan>, shard: Shard) -> impl Fn() -> Option<String> + Clone + Send + Sync + 'static {
     let begun = Instant::now();
     move || {
         let sum = |counter: fn(&TableScan) -> &AtomicU64| {
@@ -402,10 +388,7 @@ fn scan_progress(
 }
 
 /// A progress bar of bytes read or a count of scanned items, hidden unless stderr is a terminal.
-fn progress_bar(
-    has_tables: bool,
-    scanned: impl Fn() -> Option<String> + Clone + Send + Sync + 'static,
-) -> ProgressBar {
+fn progress_bar(has_tables: bool, scanned: impl Fn() -> Option<String> + Clone + Send + Sync + 'static) -> ProgressBar {
     let bar = ProgressBar::new(0);
     let style = ProgressStyle::with_template(match has_tables {
         false => "{bar:30} {bytes}/{total_bytes}, {bytes_per_sec}, {elapsed}, {eta} left {msg}",
@@ -427,20 +410,13 @@ fn progress_bar(
 async fn log_progress(bar: &ProgressBar, scanned: impl Fn() -> Option<String>) -> Infallible {
     tokio::time::sleep(FIRST_LOG).await;
     loop {
-        let files = bar.length().filter(|total| *total > 0).map(|total| {
-            format!(
-                "{} of {} read",
-                HumanBytes(bar.position()),
-                HumanBytes(total)
-            )
-        });
+        let files = bar
+            .length()
+            .filter(|total| *total > 0)
+            .map(|total| format!("{} of {} read", HumanBytes(bar.position()), HumanBytes(total)));
         let step = Some(bar.message()).filter(|it| !it.is_empty());
         let parts = Vec::from_iter([files, scanned(), step].into_iter().flatten());
-        let state = if parts.is_empty() {
-            "starting".to_owned()
-        } else {
-            parts.join(", ")
-        };
+        let state = if parts.is_empty() { "starting".to_owned() } else { parts.join(", ") };
         print_diagnostic(&format!("[{}] {state}", FormattedDuration(bar.elapsed())));
         tokio::time::sleep(Duration::from_mins(1)).await;
     }

@@ -40,12 +40,7 @@ pub(crate) fn text_under(report: &Report, circumstances: Circumstances) -> Strin
         write_finding(&mut text, entry);
     }
     let finding_count: u64 = report.finding_counts.values().sum();
-    write_omitted_count(
-        &mut text,
-        finding_count,
-        report.findings.len(),
-        "--findings",
-    );
+    write_omitted_count(&mut text, finding_count, report.findings.len(), "--findings");
     if let Some(comparison) = &report.comparison {
         write_comparison(&mut text, comparison);
     }
@@ -67,11 +62,7 @@ fn write_export(text: &mut String, export: &ExportReport) {
         let _ = writeln!(text, "            region {region}, account {account}");
     }
     if location.starts_with(lookback_verifier::table::SCHEME) {
-        let _ = writeln!(
-            text,
-            "            table, {}",
-            counted(stats.records, "item")
-        );
+        let _ = writeln!(text, "            table, {}", counted(stats.records, "item"));
         return;
     }
     let _ = writeln!(text, "            {}, {}", stats.kind, stats.format);
@@ -93,22 +84,14 @@ fn write_finding(text: &mut String, finding: &Finding) {
     if let Some(offset) = finding.offset {
         let _ = write!(location, " byte {offset}");
     }
-    let _ = writeln!(
-        text,
-        "{:<11} {location}\n            {}",
-        finding.check.name(),
-        finding.what
-    );
+    let _ = writeln!(text, "{:<11} {location}\n            {}", finding.check.name(), finding.what);
 }
 
 /// Says how many entries were left out of a list, and which command-line `option` shows them.
 fn write_omitted_count(text: &mut String, total: u64, shown: usize, option: &str) {
     let omitted = total.saturating_sub(shown as u64);
     if omitted > 0 {
-        let _ = writeln!(
-            text,
-            "            and {omitted} more: raise {option} to see them"
-        );
+        let _ = writeln!(text, "            and {omitted} more: raise {option} to see them");
     }
 }
 
@@ -131,11 +114,7 @@ fn write_difference(text: &mut String, difference: &Difference) {
     let _ = writeln!(text, "{kind:<11} {}", difference.key);
     let mut write_location = |label: &str, location: &Option<Location>| {
         if let Some(location) = location.as_ref().filter(|location| location.line > 0) {
-            let _ = writeln!(
-                text,
-                "            {label} {} line {}",
-                location.object, location.line
-            );
+            let _ = writeln!(text, "            {label} {} line {}", location.object, location.line);
         }
     };
     write_location("expected", &difference.expected_at);
@@ -168,10 +147,7 @@ fn format_value(value: Option<&Value>) -> String {
 fn mere_difference(report: &Report, circumstances: Circumstances) -> Option<String> {
     let counts = &report.comparison.as_ref()?.difference_counts;
     // A wrong old image is a contradiction among the exports, whatever the table holds.
-    if counts.is_empty()
-        || counts.contains_key(&DifferenceKind::OldImage)
-        || !report.finding_counts.is_empty()
-    {
+    if counts.is_empty() || counts.contains_key(&DifferenceKind::OldImage) || !report.finding_counts.is_empty() {
         return None;
     }
     let files = match circumstances.is_intact {
@@ -188,28 +164,20 @@ fn mere_difference(report: &Report, circumstances: Circumstances) -> Option<Stri
         _ => "the tables differ".to_owned(),
     };
     let total: u64 = counts.values().sum();
-    Some(format!(
-        "DIFFERENT: {statement} ({})",
-        counted(total, "difference")
-    ))
+    Some(format!("DIFFERENT: {statement} ({})", counted(total, "difference")))
 }
 
 /// The last line: whether the verification passed, with the numbers of findings and differences.
 fn verdict(report: &Report, finding_count: u64) -> String {
     let has_passed = report.sound;
     if !has_passed && !report.is_damaged() {
-        return "not fully verified: no damage was found; the notes say what could not be checked"
-            .to_owned();
+        return "not fully verified: no damage was found; the notes say what could not be checked".to_owned();
     }
     let mut parts = Vec::new();
     if finding_count > 0 {
         let counts = report.finding_counts.iter();
         let counts = counts.map(|(check, count)| format!("{} {count}", check.name()));
-        parts.push(format!(
-            "{} ({})",
-            counted(finding_count, "finding"),
-            counts.collect::<Vec<_>>().join(", ")
-        ));
+        parts.push(format!("{} ({})", counted(finding_count, "finding"), counts.collect::<Vec<_>>().join(", ")));
     }
     if let Some(comparison) = &report.comparison {
         let total: u64 = comparison.difference_counts.values().sum();
@@ -220,9 +188,5 @@ fn verdict(report: &Report, finding_count: u64) -> String {
         });
     }
     let outcome = if has_passed { "sound" } else { "NOT SOUND" };
-    if parts.is_empty() {
-        outcome.to_owned()
-    } else {
-        format!("{outcome}: {}", parts.join(", "))
-    }
+    if parts.is_empty() { outcome.to_owned() } else { format!("{outcome}: {}", parts.join(", ")) }
 }

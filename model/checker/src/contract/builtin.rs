@@ -1,7 +1,7 @@
 //! The contracts that come with the checker.
 //!
-//! A [`Promise`] holds the guarantees for one kind of artefact: its `anchor`, its band (`band_us`), which items must be read
-//! at one instant (`tied`), and whether it must be consistent with ordinary reads (`joint`).
+//! A [`Promise`] holds the guarantees for one kind of artefact: its `anchor`, its band (`band_us`), which items must be
+//! read at one instant (`tied`), and whether it must be consistent with ordinary reads (`joint`).
 
 mod sql;
 
@@ -12,15 +12,8 @@ use super::{Anchor, Contract, Grade, Joint, Promise, SECOND_US, Scope, TimeMargi
 impl Contract {
     /// The names of the contracts that come with the checker, except for [`Self::dynamodb_exclusive`], which
     /// [`Self::builtin`] also knows by name.
-    pub const BUILTIN: [&str; 7] = [
-        "dynamodb",
-        "dynamodb-observed",
-        "snapshot",
-        "log-prefix",
-        "statement",
-        "postgresql",
-        "yugabytedb",
-    ];
+    pub const BUILTIN: [&str; 7] =
+        ["dynamodb", "dynamodb-observed", "snapshot", "log-prefix", "statement", "postgresql", "yugabytedb"];
 
     /// The built-in contract with this name, if there is one.
     pub fn builtin(name: &str) -> Option<Self> {
@@ -71,11 +64,8 @@ impl Contract {
             clauses: clauses(&["PITR-RESTORE-011"]),
             ..Promise::default()
         };
-        let during_table_deletion = Promise {
-            anchor: Anchor::Call,
-            clauses: clauses(&["SYSTEM-BACKUP-007"]),
-            ..Promise::default()
-        };
+        let during_table_deletion =
+            Promise { anchor: Anchor::Call, clauses: clauses(&["SYSTEM-BACKUP-007"]), ..Promise::default() };
         Self {
             name: "dynamodb".to_owned(),
             about: "DynamoDB as its documentation promises it".to_owned(),
@@ -91,13 +81,12 @@ impl Contract {
         }
     }
 
-    /// DynamoDB as observed, which is stricter than its documentation: a backup holds every write that was acknowledged a
-    /// second before its creation time.
+    /// DynamoDB as observed, which is stricter than its documentation: a backup holds every write that was acknowledged
+    /// a second before its creation time.
     pub fn dynamodb_observed() -> Self {
         let mut contract = Self::dynamodb();
         contract.name = "dynamodb-observed".to_owned();
-        contract.about =
-            "DynamoDB as it was seen to behave, tighter than its documentation".to_owned();
+        contract.about = "DynamoDB as it was seen to behave, tighter than its documentation".to_owned();
         for kind in ["on-demand-backup", "export"] {
             if let Some(guarantee) = contract.artefacts.get_mut(kind) {
                 guarantee.band_us = TimeMargins::both(SECOND_US);
@@ -108,11 +97,7 @@ impl Contract {
 
     /// A store whose backups, restores and exports are consistent snapshots at their reported times.
     pub fn snapshot() -> Self {
-        let exact = Promise {
-            tied: Scope::Table,
-            joint: Joint::Documented,
-            ..Promise::default()
-        };
+        let exact = Promise { tied: Scope::Table, joint: Joint::Documented, ..Promise::default() };
         Self::uniform(
             "snapshot",
             "every backup, restore and export is a snapshot of its time, consistent with what readers saw",
@@ -123,60 +108,24 @@ impl Contract {
     /// A store whose backups, restores and exports hold a prefix of its log. They are not checked against reads, since
     /// a commit's timestamp may precede its visibility.
     pub fn log_prefix() -> Self {
-        let prefix = Promise {
-            tied: Scope::Database,
-            joint: Joint::No,
-            ..Promise::default()
-        };
-        Self::uniform(
-            "log-prefix",
-            "every artefact holds a prefix of the log, which readers may see later",
-            &prefix,
-        )
+        let prefix = Promise { tied: Scope::Database, joint: Joint::No, ..Promise::default() };
+        Self::uniform("log-prefix", "every artefact holds a prefix of the log, which readers may see later", &prefix)
     }
 
     /// A store in which one SQL statement reads each backup, restore or export, at one instant inside the call.
     pub fn statement() -> Self {
-        let statement = Promise {
-            anchor: Anchor::Call,
-            tied: Scope::Statement,
-            joint: Joint::Documented,
-            ..Promise::default()
-        };
-        Self::uniform(
-            "statement",
-            "every artefact is read by one statement, at one instant of its call",
-            &statement,
-        )
+        let statement =
+            Promise { anchor: Anchor::Call, tied: Scope::Statement, joint: Joint::Documented, ..Promise::default() };
+        Self::uniform("statement", "every artefact is read by one statement, at one instant of its call", &statement)
     }
 
     /// A contract with the same guarantees for every kind of backup, restore or export.
     fn uniform(name: &str, about: &str, guarantee: &Promise) -> Self {
-        let kinds = [
-            "on-demand-backup",
-            "export",
-            "export-at",
-            "point-in-time-restore",
-            "snapshot",
-        ];
-        let mut artefacts: BTreeMap<String, Promise> = kinds
-            .iter()
-            .map(|kind| ((*kind).to_owned(), guarantee.clone()))
-            .collect();
-        artefacts.insert(
-            "in-place-restore".to_owned(),
-            Promise {
-                in_place: true,
-                ..guarantee.clone()
-            },
-        );
-        artefacts.insert(
-            "system-backup".to_owned(),
-            Promise {
-                anchor: Anchor::Call,
-                ..guarantee.clone()
-            },
-        );
+        let kinds = ["on-demand-backup", "export", "export-at", "point-in-time-restore", "snapshot"];
+        let mut artefacts: BTreeMap<String, Promise> =
+            kinds.iter().map(|kind| ((*kind).to_owned(), guarantee.clone())).collect();
+        artefacts.insert("in-place-restore".to_owned(), Promise { in_place: true, ..guarantee.clone() });
+        artefacts.insert("system-backup".to_owned(), Promise { anchor: Anchor::Call, ..guarantee.clone() });
         Self {
             name: name.to_owned(),
             about: about.to_owned(),

@@ -7,7 +7,8 @@ use serde_json::{Map, Value};
 
 use super::{Artefact, Call, Entry, Return};
 
-/// Selects the entries that refer to a table and contain given attributes, and the faults injected into the selected calls.
+/// Selects the entries that refer to a table and contain given attributes, and the faults injected into the selected
+/// calls.
 #[derive(Debug)]
 pub struct Filter<'a> {
     table: Option<&'a str>,
@@ -19,16 +20,8 @@ pub struct Filter<'a> {
 
 impl<'a> Filter<'a> {
     /// Selects calls by their request or response. `None` matches everything.
-    pub fn new(
-        table: Option<&'a str>,
-        key: Option<&'a Map<String, Value>>,
-        entries: &[Entry],
-    ) -> Self {
-        let mut filter = Self {
-            table,
-            key,
-            calls: BTreeSet::new(),
-        };
+    pub fn new(table: Option<&'a str>, key: Option<&'a Map<String, Value>>, entries: &[Entry]) -> Self {
+        let mut filter = Self { table, key, calls: BTreeSet::new() };
         if filter.selects_all() {
             return filter;
         }
@@ -41,11 +34,9 @@ impl<'a> Filter<'a> {
                         filter.calls.insert(call.id);
                     }
                 }
-                Entry::Return(Return {
-                    id,
-                    output: Some(output),
-                    ..
-                }) if calls_on_table.contains(id) && filter.contains_attributes(output) => {
+                Entry::Return(Return { id, output: Some(output), .. })
+                    if calls_on_table.contains(id) && filter.contains_attributes(output) =>
+                {
                     filter.calls.insert(*id);
                 }
                 _ => {}
@@ -54,8 +45,8 @@ impl<'a> Filter<'a> {
         filter
     }
 
-    /// Whether an entry is selected. The header, jumps of the clock, faults that affect no particular call and the `end`
-    /// entry always are, as context. So is every return, even that of a call which is not selected.
+    /// Whether an entry is selected. The header, jumps of the clock, faults that affect no particular call and the
+    /// `end` entry always are, as context. So is every return, even that of a call which is not selected.
     pub fn selects(&self, entry: &Entry) -> bool {
         match entry {
             _ if self.selects_all() => true,
@@ -63,11 +54,7 @@ impl<'a> Filter<'a> {
             Entry::Fault(fault) => fault.call.is_none_or(|id| self.calls.contains(&id)),
             Entry::Table(table) => {
                 self.matches_table(&table.name)
-                    && (self.key.is_none()
-                        || table
-                            .items
-                            .iter()
-                            .any(|item| self.contains_attributes(item)))
+                    && (self.key.is_none() || table.items.iter().any(|item| self.contains_attributes(item)))
             }
             // The absence of the item from a backup, restore or export is relevant too.
             Entry::Artefact(Artefact { table, .. }) => self.matches_table(table),
@@ -104,12 +91,8 @@ impl<'a> Filter<'a> {
             return true;
         };
         // A substring test avoids parsing most bodies.
-        let mentions_all_names = key
-            .keys()
-            .all(|name| name.contains('\\') || body.get().contains(name.as_str()));
-        mentions_all_names
-            && serde_json::from_str(body.get())
-                .is_ok_and(|body: Value| contains_attributes(&body, key))
+        let mentions_all_names = key.keys().all(|name| name.contains('\\') || body.get().contains(name.as_str()));
+        mentions_all_names && serde_json::from_str(body.get()).is_ok_and(|body: Value| contains_attributes(&body, key))
     }
 }
 
@@ -117,11 +100,8 @@ impl<'a> Filter<'a> {
 fn contains_attributes(value: &Value, key: &Map<String, Value>) -> bool {
     match value {
         Value::Object(members) => {
-            key.iter()
-                .all(|(name, value)| members.get(name) == Some(value))
-                || members
-                    .values()
-                    .any(|value| contains_attributes(value, key))
+            key.iter().all(|(name, value)| members.get(name) == Some(value))
+                || members.values().any(|value| contains_attributes(value, key))
         }
         Value::Array(values) => values.iter().any(|value| contains_attributes(value, key)),
         _ => false,
@@ -138,14 +118,8 @@ mod tests {
     fn a_key_matches_at_any_depth_but_only_exactly() {
         let key = json!({ "pk": { "S": "a" } });
         let key = key.as_object().unwrap();
-        assert!(contains_attributes(
-            &json!({ "pk": { "S": "a" }, "n": { "N": "1" } }),
-            key
-        ));
-        assert!(contains_attributes(
-            &json!({ "Responses": { "music": [{ "pk": { "S": "a" } }] } }),
-            key
-        ));
+        assert!(contains_attributes(&json!({ "pk": { "S": "a" }, "n": { "N": "1" } }), key));
+        assert!(contains_attributes(&json!({ "Responses": { "music": [{ "pk": { "S": "a" } }] } }), key));
         assert!(!contains_attributes(&json!({ "pk": { "S": "ab" } }), key));
         assert!(!contains_attributes(&json!({ "pk": { "B": "a" } }), key));
     }

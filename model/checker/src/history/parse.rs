@@ -28,7 +28,8 @@ pub fn read(text: &[u8]) -> Result<History, HistoryError> {
 
 /// Reads a history in chunks, so that it need not fit into memory.
 ///
-/// It keeps only the incomplete last line, the pending calls and the ids seen so far. Consecutive ids take constant space.
+/// It keeps only the incomplete last line, the pending calls and the ids seen so far. Consecutive ids take constant
+/// space.
 ///
 /// ```
 /// use lookback_checker::history::{History, Reader};
@@ -59,15 +60,12 @@ impl Reader {
         Self::default()
     }
 
-    /// Consumes the next chunk, which may end anywhere, and emits an entry for each completed line. The header comes first.
+    /// Consumes the next chunk, which may end anywhere, and emits an entry for each completed line. The header comes
+    /// first.
     ///
     /// # Errors
     /// A line is malformed or contradicts an earlier one. The reader cannot continue after that.
-    pub fn feed(
-        &mut self,
-        mut chunk: &[u8],
-        mut emit: impl FnMut(Entry),
-    ) -> Result<(), HistoryError> {
+    pub fn feed(&mut self, mut chunk: &[u8], mut emit: impl FnMut(Entry)) -> Result<(), HistoryError> {
         if !self.partial_line.is_empty()
             && let Some((line_end, remaining)) = split_first_line(chunk)
         {
@@ -103,33 +101,19 @@ impl Reader {
     ///
     /// # Errors
     /// The last line is malformed rather than truncated, or the header is missing.
-    pub fn finish(
-        mut self,
-        mut emit: impl FnMut(Entry),
-    ) -> Result<Option<Truncation>, HistoryError> {
+    pub fn finish(mut self, mut emit: impl FnMut(Entry)) -> Result<Option<Truncation>, HistoryError> {
         let last = std::mem::take(&mut self.partial_line);
         if !last.is_empty() && is_truncated(&last) && self.validator.has_header() {
-            return Ok(Some(Truncation {
-                line: self.lines + 1,
-                offset: self.offset,
-            }));
+            return Ok(Some(Truncation { line: self.lines + 1, offset: self.offset }));
         }
         if !last.is_empty() {
             self.parse_line(&last, &mut emit)?;
         }
-        if self.validator.has_header() {
-            Ok(None)
-        } else {
-            Err(self.error_at(1, Problem::Empty))
-        }
+        if self.validator.has_header() { Ok(None) } else { Err(self.error_at(1, Problem::Empty)) }
     }
 
     /// Parses one line without its newline. Blank lines are skipped.
-    fn parse_line(
-        &mut self,
-        line: &[u8],
-        emit: &mut impl FnMut(Entry),
-    ) -> Result<(), HistoryError> {
+    fn parse_line(&mut self, line: &[u8], emit: &mut impl FnMut(Entry)) -> Result<(), HistoryError> {
         let checked = self.line_limit().check(line.len());
         checked.map_err(|error| self.error_at(1, error.into()))?;
         // Requests, responses and items stay text here, so the parser does not see their depth.
@@ -158,9 +142,7 @@ impl Reader {
     fn validate(&mut self, entry: &Entry) -> Result<(), HistoryError> {
         let is_newer_format = matches!(entry, Entry::History(header) if header.version > VERSION);
         let validated = match entry {
-            Entry::History(header) if is_newer_format => Err(Problem::Newer {
-                version: u64::from(header.version),
-            }),
+            Entry::History(header) if is_newer_format => Err(Problem::Newer { version: u64::from(header.version) }),
             entry => self.validator.validate(self.lines + 1, entry),
         };
         validated.map_err(|problem| self.error_at(1, problem))
@@ -182,11 +164,7 @@ impl Reader {
 
     fn error_at(&self, column: u64, problem: Problem) -> HistoryError {
         HistoryError {
-            place: Location {
-                line: self.lines + 1,
-                column,
-                offset: self.offset + column.saturating_sub(1),
-            },
+            place: Location { line: self.lines + 1, column, offset: self.offset + column.saturating_sub(1) },
             problem,
         }
     }
@@ -201,8 +179,7 @@ fn split_first_line(text: &[u8]) -> Option<(&[u8], &[u8])> {
 
 /// Whether a line without a newline is a prefix of a valid entry.
 fn is_truncated(line: &[u8]) -> bool {
-    let fails_at_eof =
-        |line: &[u8]| serde_json::from_slice::<Entry>(line).is_err_and(|error| error.is_eof());
+    let fails_at_eof = |line: &[u8]| serde_json::from_slice::<Entry>(line).is_err_and(|error| error.is_eof());
     // `1.` is not a JSON number, but is a prefix of one.
     fails_at_eof(line) || fails_at_eof(&[line, b"0"].concat())
 }

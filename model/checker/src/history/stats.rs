@@ -30,8 +30,8 @@ pub struct Stats {
     pub operations: BTreeMap<String, OperationStats>,
     /// The number of calls per table; 0 for a declared table without calls.
     pub tables: BTreeMap<String, u64>,
-    /// The number of backups, restores and exports, by kind. The artefacts of one call count once, such as the tables of
-    /// one restored database.
+    /// The number of backups, restores and exports, by kind. The artefacts of one call count once, such as the tables
+    /// of one restored database.
     pub artefacts: BTreeMap<String, u64>,
     /// The total number of items in all backups, restores and exports.
     pub artefact_items: u64,
@@ -122,11 +122,7 @@ impl Tally {
                     increment(&mut self.stats.tables, &table);
                 }
                 self.operation_stats(&call.op).calls += 1;
-                let pending = PendingCall {
-                    op: call.op.clone(),
-                    at_us: call.at_us,
-                    moved_us: self.stats.moved_us,
-                };
+                let pending = PendingCall { op: call.op.clone(), at_us: call.at_us, moved_us: self.stats.moved_us };
                 self.pending_calls.insert(call.id, pending);
             }
             Entry::Return(returned) => self.add_return(returned),
@@ -190,10 +186,7 @@ impl Tally {
             None => operation.answered += 1,
         }
         let moved_us = self.stats.moved_us - pending.moved_us;
-        let latency_us = returned
-            .at_us
-            .abs_diff(pending.at_us)
-            .saturating_sub(moved_us);
+        let latency_us = returned.at_us.abs_diff(pending.at_us).saturating_sub(moved_us);
         let latencies = self.latencies.entry(pending.op).or_default();
         *latencies.entry(latency_us).or_default() += 1;
     }
@@ -229,10 +222,5 @@ fn percentiles(latencies: &BTreeMap<u64, u64>) -> Latency {
         });
         bucket.map_or(0, |(latency_us, _)| *latency_us)
     };
-    Latency {
-        p50: percentile(50),
-        p90: percentile(90),
-        p99: percentile(99),
-        max: percentile(100),
-    }
+    Latency { p50: percentile(50), p90: percentile(90), p99: percentile(99), max: percentile(100) }
 }

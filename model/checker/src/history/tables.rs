@@ -41,18 +41,14 @@ impl Call {
         };
         let transaction_actions = references.transact_items.unwrap_or_default().into_iter();
         let transaction_actions = transaction_actions.flat_map(BTreeMap::into_values);
-        let mut names: Vec<String> = [
-            references.table_name,
-            references.target_table_name,
-            references.source_table_name,
-            references.table_arn,
-        ]
-        .into_iter()
-        .flatten()
-        .chain(references.request_items.unwrap_or_default().into_keys())
-        .chain(transaction_actions.filter_map(|action| action.table_name))
-        .map(|name| strip_arn(&name).to_owned())
-        .collect();
+        let mut names: Vec<String> =
+            [references.table_name, references.target_table_name, references.source_table_name, references.table_arn]
+                .into_iter()
+                .flatten()
+                .chain(references.request_items.unwrap_or_default().into_keys())
+                .chain(transaction_actions.filter_map(|action| action.table_name))
+                .map(|name| strip_arn(&name).to_owned())
+                .collect();
         names.sort_unstable();
         names.dedup();
         names

@@ -1,4 +1,5 @@
-//! Recognises a transaction that took effect again when it was repeated with its token. Its readers only see an old value.
+//! Recognises a transaction that took effect again when it was repeated with its token. Its readers only see an old
+//! value.
 
 use super::{CheckContext, retry};
 use crate::register::{Effect, Op, Order, Solver, UNBOUNDED_US};
@@ -21,15 +22,9 @@ pub(super) struct Repetition {
 }
 
 impl Repetition {
-    /// The operations of a witness that is not minimal may be far from the transaction. This replaces them by the transaction, the last
-    /// write before its repetition, and what follows that up to the first read.
-    pub fn focus(
-        &self,
-        core: &mut Core,
-        trace: &Trace,
-        item: &TracedItem,
-        contradictory: &[Candidate],
-    ) {
+    /// The operations of a witness that is not minimal may be far from the transaction. This replaces them by the
+    /// transaction, the last write before its repetition, and what follows that up to the first read.
+    pub fn focus(&self, core: &mut Core, trace: &Trace, item: &TracedItem, contradictory: &[Candidate]) {
         let ops = trace.ops_of(item);
         let is_transaction = |candidate: &Candidate| {
             let op = ops.get(candidate.op_index);
@@ -66,17 +61,7 @@ pub(super) fn find(
     let trace = context.trace;
     let retries = trace.ops_of(item).iter().flat_map(|first| {
         let times = trace.retries.get(&first.tie).into_iter().flatten();
-        times.map(|&(lo_us, hi_us)| {
-            (
-                first.source,
-                Op {
-                    lo_us,
-                    hi_us,
-                    must: hi_us < UNBOUNDED_US,
-                    ..first.op
-                },
-            )
-        })
+        times.map(|&(lo_us, hi_us)| (first.source, Op { lo_us, hi_us, must: hi_us < UNBOUNDED_US, ..first.op }))
     });
     let retries = Vec::from_iter(retries.take(RETRIES_MAX));
     let mut changes = ItemChanges::new(trace, item);

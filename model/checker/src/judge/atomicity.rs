@@ -1,10 +1,10 @@
 //! An atomic read or a snapshot must show all of a transaction or none of it.
 //!
-//! A *group* is a set of operations that must take effect at one instant: the writes of a transaction, or the reads of an
-//! atomic read or snapshot. [`super::shared_instants`] checks each group alone, so it misses a read during a transaction
-//! that shows one item changed and another unchanged. This rule compares the two groups. A read is *after* a write if
-//! only that write can have produced the value. It is *before* the write if everything that can have produced the value
-//! ended before the write began.
+//! A *group* is a set of operations that must take effect at one instant: the writes of a transaction, or the reads of
+//! an atomic read or snapshot. [`super::shared_instants`] checks each group alone, so it misses a read during a
+//! transaction that shows one item changed and another unchanged. This rule compares the two groups. A read is *after*
+//! a write if only that write can have produced the value. It is *before* the write if everything that can have
+//! produced the value ended before the write began.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,12 +48,7 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
         if let Some((other_write, other_read)) = missed_write
             && reported_groups.insert(*group)
         {
-            report(
-                context,
-                *group,
-                [*write, *read, other_write, other_read],
-                findings,
-            );
+            report(context, *group, [*write, *read, other_write, other_read], findings);
         }
     }
 }
@@ -62,9 +57,7 @@ impl TransactionIndex {
     fn add_item(&mut self, context: &CheckContext<'_>, item_index: u32, item: &TracedItem) {
         let ops = context.trace.ops_of(item);
         let indexed_ops = || (0_u32..).zip(ops);
-        if !ops.iter().any(|candidate| {
-            candidate.tie != 0 && fixed_written_value(context, candidate).is_some()
-        }) {
+        if !ops.iter().any(|candidate| candidate.tie != 0 && fixed_written_value(context, candidate).is_some()) {
             return;
         }
         let mut changes = ItemChanges::new(context.trace, item);
@@ -76,17 +69,11 @@ impl TransactionIndex {
                 continue;
             };
             if candidate.tie != 0 {
-                self.writes
-                    .entry(candidate.tie)
-                    .or_default()
-                    .push((item_index, op_index));
+                self.writes.entry(candidate.tie).or_default().push((item_index, op_index));
             }
-            let source = (candidate.tie != 0 && value != ABSENT && value != item.initial)
-                .then_some((candidate.tie, op_index));
-            sole_writer_by_value
-                .entry(value)
-                .and_modify(|known| *known = None)
-                .or_insert(source);
+            let source =
+                (candidate.tie != 0 && value != ABSENT && value != item.initial).then_some((candidate.tie, op_index));
+            sole_writer_by_value.entry(value).and_modify(|known| *known = None).or_insert(source);
         }
         for (op_index, candidate) in indexed_ops() {
             let Effect::Sees(value) = candidate.op.effect else {
@@ -97,9 +84,7 @@ impl TransactionIndex {
             };
             self.reads.insert((group, item_index), op_index);
             if let Some((transaction, write)) = sole_writer_by_value.get(&value).copied().flatten()
-                && !ops
-                    .iter()
-                    .any(|candidate| may_produce(context, &mut changes, candidate, value))
+                && !ops.iter().any(|candidate| may_produce(context, &mut changes, candidate, value))
             {
                 self.observed_transactions
                     .entry((group, transaction))
@@ -122,18 +107,11 @@ fn fixed_written_value(context: &CheckContext<'_>, traced: &TracedOp) -> Option<
 }
 
 /// Whether an update that depends on the previous value may have produced this value.
-fn may_produce(
-    context: &CheckContext<'_>,
-    changes: &mut ItemChanges<'_>,
-    traced: &TracedOp,
-    value: ValueId,
-) -> bool {
+fn may_produce(context: &CheckContext<'_>, changes: &mut ItemChanges<'_>, traced: &TracedOp, value: ValueId) -> bool {
     let Effect::Changes(change) = traced.op.effect else {
         return false;
     };
-    !changes.is_read(change)
-        && fixed_written_value(context, traced).is_none()
-        && changes.may_produce(change, value)
+    !changes.is_read(change) && fixed_written_value(context, traced).is_none() && changes.may_produce(change, value)
 }
 
 /// Whether a read preceded a write: its value was produced before the write began, and never again.
@@ -187,17 +165,11 @@ fn report(context: &CheckContext<'_>, group: Group, op_refs: [OpRef; 4], finding
         item_name(context.trace, stale_item),
     );
     if grade == Grade::Unspecified {
-        findings.remarks.push(Remark {
-            rule,
-            subject: name,
-            text: summary,
-        });
+        findings.remarks.push(Remark { rule, subject: name, text: summary });
         return;
     }
-    let mut facts: Vec<_> = resolved_ops
-        .iter()
-        .map(|(item, traced)| fact(context.trace, context.read_intervals, item, traced))
-        .collect();
+    let mut facts: Vec<_> =
+        resolved_ops.iter().map(|(item, traced)| fact(context.trace, context.read_intervals, item, traced)).collect();
     // The events of the witness, in the order of their calls.
     facts.sort_by_key(|fact| fact.shown_us);
     let witness = Witness::amid_faults(context.trace, summary, facts);

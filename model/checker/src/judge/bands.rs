@@ -27,11 +27,7 @@ impl ReadInterval<'_> {
     /// Gives this interval to the read of one item. It ends earlier if the item was read from the restored table before
     /// its end: no later write can be in that value.
     pub fn apply_to(&self, read: Op) -> Op {
-        Op {
-            lo_us: self.lo_us,
-            hi_us: self.hi_us.min(read.hi_us.max(self.lo_us)),
-            ..read
-        }
+        Op { lo_us: self.lo_us, hi_us: self.hi_us.min(read.hi_us.max(self.lo_us)), ..read }
     }
 }
 
@@ -60,10 +56,7 @@ pub(super) fn compute_all<'a>(
             findings.add_unknown(
                 Rule::ItemOrder,
                 artefact_name(artefact),
-                format!(
-                    "{} of its items are malformed or lack the table's key",
-                    artefact.unreadable
-                ),
+                format!("{} of its items are malformed or lack the table's key", artefact.unreadable),
             );
         }
     }
@@ -92,16 +85,9 @@ fn permitted_read_interval<'a>(
             return Err("the history does not say which log position it represents".to_owned());
         }
         Anchor::Position => return Ok(None),
-        Anchor::Call => (
-            artefact
-                .call_us
-                .ok_or("the history has no call that asked for it")?,
-            None,
-        ),
+        Anchor::Call => (artefact.call_us.ok_or("the history has no call that asked for it")?, None),
         Anchor::Time => {
-            let anchor_us = artefact
-                .anchor_us
-                .ok_or("the history does not say which point in time it represents")?;
+            let anchor_us = artefact.anchor_us.ok_or("the history does not say which point in time it represents")?;
             if !trace.clock.knows(anchor_us) {
                 return Err(
                     "its point in time counts from 1970, the times of the calls do not, and there is no estimate of the \
@@ -119,10 +105,7 @@ fn permitted_read_interval<'a>(
                 ));
             }
             let to_us = to_us.saturating_add(guarantee.resolution_us - 1);
-            (
-                (from_us, to_us),
-                Some(from_us.saturating_add(uncertainty_us / 2)),
-            )
+            ((from_us, to_us), Some(from_us.saturating_add(uncertainty_us / 2)))
         }
     };
     let widen_by_margins_and_skew = |margins: TimeMargins| {
@@ -141,30 +124,15 @@ fn permitted_read_interval<'a>(
     let documented_us = guarantee.sure_us.map(widen_by_margins_and_skew);
     let documented_us = documented_us.map(|(from_us, to_us)| {
         let table = artefact.table.and_then(|it| trace.tables.get(it as usize));
-        let enablings_us = trace
-            .control_calls
-            .enablings_us(table.map_or("", |it| &it.name), to_us);
-        (
-            from_us,
-            enablings_us.fold(to_us, i64::max).min(hi_us.max(to_us)),
-        )
+        let enablings_us = trace.control_calls.enablings_us(table.map_or("", |it| &it.name), to_us);
+        (from_us, enablings_us.fold(to_us, i64::max).min(hi_us.max(to_us)))
     });
-    Ok(Some(ReadInterval {
-        guarantee,
-        lo_us,
-        hi_us,
-        documented_us,
-        anchor_us,
-    }))
+    Ok(Some(ReadInterval { guarantee, lo_us, hi_us, documented_us, anchor_us }))
 }
 
-/// Checks that a timestamp which the service chose for a backup, restore or export lies within the call that requested it.
-fn check_time_within_call(
-    trace: &Trace,
-    guarantee: &Promise,
-    artefact: &TracedArtefact,
-    findings: &mut Findings,
-) {
+/// Checks that a timestamp which the service chose for a backup, restore or export lies within the call that requested
+/// it.
+fn check_time_within_call(trace: &Trace, guarantee: &Promise, artefact: &TracedArtefact, findings: &mut Findings) {
     let (Some(margin), Some(anchor_us), Some((invoked_us, answered_us))) =
         (guarantee.margin_us, artefact.anchor_us, artefact.call_us)
     else {
@@ -182,22 +150,14 @@ fn check_time_within_call(
         return;
     }
     let offset_description = if to_us < first_us {
-        format!(
-            "{} before",
-            format_duration(invoked_us.saturating_sub(to_us))
-        )
+        format!("{} before", format_duration(invoked_us.saturating_sub(to_us)))
     } else {
-        format!(
-            "{} after",
-            format_duration(from_us.saturating_sub(answered_us))
-        )
+        format!("{} after", format_duration(from_us.saturating_sub(answered_us)))
     };
     // The witness has one event, which `words` describes in a sentence.
     let mut fact = artefact_fact(artefact, (first_us, last_us), Some(from_us));
-    fact.words = format!(
-        "{} names a time that is {offset_description} the call that asked for it.",
-        artefact_name(artefact)
-    );
+    fact.words =
+        format!("{} names a time that is {offset_description} the call that asked for it.", artefact_name(artefact));
     let witness = Witness::new(fact.words.clone(), vec![fact]);
     let clauses = guarantee.clauses.clone();
     let violation = Violation::new(Rule::AnchorInCall, Grade::Documented, clauses, witness);

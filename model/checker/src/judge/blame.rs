@@ -46,18 +46,14 @@ pub(super) fn report_violations(
         for (cause, candidates) in find_causes(context, &mut solver, &problem, item) {
             let violation_indices = violations_by_cause.entry(cause).or_default();
             if violation_indices.len() >= context.options.witnesses_max.max(1) {
-                let last = violation_indices
-                    .last()
-                    .and_then(|last| findings.violations.get_mut(*last));
+                let last = violation_indices.last().and_then(|last| findings.violations.get_mut(*last));
                 if let Some(last) = last {
                     last.also += 1;
                 }
             } else {
                 // With several artefacts, the minimal witness decides which clauses are broken.
                 let effort = match cause {
-                    Cause::Calls | Cause::Artefact(_) if witness_count >= minimal_count => {
-                        Effort::Brief
-                    }
+                    Cause::Calls | Cause::Artefact(_) if witness_count >= minimal_count => Effort::Brief,
                     _ => Effort::Full,
                 };
                 witness_count += 1;
@@ -102,18 +98,10 @@ fn find_causes(
                 Some(OpSource::Artefact(artefact)) => Some(artefact),
                 _ => None,
             };
-            (
-                Candidate {
-                    op: *op,
-                    op_index: *op_index,
-                },
-                artefact,
-            )
+            (Candidate { op: *op, op_index: *op_index }, artefact)
         })
         .collect();
-    let call_ops = joint_candidates
-        .iter()
-        .filter(|(_, artefact)| artefact.is_none());
+    let call_ops = joint_candidates.iter().filter(|(_, artefact)| artefact.is_none());
     let calls: Vec<Candidate> = call_ops.map(|(candidate, _)| *candidate).collect();
     if is_non_linearizable(&calls) {
         return vec![(Cause::Calls, calls)];
@@ -128,16 +116,10 @@ fn find_causes(
     });
     let to_candidate = |(artefact, op): (u32, Op)| {
         let source = OpSource::Artefact(artefact);
-        let op_index = ops
-            .iter()
-            .position(|traced_op| traced_op.source == source)?;
+        let op_index = ops.iter().position(|traced_op| traced_op.source == source)?;
         Some((artefact, Candidate { op, op_index }))
     };
-    let separate_reads = problem
-        .separate_reads
-        .iter()
-        .copied()
-        .filter_map(to_candidate);
+    let separate_reads = problem.separate_reads.iter().copied().filter_map(to_candidate);
     for (artefact, read) in joint_artefact_reads.chain(separate_reads) {
         let mut trial_ops = writes.clone();
         trial_ops.push(read);
@@ -146,19 +128,14 @@ fn find_causes(
         }
     }
     if causes.is_empty() {
-        let all: Vec<Candidate> = joint_candidates
-            .iter()
-            .map(|(candidate, _)| *candidate)
-            .collect();
-        causes.push(
-            if problem.separate_reads.is_empty() || is_non_linearizable(&all) {
-                (Cause::CallsAndArtefacts, all)
-            } else {
-                let log_prefix_reads = problem.log_prefix_reads(context).filter_map(to_candidate);
-                writes.extend(log_prefix_reads.map(|(_, candidate)| candidate));
-                (Cause::LogPrefixes, writes)
-            },
-        );
+        let all: Vec<Candidate> = joint_candidates.iter().map(|(candidate, _)| *candidate).collect();
+        causes.push(if problem.separate_reads.is_empty() || is_non_linearizable(&all) {
+            (Cause::CallsAndArtefacts, all)
+        } else {
+            let log_prefix_reads = problem.log_prefix_reads(context).filter_map(to_candidate);
+            writes.extend(log_prefix_reads.map(|(_, candidate)| candidate));
+            (Cause::LogPrefixes, writes)
+        });
     }
     causes
 }
@@ -176,10 +153,7 @@ fn violation(
     let mut minimal = minimise(solver, &mut changes, item.initial, candidates, effort);
     let ops = context.trace.ops_of(item);
     let read_intervals = minimal.candidates.iter().filter_map(|candidate| {
-        match ops
-            .get(candidate.op_index)
-            .map(|traced_op| traced_op.source)
-        {
+        match ops.get(candidate.op_index).map(|traced_op| traced_op.source) {
             Some(OpSource::Artefact(artefact)) => read_interval_of(context, artefact),
             _ => None,
         }

@@ -19,14 +19,12 @@ pub(super) fn count(
     let ops = context.trace.ops_of(item);
     let mut live_writes = None;
     for read in ops {
-        let (OpSource::Artefact(artefact), Effect::Sees(shown)) = (read.source, read.op.effect)
-        else {
+        let (OpSource::Artefact(artefact), Effect::Sees(shown)) = (read.source, read.op.effect) else {
             continue;
         };
         let Some(read_interval) = read_interval_of(context, artefact) else {
             let artefact = context.trace.artefacts.get(artefact as usize);
-            *count_of(decided, shown != ABSENT) +=
-                u64::from(artefact.is_some_and(|it| it.position.is_some()));
+            *count_of(decided, shown != ABSENT) += u64::from(artefact.is_some_and(|it| it.position.is_some()));
             continue;
         };
         let live_writes = live_writes.get_or_insert_with(|| {
@@ -45,8 +43,7 @@ pub(super) fn count(
             let value = value.unwrap_or(shown);
             source_count += 1;
             may_be_present |= value != ABSENT;
-            may_be_absent |=
-                value == ABSENT || changes.expires_us(value).is_some_and(|it| it <= read.hi_us);
+            may_be_absent |= value == ABSENT || changes.expires_us(value).is_some_and(|it| it <= read.hi_us);
             if may_be_absent && may_be_present {
                 break;
             }

@@ -1,15 +1,15 @@
 //! A table holds each key once, so a read or an artefact that returns one twice is wrong.
 //!
-//! The verdict is unknown if a write may have moved the key between two pages. An index is checked within each page only, and
-//! may hold two versions of an item.
+//! The verdict is unknown if a write may have moved the key between two pages. An index is checked within each page
+//! only, and may hold two versions of an item.
 
 use super::availability::{call_fact, violation};
 use crate::trace::{DuplicateSource, Trace};
 use crate::verdict::{Role, Violation};
 use crate::witness::{artefact_fact, item_name};
 
-/// One violation for the first duplicate item; the others are counted. Restored tables are scanned too, so a copy is blamed only
-/// if no ordinary read repeats an item.
+/// One violation for the first duplicate item; the others are counted. Restored tables are scanned too, so a copy is
+/// blamed only if no ordinary read repeats an item.
 pub(super) fn judge(trace: &Trace) -> Option<Violation> {
     let duplicates = trace.duplicate_items.iter();
     let (item, source) = duplicates.min_by_key(|(_, source)| !source.is_read())?;
@@ -17,9 +17,7 @@ pub(super) fn judge(trace: &Trace) -> Option<Violation> {
     let label = "returned an item twice";
     // The only event of the witness.
     let mut fact = match source {
-        DuplicateSource::Page(call) | DuplicateSource::Pages { last: call, .. } => {
-            call_fact(Role::Read, call, label)
-        }
+        DuplicateSource::Page(call) | DuplicateSource::Pages { last: call, .. } => call_fact(Role::Read, call, label),
         DuplicateSource::Artefact(index) => {
             let artefact = trace.artefacts.get(*index)?;
             let mut fact = artefact_fact(artefact, artefact.call_us.unwrap_or_default(), None);

@@ -1,4 +1,5 @@
-//! The indexes of a restored table must match its items: local ones immediately, global ones eventually (CONSISTENCY-008).
+//! The indexes of a restored table must match its items: local ones immediately, global ones eventually
+//! (CONSISTENCY-008).
 
 use super::{CheckContext, Findings};
 use crate::contract::Grade;
@@ -14,10 +15,8 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
                 continue;
             };
             let name = artefact_name(artefact);
-            let summary = format!(
-                "An index of {name} does not match its items. {name}: its index {} {difference}.",
-                index.name
-            );
+            let summary =
+                format!("An index of {name} does not match its items. {name}: its index {} {difference}.", index.name);
             if index.global && !index.settled {
                 findings.remarks.push(Remark {
                     rule: Rule::IndexEntries,

@@ -24,7 +24,8 @@ pub(super) struct ItemResults {
     /// By index of the backup, restore or export: how many items were read outside the documented interval but inside
     /// the tolerated one.
     pub outside_documented: BTreeMap<u32, u64>,
-    /// The possible linearization points of each operation in an atomic group: a transaction, an atomic read or a snapshot.
+    /// The possible linearization points of each operation in an atomic group: a transaction, an atomic read or a
+    /// snapshot.
     pub member_instants: Vec<MemberInstants>,
     pub decided: Decided,
     /// The indices of the backups, restores and exports that had to hold some item.
@@ -42,18 +43,11 @@ pub(super) fn judge(context: &CheckContext<'_>) -> ItemResults {
     let mut results = ItemResults::default();
     thread::scope(|scope| {
         let chunks = items.chunks(chunk_size).enumerate();
-        let workers: Vec<_> = chunks
-            .map(|(index, items)| {
-                scope.spawn(move || judge_chunk(context, index * chunk_size, items))
-            })
-            .collect();
+        let workers: Vec<_> =
+            chunks.map(|(index, items)| scope.spawn(move || judge_chunk(context, index * chunk_size, items))).collect();
         for worker in workers {
             // A chunk whose thread panicked was not checked, and must not pass.
-            results.append(
-                worker
-                    .join()
-                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
-            );
+            results.append(worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
         }
     });
     results
@@ -72,11 +66,7 @@ impl ItemResults {
     }
 }
 
-fn judge_chunk(
-    context: &CheckContext<'_>,
-    first_item_index: usize,
-    items: &[TracedItem],
-) -> ItemResults {
+fn judge_chunk(context: &CheckContext<'_>, first_item_index: usize, items: &[TracedItem]) -> ItemResults {
     let mut results = ItemResults::default();
     let mut solver = context.solver();
     let mut problem = ItemProblem::default();
@@ -92,29 +82,14 @@ fn judge_chunk(
         let order = problem.check_linearizable(context, &mut solver, &mut changes, item);
         match order {
             Order::Possible => {
-                problem.count_reads_outside_documented_interval(
-                    context,
-                    &mut solver,
-                    &mut changes,
-                    item,
-                    &mut results,
-                );
-                problem.collect_member_instants(
-                    context,
-                    &mut changes,
-                    item,
-                    item_index,
-                    &mut results,
-                );
+                problem.count_reads_outside_documented_interval(context, &mut solver, &mut changes, item, &mut results);
+                problem.collect_member_instants(context, &mut changes, item, item_index, &mut results);
             }
             Order::Impossible => results.non_linearizable.push(item_index),
             Order::Unknown => results.unknown.push(Unknown {
                 rule: Rule::ItemOrder,
                 subject: item_name(context.trace, item),
-                reason: format!(
-                    "its search was given up after {} steps",
-                    context.options.steps_max
-                ),
+                reason: format!("its search was given up after {} steps", context.options.steps_max),
             }),
         }
     }
@@ -143,11 +118,7 @@ impl ItemProblem {
             // A condition of an unanswered transaction says nothing about its item alone.
             if let Effect::Changes(change) = traced.op.effect
                 && !traced.op.must
-                && context
-                    .trace
-                    .changes
-                    .get(change as usize)
-                    .is_some_and(Change::is_read)
+                && context.trace.changes.get(change as usize).is_some_and(Change::is_read)
             {
                 continue;
             }
@@ -181,13 +152,9 @@ impl ItemProblem {
 
     /// The separately checked reads whose backups, restores and exports hold prefixes of one log. They must agree on
     /// the order of the writes.
-    pub fn log_prefix_reads<'a>(
-        &'a self,
-        context: &'a CheckContext<'_>,
-    ) -> impl Iterator<Item = (u32, Op)> + 'a {
+    pub fn log_prefix_reads<'a>(&'a self, context: &'a CheckContext<'_>) -> impl Iterator<Item = (u32, Op)> + 'a {
         let is_log_prefix = |artefact| {
-            let snapshot_scope = read_interval_of(context, artefact)
-                .map(|read_interval| read_interval.guarantee.tied);
+            let snapshot_scope = read_interval_of(context, artefact).map(|read_interval| read_interval.guarantee.tied);
             matches!(snapshot_scope, Some(Scope::Database | Scope::Cluster))
         };
         let separate_reads = self.separate_reads.iter().copied();
@@ -203,9 +170,8 @@ impl ItemProblem {
         changes: &mut ItemChanges<'_>,
         item: &TracedItem,
     ) -> Order {
-        let mut solve = |ops: &[Op], changes: &mut ItemChanges<'_>| {
-            retry::check_linearizable(solver, item.initial, ops, changes)
-        };
+        let mut solve =
+            |ops: &[Op], changes: &mut ItemChanges<'_>| retry::check_linearizable(solver, item.initial, ops, changes);
         let mut order = solve(&self.joint_ops, changes);
         if self.separate_reads.is_empty() {
             return order;
@@ -240,28 +206,17 @@ impl ItemProblem {
     ) {
         let ops = context.trace.ops_of(item);
         for (index, op_index) in self.op_indices.iter().enumerate() {
-            let Some(TracedOp {
-                source: OpSource::Artefact(artefact),
-                ..
-            }) = ops.get(*op_index)
-            else {
+            let Some(TracedOp { source: OpSource::Artefact(artefact), .. }) = ops.get(*op_index) else {
                 continue;
             };
-            let documented_us = read_interval_of(context, *artefact)
-                .and_then(|read_interval| read_interval.documented_us);
-            let (Some((lo_us, hi_us)), Some(op)) = (documented_us, self.joint_ops.get(index))
-            else {
+            let documented_us =
+                read_interval_of(context, *artefact).and_then(|read_interval| read_interval.documented_us);
+            let (Some((lo_us, hi_us)), Some(op)) = (documented_us, self.joint_ops.get(index)) else {
                 continue;
             };
             let mut trial_ops = self.writes(changes);
-            trial_ops.push(Op {
-                lo_us,
-                hi_us,
-                ..*op
-            });
-            if retry::check_linearizable(solver, item.initial, &trial_ops, changes)
-                == Order::Impossible
-            {
+            trial_ops.push(Op { lo_us, hi_us, ..*op });
+            if retry::check_linearizable(solver, item.initial, &trial_ops, changes) == Order::Impossible {
                 *results.outside_documented.entry(*artefact).or_default() += 1;
             }
         }
@@ -285,14 +240,13 @@ impl ItemProblem {
             let Some(group) = atomic_group_of(context, traced).filter(|_| op.must) else {
                 continue;
             };
-            let windows =
-                windows.get_or_insert_with(|| Windows::new(item.initial, &self.joint_ops, changes));
+            let windows = windows.get_or_insert_with(|| Windows::new(item.initial, &self.joint_ops, changes));
             let instants = match op.effect {
                 Effect::Sees(value) => windows.of_value(|candidate| candidate == value),
                 Effect::Writes(_) => windows.of_write(index),
                 Effect::Changes(change) if !changes.is_read(change) => windows.of_write(index),
-                // A partial read or a condition: the value that it saw is unknown without a search, so any instant of the
-                // call is possible.
+                // A partial read or a condition: the value that it saw is unknown without a search, so any instant of
+                // the call is possible.
                 Effect::Changes(_) => continue,
             };
             let op_interval_us = (op.lo_us, op.hi_us);
@@ -311,10 +265,8 @@ impl ItemProblem {
             let source = OpSource::Artefact(*artefact);
             let op_index = ops.iter().position(|traced| traced.source == source);
             let traced = op_index.and_then(|op_index| ops.get(op_index));
-            let (Some(op_index), Some(group)) = (
-                op_index,
-                traced.and_then(|traced| atomic_group_of(context, traced)),
-            ) else {
+            let (Some(op_index), Some(group)) = (op_index, traced.and_then(|traced| atomic_group_of(context, traced)))
+            else {
                 continue;
             };
             let Effect::Sees(value) = read.effect else {
@@ -326,10 +278,7 @@ impl ItemProblem {
                 group,
                 item: item_index,
                 op_index: u32::try_from(op_index).unwrap_or(u32::MAX),
-                instants: intersection(
-                    &windows.of_value(|candidate| candidate == value),
-                    &[(read.lo_us, read.hi_us)],
-                ),
+                instants: intersection(&windows.of_value(|candidate| candidate == value), &[(read.lo_us, read.hi_us)]),
             });
             trial_ops.pop();
         }
@@ -337,10 +286,7 @@ impl ItemProblem {
 }
 
 /// The permitted read interval of the backup, restore or export with this index.
-pub(super) fn read_interval_of<'a>(
-    context: &CheckContext<'a>,
-    artefact: u32,
-) -> Option<&'a ReadInterval<'a>> {
+pub(super) fn read_interval_of<'a>(context: &CheckContext<'a>, artefact: u32) -> Option<&'a ReadInterval<'a>> {
     context.read_intervals.get(artefact as usize)?.as_ref()
 }
 

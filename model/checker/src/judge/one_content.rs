@@ -9,8 +9,8 @@ use crate::trace::{OpSource, TracedOp};
 use crate::verdict::Violation;
 use crate::witness::{fact, item_name};
 
-/// Reports the first item that differs between two readings of one backup or export, and counts the others. An item that
-/// is `non_linearizable` has been reported already.
+/// Reports the first item that differs between two readings of one backup or export, and counts the others. An item
+/// that is `non_linearizable` has been reported already.
 pub(super) fn judge(context: &CheckContext<'_>, non_linearizable: &[u32], findings: &mut Findings) {
     let trace = context.trace;
     // For each reading: the index of the first reading of the same content.
@@ -20,9 +20,9 @@ pub(super) fn judge(context: &CheckContext<'_>, non_linearizable: &[u32], findin
         .zip(readings)
         .map(|(index, (it, origin))| match origin {
             None => index,
-            Some(call) => *first_by_content
-                .entry((call, &it.kind, it.table, it.anchor_us, it.position))
-                .or_insert(index),
+            Some(call) => {
+                *first_by_content.entry((call, &it.kind, it.table, it.anchor_us, it.position)).or_insert(index)
+            }
         })
         .collect();
     if (0..).zip(&contents).all(|(index, first)| index == *first) {
@@ -35,9 +35,7 @@ pub(super) fn judge(context: &CheckContext<'_>, non_linearizable: &[u32], findin
                 return None;
             };
             match first_reads.entry(*contents.get(artefact as usize)?) {
-                Entry::Occupied(first) if first.get().op.effect != read.op.effect => {
-                    Some([*first.get(), read])
-                }
+                Entry::Occupied(first) if first.get().op.effect != read.op.effect => Some([*first.get(), read]),
                 entry => {
                     entry.or_insert(read);
                     None

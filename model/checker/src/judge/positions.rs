@@ -22,8 +22,7 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
         let mut wrong_item_count = 0_u64;
         for item in &context.trace.items {
             let ops = context.trace.ops_of(item);
-            let Some(artefact_read) = ops.iter().find(|traced| traced.source == artefact_source)
-            else {
+            let Some(artefact_read) = ops.iter().find(|traced| traced.source == artefact_source) else {
                 continue;
             };
             let Effect::Sees(value) = artefact_read.op.effect else {
@@ -42,23 +41,11 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
             }
             wrong_item_count += 1;
             if wrong_item_count <= context.options.witnesses_max.max(1) as u64 {
-                let facts = vec![fact(
-                    context.trace,
-                    context.read_intervals,
-                    item,
-                    artefact_read,
-                )];
-                findings.violations.push(violation(
-                    context,
-                    traced_artefact,
-                    item,
-                    position,
-                    facts,
-                ));
+                let facts = vec![fact(context.trace, context.read_intervals, item, artefact_read)];
+                findings.violations.push(violation(context, traced_artefact, item, position, facts));
             }
         }
-        if let Some(unreported_count) =
-            wrong_item_count.checked_sub(context.options.witnesses_max.max(1) as u64)
+        if let Some(unreported_count) = wrong_item_count.checked_sub(context.options.witnesses_max.max(1) as u64)
             && let Some(last) = findings.violations.last_mut()
             && unreported_count > 0
         {
@@ -67,13 +54,9 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
     }
 }
 
-/// The possible values of an item at a log position: the writes up to it in log order, interleaved with expiries and any
-/// writes whose position is unknown. `None` if there are too many.
-fn possible_values(
-    context: &CheckContext<'_>,
-    item: &TracedItem,
-    position: u64,
-) -> Option<Vec<ValueId>> {
+/// The possible values of an item at a log position: the writes up to it in log order, interleaved with expiries and
+/// any writes whose position is unknown. `None` if there are too many.
+fn possible_values(context: &CheckContext<'_>, item: &TracedItem, position: u64) -> Option<Vec<ValueId>> {
     let mut changes = ItemChanges::new(context.trace, item);
     let mut positioned: Vec<(u64, Op)> = Vec::new();
     let mut unpositioned: Vec<Op> = Vec::new();
@@ -99,18 +82,16 @@ fn possible_values(
         }
         states = states
             .into_iter()
-            .filter_map(|(value, used_writes)| {
-                Some((value_after(&mut changes, &op, value)?, used_writes))
-            })
+            .filter_map(|(value, used_writes)| Some((value_after(&mut changes, &op, value)?, used_writes)))
             .collect();
         add_reachable_states(&mut changes, &unpositioned, &mut states)?;
     }
     Some(states.into_iter().map(|(value, _)| value).collect())
 }
 
-/// Adds the states reachable through expiries and writes without a position, each used at most once. A state is a value and
-/// a bit set of the writes used. A state is skipped if a known one has the same value and uses a subset of its writes.
-/// Returns `None` if there are too many writes or states.
+/// Adds the states reachable through expiries and writes without a position, each used at most once. A state is a value
+/// and a bit set of the writes used. A state is skipped if a known one has the same value and uses a subset of its
+/// writes. Returns `None` if there are too many writes or states.
 fn add_reachable_states(
     changes: &mut ItemChanges<'_>,
     unpositioned: &[Op],
@@ -133,8 +114,7 @@ fn add_reachable_states(
         }
         successors.extend(changes.expires_us(value).map(|_| (ABSENT, used_writes)));
         for (next, used_writes) in successors {
-            let is_dominating =
-                |known: &(ValueId, u64)| known.0 == next && known.1 & !used_writes == 0;
+            let is_dominating = |known: &(ValueId, u64)| known.0 == next && known.1 & !used_writes == 0;
             if !states.iter().any(is_dominating) {
                 states.push((next, used_writes));
             }

@@ -29,11 +29,7 @@ pub(super) fn check_requested_time(
     let (reported_on_recorder_us, _) = trace.clock.on_recorder_us(reported_us);
     let requested_interval_us = trace.clock.on_recorder_us(requested_us);
     // The witness has a single event: the restore or export, with its requested and reported times.
-    let mut evidence = artefact_fact(
-        artefact,
-        requested_interval_us,
-        Some(reported_on_recorder_us),
-    );
+    let mut evidence = artefact_fact(artefact, requested_interval_us, Some(reported_on_recorder_us));
     evidence.words = format!(
         "{} names a time that is {} {direction} the one that its call asked for.",
         artefact_name(artefact),

@@ -7,9 +7,7 @@
 //! only restrict the search space, so a linearization that they find is valid. Their failure proves nothing: only the
 //! exhaustive search can report that none exists.
 
-use crate::register::search::{
-    Features, SearchStrategy, require_sole_providers, search_with_strategy,
-};
+use crate::register::search::{Features, SearchStrategy, require_sole_providers, search_with_strategy};
 use crate::register::{Op, Order, Solver, ValueId};
 use crate::trace::{ItemChanges, ItemFeatures};
 
@@ -19,18 +17,9 @@ const QUICK_STEPS_PER_OP: u64 = 20;
 
 /// The settings of the heuristic searches. Each considers older unanswered writes than the one before.
 const GUIDED_STRATEGIES: [SearchStrategy; 3] = [
-    SearchStrategy {
-        optional_write_age_max: 160,
-        optional_write_penalty: 20,
-    },
-    SearchStrategy {
-        optional_write_age_max: 640,
-        optional_write_penalty: 20,
-    },
-    SearchStrategy {
-        optional_write_age_max: usize::MAX,
-        optional_write_penalty: 20,
-    },
+    SearchStrategy { optional_write_age_max: 160, optional_write_penalty: 20 },
+    SearchStrategy { optional_write_age_max: 640, optional_write_penalty: 20 },
+    SearchStrategy { optional_write_age_max: usize::MAX, optional_write_penalty: 20 },
 ];
 
 /// Whether the operations are linearizable. Each search first runs with a small step limit, and then with the solver's.
@@ -50,12 +39,7 @@ pub(super) fn check_linearizable(
     }
 }
 
-fn try_each_search(
-    solver: &mut Solver,
-    initial: ValueId,
-    ops: &[Op],
-    changes: &mut ItemChanges<'_>,
-) -> Order {
+fn try_each_search(solver: &mut Solver, initial: ValueId, ops: &[Op], changes: &mut ItemChanges<'_>) -> Order {
     let may_expire = changes.may_expire();
     let order = solver.order(initial, ops, changes, may_expire);
     if order != Order::Unknown {
@@ -77,7 +61,7 @@ pub(super) fn guided_search_succeeds(
 ) -> bool {
     let mut ops = ops.to_vec();
     require_sole_providers(initial, &mut ops, features);
-    GUIDED_STRATEGIES.into_iter().any(|strategy| {
-        search_with_strategy(initial, &ops, features, steps_max, strategy).order == Order::Possible
-    })
+    GUIDED_STRATEGIES
+        .into_iter()
+        .any(|strategy| search_with_strategy(initial, &ops, features, steps_max, strategy).order == Order::Possible)
 }

@@ -1,13 +1,14 @@
 //! Transactions, atomic reads and snapshots have one order.
 //!
-//! Each item may have an order of its own although no order fits all items: two transactions are applied to two items in
-//! opposite orders, or each overwrites what the other has checked. Items that such operations connect form a *component*.
-//! `cycles` finds contradictions in linear time where values identify their writes, and `search` decides small components
-//! exactly. What neither has judged is reported in a remark, or makes the verdict unknown if only lost responses are at fault.
+//! Each item may have an order of its own although no order fits all items: two transactions are applied to two items
+//! in opposite orders, or each overwrites what the other has checked. Items that such operations connect form a
+//! *component*. `cycles` finds contradictions in linear time where values identify their writes, and `search` decides
+//! small components exactly. What neither has judged is reported in a remark, or makes the verdict unknown if only lost
+//! responses are at fault.
 //!
-//! The search covers up to 256 connected operations, or 2,048 on up to 16 items. A transaction without a response, or one that
-//! a fault duplicated, takes effect as a whole or not at all, and only if all its conditions hold. Attempts with the same token
-//! and actions are one transaction.
+//! The search covers up to 256 connected operations, or 2,048 on up to 16 items. A transaction without a response, or
+//! one that a fault duplicated, takes effect as a whole or not at all, and only if all its conditions hold. Attempts
+//! with the same token and actions are one transaction.
 
 mod cycles;
 mod search;
@@ -70,12 +71,13 @@ enum Conclusion {
 #[derive(Clone, Copy, Default)]
 struct Unjudged {
     reads: u64,
-    /// How many of them are *blurred*: they show what a PutItem wrote, but an unanswered update may have had the same result.
+    /// How many of them are *blurred*: they show what a PutItem wrote, but an unanswered update may have had the same
+    /// result.
     blurred: u64,
 }
 
-/// Reports the components that have no order. The other rules name their anomalies better, so this one runs only if they
-/// have found nothing.
+/// Reports the components that have no order. The other rules name their anomalies better, so this one runs only if
+/// they have found nothing.
 pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
     let artefacts = (0..).take(context.trace.artefacts.len());
     let has_snapshot = artefacts.clone().any(|it| is_snapshot(context, it));
@@ -116,10 +118,7 @@ pub(super) fn judge(context: &CheckContext<'_>, findings: &mut Findings) {
     } else if unjudged.reads > 0 {
         findings.remarks.push(Remark {
             rule: Rule::TransactionInstant,
-            subject: format!(
-                "{} reads and conditions beside transactions",
-                unjudged.reads
-            ),
+            subject: format!("{} reads and conditions beside transactions", unjudged.reads),
             text: "not judged across items, because several writes can explain each".to_owned(),
         });
     }
@@ -136,9 +135,8 @@ fn view_of(context: &CheckContext<'_>, artefact: u32) -> Option<View> {
 
 /// Whether the contract promises that the items of this backup, restore or export were read at one instant.
 fn is_snapshot(context: &CheckContext<'_>, artefact: u32) -> bool {
-    read_interval_of(context, artefact).is_some_and(|it| {
-        it.guarantee.tied != Scope::Item && it.guarantee.untied_is != Grade::Unspecified
-    })
+    read_interval_of(context, artefact)
+        .is_some_and(|it| it.guarantee.tied != Scope::Item && it.guarantee.untied_is != Grade::Unspecified)
 }
 
 /// The operations of an item in a view, in the order of their starts.
@@ -155,10 +153,9 @@ fn members<'a>(context: &CheckContext<'a>, view: View, item_index: usize) -> Vec
         };
         let (op, is_atomic) = match traced.source {
             OpSource::Call(_) if view == View::Reads || !is_read => (traced.op, true),
-            OpSource::Artefact(it) if view_of(context, it) == Some(view) => (
-                read_interval_of(context, it)?.apply_to(traced.op),
-                is_snapshot(context, it),
-            ),
+            OpSource::Artefact(it) if view_of(context, it) == Some(view) => {
+                (read_interval_of(context, it)?.apply_to(traced.op), is_snapshot(context, it))
+            }
             _ => return None,
         };
         Some(Member {
@@ -172,38 +169,31 @@ fn members<'a>(context: &CheckContext<'a>, view: View, item_index: usize) -> Vec
     });
     let mut members: Vec<_> = members.collect();
     members.sort_by_key(|it| it.op.lo_us);
-    if trace
-        .table_of(item)
-        .is_some_and(|it| it.ttl_attributes.is_empty())
-    {
+    if trace.table_of(item).is_some_and(|it| it.ttl_attributes.is_empty()) {
         release_uncontended(&mut members);
     }
     members
 }
 
-/// Takes an operation out of its group if it happened and conflicts with no concurrent one on its item. It then fits any
-/// instant of its interval, so it connects nothing.
+/// Takes an operation out of its group if it happened and conflicts with no concurrent one on its item. It then fits
+/// any instant of its interval, so it connects nothing.
 fn release_uncontended(members: &mut [Member<'_>]) {
-    // Each pair is for the conflicts of a write, which are all operations, and for those of a read, which are the writes.
+    // Each pair is for the conflicts of a write, which are all operations, and for those of a read, which are the
+    // writes.
     let pick = |pair: (i64, i64), it: &Member<'_>| if it.is_read { pair.1 } else { pair.0 };
     let mut ends_us = (i64::MIN, i64::MIN);
     let mut follows_all = Vec::with_capacity(members.len());
     for it in members.iter() {
         follows_all.push(pick(ends_us, it) < it.op.lo_us);
         ends_us.0 = ends_us.0.max(it.op.hi_us);
-        ends_us.1 = ends_us
-            .1
-            .max(if it.is_read { i64::MIN } else { it.op.hi_us });
+        ends_us.1 = ends_us.1.max(if it.is_read { i64::MIN } else { it.op.hi_us });
     }
     let mut starts_us = (UNBOUNDED_US, UNBOUNDED_US);
     for (it, follows_all) in members.iter_mut().zip(follows_all).rev() {
         if it.op.must && follows_all && it.op.hi_us < pick(starts_us, it) {
             it.group = None;
         }
-        starts_us = (
-            it.op.lo_us,
-            if it.is_read { starts_us.1 } else { it.op.lo_us },
-        );
+        starts_us = (it.op.lo_us, if it.is_read { starts_us.1 } else { it.op.lo_us });
     }
 }
 
@@ -267,12 +257,9 @@ fn steps(members: &[Member<'_>]) -> (Vec<Op>, Vec<usize>) {
     (steps, numbers)
 }
 
-/// `blurred_steps_max` is the step limit if there are blurred reads, because the verdict then depends on the search; 0 for the usual one.
-fn conclude(
-    context: &CheckContext<'_>,
-    members: &[Member<'_>],
-    blurred_steps_max: u64,
-) -> Conclusion {
+/// `blurred_steps_max` is the step limit if there are blurred reads, because the verdict then depends on the search; 0
+/// for the usual one.
+fn conclude(context: &CheckContext<'_>, members: &[Member<'_>], blurred_steps_max: u64) -> Conclusion {
     let conclusion = cycles::find(context.trace, members);
     let Conclusion::NoContradiction(unjudged) = conclusion else {
         return conclusion;
@@ -289,9 +276,7 @@ fn conclude(
     let result = search::run(context.trace, members, steps_max, is_decisive);
     match result.order {
         Order::Possible => Conclusion::NoContradiction(Unjudged::default()),
-        Order::Impossible => Conclusion::Contradiction {
-            at_us: result.farthest_us,
-        },
+        Order::Impossible => Conclusion::Contradiction { at_us: result.farthest_us },
         Order::Unknown => conclusion,
     }
 }
@@ -306,8 +291,7 @@ fn minimise<'a>(context: &CheckContext<'_>, members: &[Member<'a>], at_us: i64) 
         let relaxed = members.iter().enumerate().filter_map(|(index, it)| {
             let is_kept = kept.contains(&index);
             let group = it.group.filter(|_| is_kept);
-            (is_kept || !it.is_read && items.contains(&it.item_index))
-                .then_some(Member { group, ..*it })
+            (is_kept || !it.is_read && items.contains(&it.item_index)).then_some(Member { group, ..*it })
         });
         let conclusion = conclude(context, &relaxed.collect::<Vec<_>>(), 0);
         matches!(conclusion, Conclusion::Contradiction { .. })
@@ -317,7 +301,8 @@ fn minimise<'a>(context: &CheckContext<'_>, members: &[Member<'a>], at_us: i64) 
     undecided.sort_by_key(|(_, it)| it.op.lo_us.abs_diff(at_us));
     let mut needed = Vec::new();
     while needed.len() < FACTS_MAX && !undecided.is_empty() && !is_contradictory(&needed, &[]) {
-        // The last element of the shortest contradictory prefix is needed. Short prefixes are cheap, so they come first.
+        // The last element of the shortest contradictory prefix is needed. Short prefixes are cheap, so they come
+        // first.
         let (mut too_few, mut enough) = (0, undecided.len());
         while too_few + 1 < enough {
             let count = usize::midpoint(too_few, enough).min(2 * too_few + 8);
@@ -341,8 +326,9 @@ fn violation(context: &CheckContext<'_>, core: &[Member<'_>]) -> Violation {
         clauses.extend(group_clauses);
     }
     let is_inferred = |it: &Member<'_>| match it.traced.source {
-        OpSource::Artefact(artefact) => read_interval_of(context, artefact)
-            .is_some_and(|it| it.guarantee.joint == Joint::Inference),
+        OpSource::Artefact(artefact) => {
+            read_interval_of(context, artefact).is_some_and(|it| it.guarantee.joint == Joint::Inference)
+        }
         OpSource::Call(_) => false,
     };
     if core.iter().any(is_inferred) {
@@ -350,8 +336,7 @@ fn violation(context: &CheckContext<'_>, core: &[Member<'_>]) -> Violation {
     }
     let rules = groups.iter().map(|group| rule_of(context, *group));
     let names: Vec<String> = groups.iter().map(|it| group_name(context, *it)).collect();
-    let describe =
-        |it: &Member<'_>| fact(context.trace, context.read_intervals, it.item, it.traced);
+    let describe = |it: &Member<'_>| fact(context.trace, context.read_intervals, it.item, it.traced);
     let mut facts: Vec<_> = core.iter().map(describe).collect();
     facts.sort_by_key(|fact| fact.shown_us);
     let summary = format!(

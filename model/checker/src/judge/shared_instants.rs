@@ -1,5 +1,5 @@
-//! Checks groups of operations that must happen at one instant: the items of a snapshot, of a transaction or of an atomic
-//! read.
+//! Checks groups of operations that must happen at one instant: the items of a snapshot, of a transaction or of an
+//! atomic read.
 //!
 //! The possible instants of all members must intersect. This condition is necessary. For a single group it is also
 //! sufficient if each value that was read comes from exactly one write.
@@ -36,11 +36,7 @@ pub(super) struct MemberInstants {
 }
 
 /// Reports each group whose members have no possible instant in common.
-pub(super) fn judge(
-    context: &CheckContext<'_>,
-    mut member_instants: Vec<MemberInstants>,
-    findings: &mut Findings,
-) {
+pub(super) fn judge(context: &CheckContext<'_>, mut member_instants: Vec<MemberInstants>, findings: &mut Findings) {
     // Stable: within a group the members stay in the order of the items.
     member_instants.sort_by_key(|member| member.group);
     for members in member_instants.chunk_by(|a, b| a.group == b.group) {
@@ -56,11 +52,7 @@ pub(super) fn judge(
         let (grade, clauses) = evidence_grade_and_clauses(context, first.group);
         let summary = summary(context, first.group, &disjoint_members);
         if grade == Grade::Unspecified {
-            findings.remarks.push(Remark {
-                rule,
-                subject: group_name(context, first.group),
-                text: summary,
-            });
+            findings.remarks.push(Remark { rule, subject: group_name(context, first.group), text: summary });
             continue;
         }
         // The events of the witness, each with the instants at which it may have taken effect.
@@ -101,9 +93,7 @@ fn disjoint_members(members: &[MemberInstants]) -> Vec<&MemberInstants> {
         let Some(member) = emptying_index.and_then(|index| remaining.get(index)) else {
             return Vec::new();
         };
-        remaining = remaining
-            .get(..emptying_index.unwrap_or(0))
-            .unwrap_or_default();
+        remaining = remaining.get(..emptying_index.unwrap_or(0)).unwrap_or_default();
         needed_members.push(member);
     }
 }
@@ -121,10 +111,7 @@ pub(super) fn rule_of(context: &CheckContext<'_>, group: Group) -> Rule {
 }
 
 /// Whether the group's atomicity is documented, inferred or unspecified, and the ids of the clauses behind it.
-pub(super) fn evidence_grade_and_clauses(
-    context: &CheckContext<'_>,
-    group: Group,
-) -> (Grade, Vec<String>) {
+pub(super) fn evidence_grade_and_clauses(context: &CheckContext<'_>, group: Group) -> (Grade, Vec<String>) {
     let artefact = match group {
         Group::Call(_) => {
             return (Grade::Documented, vec!["ITEM-018".to_owned()]);
@@ -138,10 +125,7 @@ pub(super) fn evidence_grade_and_clauses(
             .and_then(|index| u32::try_from(index).ok()),
     };
     match artefact.and_then(|artefact| read_interval_of(context, artefact)) {
-        Some(read_interval) => (
-            read_interval.guarantee.untied_is,
-            read_interval.guarantee.clauses.clone(),
-        ),
+        Some(read_interval) => (read_interval.guarantee.untied_is, read_interval.guarantee.clauses.clone()),
         None => (Grade::Documented, Vec::new()),
     }
 }
@@ -158,10 +142,8 @@ pub(super) fn group_name(context: &CheckContext<'_>, group: Group) -> String {
         },
         Group::JointArtefacts(group) => {
             let artefacts = context.trace.artefacts.iter();
-            let mut names: Vec<String> = artefacts
-                .filter(|traced_artefact| traced_artefact.group == Some(group))
-                .map(artefact_name)
-                .collect();
+            let mut names: Vec<String> =
+                artefacts.filter(|traced_artefact| traced_artefact.group == Some(group)).map(artefact_name).collect();
             names.dedup();
             // The tables of one backup have one name.
             match <[String; 1]>::try_from(names) {
@@ -172,17 +154,11 @@ pub(super) fn group_name(context: &CheckContext<'_>, group: Group) -> String {
     }
 }
 
-fn summary(
-    context: &CheckContext<'_>,
-    group: Group,
-    disjoint_members: &[&MemberInstants],
-) -> String {
+fn summary(context: &CheckContext<'_>, group: Group, disjoint_members: &[&MemberInstants]) -> String {
     let name = group_name(context, group);
     let rule = rule_of(context, group);
     let headline = match rule {
-        Rule::TransactionInstant => {
-            "The items of a transaction cannot have changed at one instant".to_owned()
-        }
+        Rule::TransactionInstant => "The items of a transaction cannot have changed at one instant".to_owned(),
         Rule::ReadInstant => "The items of a read were not there at one instant".to_owned(),
         _ => format!("The items of {name} cannot have been read at one instant"),
     };
@@ -199,11 +175,7 @@ fn summary(
                     (from, to) => format!("from {} to {}", format_time(from), format_time(to)),
                 })
                 .collect();
-            let spans = if spans.is_empty() {
-                "never".to_owned()
-            } else {
-                spans.join(" or ")
-            };
+            let spans = if spans.is_empty() { "never".to_owned() } else { spans.join(" or ") };
             Some(format!("{} only {spans}", item_name(context.trace, item)))
         })
         .collect();

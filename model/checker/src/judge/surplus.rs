@@ -18,12 +18,6 @@ pub(super) fn judge(trace: &Trace) -> Option<Violation> {
     fact.item = Some(first.name.clone());
     Some(Violation {
         also: others.len() as u64,
-        ..violation(
-            trace,
-            "ITEM-017",
-            summary,
-            "only the items that the request names",
-            vec![fact],
-        )
+        ..violation(trace, "ITEM-017", summary, "only the items that the request names", vec![fact])
     })
 }

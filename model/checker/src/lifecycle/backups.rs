@@ -1,5 +1,6 @@
-//! A USER backup exists from its creation until it is deleted and no longer, whatever happens to its table (SURVIVAL-001,
-//! BACKUP-DELETE-002). A SYSTEM backup exists until its [`expiry`]. Listings show exactly the backups that match their filters.
+//! A USER backup exists from its creation until it is deleted and no longer, whatever happens to its table
+//! (SURVIVAL-001, BACKUP-DELETE-002). A SYSTEM backup exists until its [`expiry`]. Listings show exactly the backups
+//! that match their filters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +9,7 @@ use serde_json::Value;
 
 use super::listings::listings;
 use super::rates::throttled_call_took_effect;
-use super::{
-    ControlCall, Outcome, Specification, Truth, VISIBILITY_US, expiry, string_member, time_us,
-    violation,
-};
+use super::{ControlCall, Outcome, Specification, Truth, VISIBILITY_US, expiry, string_member, time_us, violation};
 use crate::arn::{Arn, backup_id};
 use crate::verdict::Violation;
 use crate::witness::format_duration;
@@ -39,9 +37,7 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
         violations.extend(backup.check_deletions());
         violations.extend(backup.check_listed_rightly().filter(|_| spec.is_exclusive));
         let created = backup.details.get("BackupCreationDateTime");
-        let creation = created
-            .and_then(|it| spec.on_recorder(it))
-            .filter(|_| spec.is_exclusive);
+        let creation = created.and_then(|it| spec.on_recorder(it)).filter(|_| spec.is_exclusive);
         violations.extend(creation.and_then(|it| backup.check_cause(spec, it.from_us)));
         match string_member(backup.details, "BackupType") {
             Some("USER") if spec.is_exclusive => violations.extend(backup.check_not_lost()),
@@ -52,14 +48,13 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
     violations
 }
 
-/// Reports SYSTEM backups that outnumber the calls which can have left them: each deletion leaves one (SYSTEM-BACKUP-001).
+/// Reports SYSTEM backups that outnumber the calls which can have left them: each deletion leaves one
+/// (SYSTEM-BACKUP-001).
 fn surplus_system_backup(spec: &Specification<'_>, backups: &[Backup<'_>]) -> Option<Violation> {
     let system_backups = backups.iter().filter_map(|backup| {
         string_member(backup.details, "BackupType").filter(|it| *it == "SYSTEM")?;
         let created = spec.on_recorder(backup.details.get("BackupCreationDateTime")?)?;
-        let causes = spec
-            .tables
-            .system_backup_causes(backup.table(), created.from_us);
+        let causes = spec.tables.system_backup_causes(backup.table(), created.from_us);
         let is_known = spec.tables.is_known_at(backup.table(), created.from_us);
         (is_known && !causes.is_empty()).then_some((backup, causes))
     });
@@ -80,21 +75,13 @@ fn surplus_system_backup(spec: &Specification<'_>, backups: &[Backup<'_>]) -> Op
         let shown = rivals.iter().map(|it| it.first_description);
         let shown = shown.map(|it| it.fact("showed a backup"));
         let facts = causes.chain(shown).collect();
-        Some(violation(
-            "SYSTEM-BACKUP-001",
-            summary,
-            "one SYSTEM backup for each deleted table",
-            facts,
-        ))
+        Some(violation("SYSTEM-BACKUP-001", summary, "one SYSTEM backup for each deleted table", facts))
     })
 }
 
 /// Every backup that some response describes, by its ARN without the region. Adds the listings that repeat one to
 /// `violations`.
-fn backups<'a>(
-    spec: &Specification<'a>,
-    violations: &mut Vec<Violation>,
-) -> BTreeMap<&'a str, Backup<'a>> {
+fn backups<'a>(spec: &Specification<'a>, violations: &mut Vec<Violation>) -> BTreeMap<&'a str, Backup<'a>> {
     let calls = spec.calls;
     let mut backups = BTreeMap::new();
     for call in calls.calls.values() {
@@ -135,13 +122,9 @@ fn backups<'a>(
     let cursor = ("LastEvaluatedBackupArn", "ExclusiveStartBackupArn");
     for listing in listings(calls, "ListBackups", "BackupSummaries", cursor) {
         let mut listed = BTreeSet::new();
-        let arns = listing
-            .entries
-            .iter()
-            .filter_map(|it| string_member(it, "BackupArn"));
+        let arns = listing.entries.iter().filter_map(|it| string_member(it, "BackupArn"));
         for arn in arns.filter(|arn| !listed.insert(backup_id(arn))) {
-            let summary =
-                format!("A backup is listed twice. The pages of one ListBackups repeat {arn}.");
+            let summary = format!("A backup is listed twice. The pages of one ListBackups repeat {arn}.");
             violations.push(violation(
                 "LIST-BACKUPS-018",
                 summary,
@@ -166,9 +149,8 @@ impl Backup<'_> {
     /// Whether the filters of a ListBackups request include this backup (LIST-BACKUPS-002, -003, -005, -009).
     fn matches(&self, listing: &ControlCall) -> Truth {
         let filters = &listing.input;
-        let is_equal = |wanted, shown: Option<&str>| {
-            shown.map_or(Truth::Maybe, |it| Truth::of(it == wanted, it != wanted))
-        };
+        let is_equal =
+            |wanted, shown: Option<&str>| shown.map_or(Truth::Maybe, |it| Truth::of(it == wanted, it != wanted));
         let is_within = |member, sign: i64| {
             let bound_us = filters.get(member).and_then(time_us)?;
             let created_us = self.details.get("BackupCreationDateTime").and_then(time_us);
@@ -186,30 +168,21 @@ impl Backup<'_> {
             is_within("TimeRangeLowerBound", 1),
             is_within("TimeRangeUpperBound", -1),
         ];
-        Truth::of(
-            conditions.iter().flatten().all(|it| *it == Truth::Yes),
-            conditions.contains(&Some(Truth::No)),
-        )
+        Truth::of(conditions.iter().flatten().all(|it| *it == Truth::Yes), conditions.contains(&Some(Truth::No)))
     }
 
     /// A call that did not find the backup although it was visible by then, and that ended before `until_us`.
     pub fn missed_before(&self, until_us: i64) -> Option<&ControlCall> {
         let visible_us = |to_listing: bool| {
             let found = self.found_by.iter().map(|it| {
-                let is_proof =
-                    it.operation == "ListBackups" || !to_listing && it.operation != "CreateBackup";
-                it.returned_us
-                    .saturating_add(if is_proof { 0 } else { VISIBILITY_US })
+                let is_proof = it.operation == "ListBackups" || !to_listing && it.operation != "CreateBackup";
+                it.returned_us.saturating_add(if is_proof { 0 } else { VISIBILITY_US })
             });
             found.min().unwrap_or(i64::MAX)
         };
         let (listed_us, described_us) = (visible_us(true), visible_us(false));
         let miss = self.missed_by.iter().find(|(sent_us, call)| {
-            let visible_us = if call.operation == "ListBackups" {
-                listed_us
-            } else {
-                described_us
-            };
+            let visible_us = if call.operation == "ListBackups" { listed_us } else { described_us };
             *sent_us > visible_us && call.returned_us < until_us
         });
         Some(miss?.1)
@@ -219,10 +192,7 @@ impl Backup<'_> {
         let deletions = self.deletions.iter().filter(|it| it.output().is_some());
         let deletion = deletions.clone().min_by_key(|it| it.returned_us)?;
         if string_member(self.details, "BackupType") == Some("SYSTEM") {
-            let summary = format!(
-                "A SYSTEM backup can be deleted. DeleteBackup accepts {}.",
-                self.arn
-            );
+            let summary = format!("A SYSTEM backup can be deleted. DeleteBackup accepts {}.", self.arn);
             return Some(violation(
                 "BACKUP-DELETE-005",
                 summary,
@@ -231,17 +201,10 @@ impl Backup<'_> {
             ));
         }
         let later = self.found_by.iter().chain(deletions).find(|it| {
-            let delay_us = if it.operation == "ListBackups" {
-                VISIBILITY_US
-            } else {
-                0
-            };
+            let delay_us = if it.operation == "ListBackups" { VISIBILITY_US } else { 0 };
             it.id != deletion.id && it.sent_us >= deletion.returned_us.saturating_add(delay_us)
         })?;
-        let summary = format!(
-            "A deleted backup still exists. {} finds {}.",
-            later.operation, self.arn
-        );
+        let summary = format!("A deleted backup still exists. {} finds {}.", later.operation, self.arn);
         Some(violation(
             "BACKUP-DELETE-002",
             summary,
@@ -254,15 +217,10 @@ impl Backup<'_> {
     }
 
     fn check_listed_rightly(&self) -> Option<Violation> {
-        let mut listings = self
-            .found_by
-            .iter()
-            .filter(|it| it.operation == "ListBackups");
+        let mut listings = self.found_by.iter().filter(|it| it.operation == "ListBackups");
         let listing = listings.find(|it| self.matches(it) == Truth::No)?;
-        let summary = format!(
-            "A listing ignores a filter. ListBackups shows {}, which its request excludes.",
-            self.arn
-        );
+        let summary =
+            format!("A listing ignores a filter. ListBackups shows {}, which its request excludes.", self.arn);
         Some(violation(
             "LIST-BACKUPS-021",
             summary,
@@ -278,27 +236,16 @@ impl Backup<'_> {
                 && call.source_table() == self.table()
         };
         let (clause, has_cause) = match string_member(self.details, "BackupType")? {
-            "SYSTEM" => (
-                "SYSTEM-BACKUP-009",
-                !spec
-                    .tables
-                    .system_backup_causes(self.table(), created_us)
-                    .is_empty(),
-            ),
+            "SYSTEM" => ("SYSTEM-BACKUP-009", !spec.tables.system_backup_causes(self.table(), created_us).is_empty()),
             "USER" => (
                 "LIST-BACKUPS-001",
-                self.found_by
-                    .iter()
-                    .any(|it| it.operation == "CreateBackup")
+                self.found_by.iter().any(|it| it.operation == "CreateBackup")
                     || spec.calls.by_operation("CreateBackup").any(may_be_cause),
             ),
             _ => return None,
         };
         (!has_cause && spec.tables.is_known_at(self.table(), created_us)).then(|| {
-            let summary = format!(
-                "A backup exists without a cause. No call can have created {}.",
-                self.arn
-            );
+            let summary = format!("A backup exists without a cause. No call can have created {}.", self.arn);
             violation(
                 clause,
                 summary,
@@ -322,44 +269,26 @@ impl Backup<'_> {
         };
         let summary = format!("{headline}. {} does not find {}.", call.operation, self.arn);
         // The last sight of the backup says when it can have vanished.
-        let earlier = self
-            .found_by
-            .iter()
-            .filter(|it| it.returned_us < call.sent_us && it.id != self.first_description.id);
-        let last_sight = earlier
-            .max_by_key(|it| it.sent_us)
-            .map(|it| it.fact("still found it"));
-        let facts = [self.first_description.fact("showed the backup")]
-            .into_iter()
-            .chain(last_sight);
-        violation(
-            clause,
-            summary,
-            expected,
-            facts.chain([call.fact("did not find it")]).collect(),
-        )
+        let earlier =
+            self.found_by.iter().filter(|it| it.returned_us < call.sent_us && it.id != self.first_description.id);
+        let last_sight = earlier.max_by_key(|it| it.sent_us).map(|it| it.fact("still found it"));
+        let facts = [self.first_description.fact("showed the backup")].into_iter().chain(last_sight);
+        violation(clause, summary, expected, facts.chain([call.fact("did not find it")]).collect())
     }
 
     fn check_not_lost(&self) -> Option<Violation> {
         let possible_deletions = self.deletions.iter().filter(|call| call.effects_max() > 0);
         let deleted_us = possible_deletions.map(|call| call.sent_us).min();
         let first_miss = self.missed_before(deleted_us.unwrap_or(i64::MAX))?;
-        let mut earlier_deletions = self
-            .deletions
-            .iter()
-            .filter(|call| call.sent_us < first_miss.returned_us);
-        Some(
-            match earlier_deletions.find(|call| call.outcome == Outcome::Throttled) {
-                Some(throttled) => {
-                    throttled_call_took_effect(throttled, first_miss, "does not find the backup")
-                }
-                None => self.missing_backup_violation(
-                    "SURVIVAL-001",
-                    "A backup that no call deleted is gone",
-                    "the backup, which stays until a DeleteBackup",
-                    first_miss,
-                ),
-            },
-        )
+        let mut earlier_deletions = self.deletions.iter().filter(|call| call.sent_us < first_miss.returned_us);
+        Some(match earlier_deletions.find(|call| call.outcome == Outcome::Throttled) {
+            Some(throttled) => throttled_call_took_effect(throttled, first_miss, "does not find the backup"),
+            None => self.missing_backup_violation(
+                "SURVIVAL-001",
+                "A backup that no call deleted is gone",
+                "the backup, which stays until a DeleteBackup",
+                first_miss,
+            ),
+        })
     }
 }

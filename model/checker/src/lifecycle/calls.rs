@@ -30,13 +30,8 @@ impl ControlCalls {
         match entry {
             Entry::Call(call) if is_relevant(&call.op) => {
                 let input = parse(&call.input);
-                if let ("ExportTableToPointInTime", Some(token)) =
-                    (&*call.op, string_member(&input, "ClientToken"))
-                {
-                    self.exports_by_token
-                        .entry(token.to_owned())
-                        .or_default()
-                        .push(call.id);
+                if let ("ExportTableToPointInTime", Some(token)) = (&*call.op, string_member(&input, "ClientToken")) {
+                    self.exports_by_token.entry(token.to_owned()).or_default().push(call.id);
                 }
                 let call = ControlCall {
                     id: call.id,
@@ -54,8 +49,7 @@ impl ControlCalls {
                 operation: "CreateTable".to_owned(),
                 sent_us: table.at_us,
                 returned_us: table.at_us,
-                input: json!({"TableName": table.name, "KeySchema": parse(&table.key_schema)})
-                    .into(),
+                input: json!({"TableName": table.name, "KeySchema": parse(&table.key_schema)}).into(),
                 source_table: Some(home.table(&table.name).to_owned()),
                 outcome: Outcome::Succeeded(Arc::default()),
                 is_declaration: true,
@@ -69,14 +63,9 @@ impl ControlCalls {
             Entry::Return(returned) if returned.uncertain.is_none() => {
                 if let Some(call) = self.calls.get_mut(&returned.id) {
                     call.returned_us = returned.at_us;
-                    call.error = returned
-                        .error
-                        .as_deref()
-                        .map(|it| without_namespace(it).to_owned());
+                    call.error = returned.error.as_deref().map(|it| without_namespace(it).to_owned());
                     call.outcome = outcome(call.error.as_deref(), returned);
-                    if call.output().is_some()
-                        && matches!(&*call.operation, "DescribeBackup" | "DeleteBackup")
-                    {
+                    if call.output().is_some() && matches!(&*call.operation, "DescribeBackup" | "DeleteBackup") {
                         call.description.clone_from(&returned.output);
                     }
                     if let Some(output) = call.output() {
@@ -94,13 +83,11 @@ impl ControlCalls {
         }
     }
 
-    /// The request and the response of a call, as they were parsed when they were added. The response is null unless the call
-    /// has succeeded, and that of DescribeBackup has only `BackupDetails`. `None` if the rules do not need the call.
+    /// The request and the response of a call, as they were parsed when they were added. The response is null unless
+    /// the call has succeeded, and that of DescribeBackup has only `BackupDetails`. `None` if the rules do not need the
+    /// call.
     pub fn bodies(&self, call: &Call) -> Option<(Arc<Value>, Arc<Value>)> {
-        let known = self
-            .calls
-            .get(&call.id)
-            .filter(|it| it.operation == call.op)?;
+        let known = self.calls.get(&call.id).filter(|it| it.operation == call.op)?;
         let output = match &known.outcome {
             Outcome::Succeeded(output) => Arc::clone(output),
             _ => Arc::default(),
@@ -110,26 +97,20 @@ impl ControlCalls {
 
     /// The declarations and the calls, in the order of their starts.
     pub(super) fn by_start(&self) -> impl Iterator<Item = &ControlCall> {
-        let mut calls: Vec<_> = self
-            .declarations
-            .iter()
-            .chain(self.calls.values())
-            .collect();
+        let mut calls: Vec<_> = self.declarations.iter().chain(self.calls.values()).collect();
         calls.sort_by_key(|call| call.sent_us);
         calls.into_iter()
     }
 
-    /// The ends of the calls that may have enabled recovery of a table in the second after `at_us`. A restore to that time
-    /// holds the items of the enabling, although the window begins at the whole second before (PITR-RESTORE-010).
+    /// The ends of the calls that may have enabled recovery of a table in the second after `at_us`. A restore to that
+    /// time holds the items of the enabling, although the window begins at the whole second before (PITR-RESTORE-010).
     pub fn enablings_us<'a>(&'a self, table: &'a str, at_us: i64) -> impl Iterator<Item = i64> {
-        let calls = self
-            .by_operation("UpdateContinuousBackups")
-            .filter(move |call| {
-                call.sent_us <= at_us.saturating_add(SECOND_US)
-                    && call.effects_max() > 0
-                    && call.source_table() == Some(table)
-                    && call.requested_recovery().is_some()
-            });
+        let calls = self.by_operation("UpdateContinuousBackups").filter(move |call| {
+            call.sent_us <= at_us.saturating_add(SECOND_US)
+                && call.effects_max() > 0
+                && call.source_table() == Some(table)
+                && call.requested_recovery().is_some()
+        });
         calls.map(|call| call.effect().to_us)
     }
 
@@ -139,9 +120,7 @@ impl ControlCalls {
             let member = match call.operation.as_str() {
                 "CreateTable" => "/TableDescription/CreationDateTime",
                 "CreateBackup" => "/BackupDetails/BackupCreationDateTime",
-                "ExportTableToPointInTime" if self.first_attempt(call).id == call.id => {
-                    "/ExportDescription/StartTime"
-                }
+                "ExportTableToPointInTime" if self.first_attempt(call).id == call.id => "/ExportDescription/StartTime",
                 _ => return None,
             };
             let stamp_us = time_us(call.output()?.pointer(member)?)?;
@@ -151,16 +130,13 @@ impl ControlCalls {
 
     /// The ARNs of the exports of whole tables that a response shows as COMPLETED.
     pub fn complete_exports(&self) -> BTreeSet<&str> {
-        let descriptions = self
-            .calls
-            .values()
-            .filter_map(|call| Some((call, call.output()?.get("ExportDescription")?)));
+        let descriptions =
+            self.calls.values().filter_map(|call| Some((call, call.output()?.get("ExportDescription")?)));
         let (mut completed, mut partial) = (BTreeSet::<&str>::new(), BTreeSet::<&str>::new());
         for (call, description) in descriptions {
             let arn = string_member(description, "ExportArn");
             let is_requested = |member| call.input.get(member).is_some_and(|it| !it.is_null());
-            if is_requested("FilterSpecification") || is_requested("IncrementalExportSpecification")
-            {
+            if is_requested("FilterSpecification") || is_requested("IncrementalExportSpecification") {
                 partial.extend(arn);
             } else if string_member(description, "ExportStatus") == Some("COMPLETED") {
                 completed.extend(arn);
@@ -174,29 +150,19 @@ impl ControlCalls {
         Some(self.first_attempt(self.calls.get(&id)?).sent_us)
     }
 
-    /// The first call that may have started the export which `call` returns: a repeated token returns the earlier export
-    /// (EXPORT-API-001), unless it has expired.
+    /// The first call that may have started the export which `call` returns: a repeated token returns the earlier
+    /// export (EXPORT-API-001), unless it has expired.
     pub(super) fn first_attempt<'a>(&'a self, call: &'a ControlCall) -> &'a ControlCall {
         let export = |it: &'a ControlCall| it.output()?.pointer("/ExportDescription/ExportArn");
-        let token = string_member(&call.input, "ClientToken")
-            .filter(|_| call.operation == "ExportTableToPointInTime");
-        let attempts = token
-            .and_then(|it| self.exports_by_token.get(it))
-            .into_iter()
-            .flatten();
-        let attempts = attempts.filter_map(|id| self.calls.get(id)).filter(|it| {
-            it.effects_max() > 0 && export(it).zip(export(call)).is_none_or(|(a, b)| a == b)
-        });
-        attempts
-            .chain([call])
-            .min_by_key(|it| it.sent_us)
-            .unwrap_or(call)
+        let token = string_member(&call.input, "ClientToken").filter(|_| call.operation == "ExportTableToPointInTime");
+        let attempts = token.and_then(|it| self.exports_by_token.get(it)).into_iter().flatten();
+        let attempts = attempts
+            .filter_map(|id| self.calls.get(id))
+            .filter(|it| it.effects_max() > 0 && export(it).zip(export(call)).is_none_or(|(a, b)| a == b));
+        attempts.chain([call]).min_by_key(|it| it.sent_us).unwrap_or(call)
     }
 
-    pub(super) fn by_operation<'a>(
-        &'a self,
-        operation: &'a str,
-    ) -> impl Iterator<Item = &'a ControlCall> {
+    pub(super) fn by_operation<'a>(&'a self, operation: &'a str) -> impl Iterator<Item = &'a ControlCall> {
         let calls = self.calls.values();
         calls.filter(move |call| call.operation == operation)
     }
@@ -240,13 +206,9 @@ fn relevant_output(body: &RawValue) -> Value {
 
 fn outcome(error: Option<&str>, returned: &Return) -> Outcome {
     match error {
-        None => Outcome::Succeeded(
-            returned
-                .output
-                .as_deref()
-                .map(|body| relevant_output(body).into())
-                .unwrap_or_default(),
-        ),
+        None => {
+            Outcome::Succeeded(returned.output.as_deref().map(|body| relevant_output(body).into()).unwrap_or_default())
+        }
         Some("ThrottlingException") => Outcome::Throttled,
         Some("BackupNotFoundException") => Outcome::BackupNotFound,
         // DynamoDB starts some restores although it returns this error (RESTORE-030).

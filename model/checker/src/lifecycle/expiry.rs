@@ -1,7 +1,8 @@
 //! A SYSTEM backup lasts until the expiry that it reports, and no longer (SYSTEM-BACKUP-004, -006).
 //!
 //! That expiry lies 35 days after its creation, as AWS documents, or one recovery period after it, as was recorded
-//! (SYSTEM-BACKUP-005). The period follows from the calls, so a service cannot choose any other lifetime by reporting it.
+//! (SYSTEM-BACKUP-005). The period follows from the calls, so a service cannot choose any other lifetime by reporting
+//! it.
 
 use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
 
@@ -13,17 +14,13 @@ use crate::witness::format_duration;
 
 const RETENTION_DAYS: i64 = 35;
 const RETENTION_US: i64 = RETENTION_DAYS * DAY_US;
-/// How far the service's clock may drift in 35 days from that of the recorder, the process that recorded the history. It
-/// applies when a backup's age is measured on the recorder's clock alone.
+/// How far the service's clock may drift in 35 days from that of the recorder, the process that recorded the history.
+/// It applies when a backup's age is measured on the recorder's clock alone.
 const DRIFT_US_MAX: i64 = HOUR_US;
 
 pub(super) fn judge(spec: &Specification<'_>, backup: &Backup<'_>) -> Vec<Violation> {
-    let created_us = backup
-        .details
-        .get("BackupCreationDateTime")
-        .and_then(time_us);
-    let Some(created_us) = created_us.filter(|it| spec.is_exclusive && spec.clock.knows(*it))
-    else {
+    let created_us = backup.details.get("BackupCreationDateTime").and_then(time_us);
+    let Some(created_us) = created_us.filter(|it| spec.is_exclusive && spec.clock.knows(*it)) else {
         // The age is then measured from the backup's first description, which needs only the recorder's clock.
         let described_us = backup.first_description.returned_us;
         let gone_us = described_us.saturating_add(RETENTION_US + DRIFT_US_MAX);
@@ -31,11 +28,7 @@ pub(super) fn judge(spec: &Specification<'_>, backup: &Backup<'_>) -> Vec<Violat
     };
     let (deleted_us, _) = spec.clock.on_recorder_us(created_us);
     let period = spec.tables.period_at_deletion(backup.table(), deleted_us);
-    let clause = if is_known_short(period) {
-        "SYSTEM-BACKUP-005"
-    } else {
-        "SYSTEM-BACKUP-004"
-    };
+    let clause = if is_known_short(period) { "SYSTEM-BACKUP-005" } else { "SYSTEM-BACKUP-004" };
     let mut violations = Vec::new();
     let mut lifetimes_us = Vec::new();
     for (expires_us, call) in &backup.reported_expiries_us {
@@ -73,9 +66,7 @@ pub(super) fn judge(spec: &Specification<'_>, backup: &Backup<'_>) -> Vec<Violat
 
 fn is_lawful(lifetime_us: i64, period: Period) -> bool {
     let periods_days = period.days_min..=period.days_max.min(RETENTION_DAYS);
-    periods_days
-        .chain([RETENTION_DAYS])
-        .any(|days| (lifetime_us - days * DAY_US).abs() < SECOND_US)
+    periods_days.chain([RETENTION_DAYS]).any(|days| (lifetime_us - days * DAY_US).abs() < SECOND_US)
 }
 
 /// Whether the calls show that the period may have been shorter. That of an unknown table reaches beyond 35 days.
@@ -87,10 +78,7 @@ fn lawful_expiry(period: Period) -> String {
     let expiry = format!("a BackupExpiryDateTime {RETENTION_DAYS} days after the creation");
     match (is_known_short(period), period.days_min == period.days_max) {
         (false, _) => expiry,
-        (true, true) => format!(
-            "{expiry}, or after the recovery period of {} days",
-            period.days_min
-        ),
+        (true, true) => format!("{expiry}, or after the recovery period of {} days", period.days_min),
         (true, false) => format!("{expiry}, or after the recovery period"),
     }
 }
@@ -123,10 +111,7 @@ fn overdue(backup: &Backup<'_>, gone_us: i64, lifetime_us: i64) -> Option<Violat
     );
     let first = Some(backup.first_description).filter(|it| it.id != call.id);
     let first = first.map(|it| it.fact("showed the backup"));
-    let facts = first
-        .into_iter()
-        .chain([call.fact("found the expired backup")])
-        .collect();
+    let facts = first.into_iter().chain([call.fact("found the expired backup")]).collect();
     let overdue = format_duration(call.sent_us.saturating_sub(gone_us));
     let expected = format!("no such backup: it had to be gone {overdue} before this call");
     Some(violation("SYSTEM-BACKUP-006", summary, &expected, facts))

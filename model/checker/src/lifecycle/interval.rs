@@ -16,10 +16,7 @@ impl Interval {
 
     /// The interval that begins `before_us` earlier and ends `after_us` later.
     pub fn widened(self, before_us: i64, after_us: i64) -> Self {
-        Self::new(
-            self.from_us.saturating_sub(before_us),
-            self.to_us.saturating_add(after_us),
-        )
+        Self::new(self.from_us.saturating_sub(before_us), self.to_us.saturating_add(after_us))
     }
 
     /// The smallest interval that contains both.

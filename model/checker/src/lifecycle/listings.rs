@@ -1,15 +1,12 @@
-//! Joins the pages of listings, and checks that they show the tables that exist (TABLE-017), and that exports are listed and
-//! described for 90 days (EXPORT-API-015).
+//! Joins the pages of listings, and checks that they show the tables that exist (TABLE-017), and that exports are
+//! listed and described for 90 days (EXPORT-API-015).
 
 use std::collections::BTreeMap;
 
 use lookback_protocol::time::DAY_US;
 use serde_json::Value;
 
-use super::{
-    ControlCall, ControlCalls, Interval, Specification, Truth, VISIBILITY_US, string_member,
-    violation,
-};
+use super::{ControlCall, ControlCalls, Interval, Specification, Truth, VISIBILITY_US, string_member, violation};
 use crate::arn::Arn;
 use crate::verdict::Violation;
 
@@ -29,21 +26,14 @@ pub(super) fn listings<'a>(
 ) -> Vec<Listing<'a>> {
     let (mut complete, mut unfinished) = (Vec::new(), BTreeMap::new());
     for call in calls.by_operation(operation) {
-        let (Some(output), Some(mut filters)) = (call.output(), call.input.as_object().cloned())
-        else {
+        let (Some(output), Some(mut filters)) = (call.output(), call.input.as_object().cloned()) else {
             continue;
         };
-        filters.retain(|name, it| {
-            !it.is_null() && ![cursor.1, "Limit", "MaxResults"].contains(&&**name)
-        });
+        filters.retain(|name, it| !it.is_null() && ![cursor.1, "Limit", "MaxResults"].contains(&&**name));
         let filters = Value::from(filters).to_string();
         let listing = match string_member(&call.input, cursor.1) {
             Some(start) => unfinished.remove(&(call.client, filters.clone(), start)),
-            None => Some(Listing {
-                first: call,
-                last: call,
-                entries: Vec::new(),
-            }),
+            None => Some(Listing { first: call, last: call, entries: Vec::new() }),
         };
         let Some(mut listing) = listing.filter(|it| it.last.returned_us <= call.returned_us) else {
             continue;
@@ -59,7 +49,8 @@ pub(super) fn listings<'a>(
     complete
 }
 
-/// The first complete ListTables that omits a table or shows a deleted one, although it had the time to notice the change.
+/// The first complete ListTables that omits a table or shows a deleted one, although it had the time to notice the
+/// change.
 pub(super) fn judge_tables(spec: &Specification<'_>) -> Option<Violation> {
     let cursor = ("LastEvaluatedTableName", "ExclusiveStartTableName");
     let listings = listings(spec.calls, "ListTables", "TableNames", cursor);
@@ -75,25 +66,13 @@ pub(super) fn judge_tables(spec: &Specification<'_>) -> Option<Violation> {
         }
         let is_listed = listing.entries.iter().any(|it| *it == name);
         let (headline, fault, expected) = match (table.exists, is_listed) {
-            (Truth::Yes, false) => (
-                "A table is missing from a complete listing",
-                "omits",
-                "with",
-            ),
+            (Truth::Yes, false) => ("A table is missing from a complete listing", "omits", "with"),
             (Truth::No, true) => ("A deleted table is still listed", "shows", "without"),
             _ => return None,
         };
-        let facts = vec![
-            cause.fact("last changed the table"),
-            listing.last.fact("ended the listing"),
-        ];
+        let facts = vec![cause.fact("last changed the table"), listing.last.fact("ended the listing")];
         let summary = format!("{headline}. ListTables {fault} {name}.");
-        Some(violation(
-            "TABLE-017",
-            summary,
-            &format!("a listing {expected} {name}"),
-            facts,
-        ))
+        Some(violation("TABLE-017", summary, &format!("a listing {expected} {name}"), facts))
     })
 }
 
@@ -103,13 +82,9 @@ type Export<'a> = (&'a ControlCall, &'a ControlCall);
 pub(super) fn judge_exports(spec: &Specification<'_>) -> Option<Violation> {
     let mut exports = BTreeMap::new();
     for call in spec.calls.by_operation("ExportTableToPointInTime") {
-        let arn = call
-            .output()
-            .and_then(|it| it.pointer("/ExportDescription/ExportArn")?.as_str());
+        let arn = call.output().and_then(|it| it.pointer("/ExportDescription/ExportArn")?.as_str());
         if let Some(arn) = arn {
-            exports
-                .entry(arn)
-                .or_insert((spec.calls.first_attempt(call), call));
+            exports.entry(arn).or_insert((spec.calls.first_attempt(call), call));
         }
     }
     // A day on either side allows for the export's duration and for the clocks.
@@ -123,25 +98,13 @@ pub(super) fn judge_exports(spec: &Specification<'_>) -> Option<Violation> {
     let report = |arn: &str, (_, export): Export<'_>, call: &ControlCall, is_found: bool| {
         let (headline, fault) = match (is_found, call.operation.as_str()) {
             (true, _) => ("An export outlives its 90 days", "still finds"),
-            (_, "ListExports") => (
-                "An export is missing from a complete listing",
-                "does not find",
-            ),
-            _ => (
-                "An export is gone before its 90 days are over",
-                "does not find",
-            ),
+            (_, "ListExports") => ("An export is missing from a complete listing", "does not find"),
+            _ => ("An export is gone before its 90 days are over", "does not find"),
         };
         let summary = format!("{headline}. {} {fault} {arn}.", call.operation);
-        let facts = vec![
-            export.fact("started the export"),
-            call.fact(&format!("{fault} it")),
-        ];
+        let facts = vec![export.fact("started the export"), call.fact(&format!("{fault} it"))];
         let age = crate::witness::format_duration(call.sent_us.saturating_sub(export.returned_us));
-        let expected = format!(
-            "{} export, which is {age} old",
-            if is_found { "no such" } else { "the" }
-        );
+        let expected = format!("{} export, which is {age} old", if is_found { "no such" } else { "the" });
         violation("EXPORT-API-015", summary, &expected, facts)
     };
     let described = spec.calls.by_operation("DescribeExport").find_map(|call| {
@@ -152,36 +115,21 @@ pub(super) fn judge_exports(spec: &Specification<'_>) -> Option<Violation> {
         let is_missed = call.error.as_deref() == Some("ExportNotFoundException");
         (is_missed && is_kept(export, call, call)).then(|| report(arn, export, call, false))
     });
-    let listings = listings(
-        spec.calls,
-        "ListExports",
-        "ExportSummaries",
-        ("NextToken", "NextToken"),
-    );
-    let listed = listings.iter().find_map(
-        |Listing {
-             first,
-             last,
-             entries,
-         }| {
-            let table = first.source_table();
-            exports.iter().find_map(|(arn, &export)| {
-                if entries
-                    .iter()
-                    .any(|it| string_member(it, "ExportArn") == Some(arn))
-                {
-                    return is_expired(export, first).then(|| report(arn, export, last, true));
-                }
-                // The exports of a deleted table are not listed (EXPORT-API-016).
-                let is_due = table.is_none_or(|_| table == export.1.source_table())
-                    && is_kept(export, first, last)
-                    && spec.tables.exists_throughout(
-                        export.1.source_table(),
-                        Interval::new(export.0.sent_us, last.returned_us),
-                    );
-                is_due.then(|| report(arn, export, last, false))
-            })
-        },
-    );
+    let listings = listings(spec.calls, "ListExports", "ExportSummaries", ("NextToken", "NextToken"));
+    let listed = listings.iter().find_map(|Listing { first, last, entries }| {
+        let table = first.source_table();
+        exports.iter().find_map(|(arn, &export)| {
+            if entries.iter().any(|it| string_member(it, "ExportArn") == Some(arn)) {
+                return is_expired(export, first).then(|| report(arn, export, last, true));
+            }
+            // The exports of a deleted table are not listed (EXPORT-API-016).
+            let is_due = table.is_none_or(|_| table == export.1.source_table())
+                && is_kept(export, first, last)
+                && spec
+                    .tables
+                    .exists_throughout(export.1.source_table(), Interval::new(export.0.sent_us, last.returned_us));
+            is_due.then(|| report(arn, export, last, false))
+        })
+    });
     described.or(listed)
 }

@@ -1,4 +1,5 @@
-//! Passes the calls of a history through the [relations](crate::relations) between the members of requests and responses.
+//! Passes the calls of a history through the [relations](crate::relations) between the members of requests and
+//! responses.
 //!
 //! A recorder may abridge responses, so a member that is left out is no violation here.
 
@@ -16,18 +17,15 @@ fn changed_table(call: &ControlCall) -> Option<&str> {
     }
 }
 
-/// The first violation of each clause, and of each member that a copy only repeats from the description of its table. The latter
-/// cites the table's clause first, and then those that the copies break as a result.
+/// The first violation of each clause, and of each member that a copy only repeats from the description of its table.
+/// The latter cites the table's clause first, and then those that the copies break as a result.
 pub(super) fn judge(calls: &ControlCalls) -> Vec<Violation> {
     let ordered = Vec::from_iter(calls.by_start().filter(|it| it.effects_max() > 0));
     // By table: each change, with its position in `ordered`.
     let mut changes: BTreeMap<&str, Vec<(usize, Interval)>> = BTreeMap::new();
     for (position, call) in ordered.iter().enumerate() {
         if let Some(name) = changed_table(call) {
-            changes
-                .entry(name)
-                .or_default()
-                .push((position, call.effect()));
+            changes.entry(name).or_default().push((position, call.effect()));
         }
     }
     let (mut relations, mut violations) = (Relations::default(), BTreeMap::new());
@@ -58,16 +56,10 @@ pub(super) fn judge(calls: &ControlCalls) -> Vec<Violation> {
             let report_at = |breach: &Breach, position: u64| {
                 let call_at = |position: u64| ordered.get(position as usize).copied();
                 let basis = breach.basis.as_ref().filter(|it| it.0 != position);
-                report(
-                    breach,
-                    basis.and_then(|it| call_at(it.0)),
-                    call_at(position).unwrap_or(call),
-                )
+                report(breach, basis.and_then(|it| call_at(it.0)), call_at(position).unwrap_or(call))
             };
             let Some(flaw) = &breach.repeats else {
-                violations
-                    .entry(breach.clause)
-                    .or_insert_with(|| report_at(breach, position as u64));
+                violations.entry(breach.clause).or_insert_with(|| report_at(breach, position as u64));
                 continue;
             };
             let member = member_name(&flaw.breach).to_owned();
@@ -82,10 +74,7 @@ pub(super) fn judge(calls: &ControlCalls) -> Vec<Violation> {
             }
         }
     }
-    of_sources
-        .into_values()
-        .chain(violations.into_values())
-        .collect()
+    of_sources.into_values().chain(violations.into_values()).collect()
 }
 
 fn member_name(Breach { at, .. }: &Breach) -> &str {
@@ -104,14 +93,7 @@ fn report(breach: &Breach, basis: Option<&ControlCall>, call: &ControlCall) -> V
         call.operation,
         reason.unwrap_or_default()
     );
-    let facts = basis
-        .map(|it| it.fact(&format!("set {member}")))
-        .into_iter();
+    let facts = basis.map(|it| it.fact(&format!("set {member}"))).into_iter();
     let facts = facts.chain([call.fact(&format!("reported {got}"))]);
-    violation(
-        breach.clause,
-        summary,
-        &format!("{expected} for {member}"),
-        facts.collect(),
-    )
+    violation(breach.clause, summary, &format!("{expected} for {member}"), facts.collect())
 }

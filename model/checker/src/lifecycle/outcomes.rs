@@ -9,9 +9,7 @@ use lookback_protocol::time::{DAY_US, MINUTE_US, SECOND_US};
 use serde_json::Value;
 
 use super::tables::{Period, Table};
-use super::{
-    ControlCall, EDGE_TOLERANCE_US, Interval, Specification, Truth, string_member, violation,
-};
+use super::{ControlCall, EDGE_TOLERANCE_US, Interval, Specification, Truth, string_member, violation};
 use crate::verdict::Violation;
 
 /// The greatest accepted distance between the present and the latest restorable time (A-04 in `ambiguities.json`).
@@ -28,12 +26,7 @@ struct Reason {
 impl Truth {
     /// A reason that is as certain as this.
     fn gives(self, error: &'static str, clause: &'static str, text: &'static str) -> Reason {
-        Reason {
-            holds: self,
-            error,
-            clause,
-            text,
-        }
+        Reason { holds: self, error, clause, text }
     }
 }
 
@@ -47,8 +40,8 @@ pub(super) fn judge(spec: &Specification<'_>) -> Vec<Violation> {
         }
         let (source, cause) = spec.tables.before(call.source_table(), call);
         let (target, target_cause) = spec.tables.before(call.created_table(), call);
-        let source_fault = wrong_outcome(call, &source_reasons(spec, call, source))
-            .or_else(|| wrong_window(spec, call, source));
+        let source_fault =
+            wrong_outcome(call, &source_reasons(spec, call, source)).or_else(|| wrong_window(spec, call, source));
         let target_fault = wrong_outcome(call, &target_reasons(call, target));
         for (fault, cause) in [(source_fault, cause), (target_fault, target_cause)] {
             if let Some((clause, summary, expected)) = fault {
@@ -69,15 +62,8 @@ type Fault = (&'static str, String, String);
 fn wrong_outcome(call: &ControlCall, reasons: &[Reason]) -> Option<Fault> {
     let operation = &call.operation;
     if call.output().is_some() {
-        let Reason {
-            error,
-            clause,
-            text,
-            ..
-        } = reasons.iter().find(|it| it.holds == Truth::Yes)?;
-        let summary = format!(
-            "{operation} succeeds, but has to fail. It must return {error}, because {text}."
-        );
+        let Reason { error, clause, text, .. } = reasons.iter().find(|it| it.holds == Truth::Yes)?;
+        let summary = format!("{operation} succeeds, but has to fail. It must return {error}, because {text}.");
         return Some((clause, summary, (*error).to_owned()));
     }
     let error = call.error.as_deref()?;
@@ -93,15 +79,9 @@ fn wrong_outcome(call: &ControlCall, reasons: &[Reason]) -> Option<Fault> {
 }
 
 fn target_reasons(call: &ControlCall, target: Table) -> Vec<Reason> {
-    let is_taken = Truth::of(
-        target.exists == Truth::Yes,
-        target.exists == Truth::No && call.sent_us >= target.settled_us,
-    );
-    let reason = is_taken.gives(
-        "TableAlreadyExistsException",
-        "RESTORE-005",
-        "the target table exists",
-    );
+    let is_taken =
+        Truth::of(target.exists == Truth::Yes, target.exists == Truth::No && call.sent_us >= target.settled_us);
+    let reason = is_taken.gives("TableAlreadyExistsException", "RESTORE-005", "the target table exists");
     Vec::from_iter(call.operation.starts_with("RestoreTable").then_some(reason))
 }
 
@@ -110,19 +90,13 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
         true => !table.exists,
         false => Truth::Maybe,
     };
-    let missing =
-        |clause| is_missing.gives("TableNotFoundException", clause, "the table does not exist");
+    let missing = |clause| is_missing.gives("TableNotFoundException", clause, "the table does not exist");
     let now = spec.present(call);
     let earliest = table.window.earliest(now);
     // In its first minutes, recovery may not be usable yet (PITR-RESTORE-009).
-    let is_usable =
-        table.has_recovery == Truth::Yes && earliest.to_us < now.from_us.saturating_sub(LAG_US_MAX);
+    let is_usable = table.has_recovery == Truth::Yes && earliest.to_us < now.from_us.saturating_sub(LAG_US_MAX);
     let disabled = |clause| {
-        Truth::of(
-            table.has_recovery == Truth::No && table.exists == Truth::Yes,
-            is_usable,
-        )
-        .gives(
+        Truth::of(table.has_recovery == Truth::No && table.exists == Truth::Yes, is_usable).gives(
             "PointInTimeRecoveryUnavailableException",
             clause,
             "point-in-time recovery is disabled",
@@ -134,10 +108,7 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
             let Some(time) = spec.on_recorder(time) else {
                 return Truth::Maybe;
             };
-            Truth::of(
-                time.to_us < earliest.from_us,
-                time.from_us >= earliest.to_us,
-            )
+            Truth::of(time.to_us < earliest.from_us, time.from_us >= earliest.to_us)
         });
         // A time after the latest restorable one may be accepted (PITR-RESTORE-004, EXPORT-FULL-007).
         let is_late = last.map_or(Truth::No, |time| {
@@ -145,10 +116,7 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
                 return Truth::Maybe;
             };
             let is_future = time.from_us > now.to_us.saturating_add(EDGE_TOLERANCE_US);
-            Truth::of(
-                is_future,
-                time.to_us <= now.from_us.saturating_sub(LAG_US_MAX),
-            )
+            Truth::of(is_future, time.to_us <= now.from_us.saturating_sub(LAG_US_MAX))
         });
         [
             is_early.gives(error, clause, "the time precedes the recovery window"),
@@ -163,12 +131,7 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
         "RestoreTableToPointInTime" => {
             let time = member("/RestoreDateTime");
             let mut reasons = vec![missing("PITR-RESTORE-018"), disabled("PITR-RESTORE-005")];
-            reasons.extend(outside_window(
-                "InvalidRestoreTimeException",
-                "PITR-RESTORE-004",
-                time,
-                time,
-            ));
+            reasons.extend(outside_window("InvalidRestoreTimeException", "PITR-RESTORE-004", time, time));
             reasons
         }
         "ExportTableToPointInTime" => {
@@ -183,19 +146,12 @@ fn source_reasons(spec: &Specification<'_>, call: &ControlCall, table: Table) ->
             reasons.extend(outside_window(error, "EXPORT-INCR-008", Some(from), to));
             // The service rounds both times.
             let length_us = to.and_then(super::time_us).zip(super::time_us(from));
-            let length_us = length_us
-                .filter(|_| spec.is_exclusive)
-                .map(|(to, from)| to - from);
-            let is_beyond = |excess_us: Option<i64>| {
-                excess_us.map_or(Truth::Maybe, |it| Truth::of(it >= SECOND_US, it <= 0))
-            };
+            let length_us = length_us.filter(|_| spec.is_exclusive).map(|(to, from)| to - from);
+            let is_beyond =
+                |excess_us: Option<i64>| excess_us.map_or(Truth::Maybe, |it| Truth::of(it >= SECOND_US, it <= 0));
             let is_short = is_beyond(length_us.map(|it| 15 * MINUTE_US - it));
             let is_long = is_beyond(length_us.map(|it| it - DAY_US));
-            reasons.push(is_short.gives(
-                error,
-                "EXPORT-INCR-006",
-                "the period is under 15 minutes",
-            ));
+            reasons.push(is_short.gives(error, "EXPORT-INCR-006", "the period is under 15 minutes"));
             reasons.push(is_long.gives(error, "EXPORT-INCR-007", "the period is over 24 hours"));
             reasons
         }
@@ -210,9 +166,7 @@ fn wrong_window(spec: &Specification<'_>, call: &ControlCall, mut table: Table) 
     let description = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription";
     let shown = output.pointer(description).unwrap_or(null);
     let latest = match call.operation.as_str() {
-        "RestoreTableToPointInTime"
-            if call.input.get("RestoreDateTime").is_none_or(Value::is_null) =>
-        {
+        "RestoreTableToPointInTime" if call.input.get("RestoreDateTime").is_none_or(Value::is_null) => {
             output.pointer("/TableDescription/RestoreSummary/RestoreDateTime")
         }
         "UpdateContinuousBackups" => {
@@ -232,20 +186,11 @@ fn wrong_window(spec: &Specification<'_>, call: &ControlCall, mut table: Table) 
     let [earliest, latest] = [earliest, latest].map(|it| spec.on_recorder(it?));
     let now = spec.present(call);
     let due = table.window.earliest(now);
-    let (clause, fault, expected) = if is_enabled
-        .is_some_and(|it| Truth::of(!it, it) == table.has_recovery)
-    {
+    let (clause, fault, expected) = if is_enabled.is_some_and(|it| Truth::of(!it, it) == table.has_recovery) {
         (
             "PITR-CFG-005",
             "a status other than the one that was set".to_owned(),
-            format!(
-                "the status {}",
-                if table.has_recovery == Truth::Yes {
-                    "ENABLED"
-                } else {
-                    "DISABLED"
-                }
-            ),
+            format!("the status {}", if table.has_recovery == Truth::Yes { "ENABLED" } else { "DISABLED" }),
         )
     } else if is_enabled == Some(false) {
         return None;
@@ -262,63 +207,36 @@ fn wrong_window(spec: &Specification<'_>, call: &ControlCall, mut table: Table) 
         let future_us = now.to_us.saturating_add(EDGE_TOLERANCE_US);
         let stale_us = now.from_us.saturating_sub(LAG_US_MAX);
         let start_us = earliest.map_or(i64::MIN, |it| it.from_us.saturating_sub(SECOND_US));
-        let before_call =
-            |at_us: i64| crate::witness::format_duration(call.sent_us.saturating_sub(at_us));
+        let before_call = |at_us: i64| crate::witness::format_duration(call.sent_us.saturating_sub(at_us));
         let bounds = [
-            (
-                "PITR-CFG-015",
-                "an earliest",
-                earliest,
-                Interval::new(due.from_us, due.to_us.min(future_us)),
-            ),
-            (
-                "PITR-CFG-014",
-                "a latest",
-                latest,
-                Interval::new(due.from_us.max(stale_us), future_us),
-            ),
-            (
-                "PITR-CFG-019",
-                "a latest",
-                latest,
-                Interval::new(start_us, i64::MAX),
-            ),
+            ("PITR-CFG-015", "an earliest", earliest, Interval::new(due.from_us, due.to_us.min(future_us))),
+            ("PITR-CFG-014", "a latest", latest, Interval::new(due.from_us.max(stale_us), future_us)),
+            ("PITR-CFG-019", "a latest", latest, Interval::new(start_us, i64::MAX)),
         ];
-        bounds
-            .into_iter()
-            .find_map(|(clause, name, shown, allowed)| {
-                let shown = shown?;
-                let (excess_us, direction) = (allowed.from_us.saturating_sub(shown.to_us), "early")
-                    .max((shown.from_us.saturating_sub(allowed.to_us), "late"));
-                let excess = crate::witness::format_duration(excess_us);
-                (excess_us > 0).then(|| {
-                    (
-                        clause,
-                        format!("{name} restorable time that is at least {excess} too {direction}"),
-                        if direction == "early" {
-                            format!(
-                                "{name} restorable time at most {} back",
-                                before_call(allowed.from_us)
-                            )
-                        } else if allowed.to_us < now.from_us {
-                            format!(
-                                "{name} restorable time at least {} back",
-                                before_call(allowed.to_us)
-                            )
-                        } else {
-                            format!("{name} restorable time that is not in the future")
-                        },
-                    )
-                })
-            })?
+        bounds.into_iter().find_map(|(clause, name, shown, allowed)| {
+            let shown = shown?;
+            let (excess_us, direction) = (allowed.from_us.saturating_sub(shown.to_us), "early")
+                .max((shown.from_us.saturating_sub(allowed.to_us), "late"));
+            let excess = crate::witness::format_duration(excess_us);
+            (excess_us > 0).then(|| {
+                (
+                    clause,
+                    format!("{name} restorable time that is at least {excess} too {direction}"),
+                    if direction == "early" {
+                        format!("{name} restorable time at most {} back", before_call(allowed.from_us))
+                    } else if allowed.to_us < now.from_us {
+                        format!("{name} restorable time at least {} back", before_call(allowed.to_us))
+                    } else {
+                        format!("{name} restorable time that is not in the future")
+                    },
+                )
+            })
+        })?
     };
     let name = call.source_table().unwrap_or_default();
     Some((
         clause,
-        format!(
-            "{} reports a wrong recovery window. It shows for {name} {fault}.",
-            call.operation
-        ),
+        format!("{} reports a wrong recovery window. It shows for {name} {fault}.", call.operation),
         expected,
     ))
 }

@@ -1,7 +1,7 @@
 //! What the calls on a table name imply: whether the table exists, and how far back it can be restored.
 //!
-//! Calls that overlap, or whose outcome is unknown, form an *episode*. The state after it allows for any order of them, and
-//! during it nothing is known.
+//! Calls that overlap, or whose outcome is unknown, form an *episode*. The state after it allows for any order of them,
+//! and during it nothing is known.
 
 use std::collections::BTreeMap;
 
@@ -41,10 +41,7 @@ pub(super) struct Period {
 
 impl Period {
     fn or(self, other: Self) -> Self {
-        Self {
-            days_min: self.days_min.min(other.days_min),
-            days_max: self.days_max.max(other.days_max),
-        }
+        Self { days_min: self.days_min.min(other.days_min), days_max: self.days_max.max(other.days_max) }
     }
 }
 
@@ -53,8 +50,7 @@ impl Window {
     pub fn earliest(self, now: Interval) -> Interval {
         let Period { days_min, days_max } = self.period;
         let sliding = now.widened(days_max * DAY_US, -days_min * DAY_US);
-        self.start
-            .later(sliding.widened(EDGE_TOLERANCE_US, EDGE_TOLERANCE_US))
+        self.start.later(sliding.widened(EDGE_TOLERANCE_US, EDGE_TOLERANCE_US))
     }
 }
 
@@ -64,22 +60,11 @@ impl Table {
         exists: Truth::Maybe,
         settled_us: i64::MAX,
         has_recovery: Truth::Maybe,
-        window: Window {
-            start: Interval::ALWAYS,
-            period: Period {
-                days_min: 1,
-                days_max: 36,
-            },
-        },
+        window: Window { start: Interval::ALWAYS, period: Period { days_min: 1, days_max: 36 } },
     };
 
     fn without_recovery(exists: Truth, settled_us: i64) -> Self {
-        Self {
-            exists,
-            settled_us,
-            has_recovery: Truth::No,
-            ..Self::ANY
-        }
+        Self { exists, settled_us, has_recovery: Truth::No, ..Self::ANY }
     }
 
     /// The state that allows for both.
@@ -118,22 +103,13 @@ impl Table {
         let Some(period_days) = call.requested_recovery() else {
             return found;
         };
-        let enabled = |start, period| Self {
-            has_recovery: Truth::Yes,
-            window: Window { start, period },
-            ..found
-        };
+        let enabled = |start, period| Self { has_recovery: Truth::Yes, window: Window { start, period }, ..found };
         let days = period_days.unwrap_or(35);
-        let period = Period {
-            days_min: days,
-            days_max: days,
-        };
+        let period = Period { days_min: days, days_max: days };
         let started = enabled(effect.widened(ROUNDING_US, EDGE_TOLERANCE_US), period);
         // A longer period does not bring history back (PITR-CFG-018). Without one, the old one may stay (PITR-CFG-013).
-        let changed = enabled(
-            self.window.earliest(effect),
-            period_days.map_or(self.window.period.or(period), |_| period),
-        );
+        let changed =
+            enabled(self.window.earliest(effect), period_days.map_or(self.window.period.or(period), |_| period));
         match self.has_recovery {
             Truth::No => started,
             Truth::Yes => changed,
@@ -171,19 +147,13 @@ impl<'a> Tables<'a> {
                     last.calls.push(call);
                     last.to_us = last.to_us.max(to_us);
                 }
-                None => episodes.push(Episode {
-                    calls: vec![call],
-                    from_us,
-                    to_us,
-                    during: Table::ANY,
-                    after: Table::ANY,
-                }),
+                None => {
+                    episodes.push(Episode { calls: vec![call], from_us, to_us, during: Table::ANY, after: Table::ANY })
+                }
             }
         }
         for episodes in tables.0.values_mut() {
-            episodes
-                .iter_mut()
-                .fold(Table::ANY, |before, it| it.run(before));
+            episodes.iter_mut().fold(Table::ANY, |before, it| it.run(before));
         }
         tables
     }
@@ -193,16 +163,11 @@ impl<'a> Tables<'a> {
     }
 
     fn episodes(&self, name: Option<&str>) -> &[Episode<'a>] {
-        name.and_then(|name| self.0.get(name))
-            .map_or(&[], Vec::as_slice)
+        name.and_then(|name| self.0.get(name)).map_or(&[], Vec::as_slice)
     }
 
     /// The state in which a call finds a table, and the last call that has changed it.
-    pub fn before(
-        &self,
-        name: Option<&str>,
-        call: &ControlCall,
-    ) -> (Table, Option<&'a ControlCall>) {
+    pub fn before(&self, name: Option<&str>, call: &ControlCall) -> (Table, Option<&'a ControlCall>) {
         let episodes = self.episodes(name);
         let is_own = |it: &Episode<'_>| matches!(*it.calls, [only] if std::ptr::eq(only, call));
         let ended_count = episodes.partition_point(|it| it.to_us <= call.sent_us);
@@ -217,34 +182,25 @@ impl<'a> Tables<'a> {
 
     /// Whether the history has all calls on this name from `at_us` on.
     pub fn is_known_at(&self, name: Option<&str>, at_us: i64) -> bool {
-        self.episodes(name)
-            .first()
-            .is_some_and(|it| it.to_us < at_us)
+        self.episodes(name).first().is_some_and(|it| it.to_us < at_us)
     }
 
     /// Whether one table has had this name during the whole interval.
-    pub fn exists_throughout(
-        &self,
-        name: Option<&str>,
-        Interval { from_us, to_us }: Interval,
-    ) -> bool {
-        let mut episodes = self
-            .episodes(name)
-            .iter()
-            .take_while(|it| it.from_us <= to_us);
-        self.is_known_at(name, from_us)
-            && episodes.all(|it| it.to_us < from_us || it.during.exists == Truth::Yes)
+    pub fn exists_throughout(&self, name: Option<&str>, Interval { from_us, to_us }: Interval) -> bool {
+        let mut episodes = self.episodes(name).iter().take_while(|it| it.from_us <= to_us);
+        self.is_known_at(name, from_us) && episodes.all(|it| it.to_us < from_us || it.during.exists == Truth::Yes)
     }
 
-    /// The calls that may have deleted a table of this name with recovery enabled near this time, or have enabled recovery
-    /// while it was being deleted (SYSTEM-BACKUP-009, -010).
+    /// The calls that may have deleted a table of this name with recovery enabled near this time, or have enabled
+    /// recovery while it was being deleted (SYSTEM-BACKUP-009, -010).
     pub fn system_backup_causes(&self, name: Option<&str>, at_us: i64) -> Vec<&'a ControlCall> {
         let episodes = self.deletions_with_recovery(name, at_us);
         let calls = episodes.flat_map(|it| it.calls.iter().copied());
         calls.filter(|it| it.created_table().is_none()).collect()
     }
 
-    /// The recovery period of the table that has left a SYSTEM backup at this time. It may be any if the history lacks the deletion.
+    /// The recovery period of the table that has left a SYSTEM backup at this time. It may be any if the history lacks
+    /// the deletion.
     pub fn period_at_deletion(&self, name: Option<&str>, at_us: i64) -> Period {
         self.deletions_with_recovery(name, at_us)
             .map(|episode| episode.during.window.period)
@@ -252,11 +208,7 @@ impl<'a> Tables<'a> {
             .unwrap_or(Table::ANY.window.period)
     }
 
-    fn deletions_with_recovery(
-        &self,
-        name: Option<&str>,
-        at_us: i64,
-    ) -> impl Iterator<Item = &Episode<'a>> {
+    fn deletions_with_recovery(&self, name: Option<&str>, at_us: i64) -> impl Iterator<Item = &Episode<'a>> {
         self.episodes(name).iter().filter(move |it| {
             it.calls.iter().any(|call| call.created_table().is_none())
                 && it.during.exists != Truth::Yes
@@ -291,9 +243,7 @@ impl ControlCall {
     /// For an UpdateContinuousBackups that enables recovery: the period in days, if it names one.
     pub(super) fn requested_recovery(&self) -> Option<Option<i64>> {
         let requested = self.input.get("PointInTimeRecoverySpecification")?;
-        let days = requested
-            .get("RecoveryPeriodInDays")
-            .and_then(Value::as_i64);
+        let days = requested.get("RecoveryPeriodInDays").and_then(Value::as_i64);
         let is_enabled = requested.get("PointInTimeRecoveryEnabled")?.as_bool()?;
         is_enabled.then_some(days.map(|days| days.clamp(1, 35)))
     }

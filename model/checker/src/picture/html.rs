@@ -29,11 +29,7 @@ pub fn document(title: &str, style: &str, body: &Html) -> Html {
 
 pub(super) fn page(violation: &Violation, meta: &Meta) -> Html {
     let witness = &violation.witness;
-    let run_metadata = [
-        ("Target", &meta.target),
-        ("Contract", &meta.contract),
-        ("History", &meta.history),
-    ];
+    let run_metadata = [("Target", &meta.target), ("Contract", &meta.contract), ("History", &meta.history)];
     let title = escape_hidden(&meta.title);
     let body = html! {
         main {

@@ -137,10 +137,7 @@ impl Plot {
     }
 
     fn gap(&self, gap: Break) -> Html {
-        let (x, top) = (
-            f64::midpoint(gap.from, gap.to),
-            self.top + GAPS_HEIGHT - GAP_OVERHANG,
-        );
+        let (x, top) = (f64::midpoint(gap.from, gap.to), self.top + GAPS_HEIGHT - GAP_OVERHANG);
         let steps = ((self.bottom + GAP_OVERHANG - top) / (2.0 * ZIGZAG_HEIGHT)).max(1.0) as usize;
         let down = format!("l3 {ZIGZAG_HEIGHT}l-3 {ZIGZAG_HEIGHT}").repeat(steps);
         let up = format!("l3-{ZIGZAG_HEIGHT}l-3-{ZIGZAG_HEIGHT}").repeat(steps);
@@ -160,20 +157,12 @@ impl Plot {
     }
 
     /// The time axis. Labels that would overlap are dropped, so `labels_us` starts with the most important ones.
-    pub fn axis(
-        &self,
-        time_format: TimeFormat,
-        ticks_us: &[i64],
-        labels_us: impl IntoIterator<Item = i64>,
-    ) -> Html {
+    pub fn axis(&self, time_format: TimeFormat, ticks_us: &[i64], labels_us: impl IntoIterator<Item = i64>) -> Html {
         let y = self.bottom + AXIS_GAP;
         // The x coordinate, text line (0 or 1) and text of each label that fits.
         let mut labels: Vec<(f64, usize, String)> = Vec::new();
         for us in labels_us {
-            let x = self
-                .scale
-                .at(us)
-                .clamp(self.left, self.right + MARGIN - TICK_LABEL_HALF_WIDTH);
+            let x = self.scale.at(us).clamp(self.left, self.right + MARGIN - TICK_LABEL_HALF_WIDTH);
             let is_free = |line: usize| {
                 labels.iter().all(|(other_x, other_line, _)| {
                     *other_line != line || (other_x - x).abs() > 2.0 * TICK_LABEL_HALF_WIDTH
@@ -197,8 +186,8 @@ impl Plot {
         }
     }
 
-    /// The legend, from pairs of a CSS class and its meaning. An entry for compressed gaps, which has no class, is added
-    /// if there are any.
+    /// The legend, from pairs of a CSS class and its meaning. An entry for compressed gaps, which has no class, is
+    /// added if there are any.
     pub fn legend<'a>(&self, entries: impl Iterator<Item = (&'a str, &'a str)>) -> Html {
         let gaps = (!self.scale.breaks().is_empty()).then_some(("", "time left out"));
         let y = self.bottom + AXIS_HEIGHT + LANE_GAP;

@@ -1,8 +1,9 @@
-//! Maps times to coordinates: a piecewise-linear scale on which a 2 ms call and a two-minute interval are both readable.
+//! Maps times to coordinates: a piecewise-linear scale on which a 2 ms call and a two-minute interval are both
+//! readable.
 //!
 //! The scale is linear between adjacent events. A gap's width is proportional to its duration, but at least
-//! [`ScaleExtent::gap_min`]. Beyond a fraction of the total width it grows only logarithmically, and is marked with an axis
-//! [`Break`]. A longer gap is never narrower than a shorter one.
+//! [`ScaleExtent::gap_min`]. Beyond a fraction of the total width it grows only logarithmically, and is marked with an
+//! axis [`Break`]. A longer gap is never narrower than a shorter one.
 
 /// The fraction of the total width beyond which a gap is compressed, when there are many gaps.
 const LINEAR_FRACTION_MAX: f64 = 0.16;
@@ -52,22 +53,10 @@ impl Scale {
         let mut times: Vec<i64> = events.into_iter().collect();
         times.sort_unstable();
         times.dedup();
-        let gaps: Vec<u64> = times
-            .iter()
-            .zip(times.iter().skip(1))
-            .map(|(from, to)| to.abs_diff(*from))
-            .collect();
+        let gaps: Vec<u64> = times.iter().zip(times.iter().skip(1)).map(|(from, to)| to.abs_diff(*from)).collect();
         let widths = Widths::of(&gaps, extent.to - extent.from, extent.gap_min);
-        let first = if gaps.is_empty() {
-            f64::midpoint(extent.from, extent.to)
-        } else {
-            extent.from
-        };
-        let mut scale = Self {
-            extent,
-            stops: Vec::with_capacity(times.len()),
-            breaks: Vec::new(),
-        };
+        let first = if gaps.is_empty() { f64::midpoint(extent.from, extent.to) } else { extent.from };
+        let mut scale = Self { extent, stops: Vec::with_capacity(times.len()), breaks: Vec::new() };
         let mut coordinate = first;
         let mut gaps = gaps.into_iter();
         for time in times {
@@ -75,11 +64,7 @@ impl Scale {
             let Some(gap) = gaps.next() else { break };
             let next = (coordinate + widths.width(gap)).min(extent.to);
             if widths.is_compressed(gap) {
-                scale.breaks.push(Break {
-                    length_us: gap,
-                    from: coordinate,
-                    to: next,
-                });
+                scale.breaks.push(Break { length_us: gap, from: coordinate, to: next });
             }
             coordinate = next;
         }
@@ -156,13 +141,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const COLUMNS: ScaleExtent = ScaleExtent {
-        left: 0.0,
-        from: 1.0,
-        to: 77.0,
-        right: 79.0,
-        gap_min: 2.0,
-    };
+    const COLUMNS: ScaleExtent = ScaleExtent { left: 0.0, from: 1.0, to: 77.0, right: 79.0, gap_min: 2.0 };
 
     fn coordinate(scale: &Scale, us: i64) -> i64 {
         scale.at(us).round() as i64
@@ -177,13 +156,8 @@ mod tests {
     #[test]
     fn equal_gaps_are_equally_wide_and_uncompressed() {
         let scale = Scale::new((0..20).map(|step| step * 1_000), COLUMNS);
-        let widths: Vec<f64> = (0..19)
-            .map(|step| scale.at((step + 1) * 1_000) - scale.at(step * 1_000))
-            .collect();
-        assert!(
-            widths.iter().all(|width| (width - 4.0).abs() < 0.01),
-            "{widths:?}"
-        );
+        let widths: Vec<f64> = (0..19).map(|step| scale.at((step + 1) * 1_000) - scale.at(step * 1_000)).collect();
+        assert!(widths.iter().all(|width| (width - 4.0).abs() < 0.01), "{widths:?}");
         assert_eq!(scale.breaks(), []);
     }
 
@@ -191,22 +165,14 @@ mod tests {
     fn a_long_gap_among_short_ones_gets_a_break_with_its_duration() {
         let short = (0..8).map(|step| step * 1_000_000);
         let scale = Scale::new(short.chain([3_600_000_000]), COLUMNS);
-        let lengths: Vec<u64> = scale
-            .breaks()
-            .iter()
-            .map(|compressed| compressed.length_us)
-            .collect();
+        let lengths: Vec<u64> = scale.breaks().iter().map(|compressed| compressed.length_us).collect();
         assert_eq!(lengths, [3_593_000_000]);
     }
 
     #[test]
     fn among_few_gaps_only_the_long_one_is_compressed() {
         let scale = Scale::new([0, 20_000, 61_170_000, 61_250_000], COLUMNS);
-        let lengths: Vec<u64> = scale
-            .breaks()
-            .iter()
-            .map(|compressed| compressed.length_us)
-            .collect();
+        let lengths: Vec<u64> = scale.breaks().iter().map(|compressed| compressed.length_us).collect();
         assert_eq!(lengths, [61_150_000]);
     }
 
@@ -224,11 +190,7 @@ mod tests {
     }
 
     fn times() -> impl Strategy<Value = Vec<i64>> {
-        let time = prop_oneof![
-            any::<i64>(),
-            0..10_000_i64,
-            1_700_000_000_000_000..1_700_000_200_000_000_i64,
-        ];
+        let time = prop_oneof![any::<i64>(), 0..10_000_i64, 1_700_000_000_000_000..1_700_000_200_000_000_i64,];
         proptest::collection::vec(time, 0..70)
     }
 

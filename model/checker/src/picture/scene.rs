@@ -23,22 +23,12 @@ pub(super) struct Span {
 
 impl Span {
     /// All of time.
-    pub const ALL: Self = Self {
-        from_us: None,
-        to_us: None,
-    };
+    pub const ALL: Self = Self { from_us: None, to_us: None };
 
     /// Converts the interval of a fact; its ends may be in either order.
     pub fn of((a, b): (i64, i64)) -> Self {
-        let if_bounded = |us: i64| {
-            (-UNBOUNDED_THRESHOLD_US..=UNBOUNDED_THRESHOLD_US)
-                .contains(&us)
-                .then_some(us)
-        };
-        Self {
-            from_us: if_bounded(a.min(b)),
-            to_us: if_bounded(a.max(b)),
-        }
+        let if_bounded = |us: i64| (-UNBOUNDED_THRESHOLD_US..=UNBOUNDED_THRESHOLD_US).contains(&us).then_some(us);
+        Self { from_us: if_bounded(a.min(b)), to_us: if_bounded(a.max(b)) }
     }
 
     /// The start, or `i64::MIN` if it is open.
@@ -54,14 +44,8 @@ impl Span {
     /// The smallest interval that contains all `spans`; `None` if there are none.
     pub fn hull(spans: impl IntoIterator<Item = Self>) -> Option<Self> {
         let join = |hull: Self, span: Self| Self {
-            from_us: hull
-                .from_us
-                .zip(span.from_us)
-                .map(|(hull, span)| hull.min(span)),
-            to_us: hull
-                .to_us
-                .zip(span.to_us)
-                .map(|(hull, span)| hull.max(span)),
+            from_us: hull.from_us.zip(span.from_us).map(|(hull, span)| hull.min(span)),
+            to_us: hull.to_us.zip(span.to_us).map(|(hull, span)| hull.max(span)),
         };
         spans.into_iter().reduce(join)
     }
@@ -166,9 +150,7 @@ impl<'a> Scene<'a> {
                 number,
                 fact,
                 call_span: Span::of(fact.shown_us),
-                allowed_spans: sorted_spans(
-                    fact.allowed_us.iter().copied().map(Span::of).collect(),
-                ),
+                allowed_spans: sorted_spans(fact.allowed_us.iter().copied().map(Span::of).collect()),
                 instants_style: ReadInstantsStyle::Hidden,
                 is_highlighted: false,
             };
@@ -187,13 +169,9 @@ impl<'a> Scene<'a> {
             _ => contradiction::highlight(violation.rule, &mut lanes),
         };
 
-        let letters = ('a'..='z')
-            .map(String::from)
-            .chain(std::iter::repeat(String::from("*")));
-        let context_markers: Vec<Marker<'a>> = letters
-            .zip(&violation.witness.context)
-            .filter_map(|(name, fact)| marker_of(name, fact))
-            .collect();
+        let letters = ('a'..='z').map(String::from).chain(std::iter::repeat(String::from("*")));
+        let context_markers: Vec<Marker<'a>> =
+            letters.zip(&violation.witness.context).filter_map(|(name, fact)| marker_of(name, fact)).collect();
         let free_slots = MARKERS_MAX.saturating_sub(markers.len());
         let omitted_marker_count = context_markers.len().saturating_sub(free_slots);
         markers.extend(context_markers.into_iter().take(free_slots));
@@ -204,15 +182,7 @@ impl<'a> Scene<'a> {
         events_us.sort_unstable();
         events_us.dedup();
         let time_format = TimeFormat::of(&events_us);
-        Self {
-            lanes,
-            markers,
-            omitted_marker_count,
-            common_instants,
-            arrows,
-            events_us,
-            time_format,
-        }
+        Self { lanes, markers, omitted_marker_count, common_instants, arrows, events_us, time_format }
     }
 
     /// Whether some event is of this kind, such as a read or a write.
@@ -232,14 +202,8 @@ impl<'a> Scene<'a> {
     /// The candidates for axis labels, by priority: the ends of arrows, the times of backups, restores and exports, the
     /// edges of permitted intervals, then all other events.
     pub fn ticks_us(&self) -> Vec<i64> {
-        let arrows = self
-            .arrows
-            .iter()
-            .flat_map(|arrow| [arrow.to_us, arrow.from_us]);
-        let nominal_times = self
-            .lanes
-            .iter()
-            .flat_map(|lane| lane.nominal_times_us.iter().copied());
+        let arrows = self.arrows.iter().flat_map(|arrow| [arrow.to_us, arrow.from_us]);
+        let nominal_times = self.lanes.iter().flat_map(|lane| lane.nominal_times_us.iter().copied());
         let edges = self
             .lanes
             .iter()
@@ -247,11 +211,7 @@ impl<'a> Scene<'a> {
             .flat_map(|permitted_interval| [permitted_interval.from_us, permitted_interval.to_us])
             .flatten();
         let mut ticks: Vec<i64> = Vec::new();
-        for us in arrows
-            .chain(nominal_times)
-            .chain(edges)
-            .chain(self.events_us.iter().copied())
-        {
+        for us in arrows.chain(nominal_times).chain(edges).chain(self.events_us.iter().copied()) {
             if !ticks.contains(&us) {
                 ticks.push(us);
             }
@@ -274,32 +234,18 @@ impl<'a> Lane<'a> {
 
     /// For a backup, restore or export: collects its calls, its nominal times and its permitted read interval.
     fn collect_artefact_times(&mut self, rule: Rule) {
-        self.is_artefact = self
-            .rows
-            .iter()
-            .any(|row| row.fact.role == Role::ArtefactRead);
+        self.is_artefact = self.rows.iter().any(|row| row.fact.role == Role::ArtefactRead);
         if !self.is_artefact {
             return;
         }
-        self.nominal_times_us = self
-            .rows
-            .iter()
-            .filter_map(|row| row.fact.anchor_us)
-            .collect();
-        self.nominal_times_us
-            .retain(|us| (-UNBOUNDED_THRESHOLD_US..=UNBOUNDED_THRESHOLD_US).contains(us));
+        self.nominal_times_us = self.rows.iter().filter_map(|row| row.fact.anchor_us).collect();
+        self.nominal_times_us.retain(|us| (-UNBOUNDED_THRESHOLD_US..=UNBOUNDED_THRESHOLD_US).contains(us));
         self.nominal_times_us.sort_unstable();
         self.nominal_times_us.dedup();
-        let allowed = Span::hull(
-            self.rows
-                .iter()
-                .flat_map(|row| row.allowed_spans.iter().copied()),
-        );
+        let allowed = Span::hull(self.rows.iter().flat_map(|row| row.allowed_spans.iter().copied()));
         let call_span = Span::hull(self.rows.iter().map(|row| row.call_span));
         // For a backup, restore or export without a call, the row's interval is the permitted read interval instead.
-        let has_no_call = call_span
-            .zip(allowed)
-            .is_none_or(|(call_span, allowed)| call_span.contains(allowed));
+        let has_no_call = call_span.zip(allowed).is_none_or(|(call_span, allowed)| call_span.contains(allowed));
         // `AnchorInCall` compares the reported time with the call, so its picture has no read interval.
         if rule != Rule::AnchorInCall && has_no_call {
             self.permitted_interval = call_span;
@@ -317,11 +263,8 @@ impl<'a> Lane<'a> {
     fn times(&self) -> impl Iterator<Item = i64> {
         let spans = self.rows.iter().flat_map(|row| {
             // Allowed instants need coordinates only if they are drawn.
-            let allowed: &[Span] = if row.instants_style == ReadInstantsStyle::Hidden {
-                &[]
-            } else {
-                &row.allowed_spans
-            };
+            let allowed: &[Span] =
+                if row.instants_style == ReadInstantsStyle::Hidden { &[] } else { &row.allowed_spans };
             allowed.iter().chain([&row.call_span])
         });
         spans

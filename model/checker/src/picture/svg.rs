@@ -77,13 +77,10 @@ struct Figure<'a> {
 
 /// A standalone image with a headline.
 pub(super) fn image(violation: &Violation) -> Html {
-    let headline = textwrap::wrap(
-        &escape_hidden(violation.witness.headline()),
-        HEADLINE_COLUMNS,
-    )
-    .into_iter()
-    .map(|line| line.into_owned())
-    .collect::<Vec<_>>();
+    let headline = textwrap::wrap(&escape_hidden(violation.witness.headline()), HEADLINE_COLUMNS)
+        .into_iter()
+        .map(|line| line.into_owned())
+        .collect::<Vec<_>>();
     draw(violation, &headline)
 }
 
@@ -107,12 +104,7 @@ fn draw(violation: &Violation, headline: &[String]) -> Html {
         .chain(more_items.as_deref())
         .collect::<Vec<_>>()
         .join("  ·  ");
-    let description: String = violation
-        .witness
-        .facts
-        .iter()
-        .map(|fact| escape_hidden(&fact.words) + "\n")
-        .collect();
+    let description: String = violation.witness.facts.iter().map(|fact| escape_hidden(&fact.words) + "\n").collect();
     let content = html! {
         @if !headline.is_empty() {
             text class="headline" x=(Px(HEADLINE_X)) y=(Px(MARGIN + 18.0)) {
@@ -124,12 +116,7 @@ fn draw(violation: &Violation, headline: &[String]) -> Html {
         }
         (figure.render())
     };
-    figure.plot.image(
-        "lookback",
-        &violation.witness.summary,
-        &description,
-        &content,
-    )
+    figure.plot.image("lookback", &violation.witness.summary, &description, &content)
 }
 
 fn heading_height(lane: &Lane<'_>) -> f64 {
@@ -153,12 +140,7 @@ impl<'a> Figure<'a> {
         let mut y = top + GAPS_HEIGHT;
         for (index, lane) in scene.lanes.iter().enumerate() {
             let height = heading_height(lane) + lane.rows.len() as f64 * ROW_HEIGHT + LANE_PADDING;
-            lanes.push(LaneLayout {
-                index,
-                lane,
-                top: y,
-                height,
-            });
+            lanes.push(LaneLayout { index, lane, top: y, height });
             y += height + LANE_GAP;
         }
         let common_instants_top = y;

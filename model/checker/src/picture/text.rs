@@ -24,17 +24,9 @@ pub(super) fn draw(violation: &Violation, columns: usize, glyphs: Glyphs) -> Str
         paragraph(&mut out, columns, "", &glyphs.escape(witness.details()));
     }
     if violation.also > 0 {
-        paragraph(
-            &mut out,
-            columns,
-            "",
-            &wording::more_items_note(violation.also),
-        );
+        paragraph(&mut out, columns, "", &wording::more_items_note(violation.also));
     }
-    let mut tags = vec![
-        violation.rule.title(),
-        wording::evidence_label(violation.grade),
-    ];
+    let mut tags = vec![violation.rule.title(), wording::evidence_label(violation.grade)];
     tags.extend(violation.clauses.iter().map(String::as_str));
     paragraph(&mut out, columns, "", &glyphs.escape(&tags.join(", ")));
 
@@ -42,52 +34,26 @@ pub(super) fn draw(violation: &Violation, columns: usize, glyphs: Glyphs) -> Str
 
     let indent = display_width(&witness.facts.len().to_string()) + INDENT;
     for (number, fact) in (1..).zip(&witness.facts) {
-        describe_fact(
-            &mut out,
-            columns,
-            &format!("{number:>indent$}"),
-            fact,
-            glyphs,
-        );
+        describe_fact(&mut out, columns, &format!("{number:>indent$}"), fact, glyphs);
     }
     // Markers with a number were described above; those with a letter are context.
-    for marker in scene
-        .markers
-        .iter()
-        .filter(|marker| marker.name.parse::<usize>().is_err())
-    {
-        describe_fact(
-            &mut out,
-            columns,
-            &format!("{:>indent$}", marker.name),
-            marker.fact,
-            glyphs,
-        );
+    for marker in scene.markers.iter().filter(|marker| marker.name.parse::<usize>().is_err()) {
+        describe_fact(&mut out, columns, &format!("{:>indent$}", marker.name), marker.fact, glyphs);
     }
     if scene.omitted_marker_count > 0 {
-        let more = format!(
-            "{} more faults and moves of the clock are not shown",
-            scene.omitted_marker_count
-        );
+        let more = format!("{} more faults and moves of the clock are not shown", scene.omitted_marker_count);
         paragraph(&mut out, columns, &" ".repeat(indent + INDENT), &more);
     }
     out
 }
 
 fn describe_fact(out: &mut String, columns: usize, name: &str, fact: &Fact, glyphs: Glyphs) {
-    paragraph(
-        out,
-        columns,
-        &format!("{name}  "),
-        &glyphs.escape(&fact.words),
-    );
+    paragraph(out, columns, &format!("{name}  "), &glyphs.escape(&fact.words));
 }
 
 fn paragraph(out: &mut String, columns: usize, first_indent: &str, text: &str) {
     let next_indent = " ".repeat(first_indent.len());
-    let options = textwrap::Options::new(columns)
-        .initial_indent(first_indent)
-        .subsequent_indent(&next_indent);
+    let options = textwrap::Options::new(columns).initial_indent(first_indent).subsequent_indent(&next_indent);
     for line in textwrap::wrap(text, options) {
         out.push_str(line.trim_end());
         out.push('\n');
@@ -108,31 +74,12 @@ impl<'a> Drawing<'a> {
     fn new(scene: &'a Scene<'a>, columns: usize, glyphs: Glyphs) -> Self {
         let rows = scene.lanes.iter().flat_map(|lane| &lane.rows);
         let labels = rows.map(|row| display_width(&label(row, glyphs)) + INDENT);
-        let names = scene
-            .lanes
-            .iter()
-            .map(|lane| display_width(&glyphs.escape(lane.name)));
-        let gutter = labels
-            .chain(names)
-            .max()
-            .unwrap_or(0)
-            .clamp(12, columns * 2 / 5)
-            + 1;
+        let names = scene.lanes.iter().map(|lane| display_width(&glyphs.escape(lane.name)));
+        let gutter = labels.chain(names).max().unwrap_or(0).clamp(12, columns * 2 / 5) + 1;
         let width = columns - gutter;
-        let extent = ScaleExtent {
-            left: 0.0,
-            from: 1.0,
-            to: (width - 5) as f64,
-            right: (width - 1) as f64,
-            gap_min: 2.0,
-        };
-        Self {
-            scene,
-            scale: Scale::new(scene.events_us.iter().copied(), extent),
-            glyphs,
-            gutter,
-            width,
-        }
+        let extent =
+            ScaleExtent { left: 0.0, from: 1.0, to: (width - 5) as f64, right: (width - 1) as f64, gap_min: 2.0 };
+        Self { scene, scale: Scale::new(scene.events_us.iter().copied(), extent), glyphs, gutter, width }
     }
 
     fn draw(&self, out: &mut String) {
@@ -141,8 +88,7 @@ impl<'a> Drawing<'a> {
         }
         out.push('\n');
         for (lane_index, lane) in self.scene.lanes.iter().enumerate() {
-            let arrow = self
-                .find_arrow(|arrow| arrow.lane_index == lane_index && arrow.row_number.is_none());
+            let arrow = self.find_arrow(|arrow| arrow.lane_index == lane_index && arrow.row_number.is_none());
             self.write_row(out, lane.name.to_owned(), self.heading(lane, arrow));
             self.draw_arrow_label(out, arrow);
             for row in &lane.rows {
@@ -169,11 +115,7 @@ impl<'a> Drawing<'a> {
         if !self.scene.markers.is_empty() {
             let mut line = self.guide_line();
             for marker in &self.scene.markers {
-                let name = marker
-                    .name
-                    .chars()
-                    .next()
-                    .unwrap_or(self.glyphs.unnamed_marker);
+                let name = marker.name.chars().next().unwrap_or(self.glyphs.unnamed_marker);
                 line.put(self.column(marker.at_us), name);
             }
             self.write_row(out, "faults, clock moves".to_owned(), line);
@@ -184,11 +126,7 @@ impl<'a> Drawing<'a> {
 
     /// Writes one output line: `label` in the gutter, then `line` in the plot.
     fn write_row(&self, out: &mut String, label: String, line: Line) {
-        let label = truncate_to_width(
-            &self.glyphs.escape(&label),
-            self.gutter - 1,
-            self.glyphs.ellipsis,
-        );
+        let label = truncate_to_width(&self.glyphs.escape(&label), self.gutter - 1, self.glyphs.ellipsis);
         out.push_str(&label);
         out.push_str(&" ".repeat(self.gutter - display_width(&label)));
         out.push_str(line.finish().trim_end());
@@ -218,9 +156,7 @@ impl<'a> Drawing<'a> {
             for edge in lane
                 .permitted_interval
                 .iter()
-                .flat_map(|permitted_interval| {
-                    [permitted_interval.from_us, permitted_interval.to_us]
-                })
+                .flat_map(|permitted_interval| [permitted_interval.from_us, permitted_interval.to_us])
                 .flatten()
             {
                 line.put(self.column(edge), self.glyphs.guide);
@@ -267,9 +203,7 @@ impl<'a> Drawing<'a> {
         let (from, to) = self.columns(span);
         line.fill(from, to, if certain { '-' } else { self.glyphs.uncertain });
         match (span.from_us, span.to_us) {
-            (Some(begin), Some(end)) if begin == end || from == to => {
-                line.put(from, self.glyphs.instant)
-            }
+            (Some(begin), Some(end)) if begin == end || from == to => line.put(from, self.glyphs.instant),
             (begin, end) => {
                 line.put(from, if begin.is_some() { '[' } else { '<' });
                 line.put(to, if end.is_some() { ']' } else { '>' });
@@ -281,12 +215,8 @@ impl<'a> Drawing<'a> {
     fn draw_read_instants(&self, line: &mut Line, row: &Row<'_>) {
         match row.instants_style {
             ReadInstantsStyle::Hidden => {}
-            ReadInstantsStyle::Allowed => {
-                self.fill_spans(line, &row.allowed_spans, self.glyphs.allowed)
-            }
-            ReadInstantsStyle::Contradicted => {
-                self.fill_spans(line, &row.allowed_spans, self.glyphs.contradicted)
-            }
+            ReadInstantsStyle::Allowed => self.fill_spans(line, &row.allowed_spans, self.glyphs.allowed),
+            ReadInstantsStyle::Contradicted => self.fill_spans(line, &row.allowed_spans, self.glyphs.contradicted),
             ReadInstantsStyle::Impossible => line.write(1, "no instant explains it"),
         }
     }
@@ -305,10 +235,7 @@ impl<'a> Drawing<'a> {
         let (low, high) = (from.min(to) + 1, from.max(to).saturating_sub(1));
         if low <= high {
             line.fill(low, high, self.glyphs.arrow);
-            line.put(
-                if from < to { high } else { low },
-                if from < to { '>' } else { '<' },
-            );
+            line.put(if from < to { high } else { low }, if from < to { '>' } else { '<' });
         }
     }
 
@@ -317,9 +244,7 @@ impl<'a> Drawing<'a> {
         let (from, to) = (self.column(arrow.from_us), self.column(arrow.to_us));
         let length = arrow.label.len();
         let start_column_max = (self.gutter + self.width).saturating_sub(length);
-        let start_column = (self.gutter + usize::midpoint(from, to))
-            .saturating_sub(length / 2)
-            .min(start_column_max);
+        let start_column = (self.gutter + usize::midpoint(from, to)).saturating_sub(length / 2).min(start_column_max);
         if let Some(plot_column) = start_column.checked_sub(self.gutter) {
             let mut line = self.guide_line();
             line.write(plot_column.saturating_sub(1), &format!(" {} ", arrow.label));
@@ -334,10 +259,5 @@ impl<'a> Drawing<'a> {
 
 fn label(row: &Row<'_>, glyphs: Glyphs) -> String {
     let item = row.fact.item.as_ref().map(|item| format!("  {item}"));
-    glyphs.escape(&format!(
-        "{} {}{}",
-        row.number,
-        row.fact.what,
-        item.unwrap_or_default()
-    ))
+    glyphs.escape(&format!("{} {}{}", row.number, row.fact.what, item.unwrap_or_default()))
 }

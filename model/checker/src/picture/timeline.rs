@@ -81,10 +81,7 @@ impl Bar {
     /// A bar between two times, in either order, with a tooltip.
     pub fn new(from_us: i64, to_us: i64, style: Style, tooltip: &str) -> Self {
         Self {
-            span: Span {
-                from_us: Some(from_us.min(to_us)),
-                to_us: Some(from_us.max(to_us)),
-            },
+            span: Span { from_us: Some(from_us.min(to_us)), to_us: Some(from_us.max(to_us)) },
             style,
             text: escape_hidden(tooltip),
             is_labelled: false,
@@ -94,10 +91,7 @@ impl Bar {
     /// Also prints the tooltip on the bar. The bar gets its own row, because the text may be wider.
     #[must_use]
     pub fn labelled(self) -> Self {
-        Self {
-            is_labelled: true,
-            ..self
-        }
+        Self { is_labelled: true, ..self }
     }
 }
 
@@ -131,10 +125,7 @@ impl Timeline {
     /// A self-contained `svg` element. `description` is for screen readers.
     pub fn render(&self, description: &str) -> Html {
         let bars = self.lanes.iter().flat_map(|(_, bars)| bars);
-        let mut times_us: BTreeSet<i64> = bars
-            .clone()
-            .flat_map(|bar| [bar.span.low(), bar.span.high()])
-            .collect();
+        let mut times_us: BTreeSet<i64> = bars.clone().flat_map(|bar| [bar.span.low(), bar.span.high()]).collect();
         times_us.extend(self.counted_calls.iter().map(|(at_us, _)| at_us));
         times_us.extend(self.markers.iter().map(|(at_us, _)| at_us));
         let mut styles: BTreeSet<Style> = bars.map(|bar| bar.style).collect();
@@ -142,14 +133,9 @@ impl Timeline {
 
         let mut plot = self.empty_plot(&times_us);
         let histogram = self.append_histogram(&mut plot);
-        let lanes: Vec<Html> = self
-            .lanes
-            .iter()
-            .map(|(name, bars)| append_lane(&mut plot, name, bars))
-            .collect();
+        let lanes: Vec<Html> = self.lanes.iter().map(|(name, bars)| append_lane(&mut plot, name, bars)).collect();
         let mut ticks_us = Vec::from_iter(times_us);
-        ticks_us
-            .dedup_by(|next, kept| plot.scale.at(*next) - plot.scale.at(*kept) < TICK_DISTANCE_MIN);
+        ticks_us.dedup_by(|next, kept| plot.scale.at(*next) - plot.scale.at(*kept) < TICK_DISTANCE_MIN);
         let content = html! {
             style { (Html::from_already_escaped_const(include_str!("timeline.css"))) }
             (histogram)
@@ -159,56 +145,28 @@ impl Timeline {
             (plot.axis(TimeFormat::of_run(&ticks_us), &ticks_us, ticks_us.iter().copied()))
             (plot.legend(styles.into_iter().map(Style::class_and_legend)))
         };
-        plot.image(
-            "timeline",
-            "Timeline of the run",
-            &escape_hidden(description),
-            &content,
-        )
+        plot.image("timeline", "Timeline of the run", &escape_hidden(description), &content)
     }
 
     fn empty_plot(&self, times_us: &BTreeSet<i64>) -> Plot {
         // Spreading the events out makes single calls readable, but would flatten a histogram.
         let (width, gap_min) = if self.counted_calls.is_empty() {
-            (
-                (times_us.len() as f64 * WIDTH_PER_EVENT).clamp(PLOT_WIDTH_MIN, PLOT_WIDTH_MAX),
-                BAR_WIDTH_MIN,
-            )
+            ((times_us.len() as f64 * WIDTH_PER_EVENT).clamp(PLOT_WIDTH_MIN, PLOT_WIDTH_MAX), BAR_WIDTH_MIN)
         } else {
             (PLOT_WIDTH_MIN, 0.0)
         };
         let (left, right) = (PLOT_LEFT, PLOT_LEFT + width);
-        let extent = ScaleExtent {
-            left,
-            from: left + FIRST_EVENT_INDENT,
-            to: right,
-            right,
-            gap_min,
-        };
-        Plot {
-            scale: Scale::new(times_us.iter().copied(), extent),
-            left,
-            right,
-            top: 0.0,
-            bottom: GAPS_HEIGHT,
-        }
+        let extent = ScaleExtent { left, from: left + FIRST_EVENT_INDENT, to: right, right, gap_min };
+        Plot { scale: Scale::new(times_us.iter().copied(), extent), left, right, top: 0.0, bottom: GAPS_HEIGHT }
     }
 
     fn append_histogram(&self, plot: &mut Plot) -> Html {
         let mut buckets: BTreeMap<u32, BTreeMap<Style, u32>> = BTreeMap::new();
         for (at_us, style) in &self.counted_calls {
             let bucket = (plot.scale.at(*at_us) / BUCKET_WIDTH) as u32;
-            *buckets
-                .entry(bucket)
-                .or_default()
-                .entry(*style)
-                .or_default() += 1;
+            *buckets.entry(bucket).or_default().entry(*style).or_default() += 1;
         }
-        let Some(peak) = buckets
-            .values()
-            .map(|counts| counts.values().sum::<u32>())
-            .max()
-        else {
+        let Some(peak) = buckets.values().map(|counts| counts.values().sum::<u32>()).max() else {
             return html!();
         };
         let top = plot.bottom;
@@ -219,12 +177,7 @@ impl Timeline {
             for (style, count) in counts {
                 let height = f64::from(count) / f64::from(peak) * (HISTOGRAM_HEIGHT - LANE_GAP);
                 y -= height;
-                blocks.push((
-                    style.class_and_legend().0,
-                    f64::from(bucket) * BUCKET_WIDTH,
-                    y,
-                    height,
-                ));
+                blocks.push((style.class_and_legend().0, f64::from(bucket) * BUCKET_WIDTH, y, height));
             }
         }
         html! {
@@ -264,13 +217,8 @@ fn pack_rows(bars: &[Bar]) -> Vec<Vec<&Bar>> {
     bars.sort_by_key(|bar| bar.span.low());
     let mut rows: Vec<Vec<&Bar>> = Vec::new();
     for bar in bars {
-        let fits_after = |last: &&Bar| {
-            !last.is_labelled && !bar.is_labelled && last.span.high() <= bar.span.low()
-        };
-        match rows
-            .iter_mut()
-            .find(|row| row.last().is_none_or(fits_after))
-        {
+        let fits_after = |last: &&Bar| !last.is_labelled && !bar.is_labelled && last.span.high() <= bar.span.low();
+        match rows.iter_mut().find(|row| row.last().is_none_or(fits_after)) {
             Some(row) => row.push(bar),
             None => rows.push(vec![bar]),
         }
@@ -284,8 +232,8 @@ mod tests {
 
     #[test]
     fn overlapping_bars_get_separate_rows() {
-        let bars = [(0, 10), (5, 8), (10, 12), (9, 11)]
-            .map(|(from_us, to_us)| Bar::new(from_us, to_us, Style::Write, ""));
+        let bars =
+            [(0, 10), (5, 8), (10, 12), (9, 11)].map(|(from_us, to_us)| Bar::new(from_us, to_us, Style::Write, ""));
         let lengths: Vec<usize> = pack_rows(&bars).iter().map(Vec::len).collect();
         assert_eq!(lengths, [2, 2]);
     }
@@ -295,16 +243,11 @@ mod tests {
         let label = "a <label> \u{1b} that is much wider than its bar";
         let mut timeline = Timeline::default();
         for at_us in [0, 1_000] {
-            timeline.add(
-                "faults",
-                Bar::new(at_us, at_us, Style::Fault, label).labelled(),
-            );
+            timeline.add("faults", Bar::new(at_us, at_us, Style::Fault, label).labelled());
         }
         let svg = timeline.render("").into_string();
         let svg = roxmltree::Document::parse(&svg).unwrap();
-        let labels = svg
-            .descendants()
-            .filter(|node| node.text() == Some(&escape_hidden(label)));
+        let labels = svg.descendants().filter(|node| node.text() == Some(&escape_hidden(label)));
         let rows: BTreeSet<_> = labels.filter_map(|node| node.attribute("y")).collect();
         assert_eq!(rows.len(), 2);
     }

@@ -25,9 +25,7 @@ impl TimeFormat {
         let first = times.iter().copied().min().unwrap_or_default();
         let last = times.iter().copied().max().unwrap_or_default();
         Self {
-            unix: !times.is_empty()
-                && UNIX_TIME_RANGE_US.contains(&first)
-                && UNIX_TIME_RANGE_US.contains(&last),
+            unix: !times.is_empty() && UNIX_TIME_RANGE_US.contains(&first) && UNIX_TIME_RANGE_US.contains(&last),
             micros: last.abs_diff(first) < SHORT_TIMELINE_US,
             days: false,
         }
@@ -36,19 +34,12 @@ impl TimeFormat {
     /// Chooses a format for the times since the start of a run, which may last for weeks.
     pub fn of_run(times: &[i64]) -> Self {
         let format = Self::of(times);
-        Self {
-            days: !format.unix && times.iter().any(|us| *us >= DAY_US),
-            ..format
-        }
+        Self { days: !format.unix && times.iter().any(|us| *us >= DAY_US), ..format }
     }
 
     /// The format for a single time, with milliseconds.
     pub fn at(us: i64) -> Self {
-        Self {
-            unix: UNIX_TIME_RANGE_US.contains(&us),
-            micros: false,
-            days: false,
-        }
+        Self { unix: UNIX_TIME_RANGE_US.contains(&us), micros: false, days: false }
     }
 
     /// A time: `12:00:03.120`, `+3.120 s` or `day 2 01:07:08`.
@@ -61,11 +52,7 @@ impl TimeFormat {
         let seconds = us.unsigned_abs() / 1_000_000;
         let (hours, minutes) = (seconds / 3_600 % 24, seconds / 60 % 60);
         if self.days {
-            format!(
-                "day {} {hours:02}:{minutes:02}:{:02}",
-                us / DAY_US,
-                seconds % 60
-            )
+            format!("day {} {hours:02}:{minutes:02}:{:02}", us / DAY_US, seconds % 60)
         } else if self.unix {
             format!("{hours:02}:{minutes:02}:{:02}.{fraction}", seconds % 60)
         } else {
@@ -118,11 +105,7 @@ pub(super) fn evidence_label(grade: Grade) -> &'static str {
 
 /// Says how many more items have the same violation.
 pub(super) fn more_items_note(more: u64) -> String {
-    let items = if more == 1 {
-        "item breaks"
-    } else {
-        "items break"
-    };
+    let items = if more == 1 { "item breaks" } else { "items break" };
     format!("{more} more {items} it in the same way")
 }
 
@@ -133,9 +116,7 @@ pub(super) fn escape_hidden(text: &str) -> String {
 
 /// Like [`escape_hidden`], and also escapes all non-ASCII characters.
 pub(super) fn escape_non_ascii(text: &str) -> String {
-    escaped(text, |character| {
-        !character.is_ascii() || is_hidden(character)
-    })
+    escaped(text, |character| !character.is_ascii() || is_hidden(character))
 }
 
 fn escaped(text: &str, must_escape: impl Fn(char) -> bool) -> String {
@@ -195,30 +176,14 @@ mod tests {
 
     #[test]
     fn durations_have_at_most_three_significant_digits() {
-        let formatted = [
-            0,
-            350,
-            2_000,
-            61_200_000,
-            119_930_000,
-            600_000_000,
-            86_400_000_000,
-        ]
-        .map(duration)
-        .join(", ");
-        assert_eq!(
-            formatted,
-            "0 ms, 0.35 ms, 2 ms, 61.2 s, 120 s, 10 min, 24 h"
-        );
+        let formatted = [0, 350, 2_000, 61_200_000, 119_930_000, 600_000_000, 86_400_000_000].map(duration).join(", ");
+        assert_eq!(formatted, "0 ms, 0.35 ms, 2 ms, 61.2 s, 120 s, 10 min, 24 h");
         assert_eq!(duration(3_024_000_000_000), "35 days");
     }
 
     #[test]
     fn invisible_characters_are_escaped() {
-        assert_eq!(
-            escape_hidden("a\n\u{1b}[31m\u{202e}\u{ffff}é"),
-            "a\\n\\u{1b}[31m\\u{202e}\\u{ffff}é"
-        );
+        assert_eq!(escape_hidden("a\n\u{1b}[31m\u{202e}\u{ffff}é"), "a\\n\\u{1b}[31m\\u{202e}\\u{ffff}é");
         assert_eq!(escape_non_ascii("é"), "\\u{e9}");
     }
 

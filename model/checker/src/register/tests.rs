@@ -48,18 +48,12 @@ impl Changes for ArithmeticEvaluator {
     }
 
     fn expires_us(&mut self, value: ValueId) -> Option<i64> {
-        self.expires
-            .and_then(|(expiring, at_us)| (value == expiring).then_some(at_us))
+        self.expires.and_then(|(expiring, at_us)| (value == expiring).then_some(at_us))
     }
 }
 
 /// Tries every order, applying each operation as early as possible. An expiry may come between any two.
-fn try_all_orders(
-    value: ValueId,
-    at_us: i64,
-    remaining: &mut Vec<Op>,
-    changes: &mut ArithmeticEvaluator,
-) -> bool {
+fn try_all_orders(value: ValueId, at_us: i64, remaining: &mut Vec<Op>, changes: &mut ArithmeticEvaluator) -> bool {
     if remaining.iter().all(|op| !op.must) {
         return true;
     }
@@ -110,27 +104,15 @@ fn op_with_updates(change_count: u32) -> impl Strategy<Value = Op> {
 
 /// Random reads, writes and conditional operations; some lists also have increments.
 fn ops_with_updates() -> impl Strategy<Value = Vec<Op>> {
-    (4_u32..6)
-        .prop_flat_map(|change_count| prop::collection::vec(op_with_updates(change_count), 0..6))
+    (4_u32..6).prop_flat_map(|change_count| prop::collection::vec(op_with_updates(change_count), 0..6))
 }
 
 fn op_in_random_interval(effect: impl Strategy<Value = Effect>) -> impl Strategy<Value = Op> {
-    (effect, 0_i64..12, 0_i64..8, prop::bool::weighted(0.7)).prop_map(
-        |(effect, lo_us, duration_us, acknowledged)| {
-            let is_read = matches!(effect, Effect::Sees(_) | Effect::Changes(1 | 3));
-            let must = is_read || acknowledged;
-            Op {
-                lo_us,
-                hi_us: if must {
-                    lo_us + duration_us
-                } else {
-                    UNBOUNDED_US
-                },
-                effect,
-                must,
-            }
-        },
-    )
+    (effect, 0_i64..12, 0_i64..8, prop::bool::weighted(0.7)).prop_map(|(effect, lo_us, duration_us, acknowledged)| {
+        let is_read = matches!(effect, Effect::Sees(_) | Effect::Changes(1 | 3));
+        let must = is_read || acknowledged;
+        Op { lo_us, hi_us: if must { lo_us + duration_us } else { UNBOUNDED_US }, effect, must }
+    })
 }
 
 /// The effect of a plain write, a conditional write or an addition.
@@ -142,11 +124,7 @@ fn write_effect() -> impl Strategy<Value = Effect> {
 }
 
 fn brute_force(initial: ValueId, ops: &[Op], changes: &mut ArithmeticEvaluator) -> Order {
-    if try_all_orders(initial, i64::MIN, &mut ops.to_vec(), changes) {
-        Order::Possible
-    } else {
-        Order::Impossible
-    }
+    if try_all_orders(initial, i64::MIN, &mut ops.to_vec(), changes) { Order::Possible } else { Order::Impossible }
 }
 
 proptest! {
@@ -266,16 +244,9 @@ proptest! {
 
 #[test]
 fn a_search_that_takes_too_many_steps_is_unknown_and_never_possible() {
-    let concurrent_op = |effect| Op {
-        lo_us: 0,
-        hi_us: 10,
-        effect,
-        must: true,
-    };
+    let concurrent_op = |effect| Op { lo_us: 0, hi_us: 10, effect, must: true };
     // Twenty concurrent additions have too many partial sums to search, and none of the sums is 99,999.
-    let mut ops: Vec<Op> = (10..30)
-        .map(|change| concurrent_op(Effect::Changes(change)))
-        .collect();
+    let mut ops: Vec<Op> = (10..30).map(|change| concurrent_op(Effect::Changes(change))).collect();
     ops.push(concurrent_op(Effect::Sees(99_999)));
     let mut changes = ArithmeticEvaluator { expires: None };
     assert_eq!(search::order(0, &ops, &mut changes, 500), Order::Unknown);
@@ -285,34 +256,16 @@ fn a_search_that_takes_too_many_steps_is_unknown_and_never_possible() {
 fn hundreds_of_unanswered_writes_stay_within_the_step_limit() {
     let mut ops = Vec::new();
     for round in 0..500_i64 {
-        let unanswered = |effect| Op {
-            lo_us: 10 * round,
-            hi_us: UNBOUNDED_US,
-            effect,
-            must: false,
-        };
+        let unanswered = |effect| Op { lo_us: 10 * round, hi_us: UNBOUNDED_US, effect, must: false };
         let value = 1_000 + 10 * round as ValueId;
         // Every fourth put took effect and was then incremented, as the read shows.
         ops.push(unanswered(Effect::Writes(value)));
         ops.push(unanswered(Effect::Changes(4)));
         if round % 4 == 0 {
-            ops.push(Op {
-                lo_us: 10 * round + 4,
-                hi_us: 10 * round + 6,
-                effect: Effect::Changes(4),
-                must: true,
-            });
-            ops.push(Op {
-                lo_us: 10 * round + 7,
-                hi_us: 10 * round + 9,
-                effect: Effect::Sees(value + 1),
-                must: true,
-            });
+            ops.push(Op { lo_us: 10 * round + 4, hi_us: 10 * round + 6, effect: Effect::Changes(4), must: true });
+            ops.push(Op { lo_us: 10 * round + 7, hi_us: 10 * round + 9, effect: Effect::Sees(value + 1), must: true });
         }
     }
     let mut changes = ArithmeticEvaluator { expires: None };
-    assert_eq!(
-        search::order(0, &ops, &mut changes, 1_000_000),
-        Order::Possible
-    );
+    assert_eq!(search::order(0, &ops, &mut changes, 1_000_000), Order::Possible);
 }

@@ -1,8 +1,8 @@
 //! Computes when an item can have had a value.
 //!
-//! For an item that is linearizable, [`Windows`] returns these instants as a union of intervals. The result is exact if each
-//! value that was read has one source (a write, the initial state or an expiry), and an over-approximation otherwise. An
-//! empty intersection over several items therefore proves that their values never coexisted.
+//! For an item that is linearizable, [`Windows`] returns these instants as a union of intervals. The result is exact if
+//! each value that was read has one source (a write, the initial state or an expiry), and an over-approximation
+//! otherwise. An empty intersection over several items therefore proves that their values never coexisted.
 
 use super::{Changes, Effect, Op, UNBOUNDED_US, ValueId};
 
@@ -33,13 +33,14 @@ pub struct Windows {
     sources: Vec<Source>,
     /// The index in `sources` just past the last write.
     writes_end: usize,
-    /// The `first_end_us` of each source that took effect, ascending, with the largest and second largest `last_begin_us`
-    /// up to that entry.
+    /// The `first_end_us` of each source that took effect, ascending, with the largest and second largest
+    /// `last_begin_us` up to that entry.
     by_end: Vec<(i64, Extremum, Extremum)>,
     /// The `last_begin_us` of each source that took effect, descending, with the smallest and second smallest
     /// `first_end_us` up to that entry.
     by_begin: Vec<(i64, Extremum, Extremum)>,
-    /// Open intervals in which the item must have a source's value: `(start, end, source index)`, disjoint and ascending.
+    /// Open intervals in which the item must have a source's value: `(start, end, source index)`, disjoint and
+    /// ascending.
     forced_intervals: Vec<(i64, i64, usize)>,
 }
 
@@ -59,17 +60,11 @@ impl Windows {
                 by_end.push((source.first_end_us, source.last_begin_us, index));
             }
         }
-        let mut by_begin: Vec<(i64, i64, usize)> = by_end
-            .iter()
-            .map(|(end, begin, index)| (*begin, *end, *index))
-            .collect();
+        let mut by_begin: Vec<(i64, i64, usize)> =
+            by_end.iter().map(|(end, begin, index)| (*begin, *end, *index)).collect();
         by_end.sort_unstable();
         by_begin.sort_unstable_by_key(|(begin, ..)| std::cmp::Reverse(*begin));
-        let forced_intervals = by_end
-            .iter()
-            .filter(|(end, begin, _)| end < begin)
-            .copied()
-            .collect();
+        let forced_intervals = by_end.iter().filter(|(end, begin, _)| end < begin).copied().collect();
         Self {
             by_end: prefix_extremes(&by_end, |new, best| new > best),
             by_begin: prefix_extremes(&by_begin, |new, best| new < best),
@@ -98,10 +93,7 @@ impl Windows {
         let Some(source) = writes.get(index).filter(|source| source.op == Some(op)) else {
             return vec![(i64::MIN, UNBOUNDED_US)];
         };
-        intersection(
-            &self.instants_of_source(index),
-            &[(source.begin_us, source.first_end_us)],
-        )
+        intersection(&self.instants_of_source(index), &[(source.begin_us, source.first_end_us)])
     }
 
     fn instants_of_source(&self, index: usize) -> Instants {
@@ -110,20 +102,15 @@ impl Windows {
         };
         let mut from = source.begin_us;
         // A source that must precede this one was still current at its own latest start.
-        let predecessor_count = self
-            .by_end
-            .partition_point(|(end, ..)| *end < source.last_begin_us);
+        let predecessor_count = self.by_end.partition_point(|(end, ..)| *end < source.last_begin_us);
         if source.took_effect
-            && let Some((begin, _)) =
-                extremum_ignoring_source(&self.by_end, predecessor_count, index)
+            && let Some((begin, _)) = extremum_ignoring_source(&self.by_end, predecessor_count, index)
         {
             from = from.max(begin);
         }
         // A source that must follow this one has taken effect by its own earliest end.
         let mut to = UNBOUNDED_US;
-        let successor_count = self
-            .by_begin
-            .partition_point(|(begin, ..)| *begin > source.first_end_us);
+        let successor_count = self.by_begin.partition_point(|(begin, ..)| *begin > source.first_end_us);
         if source.took_effect
             && let Some((end, _)) = extremum_ignoring_source(&self.by_begin, successor_count, index)
         {
@@ -136,12 +123,8 @@ impl Windows {
     fn outside_forced_intervals(&self, from: i64, to: i64, ignored_source: usize) -> Instants {
         let mut instants = Vec::new();
         let mut from = from;
-        let first = self
-            .forced_intervals
-            .partition_point(|(_, forced_end_us, _)| *forced_end_us <= from);
-        for (forced_start_us, forced_end_us, source_index) in
-            self.forced_intervals.iter().skip(first)
-        {
+        let first = self.forced_intervals.partition_point(|(_, forced_end_us, _)| *forced_end_us <= from);
+        for (forced_start_us, forced_end_us, source_index) in self.forced_intervals.iter().skip(first) {
             if *forced_start_us >= to {
                 break;
             }
@@ -207,11 +190,8 @@ fn assign_reads(sources: &mut [Source], ops: &[Op]) {
     if sources.iter().any(|source| source.value.is_none()) {
         return;
     }
-    let mut by_value: Vec<(ValueId, usize)> = sources
-        .iter()
-        .enumerate()
-        .filter_map(|(index, source)| Some((source.value?, index)))
-        .collect();
+    let mut by_value: Vec<(ValueId, usize)> =
+        sources.iter().enumerate().filter_map(|(index, source)| Some((source.value?, index))).collect();
     by_value.sort_unstable();
     for op in ops {
         let Effect::Sees(value) = op.effect else {
@@ -250,11 +230,7 @@ fn prefix_extremes(
 }
 
 /// The most extreme time among the first `count` entries that does not belong to source `ignored_source`.
-fn extremum_ignoring_source(
-    prefixes: &[(i64, Extremum, Extremum)],
-    count: usize,
-    ignored_source: usize,
-) -> Extremum {
+fn extremum_ignoring_source(prefixes: &[(i64, Extremum, Extremum)], count: usize, ignored_source: usize) -> Extremum {
     let (_, first, second) = prefixes.get(count.checked_sub(1)?)?;
     match first {
         Some((_, source_index)) if *source_index == ignored_source => *second,

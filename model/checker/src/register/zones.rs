@@ -44,9 +44,8 @@ impl Zones {
     pub fn order(&mut self, initial: ValueId, ops: &[Op]) -> Option<bool> {
         let reads_have_sources = self.build_clusters(initial, ops);
         self.clear_sources(initial, ops);
-        reads_have_sources.map(|every_read_has_source| {
-            every_read_has_source && clusters_can_be_ordered(&mut self.clusters)
-        })
+        reads_have_sources
+            .map(|every_read_has_source| every_read_has_source && clusters_can_be_ordered(&mut self.clusters))
     }
 
     /// Builds the clusters; the first is the initial value. Returns `Some(false)` if no write can explain some read,
@@ -144,9 +143,7 @@ fn clusters_can_be_ordered(clusters: &mut Vec<Cluster>) -> bool {
         // Look for a cluster strictly inside the interval. Its first end is inside, so it sorts after this one.
         let inside = clusters.iter().skip(index + 1);
         let mut inside = inside.take_while(|other| other.first_end_us < cluster.last_begin_us);
-        if inside.any(|other| {
-            other.last_begin_us > cluster.first_end_us && other.first_end_us >= other.last_begin_us
-        }) {
+        if inside.any(|other| other.last_begin_us > cluster.first_end_us && other.first_end_us >= other.last_begin_us) {
             return false;
         }
     }

@@ -14,20 +14,14 @@ pub(super) struct Mismatch {
 
 impl Mismatch {
     pub fn new(at: &str, expected: &str, got: Option<&Value>) -> Self {
-        Self {
-            at: at.to_owned(),
-            expected: expected.to_owned(),
-            got: got.cloned(),
-        }
+        Self { at: at.to_owned(), expected: expected.to_owned(), got: got.cloned() }
     }
 }
 
 /// The member at a path such as `Outer/Inner`. A `null` is no member.
 pub fn at<'v>(object: &'v Value, path: &str) -> Option<&'v Value> {
     let mut names = path.split('/').filter(|it| !it.is_empty());
-    names
-        .try_fold(object, Value::get)
-        .filter(|it| !it.is_null())
+    names.try_fold(object, Value::get).filter(|it| !it.is_null())
 }
 
 /// What identifies an element of a list, whose order is not promised.
@@ -55,8 +49,7 @@ pub(super) fn compare(path: &str, expected: &Value, shown: Option<&Value>) -> Ve
         (_, None) => return vec![Mismatch::new(path, &expected.to_string(), None)],
         (Value::Object(members), Some(Value::Object(shown))) => {
             let members = members.iter();
-            let members = members
-                .flat_map(|(name, it)| compare(&format!("{path}/{name}"), it, shown.get(name)));
+            let members = members.flat_map(|(name, it)| compare(&format!("{path}/{name}"), it, shown.get(name)));
             return members.collect();
         }
         // The columns of a CSV file have an order.
@@ -64,11 +57,7 @@ pub(super) fn compare(path: &str, expected: &Value, shown: Option<&Value>) -> Ve
             return compare_lists(path, elements, shown);
         }
         (Value::Number(expected), Some(Value::Number(shown))) => {
-            let tolerance = if path.ends_with("Time") {
-                TIME_TOLERANCE_S
-            } else {
-                0.0
-            };
+            let tolerance = if path.ends_with("Time") { TIME_TOLERANCE_S } else { 0.0 };
             let numbers = expected.as_f64().zip(shown.as_f64());
             numbers.is_some_and(|(expected, shown)| (expected - shown).abs() <= tolerance)
         }
@@ -81,24 +70,14 @@ fn compare_lists(path: &str, expected: &[Value], shown: &[Value]) -> Vec<Mismatc
     let mut mismatches = Vec::new();
     let mut is_complete = expected.len() == shown.len();
     for element in expected {
-        match shown
-            .iter()
-            .enumerate()
-            .find(|it| name(it.1) == name(element))
-        {
-            Some((index, it)) => {
-                mismatches.extend(compare(&format!("{path}/{index}"), element, Some(it)))
-            }
+        match shown.iter().enumerate().find(|it| name(it.1) == name(element)) {
+            Some((index, it)) => mismatches.extend(compare(&format!("{path}/{index}"), element, Some(it))),
             None => is_complete = false,
         }
     }
     if !is_complete {
         let names = |list: &[Value]| Value::from_iter(list.iter().map(name).cloned());
-        mismatches.push(Mismatch::new(
-            path,
-            &names(expected).to_string(),
-            Some(&names(shown)),
-        ));
+        mismatches.push(Mismatch::new(path, &names(expected).to_string(), Some(&names(shown))));
     }
     mismatches
 }

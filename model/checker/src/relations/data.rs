@@ -8,10 +8,7 @@ use serde_json::Value;
 
 const TEXT: &str = include_str!("../../../../corpus/api/relations.json");
 
-#[allow(
-    clippy::expect_used,
-    reason = "the text is embedded, and a test reads it"
-)]
+#[allow(clippy::expect_used, reason = "the text is embedded, and a test reads it")]
 pub(super) static DATA: LazyLock<Data> =
     LazyLock::new(|| serde_json::from_str(TEXT).expect("corpus/api/relations.json is valid"));
 
@@ -49,11 +46,7 @@ impl Data {
 
     /// Whether this fact is a list of indexes without their definitions.
     pub fn is_detail_of_indexes(&self, fact: &str) -> bool {
-        let has = |part: &str| {
-            self.parts
-                .get(fact)
-                .is_some_and(|it| it.iter().any(|it| it == part))
-        };
+        let has = |part: &str| self.parts.get(fact).is_some_and(|it| it.iter().any(|it| it == part));
         has("IndexName") && !has("KeySchema")
     }
 }

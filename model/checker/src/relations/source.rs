@@ -7,7 +7,8 @@ use super::{Breach, Exchange, Fact, Facts};
 
 /// The clause by which a table is described as it was created.
 pub const SOURCE_CLAUSE: &str = "TABLE-001";
-/// The fact that names a table's CreateTable by the id of its exchange. Everything that is made from the table inherits it.
+/// The fact that names a table's CreateTable by the id of its exchange. Everything that is made from the table inherits
+/// it.
 pub(super) const CREATED_BY: &str = "CreatedBy";
 
 /// The members of a table's description that its copies repeat, each with its fact.
@@ -67,19 +68,13 @@ impl Identity {
             value => vec![value.to_string()],
         };
         got.sort_unstable();
-        Some(Self {
-            elements,
-            member: member.to_owned(),
-            expected: breach.expected.clone(),
-            got,
-        })
+        Some(Self { elements, member: member.to_owned(), expected: breach.expected.clone(), got })
     }
 
     /// A copy may put a prefix before the name, as in `SourceTableArn`.
     fn is_repeated_by(&self, copy: &Self) -> bool {
         copy.member.ends_with(&self.member)
-            && (&self.elements, &self.expected, &self.got)
-                == (&copy.elements, &copy.expected, &copy.got)
+            && (&self.elements, &self.expected, &self.got) == (&copy.elements, &copy.expected, &copy.got)
     }
 }
 
@@ -117,11 +112,7 @@ impl Flaws {
                     continue;
                 };
                 let known = earlier.iter().find(|it| it.identity == identity);
-                self.0.push(known.cloned().unwrap_or(Flaw {
-                    shown_by: call.id,
-                    breach,
-                    identity,
-                }));
+                self.0.push(known.cloned().unwrap_or(Flaw { shown_by: call.id, breach, identity }));
             }
         }
     }
@@ -129,9 +120,7 @@ impl Flaws {
     /// The flaw that a breach in `output` repeats.
     pub fn repeated_by(&self, breach: &Breach, output: &Value) -> Option<&Flaw> {
         let identity = Identity::of(breach, output)?;
-        self.0
-            .iter()
-            .find(|it| it.identity.is_repeated_by(&identity))
+        self.0.iter().find(|it| it.identity.is_repeated_by(&identity))
     }
 }
 
@@ -140,16 +129,9 @@ pub(super) fn creation_facts(call: &Exchange<'_>) -> Facts {
     let requested = |path| at(call.input, path).cloned();
     let values = [
         (CREATED_BY, call.id.into()),
-        (
-            "StreamEnabled",
-            requested("StreamSpecification/StreamEnabled").unwrap_or(false.into()),
-        ),
-        (
-            "TableClass",
-            requested("TableClass").unwrap_or("STANDARD".into()),
-        ),
+        ("StreamEnabled", requested("StreamSpecification/StreamEnabled").unwrap_or(false.into())),
+        ("TableClass", requested("TableClass").unwrap_or("STANDARD".into())),
     ];
-    let fact =
-        |(name, value): (&'static str, Value)| (name, Fact::new(name, &value, call, "request"));
+    let fact = |(name, value): (&'static str, Value)| (name, Fact::new(name, &value, call, "request"));
     values.into_iter().map(fact).collect()
 }

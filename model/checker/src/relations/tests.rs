@@ -19,9 +19,7 @@ fn breaches(calls: &[(&str, Value, Value)]) -> Vec<Breach> {
             input,
             output: Some(output),
             scope: 0,
-            table: input["TableName"]
-                .as_str()
-                .or(input["SourceTableName"].as_str()),
+            table: input["TableName"].as_str().or(input["SourceTableName"].as_str()),
             is_undisturbed: true,
             sent_us: 0,
             returned_us: 0,
@@ -32,10 +30,8 @@ fn breaches(calls: &[(&str, Value, Value)]) -> Vec<Breach> {
 
 #[test]
 fn the_api_model_has_every_member_that_a_relation_names() {
-    let model: Value =
-        serde_json::from_str(include_str!("../../../../corpus/api/shapes.json")).unwrap();
-    let shape =
-        |name: &Value| &model["shapes"][name.as_str().unwrap_or_default().trim_end_matches('!')];
+    let model: Value = serde_json::from_str(include_str!("../../../../corpus/api/shapes.json")).unwrap();
+    let shape = |name: &Value| &model["shapes"][name.as_str().unwrap_or_default().trim_end_matches('!')];
     let assert_exists = |operation: &str, side: &str, path: &str| {
         let mut current = shape(&model["operations"][operation][side]);
         for name in path.split('/').filter(|it| !it.is_empty()) {
@@ -47,11 +43,7 @@ fn the_api_model_has_every_member_that_a_relation_names() {
     for relation in &DATA.relations {
         for operation in relation.clauses.keys() {
             let at = &DATA.view(operation).unwrap().at;
-            for path in relation
-                .members()
-                .map(|it| it.0)
-                .chain(relation.present.keys().map(String::as_str))
-            {
+            for path in relation.members().map(|it| it.0).chain(relation.present.keys().map(String::as_str)) {
                 assert_exists(operation, "output", &format!("{at}/{path}"));
             }
         }
@@ -92,39 +84,23 @@ fn a_recorded_point_in_time_restore_satisfies_the_relations() {
     let mut creating = active.clone();
     creating["TableStatus"] = json!("CREATING");
     creating["BillingModeSummary"] = json!({"BillingMode": "PROVISIONED"});
-    creating["RestoreSummary"] =
-        json!({"SourceTableArn": "t", "RestoreDateTime": 500.001, "RestoreInProgress": true});
+    creating["RestoreSummary"] = json!({"SourceTableArn": "t", "RestoreDateTime": 500.001, "RestoreInProgress": true});
     active["ProvisionedThroughput"]["NumberOfDecreasesToday"] = json!(1);
-    let restore =
-        json!({"SourceTableName": "t", "TargetTableName": "r", "RestoreDateTime": 500.0006});
+    let restore = json!({"SourceTableName": "t", "TargetTableName": "r", "RestoreDateTime": 500.0006});
     let mut calls = vec![
-        (
-            "CreateTable",
-            create,
-            json!({"TableDescription": {"TableArn": "t"}}),
-        ),
-        (
-            "RestoreTableToPointInTime",
-            restore,
-            json!({"TableDescription": creating}),
-        ),
-        (
-            "DescribeTable",
-            json!({"TableName": "r"}),
-            json!({"Table": active}),
-        ),
+        ("CreateTable", create, json!({"TableDescription": {"TableArn": "t"}})),
+        ("RestoreTableToPointInTime", restore, json!({"TableDescription": creating})),
+        ("DescribeTable", json!({"TableName": "r"}), json!({"Table": active})),
     ];
     assert_eq!(wrong_members(&calls), [""; 0]);
     calls[2].2["Table"]["ProvisionedThroughput"]["ReadCapacityUnits"] = json!(9);
-    assert_eq!(
-        wrong_members(&calls),
-        ["/Table/ProvisionedThroughput/ReadCapacityUnits"]
-    );
+    assert_eq!(wrong_members(&calls), ["/Table/ProvisionedThroughput/ReadCapacityUnits"]);
     calls.insert(2, ("UpdateTable", json!({"TableName": "r"}), json!({})));
     assert_eq!(wrong_members(&calls), [""; 0]);
 }
 
-/// The members are those of record 4.7, and of the failed exports in Cloud Custodian's recordings, which have no `EndTime`.
+/// The members are those of record 4.7, and of the failed exports in Cloud Custodian's recordings, which have no
+/// `EndTime`.
 #[test]
 fn a_recorded_failed_export_satisfies_the_relations() {
     let started = json!({"ExportDescription": {
@@ -132,20 +108,13 @@ fn a_recorded_failed_export_satisfies_the_relations() {
         "S3Bucket": "b", "S3SseAlgorithm": "AES256", "StartTime": 5.5, "TableArn": "t", "TableId": "1",
     }});
     let mut failed = started.clone();
-    for (member, value) in [
-        ("ExportStatus", "FAILED"),
-        ("FailureCode", "S3AccessDenied"),
-        ("FailureMessage", "m"),
-        ("S3BucketOwner", "1"),
-    ] {
+    for (member, value) in
+        [("ExportStatus", "FAILED"), ("FailureCode", "S3AccessDenied"), ("FailureMessage", "m"), ("S3BucketOwner", "1")]
+    {
         failed["ExportDescription"][member] = json!(value);
     }
     let mut calls = [
-        (
-            "ExportTableToPointInTime",
-            json!({"TableArn": "t", "S3Bucket": "b"}),
-            started,
-        ),
+        ("ExportTableToPointInTime", json!({"TableArn": "t", "S3Bucket": "b"}), started),
         ("DescribeExport", json!({"ExportArn": "e"}), failed),
     ];
     assert_eq!(wrong_members(&calls), [""; 0]);
@@ -155,17 +124,12 @@ fn a_recorded_failed_export_satisfies_the_relations() {
 
 #[test]
 fn a_page_may_be_shorter_than_its_limit_and_not_longer() {
-    let page = |limit| {
-        wrong_members(&[(
-            "ListTables",
-            json!({"Limit": limit}),
-            json!({"TableNames": ["a", "b"]}),
-        )])
-    };
+    let page = |limit| wrong_members(&[("ListTables", json!({"Limit": limit}), json!({"TableNames": ["a", "b"]}))]);
     assert_eq!([page(1), page(2), page(3)].concat(), ["/TableNames"]);
 }
 
-/// Whether each wrong member of a restore repeats its source. `source` and `copy` replace members of the two descriptions.
+/// Whether each wrong member of a restore repeats its source. `source` and `copy` replace members of the two
+/// descriptions.
 fn repeats(source: Value, overrides: Value, copy: Value) -> Vec<bool> {
     let with = |mut object: Value, members: Value| {
         for (name, value) in members.as_object().unwrap() {
@@ -179,11 +143,7 @@ fn repeats(source: Value, overrides: Value, copy: Value) -> Vec<bool> {
     let described = |members| json!({ "TableDescription": with(table.clone(), members) });
     let calls = [
         ("CreateTable", table.clone(), described(source)),
-        (
-            "RestoreTableToPointInTime",
-            with(restore, overrides),
-            described(with(copy, json!({ "TableName": "t2" }))),
-        ),
+        ("RestoreTableToPointInTime", with(restore, overrides), described(with(copy, json!({ "TableName": "t2" })))),
     ];
     let wrong = breaches(&calls).into_iter().filter(|it| it.got.is_some());
     wrong.map(|it| it.repeats.is_some()).collect()
@@ -203,11 +163,7 @@ fn a_copy_repeats_only_the_same_wrong_value_in_the_same_place() {
         ([("a", "ALL"), ("b", "ALL")], &[]),
     ] {
         let source = indexes([("a", "KEYS_ONLY"), ("b", "ALL")]);
-        assert_eq!(
-            repeats(source, json!({}), indexes(copy)),
-            expected,
-            "{copy:?}"
-        );
+        assert_eq!(repeats(source, json!({}), indexes(copy)), expected, "{copy:?}");
     }
     // A restore that ignores an override shows what its source rightly shows.
     let mode = json!({ "BillingModeSummary": { "BillingMode": "PAY_PER_REQUEST" } });
@@ -222,24 +178,14 @@ fn only_a_requested_type_of_an_export_has_to_be_repeated() {
         let mut export = json!({"ExportArn": "e", "ExportType": "FULL_EXPORT"});
         let started = json!({"ExportDescription": export});
         export["ExportType"] = described_type;
-        export
-            .as_object_mut()
-            .unwrap()
-            .retain(|_, it| !it.is_null());
+        export.as_object_mut().unwrap().retain(|_, it| !it.is_null());
         let wrong = wrong_members(&[
             ("ExportTableToPointInTime", request, started),
-            (
-                "DescribeExport",
-                json!({"ExportArn": "e"}),
-                json!({"ExportDescription": export}),
-            ),
+            ("DescribeExport", json!({"ExportArn": "e"}), json!({"ExportDescription": export})),
         ]);
         wrong.iter().any(|it| it == "/ExportDescription/ExportType")
     };
     assert!(!is_type_wrong(json!({}), Value::Null));
     assert!(is_type_wrong(json!({}), json!("INCREMENTAL_EXPORT")));
-    assert!(is_type_wrong(
-        json!({"ExportType": "FULL_EXPORT"}),
-        Value::Null
-    ));
+    assert!(is_type_wrong(json!({"ExportType": "FULL_EXPORT"}), Value::Null));
 }

@@ -4,13 +4,9 @@ use std::collections::BTreeMap;
 
 use lookback_protocol::wire::export::ExportTableToPointInTimeInput;
 use lookback_protocol::wire::import::ImportTableInput;
-use lookback_protocol::wire::restore::{
-    RestoreTableFromBackupInput, RestoreTableToPointInTimeInput,
-};
+use lookback_protocol::wire::restore::{RestoreTableFromBackupInput, RestoreTableToPointInTimeInput};
 use lookback_protocol::wire::table::CreateTableInput;
-use lookback_protocol::wire::ttl::{
-    DescribeTimeToLiveInput, DescribeTimeToLiveOutput, UpdateTimeToLiveInput,
-};
+use lookback_protocol::wire::ttl::{DescribeTimeToLiveInput, DescribeTimeToLiveOutput, UpdateTimeToLiveInput};
 use lookback_protocol::wire::{WireItem, item_from_wire};
 
 use super::builder::{Builder, CompletedCall, Outcome};
@@ -50,7 +46,8 @@ pub struct TracedArtefact {
 /// A call that may have requested a backup, restore or export.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ArtefactRequest {
-    /// The call's start and end, in microseconds on the recorder's clock. A retried export starts with its first attempt.
+    /// The call's start and end, in microseconds on the recorder's clock. A retried export starts with its first
+    /// attempt.
     pub interval_us: (i64, i64),
     /// The requested time, in microseconds on the target's clock.
     pub time_us: Option<i64>,
@@ -112,11 +109,7 @@ impl Builder {
         }
         items.sort_unstable();
         if let Some(key) = first_repeated_key(&items, false) {
-            self.record_duplicate(
-                name_id,
-                key,
-                DuplicateSource::Artefact(self.artefacts.len()),
-            );
+            self.record_duplicate(name_id, key, DuplicateSource::Artefact(self.artefacts.len()));
         }
         if self.in_place_kinds.contains(&artefact.kind) {
             self.in_place_restores.push(self.artefacts.len());
@@ -153,21 +146,15 @@ impl Builder {
         });
     }
 
-    /// Copies to each backup, restore and export the times of the call that requested it. This comes last, because a history
-    /// may record the content before the call's end.
+    /// Copies to each backup, restore and export the times of the call that requested it. This comes last, because a
+    /// history may record the content before the call's end.
     pub(super) fn attach_requests(&mut self) {
-        for (id, request) in self
-            .artefact_requests
-            .iter_mut()
-            .filter(|it| it.1.is_export)
-        {
+        for (id, request) in self.artefact_requests.iter_mut().filter(|it| it.1.is_export) {
             let first_us = self.control_calls.first_attempt_us(*id);
             request.interval_us.0 = first_us.unwrap_or(request.interval_us.0);
         }
         for artefact in &mut self.artefacts {
-            let request = artefact
-                .call
-                .and_then(|call| self.artefact_requests.get(&call));
+            let request = artefact.call.and_then(|call| self.artefact_requests.get(&call));
             artefact.metadata.call_us = request.map(|request| request.interval_us);
             artefact.metadata.asked_us = request.and_then(|request| request.time_us);
         }
@@ -175,8 +162,8 @@ impl Builder {
 
     /// Handles a call that is about tables, backups, restores or exports rather than items.
     pub(super) fn add_control_plane_call(&mut self, completed: &CompletedCall<'_>) {
-        self.requests_restore_or_export |= completed.call.op.starts_with("RestoreTable")
-            || completed.call.op.starts_with("ExportTable");
+        self.requests_restore_or_export |=
+            completed.call.op.starts_with("RestoreTable") || completed.call.op.starts_with("ExportTable");
         self.track_system_backups(completed);
         let restored_key_rules = self.track_backup_call(completed);
         if matches!(completed.outcome, Outcome::Rejected(..)) {
@@ -204,8 +191,7 @@ impl Builder {
             "RestoreTableFromBackup" => {
                 if let Some(input) = completed.input::<RestoreTableFromBackupInput>() {
                     let name_id = self.tables.intern_name(&input.target_table_name);
-                    self.tables
-                        .create(name_id, interval.0, interval.1, restored_key_rules);
+                    self.tables.create(name_id, interval.0, interval.1, restored_key_rules);
                 }
             }
             // No call of the history wrote the imported items, so the content is unknown.
@@ -219,8 +205,7 @@ impl Builder {
             "RestoreTableToPointInTime" => {
                 if let Some(input) = completed.input::<RestoreTableToPointInTimeInput>() {
                     let name_id = self.tables.intern_name(&input.target_table_name);
-                    self.tables
-                        .create(name_id, interval.0, interval.1, restored_key_rules);
+                    self.tables.create(name_id, interval.0, interval.1, restored_key_rules);
                     request.time_us = input.restore_date_time.map(|time| time.0);
                 }
             }
@@ -236,8 +221,7 @@ impl Builder {
                 {
                     let name_id = self.tables.intern_name(&input.table_name);
                     let attribute = input.time_to_live_specification.attribute_name;
-                    self.expiry_possible_from_us
-                        .insert((name_id, interval.0), interval.0);
+                    self.expiry_possible_from_us.insert((name_id, interval.0), interval.0);
                     self.tables.enable_ttl(name_id, &attribute);
                 }
             }
@@ -250,8 +234,7 @@ impl Builder {
                     && let Some(attribute) = description.attribute_name
                 {
                     let name_id = self.tables.intern_name(&input.table_name);
-                    self.expiry_possible_from_us
-                        .insert((name_id, interval.0), i64::MIN);
+                    self.expiry_possible_from_us.insert((name_id, interval.0), i64::MIN);
                     self.tables.enable_ttl(name_id, &attribute);
                 }
             }

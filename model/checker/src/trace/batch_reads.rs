@@ -80,8 +80,7 @@ impl Builder {
         for (table, request) in input.request_items {
             let name_id = self.tables.intern_name(&table);
             let requested = requests.entry(name_id).or_default();
-            requested.has_projection |=
-                request.attributes_to_get.is_some() || request.projection_expression.is_some();
+            requested.has_projection |= request.attributes_to_get.is_some() || request.projection_expression.is_some();
             requested.is_eventually_consistent |= !request.consistent_read.unwrap_or(false);
             for key in request.keys {
                 match self.key_of_argument(name_id, key) {
@@ -127,13 +126,7 @@ impl Builder {
         returned_values
     }
 
-    fn record_surplus_item(
-        &mut self,
-        completed: &CompletedCall<'_>,
-        table: &str,
-        item: &Item,
-        was_requested: bool,
-    ) {
+    fn record_surplus_item(&mut self, completed: &CompletedCall<'_>, table: &str, item: &Item, was_requested: bool) {
         let name_id = self.tables.intern_name(table);
         // If the name was reused with another key schema, the key may have been extracted with the wrong one.
         let Some(schema) = self.tables.common_key_schema(name_id) else {

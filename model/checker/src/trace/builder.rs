@@ -22,8 +22,8 @@ use super::tables::{Tables, parse_key_rules};
 use super::transactions::FirstAttempt;
 use super::vanished::MissingTables;
 use super::{
-    Change, Clock, ExpressionPool, Expressions, ItemAction, Observed, OpSource, SurplusItem, Tie,
-    Trace, TracedCall, UnknownWrites, Values,
+    Change, Clock, ExpressionPool, Expressions, ItemAction, Observed, OpSource, SurplusItem, Tie, Trace, TracedCall,
+    UnknownWrites, Values,
 };
 use crate::contract::Contract;
 use crate::history::{Call, ClockMove, Entry, Fault, Header, Return, Table};
@@ -90,8 +90,8 @@ pub struct Builder {
     pub(super) restores: Restores,
     pub(super) missing_tables: MissingTables,
     pub(super) control_calls: crate::lifecycle::ControlCalls,
-    /// The time from which a table's items may have expired. The key is the table name id and the start of the call that
-    /// enabled time to live or reported it as enabled.
+    /// The time from which a table's items may have expired. The key is the table name id and the start of the call
+    /// that enabled time to live or reported it as enabled.
     pub(super) expiry_possible_from_us: BTreeMap<(u32, i64), i64>,
     /// When the history ends; unbounded once its end entry was read, since no unrecorded write can follow.
     pub(super) end_us: i64,
@@ -144,11 +144,7 @@ pub(super) struct RangeRead {
 impl RangeRead {
     /// The earliest time whose state the read may show.
     pub fn earliest_state_us(&self) -> i64 {
-        if self.is_eventually_consistent {
-            i64::MIN
-        } else {
-            self.lo_us
-        }
+        if self.is_eventually_consistent { i64::MIN } else { self.lo_us }
     }
 
     /// Whether the read covers a key and did not return it.
@@ -196,22 +192,13 @@ impl<'a> CompletedCall<'a> {
         serde_json::from_str(if body.is_empty() { "{}" } else { body }).ok()
     }
 
-    /// An operation of this call outside a transaction. Unless it `took_effect`, it may do so at any later time, or never.
-    pub fn op(
-        &self,
-        key: u32,
-        effect: Effect,
-        took_effect: bool,
-        source: OpSource,
-    ) -> UnresolvedOp {
+    /// An operation of this call outside a transaction. Unless it `took_effect`, it may do so at any later time, or
+    /// never.
+    pub fn op(&self, key: u32, effect: Effect, took_effect: bool, source: OpSource) -> UnresolvedOp {
         UnresolvedOp {
             key,
             lo_us: self.call.at_us,
-            hi_us: if took_effect {
-                self.at_us
-            } else {
-                UNBOUNDED_US
-            },
+            hi_us: if took_effect { self.at_us } else { UNBOUNDED_US },
             effect,
             is_required: took_effect,
             is_eventually_consistent: false,
@@ -224,16 +211,8 @@ impl<'a> CompletedCall<'a> {
 impl Builder {
     /// Creates a builder. Restores of `in_place_kinds` replace their source table.
     pub fn new(header: Header, in_place_kinds: BTreeSet<String>) -> Self {
-        let placeholder = Tie {
-            rule: Rule::ItemOrder,
-            call: u32::MAX,
-        };
-        Self {
-            header,
-            in_place_kinds,
-            atomic_groups: vec![placeholder],
-            ..Self::default()
-        }
+        let placeholder = Tie { rule: Rule::ItemOrder, call: u32::MAX };
+        Self { header, in_place_kinds, atomic_groups: vec![placeholder], ..Self::default() }
     }
 
     /// Creates a builder for a history that will be judged by `contract`.
@@ -266,21 +245,14 @@ impl Builder {
                     && let Some(call) = fault.call
                 {
                     self.duplicated_call_ids.insert(call);
-                    if let Some(index) = self
-                        .recently_rejected
-                        .iter()
-                        .position(|(_, it)| it.id == call)
-                    {
-                        self.rejected_duplicates
-                            .extend(self.recently_rejected.remove(index).map(|(_, call)| call));
+                    if let Some(index) = self.recently_rejected.iter().position(|(_, it)| it.id == call) {
+                        self.rejected_duplicates.extend(self.recently_rejected.remove(index).map(|(_, call)| call));
                     }
                 }
                 self.faults.push(fault.clone());
             }
             Entry::Clock(clock_jump) => {
-                self.last_us = self
-                    .last_us
-                    .max(clock_jump.at_us.saturating_add(clock_jump.moved_us));
+                self.last_us = self.last_us.max(clock_jump.at_us.saturating_add(clock_jump.moved_us));
                 self.clock_moves.push(*clock_jump);
             }
             Entry::Estimate(estimate) => self.clock.add(*estimate),
@@ -375,18 +347,14 @@ impl Builder {
         }
     }
 
-    /// Keeps a rejected call for a while: if its request turns out to have been duplicated, the other copy may have taken
-    /// effect.
+    /// Keeps a rejected call for a while: if its request turns out to have been duplicated, the other copy may have
+    /// taken effect.
     fn remember_rejected(&mut self, call: Call, at_us: i64) {
         if self.duplicated_call_ids.contains(&call.id) {
             return self.rejected_duplicates.push(call);
         }
         let cutoff_us = self.last_us.saturating_sub(DUPLICATE_REPORT_DELAY_US_MAX);
-        while self
-            .recently_rejected
-            .front()
-            .is_some_and(|(at_us, _)| *at_us < cutoff_us)
-        {
+        while self.recently_rejected.front().is_some_and(|(at_us, _)| *at_us < cutoff_us) {
             self.recently_rejected.pop_front();
         }
         self.recently_rejected.push_back((at_us, call));
@@ -427,10 +395,8 @@ impl Builder {
     /// Counts a call whose item cannot be identified as unchecked, if its response says something about the item.
     pub(super) fn skip_unknown_item(&mut self, completed: &CompletedCall<'_>) {
         if let Outcome::Answered(_)
-        | Outcome::Rejected(
-            "ConditionalCheckFailedException" | "TransactionCanceledException",
-            _,
-        ) = completed.outcome
+        | Outcome::Rejected("ConditionalCheckFailedException" | "TransactionCanceledException", _) =
+            completed.outcome
         {
             self.skip_unchecked(&format!(
                 "a call on {}, whose key or first content is not known; check the name, or add a `table` line",
@@ -499,18 +465,9 @@ impl Builder {
     }
 
     /// Interns an operation that is neither a plain read nor a plain write.
-    pub(super) fn intern_change(
-        &mut self,
-        action: ItemAction,
-        expressions: Expressions,
-        observed: Observed,
-    ) -> Effect {
+    pub(super) fn intern_change(&mut self, action: ItemAction, expressions: Expressions, observed: Observed) -> Effect {
         let expressions = self.expressions.intern(expressions);
-        let change = Change {
-            action,
-            expressions,
-            observed,
-        };
+        let change = Change { action, expressions, observed };
         Effect::Changes(to_id(self.changes.insert_full(change).0))
     }
 }

@@ -1,5 +1,5 @@
-//! Evaluates the operations that are neither plain reads nor plain writes: updates, conditions, writes with `ReturnValues`,
-//! and partial reads.
+//! Evaluates the operations that are neither plain reads nor plain writes: updates, conditions, writes with
+//! `ReturnValues`, and partial reads.
 
 mod change;
 mod describe;
@@ -93,8 +93,8 @@ impl<'t> ItemChanges<'t> {
         item
     }
 
-    /// Whether an update can produce this value, judging by the value and the response alone. It may give false positives,
-    /// but no false negatives.
+    /// Whether an update can produce this value, judging by the value and the response alone. It may give false
+    /// positives, but no false negatives.
     pub(crate) fn may_produce(&mut self, change: u32, value: ValueId) -> bool {
         let trace = self.trace;
         let Some(change) = trace.changes.get(change as usize) else {
@@ -104,10 +104,7 @@ impl<'t> ItemChanges<'t> {
         let (Some(item), ItemAction::Update(_)) = (self.item(value), change.action) else {
             return false;
         };
-        if let Observed::Succeeded {
-            return_values: ReturnValues::AllNew,
-            attributes: Some(reported),
-        } = change.observed
+        if let Observed::Succeeded { return_values: ReturnValues::AllNew, attributes: Some(reported) } = change.observed
         {
             return reported == value;
         }
@@ -121,9 +118,7 @@ impl<'t> ItemChanges<'t> {
             let attribute = item.get(action.path.root);
             match &action.change {
                 _ if !action.path.steps.is_empty() => true,
-                Action::Set(SetValue::Operand(SetOperand::Value(value))) => {
-                    attribute == Some(*value)
-                }
+                Action::Set(SetValue::Operand(SetOperand::Value(value))) => attribute == Some(*value),
                 Action::Remove => attribute.is_none(),
                 Action::Set(_) | Action::Add(_) => attribute.is_some(),
                 Action::Delete(_) => true,
@@ -146,9 +141,7 @@ impl<'t> ItemChanges<'t> {
         let change = self.trace.changes.get(change as usize).copied();
         let change = change.filter(|change| matches!(change.action, ItemAction::Update(_)));
         let parsed = change.and_then(|change| self.parsed_expressions(change.expressions));
-        let updates = parsed
-            .iter()
-            .filter_map(|parsed| parsed.update.as_ref().ok());
+        let updates = parsed.iter().filter_map(|parsed| parsed.update.as_ref().ok());
         let actions = updates.flat_map(|update| &update.actions);
         actions.map(|action| action.path.root.to_owned()).collect()
     }
@@ -171,9 +164,7 @@ impl<'t> ItemChanges<'t> {
             super::builder::to_id(self.trace.values.len()).saturating_add(index)
         });
         // Cache it: the next operation is applied to this value.
-        self.parsed_items
-            .entry(value_id)
-            .or_insert_with(|| Some(Arc::new(item)));
+        self.parsed_items.entry(value_id).or_insert_with(|| Some(Arc::new(item)));
         value_id
     }
 
@@ -196,18 +187,14 @@ impl<'t> ItemChanges<'t> {
             let existing = self.item(value)?;
             let partial_item = self.item(partial_item)?;
             let mut partial_item = partial_item.iter();
-            return partial_item
-                .all(|(name, value)| existing.get(name) == Some(value))
-                .then_some(value);
+            return partial_item.all(|(name, value)| existing.get(name) == Some(value)).then_some(value);
         }
         let parsed = self.parsed_expressions(change.expressions)?;
         if let Observed::Projection(projected) = change.observed {
             let projection = parsed.projection.as_ref().ok()?;
             let existing = self.item(value);
             let partial_item = existing.map(|item| projection.project(&item));
-            return self
-                .equals_reported(projected, partial_item.as_ref())
-                .then_some(value);
+            return self.equals_reported(projected, partial_item.as_ref()).then_some(value);
         }
         let holds = match parsed.condition.as_ref().ok()? {
             Some(condition) => self.condition_holds(condition, value),
@@ -237,21 +224,14 @@ impl<'t> ItemChanges<'t> {
             }
         };
         match change.observed {
-            Observed::Succeeded {
-                return_values,
-                attributes,
-            } if return_values != ReturnValues::None => self
-                .response_matches(change, &parsed, (return_values, attributes), (value, after))
-                .then_some(after),
+            Observed::Succeeded { return_values, attributes } if return_values != ReturnValues::None => {
+                self.response_matches(change, &parsed, (return_values, attributes), (value, after)).then_some(after)
+            }
             _ => Some(after),
         }
     }
 
-    fn condition_holds(
-        &mut self,
-        condition: &lookback_protocol::expression::Condition<'_>,
-        value: ValueId,
-    ) -> bool {
+    fn condition_holds(&mut self, condition: &lookback_protocol::expression::Condition<'_>, value: ValueId) -> bool {
         let table = self.trace.tables.get(self.table as usize);
         let rules = table.and_then(|table| table.rules.as_ref());
         match rules.and_then(|rules| evaluate_existence(condition, &rules.key, value != ABSENT)) {
@@ -282,38 +262,29 @@ impl<'t> ItemChanges<'t> {
             ReturnValues::AllNew | ReturnValues::UpdatedNew => item.as_deref(),
             _ => existing.as_deref(),
         };
-        let expects_whole_item =
-            matches!(return_values, ReturnValues::AllOld | ReturnValues::AllNew);
+        let expects_whole_item = matches!(return_values, ReturnValues::AllOld | ReturnValues::AllNew);
         let reported = attributes.and_then(|reported| self.item(reported));
-        returned_attributes_match(
-            reported.as_deref(),
-            partial_item.as_ref(),
-            whole_item,
-            expects_whole_item,
-        )
+        returned_attributes_match(reported.as_deref(), partial_item.as_ref(), whole_item, expects_whole_item)
     }
 }
 
 /// Whether each returned attribute belongs to the item, and none is missing if the whole item was requested.
-/// `partial_item` is what DynamoDB would return. Other deviations from it (an added key, only the changed attributes, an
-/// empty map) concern the response format, not linearizability.
+/// `partial_item` is what DynamoDB would return. Other deviations from it (an added key, only the changed attributes,
+/// an empty map) concern the response format, not linearizability.
 fn returned_attributes_match(
     reported: Option<&Item>,
     partial_item: Option<&Item>,
     whole_item: Option<&Item>,
     expects_whole_item: bool,
 ) -> bool {
-    let has_attribute = |item: Option<&Item>, name: &str, value: &AttributeValue| {
-        item.and_then(|item| item.get(name)) == Some(value)
-    };
+    let has_attribute =
+        |item: Option<&Item>, name: &str, value: &AttributeValue| item.and_then(|item| item.get(name)) == Some(value);
     let mut expected = partial_item.into_iter().flat_map(Item::iter);
-    let has_all_expected =
-        !expects_whole_item || expected.all(|(name, value)| has_attribute(reported, name, value));
+    let has_all_expected = !expects_whole_item || expected.all(|(name, value)| has_attribute(reported, name, value));
     let mut reported = reported.into_iter().flat_map(Item::iter);
     has_all_expected
-        && reported.all(|(name, value)| {
-            has_attribute(partial_item, name, value) || has_attribute(whole_item, name, value)
-        })
+        && reported
+            .all(|(name, value)| has_attribute(partial_item, name, value) || has_attribute(whole_item, name, value))
 }
 
 impl Changes for ItemChanges<'_> {
@@ -340,9 +311,7 @@ impl Changes for ItemChanges<'_> {
         let (Some(value), Some(other)) = (self.item(value), self.item(other)) else {
             return u32::from(value == other);
         };
-        let shared_attributes = other
-            .iter()
-            .filter(|(name, attribute)| value.get(name.as_str()) == Some(attribute));
+        let shared_attributes = other.iter().filter(|(name, attribute)| value.get(name.as_str()) == Some(attribute));
         u32::try_from(shared_attributes.count()).unwrap_or(u32::MAX)
     }
 
@@ -364,15 +333,14 @@ impl Changes for ItemChanges<'_> {
         });
         // A timestamp of 9e12 seconds or more would overflow `i64` microseconds; such an item never expires.
         let clock = &self.trace.clock;
-        let expires_us =
-            (earliest_seconds.is_finite() && earliest_seconds.abs() < 9e12).then(|| {
-                let expires_us = (earliest_seconds * 1e6) as i64;
-                // If the time cannot be converted to the clock of the history, the item may expire at any time.
-                match clock.knows(expires_us) {
-                    true => clock.on_recorder_us(expires_us).0,
-                    false => i64::MIN,
-                }
-            });
+        let expires_us = (earliest_seconds.is_finite() && earliest_seconds.abs() < 9e12).then(|| {
+            let expires_us = (earliest_seconds * 1e6) as i64;
+            // If the time cannot be converted to the clock of the history, the item may expire at any time.
+            match clock.knows(expires_us) {
+                true => clock.on_recorder_us(expires_us).0,
+                false => i64::MIN,
+            }
+        });
         self.expiries.insert(value, expires_us);
         expires_us
     }

@@ -1,8 +1,8 @@
 //! How the clock of the service under test (the target) relates to that of the process that recorded the history.
 //!
-//! Without an estimate, the clocks count as equal. If the creation times of tables, backups and exports contradict that, and
-//! one offset of up to 15 minutes explains them all, the checker uses that offset and says so, unless the contract has a
-//! `skew_us`.
+//! Without an estimate, the clocks count as equal. If the creation times of tables, backups and exports contradict
+//! that, and one offset of up to 15 minutes explains them all, the checker uses that offset and says so, unless the
+//! contract has a `skew_us`.
 
 use lookback_protocol::time::{MINUTE_US, SECOND_US};
 
@@ -35,16 +35,14 @@ impl Clock {
         self.last_us = last_us;
     }
 
-    /// Gives a history without estimates those that follow from `stamps_us`: times that the service chose, each with the
-    /// interval of its call. This happens only if equal clocks cannot explain them and one offset can. Otherwise the clocks
-    /// count as equal, and a time outside its call is the service's fault.
+    /// Gives a history without estimates those that follow from `stamps_us`: times that the service chose, each with
+    /// the interval of its call. This happens only if equal clocks cannot explain them and one offset can. Otherwise
+    /// the clocks count as equal, and a time outside its call is the service's fault.
     pub(super) fn infer_offset(&mut self, stamps_us: impl Iterator<Item = (i64, (i64, i64))>) {
         // A time may be rounded to the second.
         let estimate = |(stamp_us, (sent_us, returned_us)): (i64, (i64, i64))| Estimate {
             at_us: sent_us,
-            offset_us_min: stamp_us
-                .saturating_sub(returned_us)
-                .saturating_sub(SECOND_US),
+            offset_us_min: stamp_us.saturating_sub(returned_us).saturating_sub(SECOND_US),
             offset_us_max: stamp_us.saturating_sub(sent_us).saturating_add(SECOND_US),
         };
         let mut estimates: Vec<Estimate> = stamps_us.map(estimate).collect();
@@ -56,14 +54,8 @@ impl Clock {
         let (mut least_us, mut greatest_us, mut last_us) = (i64::MIN, i64::MAX, i64::MIN);
         for it in &estimates {
             let drift_us = it.at_us.saturating_sub(last_us) / DRIFT_PARTS;
-            least_us = least_us
-                .saturating_sub(drift_us)
-                .max(it.offset_us_min)
-                .max(-INFERRED_OFFSET_US_MAX);
-            greatest_us = greatest_us
-                .saturating_add(drift_us)
-                .min(it.offset_us_max)
-                .min(INFERRED_OFFSET_US_MAX);
+            least_us = least_us.saturating_sub(drift_us).max(it.offset_us_min).max(-INFERRED_OFFSET_US_MAX);
+            greatest_us = greatest_us.saturating_add(drift_us).min(it.offset_us_max).min(INFERRED_OFFSET_US_MAX);
             last_us = it.at_us;
             if least_us > greatest_us {
                 return;
@@ -73,24 +65,20 @@ impl Clock {
         self.estimates = estimates;
     }
 
-    /// Whether a time on the target's clock can be converted. It cannot if the target counts from 1970, the recorder does
-    /// not, and there is no estimate of the offset.
+    /// Whether a time on the target's clock can be converted. It cannot if the target counts from 1970, the recorder
+    /// does not, and there is no estimate of the offset.
     pub fn knows(&self, target_us: i64) -> bool {
-        !self.estimates.is_empty()
-            || target_us < UNIX_TIME_US_MIN
-            || self.last_us >= UNIX_TIME_US_MIN
+        !self.estimates.is_empty() || target_us < UNIX_TIME_US_MIN || self.last_us >= UNIX_TIME_US_MIN
     }
 
     /// By how much the offset may vary around this time on the recorder's clock.
     pub(crate) fn uncertainty_us_at(&self, at_us: i64) -> i64 {
         let earlier = self.estimates.iter().take_while(|it| it.at_us <= at_us);
-        earlier
-            .last()
-            .map_or(0, |it| it.offset_us_max.saturating_sub(it.offset_us_min))
+        earlier.last().map_or(0, |it| it.offset_us_max.saturating_sub(it.offset_us_min))
     }
 
-    /// Converts a time on the target's clock to an interval on the recorder's, in microseconds. Clocks drift, so only the
-    /// nearest estimates before and after that time are used. Without estimates the clocks are assumed equal.
+    /// Converts a time on the target's clock to an interval on the recorder's, in microseconds. Clocks drift, so only
+    /// the nearest estimates before and after that time are used. Without estimates the clocks are assumed equal.
     pub fn on_recorder_us(&self, target_us: i64) -> (i64, i64) {
         let is_before_target = |estimate: &Estimate| {
             let offset_us = midpoint(estimate.offset_us_min, estimate.offset_us_max);
@@ -102,20 +90,14 @@ impl Clock {
         let surely_before = |it: &Estimate| it.at_us.saturating_add(it.offset_us_max) <= target_us;
         let surely_after = |it: &Estimate| it.at_us.saturating_add(it.offset_us_min) >= target_us;
         let from = before.iter().rposition(surely_before).unwrap_or(0);
-        let to = after
-            .iter()
-            .position(surely_after)
-            .map_or(after.len(), |at| at + 1);
+        let to = after.iter().position(surely_after).map_or(after.len(), |at| at + 1);
         let nearest = before.iter().skip(from).chain(after.iter().take(to));
         let (mut offset_min, mut offset_max) = (None, None);
         for estimate in nearest {
             offset_min = Some(offset_min.unwrap_or(i64::MAX).min(estimate.offset_us_min));
             offset_max = Some(offset_max.unwrap_or(i64::MIN).max(estimate.offset_us_max));
         }
-        (
-            target_us.saturating_sub(offset_max.unwrap_or(0)),
-            target_us.saturating_sub(offset_min.unwrap_or(0)),
-        )
+        (target_us.saturating_sub(offset_max.unwrap_or(0)), target_us.saturating_sub(offset_min.unwrap_or(0)))
     }
 }
 
@@ -133,11 +115,7 @@ mod tests {
     fn clock(estimates: &[(i64, i64, i64)]) -> Clock {
         let mut clock = Clock::default();
         for (at_us, offset_us_min, offset_us_max) in estimates.iter().copied() {
-            clock.add(Estimate {
-                at_us,
-                offset_us_min,
-                offset_us_max,
-            });
+            clock.add(Estimate { at_us, offset_us_min, offset_us_max });
         }
         clock
     }
@@ -171,14 +149,12 @@ mod tests {
         let estimate = (1_i64..1_000, -300_i64..300, 0_i64..400, 0_i64..400);
         prop::collection::vec(estimate, 2..6).prop_map(|steps| {
             let (mut at_us, mut offset_us) = (0, 0);
-            let estimates = steps
-                .into_iter()
-                .map(|(elapsed_us, drift_us, below_us, above_us)| {
-                    at_us += elapsed_us;
-                    // Clocks never run backwards.
-                    offset_us += drift_us.max(1 - elapsed_us);
-                    (at_us, offset_us, below_us, above_us)
-                });
+            let estimates = steps.into_iter().map(|(elapsed_us, drift_us, below_us, above_us)| {
+                at_us += elapsed_us;
+                // Clocks never run backwards.
+                offset_us += drift_us.max(1 - elapsed_us);
+                (at_us, offset_us, below_us, above_us)
+            });
             estimates.collect()
         })
     }

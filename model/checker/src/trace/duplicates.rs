@@ -21,8 +21,8 @@ pub(crate) enum DuplicateSource {
     Artefact(usize),
     /// One page of a Scan or Query.
     Page(CallSummary),
-    /// Two pages of one Scan or Query. `last` read the later page, or ended its segment; the pages may reflect the table at any time
-    /// from `from_us` on.
+    /// Two pages of one Scan or Query. `last` read the later page, or ended its segment; the pages may reflect the
+    /// table at any time from `from_us` on.
     Pages { last: CallSummary, from_us: i64 },
 }
 
@@ -33,8 +33,8 @@ impl DuplicateSource {
     }
 }
 
-/// The first key that occurs twice in `sorted`. An eventually consistent index may hold two versions of an item, so with
-/// `is_index` only identical entries count.
+/// The first key that occurs twice in `sorted`. An eventually consistent index may hold two versions of an item, so
+/// with `is_index` only identical entries count.
 pub(super) fn first_repeated_key(sorted: &[(u32, ValueId)], is_index: bool) -> Option<u32> {
     let mut pairs = sorted.iter().zip(sorted.iter().skip(1));
     let (first, _) = pairs.find(|(a, b)| a.0 == b.0 && (!is_index || a.1 == b.1))?;
@@ -43,10 +43,6 @@ pub(super) fn first_repeated_key(sorted: &[(u32, ValueId)], is_index: bool) -> O
 
 impl Builder {
     pub(super) fn record_duplicate(&mut self, name_id: u32, key: u32, found_in: DuplicateSource) {
-        self.duplicate_items.push(DuplicateItem {
-            name_id,
-            key,
-            found_in,
-        });
+        self.duplicate_items.push(DuplicateItem { name_id, key, found_in });
     }
 }

@@ -39,25 +39,21 @@ impl Builder {
     pub(super) fn count_exports(&mut self) -> ExportCounts {
         let accepted: BTreeSet<&ExportId> = self.accepted_exports.values().collect();
         let calls = self.calls_with_recorded_content.iter();
-        let read: BTreeSet<&ExportId> = calls
-            .filter_map(|call| self.accepted_exports.get(call))
-            .collect();
+        let read: BTreeSet<&ExportId> = calls.filter_map(|call| self.accepted_exports.get(call)).collect();
         // Content that names no call may belong to any export.
-        let unmatched = self.artefacts.iter().filter(|artefact| {
-            artefact.call.is_none() && matches!(&*artefact.metadata.kind, "export" | "export-at")
-        });
+        let unmatched = self
+            .artefacts
+            .iter()
+            .filter(|artefact| artefact.call.is_none() && matches!(&*artefact.metadata.kind, "export" | "export-at"));
         let (unmatched, complete) = (unmatched.count(), self.control_calls.complete_exports());
-        let is_complete =
-            |export: &&&ExportId| matches!(export, ExportId::Arn(arn) if complete.contains(&**arn));
+        let is_complete = |export: &&&ExportId| matches!(export, ExportId::Arn(arn) if complete.contains(&**arn));
         let unread_complete = accepted.difference(&read).filter(is_complete).count();
         let counts = ExportCounts {
             accepted: accepted.len(),
             unread: (accepted.len() - read.len()).saturating_sub(unmatched.max(unread_complete)),
         };
         for _ in unmatched..unread_complete {
-            self.skip_unchecked(
-                "a COMPLETED export of a whole table was not read; write an `artefact` line for it",
-            );
+            self.skip_unchecked("a COMPLETED export of a whole table was not read; write an `artefact` line for it");
         }
         counts
     }

@@ -33,18 +33,9 @@ impl Expressions {
         values: Option<WireItem>,
     ) -> Self {
         let values = values.map(|values| {
-            values
-                .into_iter()
-                .filter_map(|(name, value)| Some((name, value.into_value().ok()?)))
-                .collect()
+            values.into_iter().filter_map(|(name, value)| Some((name, value.into_value().ok()?))).collect()
         });
-        Self {
-            condition,
-            update_or_projection,
-            names,
-            values,
-            legacy: None,
-        }
+        Self { condition, update_or_projection, names, values, legacy: None }
     }
 
     /// Writes an unambiguous encoding, used as the interning key.
@@ -138,9 +129,7 @@ impl<'t> ParsedExpressions<'t> {
         Self {
             condition: placeholders().and_then(|mut placeholders| {
                 let text = expressions.condition.as_deref();
-                let parsed = text.map(|text| {
-                    Condition::parse(ExpressionKind::Condition, text, &mut placeholders)
-                });
+                let parsed = text.map(|text| Condition::parse(ExpressionKind::Condition, text, &mut placeholders));
                 parsed.transpose().map_err(|_| ())
             }),
             update: placeholders().and_then(|mut placeholders| match update_or_projection {
@@ -155,28 +144,16 @@ impl<'t> ParsedExpressions<'t> {
     }
 }
 
-/// Evaluates a condition that only tests whether key attributes exist, and thus whether the item does. `None` for any other
-/// condition.
-pub(super) fn evaluate_existence(
-    condition: &Condition<'_>,
-    key: &KeySchema,
-    exists: bool,
-) -> Option<bool> {
+/// Evaluates a condition that only tests whether key attributes exist, and thus whether the item does. `None` for any
+/// other condition.
+pub(super) fn evaluate_existence(condition: &Condition<'_>, key: &KeySchema, exists: bool) -> Option<bool> {
     let evaluate = |condition| evaluate_existence(condition, key, exists);
     match condition {
         Condition::Exists(path) if path.steps.is_empty() && key.contains(path.root) => Some(exists),
-        Condition::NotExists(path) if path.steps.is_empty() && key.contains(path.root) => {
-            Some(!exists)
-        }
+        Condition::NotExists(path) if path.steps.is_empty() && key.contains(path.root) => Some(!exists),
         Condition::Not(inner) => evaluate(inner).map(|holds| !holds),
-        Condition::And(operands) => operands
-            .iter()
-            .map(evaluate)
-            .try_fold(true, |all, it| Some(all & it?)),
-        Condition::Or(operands) => operands
-            .iter()
-            .map(evaluate)
-            .try_fold(false, |any, it| Some(any | it?)),
+        Condition::And(operands) => operands.iter().map(evaluate).try_fold(true, |all, it| Some(all & it?)),
+        Condition::Or(operands) => operands.iter().map(evaluate).try_fold(false, |any, it| Some(any | it?)),
         _ => None,
     }
 }

@@ -13,9 +13,7 @@ use rustc_hash::FxBuildHasher;
 
 use self::transactions::confirm_transactions;
 use super::builder::{Builder, UnresolvedOp, to_id};
-use super::{
-    Change, Observed, OpSource, READ_DURING_REPLACEMENT, TableSpan, Trace, TracedItem, TracedOp,
-};
+use super::{Change, Observed, OpSource, READ_DURING_REPLACEMENT, TableSpan, Trace, TracedItem, TracedOp};
 use crate::register::{ABSENT, Effect, Op, UNBOUNDED_US, ValueId};
 use crate::verdict::Rule;
 
@@ -57,16 +55,13 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
         if ops.first().is_some_and(|op| is_transactional(&builder, op)) {
             resolver.assign_transaction(&mut builder, ops);
         } else {
-            ops.iter()
-                .for_each(|op| resolver.assign_to_item(&builder, *op));
+            ops.iter().for_each(|op| resolver.assign_to_item(&builder, *op));
         }
     }
     drop(unresolved_ops);
     resolver.assign_ambiguous_reads(&builder);
     let has_injected_faults = !builder.faults.is_empty();
-    builder
-        .restores
-        .finish(&builder.calls_with_recorded_content, has_injected_faults);
+    builder.restores.finish(&builder.calls_with_recorded_content, has_injected_faults);
     let mut missing_system_backups = builder.missing_system_backups();
     if builder.allows_other_clients {
         for missing in missing_system_backups.drain(..) {
@@ -87,32 +82,20 @@ pub(super) fn finish(mut builder: Builder) -> Trace {
     }
     let items_with_unknown_initial_value = resolver.derive_restored_contents(&mut builder);
     let artefact_origins = builder.artefacts.iter().map(|it| it.call).collect();
-    let restores_after_deletion = builder
-        .artefacts
-        .iter()
-        .filter(|it| it.is_restored_after_deletion)
-        .map(|it| it.metadata.id)
-        .collect();
-    let restored_tables = builder
-        .artefacts
-        .iter()
-        .filter_map(|it| Some((it.metadata.id, it.restored_table.clone()?)))
-        .collect();
+    let restores_after_deletion =
+        builder.artefacts.iter().filter(|it| it.is_restored_after_deletion).map(|it| it.metadata.id).collect();
+    let restored_tables =
+        builder.artefacts.iter().filter_map(|it| Some((it.metadata.id, it.restored_table.clone()?))).collect();
     let artefacts = resolver.add_artefact_reads(&mut builder);
     let duplicate_items = resolver.confirm_duplicates(&mut builder, &artefacts);
     for range_read in std::mem::take(&mut builder.range_reads) {
         resolver.add_absence_reads(&builder, &range_read);
     }
     if !items_with_unknown_initial_value.is_empty() {
-        resolver
-            .ops
-            .retain(|op| !items_with_unknown_initial_value.contains(&op.item));
+        resolver.ops.retain(|op| !items_with_unknown_initial_value.contains(&op.item));
     }
     for (reason, count) in std::mem::take(&mut resolver.unchecked_counts) {
-        *builder
-            .unchecked_counts
-            .entry(reason.to_owned())
-            .or_default() += count;
+        *builder.unchecked_counts.entry(reason.to_owned()).or_default() += count;
     }
     let (items, mut ops) = resolver.sorted_items_and_ops(&builder);
     let unknown_writes = builder.take_unknown_writes();
@@ -157,11 +140,7 @@ fn add_duplicated_requests(builder: &mut Builder) {
         return;
     }
     let mut copies = Vec::new();
-    for unresolved in builder
-        .unresolved_ops
-        .iter()
-        .chain(&builder.unprocessed_writes)
-    {
+    for unresolved in builder.unresolved_ops.iter().chain(&builder.unprocessed_writes) {
         let OpSource::Call(call) = unresolved.source else {
             continue;
         };
@@ -176,19 +155,11 @@ fn add_duplicated_requests(builder: &mut Builder) {
                 let Some(change) = builder.changes.get_index(change as usize) else {
                     continue;
                 };
-                let copy = Change {
-                    observed: Observed::Unknown,
-                    ..*change
-                };
+                let copy = Change { observed: Observed::Unknown, ..*change };
                 Effect::Changes(to_id(builder.changes.insert_full(copy).0))
             }
         };
-        copies.push(UnresolvedOp {
-            effect,
-            hi_us: UNBOUNDED_US,
-            is_required: false,
-            ..*unresolved
-        });
+        copies.push(UnresolvedOp { effect, hi_us: UNBOUNDED_US, is_required: false, ..*unresolved });
     }
     for ops in copies.chunk_by_mut(|a, b| a.atomic_group == b.atomic_group) {
         let atomic_group = match ops.first().filter(|op| is_transactional(builder, op)) {
@@ -210,10 +181,7 @@ fn is_read(builder: &Builder, effect: Effect) -> bool {
     match effect {
         Effect::Sees(_) => true,
         Effect::Writes(_) => false,
-        Effect::Changes(change) => builder
-            .changes
-            .get_index(change as usize)
-            .is_some_and(Change::is_read),
+        Effect::Changes(change) => builder.changes.get_index(change as usize).is_some_and(Change::is_read),
     }
 }
 
@@ -243,11 +211,7 @@ impl Resolver {
 
     /// An in-place restore starts a new table under the same name. Calls concurrent with it may affect the old table or
     /// the new one.
-    fn split_tables_at_in_place_restores(
-        &mut self,
-        in_place_restores: &[usize],
-        builder: &Builder,
-    ) {
+    fn split_tables_at_in_place_restores(&mut self, in_place_restores: &[usize], builder: &Builder) {
         for artefact in in_place_restores {
             let Some(artefact) = builder.artefacts.get(*artefact) else {
                 continue;
@@ -255,21 +219,13 @@ impl Resolver {
             let Some((from_us, to_us)) = artefact.metadata.call_us else {
                 continue;
             };
-            let Some(old) = self
-                .overlapping_tables(artefact.name_id, from_us, from_us)
-                .last()
-                .copied()
-            else {
+            let Some(old) = self.overlapping_tables(artefact.name_id, from_us, from_us).last().copied() else {
                 continue;
             };
             let Some(lifetime) = self.tables.get_mut(old as usize) else {
                 continue;
             };
-            let new = TableSpan {
-                from_us,
-                to_us: lifetime.to_us,
-                ..lifetime.clone()
-            };
+            let new = TableSpan { from_us, to_us: lifetime.to_us, ..lifetime.clone() };
             lifetime.to_us = to_us;
             self.tables.push(new);
             let table = to_id(self.tables.len() - 1);
@@ -284,11 +240,7 @@ impl Resolver {
 
     /// The tables of this name whose lifetime overlaps the interval.
     fn overlapping_tables(&self, name_id: u32, from_us: i64, to_us: i64) -> Vec<u32> {
-        let tables = self
-            .tables_by_name
-            .get(name_id as usize)
-            .into_iter()
-            .flatten();
+        let tables = self.tables_by_name.get(name_id as usize).into_iter().flatten();
         let overlapping = tables.copied().filter(|table| {
             let lifetime = self.tables.get(*table as usize);
             lifetime.is_some_and(|lifetime| lifetime.overlaps(from_us, to_us))
@@ -308,8 +260,8 @@ impl Resolver {
         *self.unchecked_counts.entry(reason).or_default() += 1;
     }
 
-    /// Skips a read that several of these tables may explain. A short overlap during a replacement is harmless, but after a
-    /// creation with an unknown outcome no later read can be checked.
+    /// Skips a read that several of these tables may explain. A short overlap during a replacement is harmless, but
+    /// after a creation with an unknown outcome no later read can be checked.
     fn skip_ambiguous_read(&mut self, tables: &[u32]) {
         let lifetimes = tables.iter().filter_map(|it| self.tables.get(*it as usize));
         let is_permanent = lifetimes.filter(|it| it.to_us == UNBOUNDED_US).count() > 1;
@@ -331,9 +283,7 @@ impl Resolver {
     /// The tables that an operation may have met.
     fn tables_of(&self, builder: &Builder, op: &UnresolvedOp) -> Vec<u32> {
         let name_id = builder.name_id_of(op.key);
-        name_id.map_or_else(Vec::new, |it| {
-            self.overlapping_tables(it, op.lo_us, op.hi_us)
-        })
+        name_id.map_or_else(Vec::new, |it| self.overlapping_tables(it, op.lo_us, op.hi_us))
     }
 
     fn assign_to_item(&mut self, builder: &Builder, unresolved: UnresolvedOp) {
@@ -341,15 +291,11 @@ impl Resolver {
             [] => self.skip_unchecked("a call on a table before its creation"),
             [only] => self.add_op(*only, unresolved),
             // A read without a response, such as the duplicate of one, shows nothing that could be checked.
-            _ if is_read(builder, unresolved.effect) => self
-                .ambiguous_reads
-                .extend(unresolved.is_required.then_some(unresolved)),
+            _ if is_read(builder, unresolved.effect) => {
+                self.ambiguous_reads.extend(unresolved.is_required.then_some(unresolved))
+            }
             tables => {
-                let optional = UnresolvedOp {
-                    is_required: false,
-                    atomic_group: 0,
-                    ..unresolved
-                };
+                let optional = UnresolvedOp { is_required: false, atomic_group: 0, ..unresolved };
                 tables.iter().for_each(|it| self.add_op(*it, optional));
             }
         }
@@ -362,25 +308,13 @@ impl Resolver {
             return self.skip_unchecked("a call on a table that was restored or imported");
         };
         let op = Op {
-            lo_us: if unresolved.is_eventually_consistent {
-                lifetime.from_us
-            } else {
-                unresolved.lo_us
-            },
-            hi_us: if unresolved.is_required {
-                unresolved.hi_us
-            } else {
-                UNBOUNDED_US
-            },
+            lo_us: if unresolved.is_eventually_consistent { lifetime.from_us } else { unresolved.lo_us },
+            hi_us: if unresolved.is_required { unresolved.hi_us } else { UNBOUNDED_US },
             effect: unresolved.effect,
             must: unresolved.is_required,
         };
         let item = self.intern_item(table, unresolved.key);
-        let traced = TracedOp {
-            op,
-            source: unresolved.source,
-            tie: unresolved.atomic_group,
-        };
+        let traced = TracedOp { op, source: unresolved.source, tie: unresolved.atomic_group };
         self.ops.push(ItemOp { item, traced });
     }
 
@@ -391,10 +325,7 @@ impl Resolver {
         let mut items = Vec::with_capacity(self.items.len());
         let mut from = 0;
         for (index, ((table, key), initial)) in self.items.iter().enumerate() {
-            let op_count = ops
-                .get(from..)
-                .unwrap_or_default()
-                .partition_point(|op| op.item as usize <= index);
+            let op_count = ops.get(from..).unwrap_or_default().partition_point(|op| op.item as usize <= index);
             let to = from + op_count;
             if let Some((_, key)) = builder.keys.get_index(*key as usize) {
                 items.push(TracedItem {

@@ -42,13 +42,9 @@ pub enum IndexFlaw {
 }
 
 impl TracedIndex {
-    /// Compares an index with the items of its table. Only the projected attributes are compared, because a read of a local
-    /// index may fetch the others from the table.
-    pub(super) fn new(
-        contents: &IndexContents,
-        table_key: Option<&KeySchema>,
-        items: &[Item],
-    ) -> Self {
+    /// Compares an index with the items of its table. Only the projected attributes are compared, because a read of a
+    /// local index may fetch the others from the table.
+    pub(super) fn new(contents: &IndexContents, table_key: Option<&KeySchema>, items: &[Item]) -> Self {
         Self {
             name: contents.name.clone(),
             global: contents.global,
@@ -57,8 +53,8 @@ impl TracedIndex {
         }
     }
 
-    /// How the `entries` of an index differ from those that the `items` of its table imply. `table` and `index` are their
-    /// descriptions.
+    /// How the `entries` of an index differ from those that the `items` of its table imply. `table` and `index` are
+    /// their descriptions.
     pub fn difference_of(
         (table, items): (&Value, &[Item]),
         (index, entries): (&Value, Vec<Box<RawValue>>),
@@ -77,15 +73,8 @@ impl TracedIndex {
     }
 
     /// Every way in which an index differs from the `items` of the table that `table` describes.
-    pub fn flaws_of(
-        contents: &IndexContents,
-        table: &Value,
-        items: &[Box<RawValue>],
-    ) -> BTreeSet<IndexFlaw> {
-        let table_key = parse_schema(
-            &raw(table, "KeySchema"),
-            &raw(table, "AttributeDefinitions"),
-        );
+    pub fn flaws_of(contents: &IndexContents, table: &Value, items: &[Box<RawValue>]) -> BTreeSet<IndexFlaw> {
+        let table_key = parse_schema(&raw(table, "KeySchema"), &raw(table, "AttributeDefinitions"));
         let items = Vec::from_iter(items.iter().filter_map(|it| parse_item(it)));
         let differences = differences(contents, table_key.as_ref(), &items);
         differences.into_iter().map(|(flaw, _)| flaw).collect()
@@ -106,61 +95,37 @@ fn parse_schema(key_schema: &RawValue, definitions: &RawValue) -> Option<KeySche
     Some(parse_key_rules(&key_schema, &definitions)?.key)
 }
 
-fn describe_difference(
-    contents: &IndexContents,
-    table_key: Option<&KeySchema>,
-    items: &[Item],
-) -> Option<String> {
+fn describe_difference(contents: &IndexContents, table_key: Option<&KeySchema>, items: &[Item]) -> Option<String> {
     let first = differences(contents, table_key, items).into_iter().next();
     first.map(|(_, words)| words)
 }
 
 /// The first difference of each kind, with its description.
-fn differences(
-    contents: &IndexContents,
-    table_key: Option<&KeySchema>,
-    items: &[Item],
-) -> Vec<(IndexFlaw, String)> {
+fn differences(contents: &IndexContents, table_key: Option<&KeySchema>, items: &[Item]) -> Vec<(IndexFlaw, String)> {
     let Some(schema) = parse_schema(&contents.key_schema, &contents.attribute_definitions) else {
-        return vec![(
-            IndexFlaw::Unreadable,
-            "has a key that cannot be read".to_owned(),
-        )];
+        return vec![(IndexFlaw::Unreadable, "has a key that cannot be read".to_owned())];
     };
-    let projection: Projection =
-        serde_json::from_str(contents.projection.get()).unwrap_or_default();
+    let projection: Projection = serde_json::from_str(contents.projection.get()).unwrap_or_default();
     let projected = projected_attributes(&projection, &schema, table_key);
     let entries = contents.items.iter().map(|text| parse_item(text));
     let Some(entries) = entries.collect::<Option<Vec<Item>>>() else {
         return vec![(IndexFlaw::Unreadable, "holds a malformed entry".to_owned())];
     };
-    let mut expected = count_entries(
-        items.iter().filter(|item| is_indexed(&schema, item)),
-        projected.as_ref(),
-    );
+    let mut expected = count_entries(items.iter().filter(|item| is_indexed(&schema, item)), projected.as_ref());
     let actual = count_entries(entries.iter(), projected.as_ref());
     let mut found: Vec<(IndexFlaw, String)> = Vec::new();
     for (entry, times) in actual {
         let (flaw, rest) = match expected.remove(&entry) {
             Some(expected_times) if expected_times == times => continue,
-            Some(expected_times) => (
-                IndexFlaw::Miscounted,
-                format!(" {times} times, not {expected_times} times"),
-            ),
+            Some(expected_times) => (IndexFlaw::Miscounted, format!(" {times} times, not {expected_times} times")),
             None => (IndexFlaw::Extra, ", which matches no item".to_owned()),
         };
         if found.iter().all(|it| it.0 != flaw) {
-            found.push((
-                flaw,
-                format!("holds {}{rest}", shortened_in_the_middle(&entry)),
-            ));
+            found.push((flaw, format!("holds {}{rest}", shortened_in_the_middle(&entry))));
         }
     }
     if let Some(missing) = expected.into_keys().next() {
-        found.push((
-            IndexFlaw::Missing,
-            format!("lacks {}", shortened_in_the_middle(&missing)),
-        ));
+        found.push((IndexFlaw::Missing, format!("lacks {}", shortened_in_the_middle(&missing))));
     }
     found
 }
@@ -178,9 +143,7 @@ fn projected_attributes<'a>(
     };
     let schemas = table_key.into_iter().chain([index_key]);
     let keys = schemas.flat_map(KeySchema::attributes).map(|key| &key.name);
-    Some(Selection::of_attributes(
-        keys.chain(included).map(String::as_str),
-    ))
+    Some(Selection::of_attributes(keys.chain(included).map(String::as_str)))
 }
 
 fn is_indexed(schema: &KeySchema, item: &Item) -> bool {

@@ -29,9 +29,8 @@ impl StringInterner {
         self.joined.push_str(text);
         self.ends.push(self.joined.len());
         let (joined, ends) = (&self.joined, &self.ends);
-        self.ids.insert_unique(hash, new, |id| {
-            FxBuildHasher.hash_one(string_at(joined, ends, *id).unwrap_or_default())
-        });
+        self.ids
+            .insert_unique(hash, new, |id| FxBuildHasher.hash_one(string_at(joined, ends, *id).unwrap_or_default()));
         new
     }
 

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use lookback_protocol::expression::legacy::{
-    LegacyWrite, WriteParameters, attributes_to_get, check_not_mixed,
-};
+use lookback_protocol::expression::legacy::{LegacyWrite, WriteParameters, attributes_to_get, check_not_mixed};
 use lookback_protocol::wire::WireItem;
 use serde::Serialize;
 
@@ -34,11 +32,7 @@ impl Legacy {
 
     /// The equivalent parsed expressions.
     pub(super) fn parsed(&self) -> ParsedExpressions<'_> {
-        let mut parsed = ParsedExpressions {
-            condition: Err(()),
-            update: Err(()),
-            projection: Err(()),
-        };
+        let mut parsed = ParsedExpressions { condition: Err(()), update: Err(()), projection: Err(()) };
         match self {
             Self::Write(write) => {
                 parsed.condition = Ok(write.condition());
@@ -88,10 +82,8 @@ impl Expressions {
             condition: None,
             update_or_projection: Some(display_parameter("AttributesToGet", &attributes)),
         };
-        let mixing_check = check_not_mixed(
-            &[("AttributesToGet", true)],
-            &[("ProjectionExpression", projection.is_some())],
-        );
+        let mixing_check =
+            check_not_mixed(&[("AttributesToGet", true)], &[("ProjectionExpression", projection.is_some())]);
         display.into_expressions(match mixing_check {
             Ok(()) => Legacy::Attributes(attributes),
             Err(_) => Legacy::Invalid,
@@ -115,8 +107,7 @@ impl DisplayText {
         let updates = legacy.attribute_updates.as_ref();
         Self {
             condition: (!condition.is_empty()).then(|| condition.join(" with ")),
-            update_or_projection: updates
-                .map(|updates| display_parameter("AttributeUpdates", updates)),
+            update_or_projection: updates.map(|updates| display_parameter("AttributeUpdates", updates)),
         }
     }
 

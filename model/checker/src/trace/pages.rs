@@ -125,9 +125,7 @@ impl Builder {
             }
             _ => return None,
         };
-        schema
-            .key_range(&condition.hash, condition.range.as_ref())
-            .ok()
+        schema.key_range(&condition.hash, condition.range.as_ref()).ok()
     }
 
     /// Records a page. `covers_range` says that all pages together cover the whole key range, or segment.
@@ -150,11 +148,7 @@ impl Builder {
             returned_items.push((key, value));
             let effect = if page.is_index_read {
                 // An index entry holds a subset of the attributes of its item.
-                self.intern_change(
-                    ItemAction::Read,
-                    Expressions::default(),
-                    Observed::IndexEntry(value),
-                )
+                self.intern_change(ItemAction::Read, Expressions::default(), Observed::IndexEntry(value))
             } else {
                 Effect::Sees(value)
             };
@@ -165,18 +159,13 @@ impl Builder {
         }
         returned_items.sort_unstable();
         if let Some(key) = first_repeated_key(&returned_items, page.is_index_read) {
-            self.record_duplicate(
-                name_id,
-                key,
-                DuplicateSource::Page(summarise_call(completed)),
-            );
+            self.record_duplicate(name_id, key, DuplicateSource::Page(summarise_call(completed)));
         }
         if !page.is_index_read && !covers_range {
             self.skip_unchecked("Scan or Query whose segment or key condition cannot be read");
         }
         if page.is_index_read || !covers_range {
-            self.paginations
-                .remove(&(completed.call.client, page.segment));
+            self.paginations.remove(&(completed.call.client, page.segment));
             return;
         }
         let returned_keys = returned_items.into_iter().map(|(key, _)| key).collect();
@@ -214,9 +203,7 @@ impl Builder {
                 },
                 BTreeSet::new(),
             ),
-            (Some(start), Some(previous))
-                if previous.name_id == name_id && previous.cursor == start =>
-            {
+            (Some(start), Some(previous)) if previous.name_id == name_id && previous.cursor == start => {
                 (previous.range_read, previous.keys)
             }
             // The earlier pages are not in the history.
@@ -228,10 +215,7 @@ impl Builder {
             self.record_duplicate(
                 name_id,
                 *key,
-                DuplicateSource::Pages {
-                    last: summarise_call(completed),
-                    from_us: range_read.earliest_state_us(),
-                },
+                DuplicateSource::Pages { last: summarise_call(completed), from_us: range_read.earliest_state_us() },
             );
         }
         keys.extend(returned_keys);
@@ -239,23 +223,15 @@ impl Builder {
             None => {
                 range_read.returned_keys = keys.into_iter().collect();
                 match page.segment {
-                    Some(segment) => {
-                        self.add_segment_read(segment, range_read, summarise_call(completed))
-                    }
+                    Some(segment) => self.add_segment_read(segment, range_read, summarise_call(completed)),
                     None => self.range_reads.push(range_read),
                 }
             }
             Some(next) => {
                 let text = serde_json::to_string(&next).unwrap_or_default();
                 if let Ok(cursor) = serde_json::from_str::<WireItem>(&text) {
-                    let pagination = Pagination {
-                        name_id,
-                        cursor,
-                        range_read,
-                        keys,
-                        ascending: page.ascending,
-                        generation,
-                    };
+                    let pagination =
+                        Pagination { name_id, cursor, range_read, keys, ascending: page.ascending, generation };
                     self.paginations.insert(reader, pagination);
                 }
             }

@@ -55,11 +55,7 @@ impl Builder {
     }
 
     /// The effect of a read of a whole item or a projection; `None` if the item is malformed.
-    pub(super) fn read_effect(
-        &mut self,
-        body: &ItemBody<'_>,
-        projection: Expressions,
-    ) -> Option<Effect> {
+    pub(super) fn read_effect(&mut self, body: &ItemBody<'_>, projection: Expressions) -> Option<Effect> {
         let text = body.item.map(RawValue::get);
         if projection.is_empty() {
             let value = match text {
@@ -72,11 +68,7 @@ impl Builder {
             Some(text) => Some(self.values.intern(&read_text(text)?)),
             None => None,
         };
-        Some(self.intern_change(
-            ItemAction::Read,
-            projection,
-            Observed::Projection(partial_item),
-        ))
+        Some(self.intern_change(ItemAction::Read, projection, Observed::Projection(partial_item)))
     }
 
     /// Records a read. `atomic_group` is the id of its transaction; 0 for none.

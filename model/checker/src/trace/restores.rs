@@ -87,22 +87,17 @@ pub(super) struct Restores {
 
 impl Restores {
     /// Takes into account what is known only at the end: the backups that have recorded content, and injected faults.
-    pub fn finish(
-        &mut self,
-        calls_with_recorded_content: &BTreeSet<u64>,
-        has_injected_faults: bool,
-    ) {
+    pub fn finish(&mut self, calls_with_recorded_content: &BTreeSet<u64>, has_injected_faults: bool) {
         for backup in self.backups.values_mut() {
-            backup.attempts.was_accepted |=
-                calls_with_recorded_content.contains(&backup.origin.call.id);
+            backup.attempts.was_accepted |= calls_with_recorded_content.contains(&backup.origin.call.id);
             if has_injected_faults {
                 backup.attempts.excuse_internal_errors();
             }
         }
     }
 
-    /// Stops blaming the service for USER backups that are gone, because a client outside the history may have deleted them.
-    /// Returns their ARNs.
+    /// Stops blaming the service for USER backups that are gone, because a client outside the history may have deleted
+    /// them. Returns their ARNs.
     pub fn excuse_deleted_backups(&mut self) -> Vec<String> {
         let excuse = |backup: &mut Backup| {
             let (call, error) = backup.not_found_failure.as_ref()?;
@@ -123,10 +118,8 @@ impl Restores {
     pub fn has_unrestored_backup(&self, has_injected_faults: bool) -> bool {
         self.backups.values().any(|backup| {
             let attempts = &backup.attempts;
-            let has_unexcused_failure = !has_injected_faults
-                && backup
-                    .first_failure_us
-                    .is_some_and(|at_us| at_us < backup.kept_until_us);
+            let has_unexcused_failure =
+                !has_injected_faults && backup.first_failure_us.is_some_and(|at_us| at_us < backup.kept_until_us);
             (attempts.was_rejected || has_unexcused_failure)
                 && !attempts.was_accepted
                 && backup.failed_restore().is_none()
@@ -140,25 +133,20 @@ impl Restores {
 
     /// The backups that the service failed to restore although nothing had deleted them.
     pub fn unrestorable_backups(self) -> Vec<Backup> {
-        self.backups
-            .into_values()
-            .filter(|backup| backup.failed_restore().is_some())
-            .collect()
+        self.backups.into_values().filter(|backup| backup.failed_restore().is_some()).collect()
     }
 
     fn add_backup(&mut self, arn: &str, origin: Origin, acknowledged_us: i64, kept_until_us: i64) {
-        self.backups
-            .entry(backup_id(arn).to_owned())
-            .or_insert(Backup {
-                arn: arn.to_owned(),
-                origin,
-                kept_until_us,
-                not_found_failure: None,
-                attempts: RestoreAttempts::default(),
-                first_failure_us: None,
-                acknowledged_us,
-                described_us: i64::MIN,
-            });
+        self.backups.entry(backup_id(arn).to_owned()).or_insert(Backup {
+            arn: arn.to_owned(),
+            origin,
+            kept_until_us,
+            not_found_failure: None,
+            attempts: RestoreAttempts::default(),
+            first_failure_us: None,
+            acknowledged_us,
+            described_us: i64::MIN,
+        });
     }
 }
 
@@ -171,27 +159,16 @@ impl Builder {
         match (completed.call.op.as_str(), completed.outcome) {
             ("CreateBackup", Outcome::Answered(_)) => {
                 let point_in_time_us = time_us_at(&output, "/BackupDetails/BackupCreationDateTime");
-                let origin = self.new_origin(
-                    "on-demand-backup",
-                    completed,
-                    string_at(&input, "/TableName")?,
-                    point_in_time_us,
-                );
+                let origin =
+                    self.new_origin("on-demand-backup", completed, string_at(&input, "/TableName")?, point_in_time_us);
                 let arn = string_at(&output, "/BackupDetails/BackupArn")?;
-                self.restores
-                    .add_backup(arn, origin, completed.at_us, UNBOUNDED_US);
+                self.restores.add_backup(arn, origin, completed.at_us, UNBOUNDED_US);
             }
             ("DeleteTable", Outcome::Answered(_)) => {
-                let origin = self.new_origin(
-                    "system-backup",
-                    completed,
-                    string_at(&input, "/TableName")?,
-                    None,
-                );
+                let origin = self.new_origin("system-backup", completed, string_at(&input, "/TableName")?, None);
                 let id = string_at(&output, "/TableDescription/TableId").map(str::to_owned);
                 for backup in self.restores.backups.values_mut() {
-                    backup.origin.is_source_deleted |=
-                        backup.origin.source_name_id == origin.source_name_id;
+                    backup.origin.is_source_deleted |= backup.origin.source_name_id == origin.source_name_id;
                 }
                 self.restores.deleted_tables.push((origin, id));
             }
@@ -210,9 +187,7 @@ impl Builder {
             // earlier one may have deleted the backup.
             (
                 "DeleteBackup",
-                Outcome::Answered(_)
-                | Outcome::Uncertain
-                | Outcome::Rejected("BackupNotFoundException", _),
+                Outcome::Answered(_) | Outcome::Uncertain | Outcome::Rejected("BackupNotFoundException", _),
             ) => {
                 let backup = backup?;
                 backup.kept_until_us = backup.kept_until_us.min(completed.call.at_us);
@@ -220,27 +195,17 @@ impl Builder {
             ("RestoreTableFromBackup", Outcome::Rejected(..) | Outcome::Uncertain) => {
                 // The ARN of another region or account names no backup here.
                 let backup = backup.filter(|backup| Some(&*backup.arn) == arn)?;
-                let target = self
-                    .tables
-                    .intern_name(string_at(&input, "/TargetTableName").unwrap_or_default());
+                let target = self.tables.intern_name(string_at(&input, "/TargetTableName").unwrap_or_default());
                 let backup_exists = completed.call.at_us >= backup.acknowledged_us;
                 // If the target name was used before, the service may rightly reject it with a nonstandard error.
                 let target_is_unused = self.tables.creation_count(target) == 0;
-                backup.attempts.record_failure(
-                    completed,
-                    &input,
-                    backup_exists && target_is_unused,
-                );
-                backup
-                    .first_failure_us
-                    .get_or_insert(completed.at_us.min(UNBOUNDED_US - 1));
+                backup.attempts.record_failure(completed, &input, backup_exists && target_is_unused);
+                backup.first_failure_us.get_or_insert(completed.at_us.min(UNBOUNDED_US - 1));
                 if let Outcome::Rejected(error, _) = completed.outcome
                     && error.ends_with("NotFoundException")
                     && backup_exists
                 {
-                    backup
-                        .not_found_failure
-                        .get_or_insert((summarise_call(completed), error.to_owned()));
+                    backup.not_found_failure.get_or_insert((summarise_call(completed), error.to_owned()));
                 }
             }
             ("RestoreTableFromBackup", Outcome::Answered(_)) => {
@@ -253,17 +218,11 @@ impl Builder {
             }
             ("RestoreTableToPointInTime", Outcome::Answered(_)) => {
                 // The history has no writes of a table in another region.
-                let source = self
-                    .tables
-                    .home
-                    .source_table(&input)
-                    .filter(|it| Arn::parse(it).is_none());
-                let point_in_time_us =
-                    time_us_at(&output, "/TableDescription/RestoreSummary/RestoreDateTime")
-                        .or(time_us_at(&input, "/RestoreDateTime"));
-                let origin = source.map(|table| {
-                    self.new_origin("point-in-time-restore", completed, table, point_in_time_us)
-                });
+                let source = self.tables.home.source_table(&input).filter(|it| Arn::parse(it).is_none());
+                let point_in_time_us = time_us_at(&output, "/TableDescription/RestoreSummary/RestoreDateTime")
+                    .or(time_us_at(&input, "/RestoreDateTime"));
+                let origin =
+                    source.map(|table| self.new_origin("point-in-time-restore", completed, table, point_in_time_us));
                 return self.record_accepted_restore(&input, origin);
             }
             _ => {}
@@ -289,14 +248,8 @@ impl Builder {
         }
     }
 
-    fn record_accepted_restore(
-        &mut self,
-        input: &Value,
-        origin: Option<Origin>,
-    ) -> Option<ItemRules> {
-        let name = self
-            .tables
-            .intern_name(string_at(input, "/TargetTableName")?);
+    fn record_accepted_restore(&mut self, input: &Value, origin: Option<Origin>) -> Option<ItemRules> {
+        let name = self.tables.intern_name(string_at(input, "/TargetTableName")?);
         let rules = origin.as_ref().and_then(|origin| origin.rules.clone());
         let target = (name, self.tables.creation_count(name));
         self.restores.accepted.push(Restore { target, origin });
@@ -310,22 +263,13 @@ impl Builder {
         string_at(summary, "/BackupType").filter(|kind| *kind == "SYSTEM")?;
         let id = string_at(summary, "/TableId")?;
         let mut deleted_tables = self.restores.deleted_tables.iter();
-        let (origin, _) = deleted_tables
-            .find(|(_, deleted_id)| deleted_id.as_deref() == Some(id))?
-            .clone();
+        let (origin, _) = deleted_tables.find(|(_, deleted_id)| deleted_id.as_deref() == Some(id))?.clone();
         let lifetime_us = time_us_at(summary, "/BackupExpiryDateTime")
             .zip(time_us_at(summary, "/BackupCreationDateTime"))
             .map(|(expires_us, created_us)| expires_us - created_us);
-        let kept_us = self
-            .system_backups
-            .kept_us(origin.source_name_id, lifetime_us);
+        let kept_us = self.system_backups.kept_us(origin.source_name_id, lifetime_us);
         let expires_us = origin.call.interval_us.0.saturating_add(kept_us);
-        self.restores.add_backup(
-            string_at(summary, "/BackupArn")?,
-            origin,
-            listed_us,
-            expires_us,
-        );
+        self.restores.add_backup(string_at(summary, "/BackupArn")?, origin, listed_us, expires_us);
         Some(())
     }
 }

@@ -46,11 +46,7 @@ impl Builder {
     ) {
         let name_id = range_read.name_id;
         let group = (name_id, self.tables.creation_count(name_id), total);
-        let read = SegmentRead {
-            number,
-            range_read,
-            last_page,
-        };
+        let read = SegmentRead { number, range_read, last_page };
         self.segment_reads.entry(group).or_default().push(read);
     }
 

@@ -17,8 +17,7 @@ const LISTING_DELAY_US_MAX: i64 = MINUTE_US;
 const RETENTION_DAYS: i64 = 35;
 
 const REQUESTED_PERIOD_POINTER: &str = "/PointInTimeRecoverySpecification/RecoveryPeriodInDays";
-const SHOWN_PERIOD_POINTER: &str =
-    "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
+const SHOWN_PERIOD_POINTER: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
 const PITR_STATUS_POINTER: &str =
     "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
 
@@ -115,8 +114,7 @@ impl Builder {
         let kind = match completed.call.op.as_str() {
             "ListBackups" => return self.track_listing(call, &input, &output),
             "UpdateContinuousBackups" => {
-                let enable = input
-                    .pointer("/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled")?;
+                let enable = input.pointer("/PointInTimeRecoverySpecification/PointInTimeRecoveryEnabled")?;
                 match (enable.as_bool()?, is_enabled) {
                     (false, _) => TableEventKind::PitrDisableRequested,
                     (true, Some(false)) => TableEventKind::PitrSeenDisabled,
@@ -125,9 +123,7 @@ impl Builder {
             }
             "DescribeContinuousBackups" if is_enabled? => TableEventKind::PitrEnabled,
             "DescribeContinuousBackups" => TableEventKind::PitrSeenDisabled,
-            "DescribeTable" if string_at(&output, "/Table/TableStatus")? == "DELETING" => {
-                TableEventKind::SeenDeleting
-            }
+            "DescribeTable" if string_at(&output, "/Table/TableStatus")? == "DELETING" => TableEventKind::SeenDeleting,
             "DeleteTable" => TableEventKind::Deleted {
                 table: table?.to_owned(),
                 table_id: string_at(&output, "/TableDescription/TableId").map(str::to_owned),
@@ -138,48 +134,26 @@ impl Builder {
         let generation = self.tables.creation_count(name_id);
         let period = at(&input, REQUESTED_PERIOD_POINTER).and_then(Value::as_i64);
         let period_days = period.or_else(|| at(&output, SHOWN_PERIOD_POINTER)?.as_i64());
-        self.system_backups
-            .events
-            .entry(name_id)
-            .or_default()
-            .push(TableEvent {
-                kind,
-                call,
-                generation,
-                period_days,
-            });
+        self.system_backups.events.entry(name_id).or_default().push(TableEvent { kind, call, generation, period_days });
         Some(())
     }
 
     /// Records the SYSTEM backups on a page of ListBackups, and whether the page completes a listing.
-    fn track_listing(
-        &mut self,
-        mut call: CallSummary,
-        input: &Value,
-        output: &Value,
-    ) -> Option<()> {
+    fn track_listing(&mut self, mut call: CallSummary, input: &Value, output: &Value) -> Option<()> {
         let system_backups = &mut self.system_backups;
-        let summaries = output
-            .as_object()?
-            .get("BackupSummaries")
-            .and_then(Value::as_array);
+        let summaries = output.as_object()?.get("BackupSummaries").and_then(Value::as_array);
         for summary in summaries.into_iter().flatten() {
             if string_at(summary, "/BackupType").is_none_or(|kind| kind == "SYSTEM") {
                 let arn = string_at(summary, "/BackupArn")?.to_owned();
-                system_backups
-                    .listed_backups
-                    .entry(arn)
-                    .or_insert(ListedBackup {
-                        table: string_at(summary, "/TableName")
-                            .map(|name| self.tables.intern_name(name)),
-                        table_id: string_at(summary, "/TableId").map(str::to_owned),
-                        first_listed_us: call.interval_us.1,
-                    });
+                system_backups.listed_backups.entry(arn).or_insert(ListedBackup {
+                    table: string_at(summary, "/TableName").map(|name| self.tables.intern_name(name)),
+                    table_id: string_at(summary, "/TableId").map(str::to_owned),
+                    first_listed_us: call.interval_us.1,
+                });
             }
         }
         // The default `BackupType` hides SYSTEM backups (LIST-BACKUPS-002), and a time range may hide them too.
-        let kind =
-            string_at(input, "/BackupType").filter(|kind| matches!(*kind, "SYSTEM" | "ALL"))?;
+        let kind = string_at(input, "/BackupType").filter(|kind| matches!(*kind, "SYSTEM" | "ALL"))?;
         let has_parameter = |member| input.get(member).is_some_and(|bound| !bound.is_null());
         if has_parameter("TimeRangeLowerBound") || has_parameter("TimeRangeUpperBound") {
             return None;
@@ -187,16 +161,11 @@ impl Builder {
         let table = string_at(input, "/TableName").map(|name| self.tables.intern_name(name));
         let key = |cursor: &str| (table, kind.to_owned(), cursor.to_owned());
         if let Some(cursor) = string_at(input, "/ExclusiveStartBackupArn") {
-            call.interval_us.0 = call
-                .interval_us
-                .0
-                .min(*system_backups.listing_starts_us.get(&key(cursor))?);
+            call.interval_us.0 = call.interval_us.0.min(*system_backups.listing_starts_us.get(&key(cursor))?);
         }
         match string_at(output, "/LastEvaluatedBackupArn") {
             Some(cursor) => {
-                system_backups
-                    .listing_starts_us
-                    .insert(key(cursor), call.interval_us.0);
+                system_backups.listing_starts_us.insert(key(cursor), call.interval_us.0);
             }
             None => system_backups.complete_listings.push((table, call)),
         }
@@ -207,11 +176,7 @@ impl Builder {
     pub(super) fn missing_system_backups(&self) -> Vec<MissingSystemBackup> {
         let mut missing = Vec::new();
         for (name_id, events) in &self.system_backups.events {
-            missing.extend(
-                events
-                    .iter()
-                    .filter_map(|event| self.missing_backup_of(*name_id, event, events)),
-            );
+            missing.extend(events.iter().filter_map(|event| self.missing_backup_of(*name_id, event, events)));
         }
         missing
     }
@@ -229,45 +194,28 @@ impl Builder {
         let system_backups = &self.system_backups;
         let (from_us, to_us) = deletion.call.interval_us;
         let pitr_enabled = pitr_evidence(deletion, events, &self.duplicated_call_ids)?;
-        let may_be_its_backup =
-            |listed_backup: &ListedBackup| match (table_id, &listed_backup.table_id) {
-                (Some(deleted_id), Some(listed_id)) => deleted_id == listed_id,
-                _ => {
-                    listed_backup.first_listed_us >= from_us
-                        && listed_backup.table.is_none_or(|table| table == name_id)
-                }
-            };
+        let may_be_its_backup = |listed_backup: &ListedBackup| match (table_id, &listed_backup.table_id) {
+            (Some(deleted_id), Some(listed_id)) => deleted_id == listed_id,
+            _ => listed_backup.first_listed_us >= from_us && listed_backup.table.is_none_or(|table| table == name_id),
+        };
         if self.calls_with_recorded_content.contains(&deletion.call.id)
-            || system_backups
-                .listed_backups
-                .values()
-                .any(may_be_its_backup)
+            || system_backups.listed_backups.values().any(may_be_its_backup)
         {
             return None;
         }
         // A service may defer the backup until a slow deletion ends.
         let listing_deadline_us = events
             .iter()
-            .filter(|event| {
-                event.kind == TableEventKind::SeenDeleting
-                    && event.generation == deletion.generation
-            })
-            .fold(to_us, |last_us, event| {
-                last_us.max(event.call.interval_us.1)
-            })
+            .filter(|event| event.kind == TableEventKind::SeenDeleting && event.generation == deletion.generation)
+            .fold(to_us, |last_us, event| last_us.max(event.call.interval_us.1))
             .saturating_add(LISTING_DELAY_US_MAX);
-        let of_this_table = events
-            .iter()
-            .filter(|it| it.generation == deletion.generation);
+        let of_this_table = events.iter().filter(|it| it.generation == deletion.generation);
         let kept_until_us = from_us.saturating_add(surely_kept_us(lifetime_us_min(of_this_table)));
-        let (_, listing) = system_backups
-            .complete_listings
-            .iter()
-            .rfind(|(filter, listing)| {
-                filter.is_none_or(|table| table == name_id)
-                    && listing.interval_us.0 >= listing_deadline_us
-                    && listing.interval_us.1 < kept_until_us
-            })?;
+        let (_, listing) = system_backups.complete_listings.iter().rfind(|(filter, listing)| {
+            filter.is_none_or(|table| table == name_id)
+                && listing.interval_us.0 >= listing_deadline_us
+                && listing.interval_us.1 < kept_until_us
+        })?;
         Some(MissingSystemBackup {
             table: table.clone(),
             pitr_enabled_call: pitr_enabled.clone(),
@@ -286,14 +234,11 @@ fn pitr_evidence<'a>(
     let (from_us, to_us) = deletion.call.interval_us;
     let is_same_table = |event: &TableEvent| event.generation == deletion.generation;
     let pitr_enabled = events.iter().rfind(|event| {
-        event.kind == TableEventKind::PitrEnabled
-            && is_same_table(event)
-            && event.call.interval_us.1 <= from_us
+        event.kind == TableEventKind::PitrEnabled && is_same_table(event) && event.call.interval_us.1 <= from_us
     })?;
     let may_invalidate_evidence = |event: &TableEvent| {
         let (began_us, ended_us) = event.call.interval_us;
-        let may_be_later = ended_us >= pitr_enabled.call.interval_us.0
-            || duplicated_call_ids.contains(&event.call.id);
+        let may_be_later = ended_us >= pitr_enabled.call.interval_us.0 || duplicated_call_ids.contains(&event.call.id);
         may_be_later
             && match event.kind {
                 TableEventKind::PitrEnabled | TableEventKind::SeenDeleting => false,
@@ -302,9 +247,7 @@ fn pitr_evidence<'a>(
                 TableEventKind::PitrDisableRequested => {
                     is_same_table(event) || began_us <= to_us.saturating_add(LISTING_DELAY_US_MAX)
                 }
-                TableEventKind::Deleted { .. } => {
-                    event.call.id != deletion.call.id && began_us <= to_us
-                }
+                TableEventKind::Deleted { .. } => event.call.id != deletion.call.id && began_us <= to_us,
             }
     };
     (!events.iter().any(may_invalidate_evidence)).then_some(&pitr_enabled.call)

@@ -78,9 +78,7 @@ impl Tables {
     /// The key schemas of the tables of this name, newest first.
     pub fn key_rules_newest_first(&self, name_id: u32) -> impl Iterator<Item = &ItemRules> {
         let lifetimes = self.lifetimes.get(name_id as usize).into_iter().flatten();
-        lifetimes
-            .rev()
-            .filter_map(|lifetime| lifetime.rules.as_ref())
+        lifetimes.rev().filter_map(|lifetime| lifetime.rules.as_ref())
     }
 
     /// The key schema that all tables of this name share; `None` if they differ, or if one is not known.
@@ -93,10 +91,7 @@ impl Tables {
 
     /// Records a time-to-live attribute of the newest table of this name.
     pub fn enable_ttl(&mut self, name_id: u32, attribute: &str) {
-        let last = self
-            .lifetimes
-            .get_mut(name_id as usize)
-            .and_then(|it| it.last_mut());
+        let last = self.lifetimes.get_mut(name_id as usize).and_then(|it| it.last_mut());
         if let Some(last) = last
             && !last.ttl_attributes.iter().any(|it| it == attribute)
         {
@@ -118,25 +113,14 @@ pub(super) fn parse_key_rules(
 ) -> Option<ItemRules> {
     let attribute = |key_type: &str| {
         let element = key_schema.iter().find(|it| it.key_type == key_type)?;
-        let definition = definitions
-            .iter()
-            .find(|it| it.attribute_name == element.attribute_name)?;
+        let definition = definitions.iter().find(|it| it.attribute_name == element.attribute_name)?;
         let kind = match definition.attribute_type.as_str() {
             "S" => KeyType::S,
             "N" => KeyType::N,
             "B" => KeyType::B,
             _ => return None,
         };
-        Some(KeyAttribute {
-            name: element.attribute_name.clone(),
-            kind,
-        })
+        Some(KeyAttribute { name: element.attribute_name.clone(), kind })
     };
-    Some(ItemRules {
-        key: KeySchema {
-            hash: attribute("HASH")?,
-            range: attribute("RANGE"),
-        },
-        indexes: Vec::new(),
-    })
+    Some(ItemRules { key: KeySchema { hash: attribute("HASH")?, range: attribute("RANGE") }, indexes: Vec::new() })
 }

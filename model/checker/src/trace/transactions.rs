@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::hash::BuildHasher;
 
 use lookback_protocol::item_op::ReturnValues;
-use lookback_protocol::wire::transaction::{
-    TransactGetItemsInput, TransactWriteItem, TransactWriteItemsInput,
-};
+use lookback_protocol::wire::transaction::{TransactGetItemsInput, TransactWriteItem, TransactWriteItemsInput};
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 use rustc_hash::FxBuildHasher;
 use serde::Deserialize;
@@ -19,7 +17,8 @@ use super::{Expressions, ItemAction, Observed};
 use crate::register::{ABSENT, UNBOUNDED_US};
 use crate::verdict::Rule;
 
-/// How long a client token stays valid (ITEM-019). The start of that period is undocumented, so the earliest is assumed.
+/// How long a client token stays valid (ITEM-019). The start of that period is undocumented, so the earliest is
+/// assumed.
 const TOKEN_VALIDITY_US: i64 = 600_000_000;
 
 /// The first attempt of a transaction with a client token.
@@ -83,27 +82,16 @@ impl Builder {
             let request: Value = completed.input().unwrap_or_default();
             (token, FxBuildHasher.hash_one(request.get("TransactItems")))
         });
-        let took_effect = match token
-            .as_ref()
-            .and_then(|token| self.first_attempts_by_token.get(token).copied())
-        {
+        let took_effect = match token.as_ref().and_then(|token| self.first_attempts_by_token.get(token).copied()) {
             Some(first) => {
                 let same_tables = first.creation_count == creation_count;
                 if same_tables {
                     // The token makes retries idempotent: all attempts together are one transaction.
                     self.merge_retry(completed, first.atomic_group, took_effect);
                 }
-                let retry_us = if took_effect {
-                    completed.at_us
-                } else {
-                    completed.call.at_us
-                };
+                let retry_us = if took_effect { completed.at_us } else { completed.call.at_us };
                 if same_tables && retry_us.saturating_sub(first.at_us) <= TOKEN_VALIDITY_US {
-                    let answered_us = if took_effect {
-                        completed.at_us
-                    } else {
-                        UNBOUNDED_US
-                    };
+                    let answered_us = if took_effect { completed.at_us } else { UNBOUNDED_US };
                     let retries = self.retries.entry(first.atomic_group).or_default();
                     return retries.push((completed.call.at_us, answered_us));
                 }
@@ -116,47 +104,33 @@ impl Builder {
         let source = self.register_call(completed);
         let atomic_group = self.new_atomic_group(Rule::TransactionInstant, source);
         if let Some(token) = token {
-            self.first_attempts_by_token
-                .entry(token)
-                .or_insert(FirstAttempt {
-                    atomic_group,
-                    creation_count,
-                    at_us: completed.call.at_us,
-                });
+            self.first_attempts_by_token.entry(token).or_insert(FirstAttempt {
+                atomic_group,
+                creation_count,
+                at_us: completed.call.at_us,
+            });
         }
         let action_count = input.transact_items.len();
         for transact_item in input.transact_items {
             let Some(transact_item) = self.parse_action(transact_item) else {
-                self.record_unknown_write_call(
-                    completed,
-                    "an action of its request cannot be read",
-                );
+                self.record_unknown_write_call(completed, "an action of its request cannot be read");
                 continue;
             };
             let Some(key) = transact_item.key else {
                 // The other actions may take effect only if this one could.
                 if matches!(completed.outcome, Outcome::Uncertain) && action_count > 1 {
-                    self.skip_unchecked(
-                        "an unanswered transaction on an item whose table or key is not known",
-                    );
+                    self.skip_unchecked("an unanswered transaction on an item whose table or key is not known");
                 }
                 self.skip_unknown_item(completed);
                 continue;
             };
             let observed = if took_effect {
-                Observed::Succeeded {
-                    return_values: ReturnValues::None,
-                    attributes: None,
-                }
+                Observed::Succeeded { return_values: ReturnValues::None, attributes: None }
             } else {
                 Observed::Unknown
             };
-            let effect =
-                self.write_effect(transact_item.action, transact_item.expressions, observed);
-            self.unresolved_ops.push(UnresolvedOp {
-                atomic_group,
-                ..completed.op(key, effect, took_effect, source)
-            });
+            let effect = self.write_effect(transact_item.action, transact_item.expressions, observed);
+            self.unresolved_ops.push(UnresolvedOp { atomic_group, ..completed.op(key, effect, took_effect, source) });
         }
     }
 
@@ -173,19 +147,10 @@ impl Builder {
             .sum()
     }
 
-    /// Merges a retry: the transaction took effect between the earliest start and the first success. Attempts may overlap,
-    /// and the first to end need not be the first to begin.
-    fn merge_retry(
-        &mut self,
-        completed: &CompletedCall<'_>,
-        atomic_group: u32,
-        is_acknowledged: bool,
-    ) {
-        for unresolved in self
-            .unresolved_ops
-            .iter_mut()
-            .filter(|unresolved| unresolved.atomic_group == atomic_group)
-        {
+    /// Merges a retry: the transaction took effect between the earliest start and the first success. Attempts may
+    /// overlap, and the first to end need not be the first to begin.
+    fn merge_retry(&mut self, completed: &CompletedCall<'_>, atomic_group: u32, is_acknowledged: bool) {
+        for unresolved in self.unresolved_ops.iter_mut().filter(|unresolved| unresolved.atomic_group == atomic_group) {
             unresolved.lo_us = unresolved.lo_us.min(completed.call.at_us);
             if is_acknowledged {
                 unresolved.hi_us = unresolved.hi_us.min(completed.at_us);
@@ -214,21 +179,17 @@ impl Builder {
                 continue;
             }
             let transact_item = self.parse_action(transact_item);
-            let Some((key, transact_item)) = transact_item.and_then(|it| Some((it.key?, it)))
-            else {
+            let Some((key, transact_item)) = transact_item.and_then(|it| Some((it.key?, it))) else {
                 self.skip_unknown_item(completed);
                 continue;
             };
-            let item = transact_item
-                .returns_item_on_failure
-                .then(|| match &reason.item {
-                    Some(item) => self.values.intern(item),
-                    None => ABSENT,
-                });
+            let item = transact_item.returns_item_on_failure.then(|| match &reason.item {
+                Some(item) => self.values.intern(item),
+                None => ABSENT,
+            });
             let source = *source.get_or_insert_with(|| self.register_call(completed));
             let observed = Observed::ConditionFailed { item };
-            let effect =
-                self.write_effect(transact_item.action, transact_item.expressions, observed);
+            let effect = self.write_effect(transact_item.action, transact_item.expressions, observed);
             self.record_read(completed, key, effect, false, 0, source);
         }
     }
@@ -255,9 +216,7 @@ impl Builder {
             return Some(TransactionAction {
                 key: self.key_of_argument(name_id, update.key),
                 action: ItemAction::Update(self.values.intern(&key_attributes)),
-                returns_item_on_failure: is_all_old(
-                    &update.return_values_on_condition_check_failure,
-                ),
+                returns_item_on_failure: is_all_old(&update.return_values_on_condition_check_failure),
                 expressions: Expressions::new(
                     update.condition_expression,
                     Some(update.update_expression),
@@ -271,9 +230,7 @@ impl Builder {
             return Some(TransactionAction {
                 key: self.key_of_argument(name_id, delete.key),
                 action: ItemAction::Delete,
-                returns_item_on_failure: is_all_old(
-                    &delete.return_values_on_condition_check_failure,
-                ),
+                returns_item_on_failure: is_all_old(&delete.return_values_on_condition_check_failure),
                 expressions: Expressions::new(
                     delete.condition_expression,
                     None,
@@ -315,12 +272,7 @@ impl Builder {
                 self.skip_unknown_item(completed);
                 continue;
             };
-            let projection = Expressions::new(
-                None,
-                get.projection_expression,
-                get.expression_attribute_names,
-                None,
-            );
+            let projection = Expressions::new(None, get.projection_expression, get.expression_attribute_names, None);
             let Some(effect) = self.read_effect(&response, projection) else {
                 self.skip_unchecked("a read of TransactGetItems that cannot be read");
                 continue;

@@ -51,16 +51,13 @@ impl Statements {
 }
 
 impl Builder {
-    /// Handles an operation that the checker does not model. It counts as a write with an unknown effect if it is PartiQL
-    /// other than `SELECT`, or if its name is unknown and it has parameters.
+    /// Handles an operation that the checker does not model. It counts as a write with an unknown effect if it is
+    /// PartiQL other than `SELECT`, or if its name is unknown and it has parameters.
     pub(super) fn add_unmodelled_call(&mut self, completed: &CompletedCall<'_>) {
         let name = &*completed.call.op;
         match name {
             "ExecuteStatement" | "BatchExecuteStatement" | "ExecuteTransaction" => {
-                if completed
-                    .input()
-                    .is_some_and(|it: Statements| it.are_all_selects())
-                {
+                if completed.input().is_some_and(|it: Statements| it.are_all_selects()) {
                     self.skip_unchecked("PartiQL reads are not checked");
                 } else {
                     self.record_unknown_write_call(completed, "PartiQL writes are not checked");
@@ -68,44 +65,27 @@ impl Builder {
             }
             _ if is_known_operation_name(name) => {}
             // A request without parameters names no item. It is a service-specific request for a backup or export.
-            _ if completed
-                .input()
-                .is_some_and(|it: BTreeMap<String, IgnoredAny>| it.is_empty()) => {}
+            _ if completed.input().is_some_and(|it: BTreeMap<String, IgnoredAny>| it.is_empty()) => {}
             _ => {
                 let mut operation_names = Operation::ALL.iter().map(|known| known.name());
                 let suggestion = operation_names.find(|known| known.eq_ignore_ascii_case(name));
-                let suggestion =
-                    suggestion.map_or_else(String::new, |it| format!("; did you mean {it}?"));
-                self.record_unknown_write_call(
-                    completed,
-                    &format!("there is no operation of this name{suggestion}"),
-                );
+                let suggestion = suggestion.map_or_else(String::new, |it| format!("; did you mean {it}?"));
+                self.record_unknown_write_call(completed, &format!("there is no operation of this name{suggestion}"));
             }
         }
     }
 
     /// Records a call with an unknown effect, unless it was rejected.
-    pub(super) fn record_unknown_write_call(
-        &mut self,
-        completed: &CompletedCall<'_>,
-        reason: &str,
-    ) {
+    pub(super) fn record_unknown_write_call(&mut self, completed: &CompletedCall<'_>, reason: &str) {
         if !matches!(completed.outcome, Outcome::Rejected(..)) {
-            let table = completed
-                .input()
-                .and_then(|it: TableParameter| it.table_name);
+            let table = completed.input().and_then(|it: TableParameter| it.table_name);
             let call = Some(completed.call.id);
-            self.record_unknown_write(
-                &completed.call.op,
-                reason,
-                table.as_deref(),
-                (completed.call.at_us, call),
-            );
+            self.record_unknown_write(&completed.call.op, reason, table.as_deref(), (completed.call.at_us, call));
         }
     }
 
-    /// Records a write with an unknown effect. `start_and_call_id` holds the earliest time at which it may happen and its
-    /// call id, if any.
+    /// Records a write with an unknown effect. `start_and_call_id` holds the earliest time at which it may happen and
+    /// its call id, if any.
     pub(super) fn record_unknown_write(
         &mut self,
         operation: &str,
@@ -121,10 +101,7 @@ impl Builder {
                 name.to_owned()
             }),
         };
-        self.unknown_writes
-            .entry(category)
-            .or_default()
-            .push(start_and_call_id);
+        self.unknown_writes.entry(category).or_default().push(start_and_call_id);
     }
 
     /// Removes and returns the unknown writes. A call that produced a recorded backup, restore or export does not count
@@ -132,9 +109,7 @@ impl Builder {
     pub(super) fn take_unknown_writes(&mut self) -> UnknownWrites {
         let mut unknown_writes = std::mem::take(&mut self.unknown_writes);
         unknown_writes.retain(|_, writes| {
-            writes.retain(|(_, call)| {
-                call.is_none_or(|call| !self.calls_with_recorded_content.contains(&call))
-            });
+            writes.retain(|(_, call)| call.is_none_or(|call| !self.calls_with_recorded_content.contains(&call)));
             writes.sort_unstable();
             !writes.is_empty()
         });
@@ -175,20 +150,18 @@ impl Trace {
 
     /// One entry for the verdict's list of unchecked parts per category of writes with an unknown effect.
     pub(crate) fn unknown_write_entries(&self) -> impl Iterator<Item = Unknown> {
-        self.unknown_writes
-            .iter()
-            .map(|(category, writes)| Unknown {
-                rule: Rule::ItemOrder,
-                subject: match &category.table {
-                    Some(table) => format!("{} of {table}", category.operation),
-                    None => category.operation.clone(),
-                },
-                reason: format!(
-                    "{} ({} times, first at {}); what it wrote may explain what was seen later",
-                    category.reason,
-                    writes.len(),
-                    format_time(writes.first().map_or(0, |(from_us, _)| *from_us)),
-                ),
-            })
+        self.unknown_writes.iter().map(|(category, writes)| Unknown {
+            rule: Rule::ItemOrder,
+            subject: match &category.table {
+                Some(table) => format!("{} of {table}", category.operation),
+                None => category.operation.clone(),
+            },
+            reason: format!(
+                "{} ({} times, first at {}); what it wrote may explain what was seen later",
+                category.reason,
+                writes.len(),
+                format_time(writes.first().map_or(0, |(from_us, _)| *from_us)),
+            ),
+        })
     }
 }

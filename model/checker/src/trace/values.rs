@@ -8,8 +8,8 @@ use lookback_protocol::wire::{AnswerItem, write_item};
 use super::interner::StringInterner;
 use crate::register::{ABSENT, ValueId};
 
-/// Item values, interned as canonical DynamoDB JSON: attributes and sets are sorted and numbers normalised, so equal items
-/// have equal texts.
+/// Item values, interned as canonical DynamoDB JSON: attributes and sets are sorted and numbers normalised, so equal
+/// items have equal texts.
 #[derive(Debug)]
 pub struct Values {
     /// The first entry is a placeholder for [`ABSENT`].
@@ -21,10 +21,7 @@ impl Default for Values {
     fn default() -> Self {
         let mut texts = StringInterner::default();
         texts.insert("");
-        Self {
-            texts,
-            buffer: Vec::new(),
-        }
+        Self { texts, buffer: Vec::new() }
     }
 }
 

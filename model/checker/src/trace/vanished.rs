@@ -1,7 +1,7 @@
 //! Finds tables that stopped existing although no call deleted them.
 //!
-//! A rejected call constrains no item, so a service that has lost a whole table would otherwise pass. The verdict is unknown
-//! rather than a violation, because a client outside the history may have deleted the table.
+//! A rejected call constrains no item, so a service that has lost a whole table would otherwise pass. The verdict is
+//! unknown rather than a violation, because a client outside the history may have deleted the table.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,8 @@ use super::builder::{Builder, CompletedCall, Outcome};
 #[derive(Debug, Default)]
 pub(super) struct MissingTables {
     not_found_calls: Vec<NotFoundCall>,
-    /// The start of the first DeleteTable, by table name id. Its outcome is ignored: a duplicate of it may have succeeded.
+    /// The start of the first DeleteTable, by table name id. Its outcome is ignored: a duplicate of it may have
+    /// succeeded.
     first_deletion_us: BTreeMap<u32, i64>,
 }
 

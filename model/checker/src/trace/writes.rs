@@ -129,16 +129,11 @@ impl Builder {
                 },
                 None => {
                     self.skip_unchecked("an answer that cannot be read");
-                    Observed::Succeeded {
-                        return_values: ReturnValues::None,
-                        attributes: None,
-                    }
+                    Observed::Succeeded { return_values: ReturnValues::None, attributes: None }
                 }
             },
             Outcome::Rejected("ConditionalCheckFailedException", body) => {
-                Observed::ConditionFailed {
-                    item: self.item_in_condition_failure(write.returns_item_on_failure, body),
-                }
+                Observed::ConditionFailed { item: self.item_in_condition_failure(write.returns_item_on_failure, body) }
             }
             Outcome::Rejected(..) => return,
             Outcome::Uncertain => Observed::Unknown,
@@ -153,9 +148,7 @@ impl Builder {
     /// Handles a write whose key cannot be determined. Unless it was acknowledged, it is assumed to have been rejected.
     /// An acknowledged one is recorded as a write with an unknown effect, or as unchecked if the key schema is unknown.
     pub(super) fn add_write_without_key(&mut self, completed: &CompletedCall<'_>, name_id: u32) {
-        if self.newest_key_rules(name_id).is_some()
-            && matches!(completed.outcome, Outcome::Answered(_))
-        {
+        if self.newest_key_rules(name_id).is_some() && matches!(completed.outcome, Outcome::Answered(_)) {
             self.record_unknown_write_call(completed, "its key cannot be read");
         } else {
             self.skip_unknown_item(completed);
@@ -164,34 +157,21 @@ impl Builder {
 
     /// The effect of a write: [`Effect::Writes`] for an unconditional put or delete that returns nothing, else
     /// [`Effect::Changes`].
-    pub(super) fn write_effect(
-        &mut self,
-        action: ItemAction,
-        expressions: Expressions,
-        observed: Observed,
-    ) -> Effect {
+    pub(super) fn write_effect(&mut self, action: ItemAction, expressions: Expressions, observed: Observed) -> Effect {
         let reveals_item = match &observed {
             Observed::Succeeded { return_values, .. } => *return_values != ReturnValues::None,
             Observed::Unknown => false,
-            Observed::ConditionFailed { .. }
-            | Observed::Projection(_)
-            | Observed::IndexEntry(_) => true,
+            Observed::ConditionFailed { .. } | Observed::Projection(_) | Observed::IndexEntry(_) => true,
         };
         match action {
-            ItemAction::Put(value) if !reveals_item && expressions.is_empty() => {
-                Effect::Writes(value)
-            }
+            ItemAction::Put(value) if !reveals_item && expressions.is_empty() => Effect::Writes(value),
             ItemAction::Delete if !reveals_item && expressions.is_empty() => Effect::Writes(ABSENT),
             action => self.intern_change(action, expressions, observed),
         }
     }
 
     /// The item in the error of a failed condition, if it was requested. An error without an item means absence.
-    fn item_in_condition_failure(
-        &mut self,
-        was_requested: bool,
-        body: Option<&str>,
-    ) -> Option<u32> {
+    fn item_in_condition_failure(&mut self, was_requested: bool, body: Option<&str>) -> Option<u32> {
         let body: ErrorBody = serde_json::from_str(body.filter(|_| was_requested)?).ok()?;
         Some(match body.item {
             Some(item) => self.values.intern(&item),

@@ -61,8 +61,8 @@ struct Minimiser<'a, 'c, 't> {
 /// Omits every operation that the contradiction does not need. An omitted read is dropped; an omitted write may have
 /// happened at any time, or never.
 ///
-/// Reads are minimised first, with all writes fixed; the last remaining read is where the contradiction appears. Then only
-/// the writes that these reads need are kept.
+/// Reads are minimised first, with all writes fixed; the last remaining read is where the contradiction appears. Then
+/// only the writes that these reads need are kept.
 pub(crate) fn minimise(
     solver: &Solver,
     changes: &mut ItemChanges<'_>,
@@ -91,19 +91,15 @@ pub(crate) fn minimise(
         .and_then(|index| Some(candidates.get(*index)?.op.lo_us));
     if let Some(last_read_start_us) = last_read_start_us {
         let distance_key = |index: &usize| {
-            let start_us = candidates
-                .get(*index)
-                .map_or(0, |candidate| candidate.op.lo_us);
-            (
-                start_us > last_read_start_us,
-                start_us.abs_diff(last_read_start_us),
-            )
+            let start_us = candidates.get(*index).map_or(0, |candidate| candidate.op.lo_us);
+            (start_us > last_read_start_us, start_us.abs_diff(last_read_start_us))
         };
         writes.sort_by_key(distance_key);
     }
     if !reads_fit_limit || !minimiser.keep_needed(&writes) {
         if last_read_start_us.is_none() {
-            // The writes contradict each other by their own responses, at about the instant at which the search gets stuck.
+            // The writes contradict each other by their own responses, at about the instant at which the search gets
+            // stuck.
             let start_us = |index: &usize| candidates.get(*index).map_or(0, |it| it.op.lo_us);
             writes.sort_by_key(|index| start_us(index).abs_diff(farthest_us));
         }
@@ -125,18 +121,15 @@ impl Minimiser<'_, '_, '_> {
     fn core(&self, irreducible: bool, truncated_from: Option<usize>) -> Core {
         let core = self.candidates.iter().zip(&self.kept);
         let core = core.filter(|(_, kept)| **kept);
-        Core {
-            candidates: core.map(|(candidate, _)| *candidate).collect(),
-            irreducible,
-            truncated_from,
-        }
+        Core { candidates: core.map(|(candidate, _)| *candidate).collect(), irreducible, truncated_from }
     }
 
     fn is_kept(&self, index: usize) -> bool {
         self.kept.get(index).copied().unwrap_or_default()
     }
 
-    /// Omits the reads that begin after the latest instant that any partial linearization reaches, and returns that instant.
+    /// Omits the reads that begin after the latest instant that any partial linearization reaches, and returns that
+    /// instant.
     fn omit_later_reads(&mut self) -> i64 {
         let ops = self.ops();
         let farthest_us = self.solver.farthest_us(self.initial, &ops, self.changes);
@@ -153,8 +146,8 @@ impl Minimiser<'_, '_, '_> {
 
     /// Keeps only the candidates that the contradiction needs; returns `false` if there are too many.
     ///
-    /// Bisection finds the shortest prefix that is still contradictory. Its last element is needed, and the process repeats
-    /// on the elements before it.
+    /// Bisection finds the shortest prefix that is still contradictory. Its last element is needed, and the process
+    /// repeats on the elements before it.
     fn keep_needed(&mut self, candidates: &[usize]) -> bool {
         let mut undecided: Vec<usize> = candidates.to_vec();
         undecided.retain(|index| self.is_kept(*index));
@@ -193,18 +186,10 @@ impl Minimiser<'_, '_, '_> {
 
     /// Keeps the operations nearest to the contradiction: the last remaining reads and the first of `writes`.
     fn keep_nearest(&mut self, reads: &[usize], writes: &[usize]) {
-        let last_reads: Vec<usize> = reads
-            .iter()
-            .rev()
-            .copied()
-            .filter(|index| self.is_kept(*index))
-            .take(NEAREST_OPS_KEPT)
-            .collect();
+        let last_reads: Vec<usize> =
+            reads.iter().rev().copied().filter(|index| self.is_kept(*index)).take(NEAREST_OPS_KEPT).collect();
         self.kept.fill(false);
-        for index in last_reads
-            .iter()
-            .chain(writes.iter().take(NEAREST_OPS_KEPT))
-        {
+        for index in last_reads.iter().chain(writes.iter().take(NEAREST_OPS_KEPT)) {
             if let Some(kept) = self.kept.get_mut(*index) {
                 *kept = true;
             }
@@ -232,8 +217,7 @@ impl Minimiser<'_, '_, '_> {
         self.solver.steps_max = STEPS_PER_CHECK_MAX.min(steps_left);
         let ops = self.ops();
         let may_expire = self.changes.may_expire();
-        self.solver
-            .order(self.initial, &ops, self.changes, may_expire)
+        self.solver.order(self.initial, &ops, self.changes, may_expire)
     }
 
     /// The remaining operations, and the omitted writes as optional ones without time bounds.
@@ -244,19 +228,11 @@ impl Minimiser<'_, '_, '_> {
             if *kept {
                 ops.push(candidate.op);
             } else if !super::is_read(self.changes, &candidate.op) {
-                omitted_writes.push(Op {
-                    lo_us: i64::MIN,
-                    hi_us: UNBOUNDED_US,
-                    must: false,
-                    ..candidate.op
-                });
+                omitted_writes.push(Op { lo_us: i64::MIN, hi_us: UNBOUNDED_US, must: false, ..candidate.op });
             }
         }
         // An omitted write whose value is never read can be dropped, unless updates, conditions or expiry depend on it.
-        let only_plain_ops = ops
-            .iter()
-            .chain(&omitted_writes)
-            .all(|op| !matches!(op.effect, Effect::Changes(_)));
+        let only_plain_ops = ops.iter().chain(&omitted_writes).all(|op| !matches!(op.effect, Effect::Changes(_)));
         if only_plain_ops && !self.changes.may_expire() {
             let mut read_values: Vec<ValueId> = ops
                 .iter()

@@ -35,16 +35,9 @@ pub(crate) fn build_witness(
     if let Some(alteration) = &alteration {
         summary = format!("{summary} {alteration}");
     }
-    let read = Read {
-        source: main_read.source,
-        op: main_read.op,
-        value: main_read.value,
-        at_us: main_read.from_us,
-    };
+    let read = Read { source: main_read.source, op: main_read.op, value: main_read.value, at_us: main_read.from_us };
     Witness {
-        wrong_read: Some(Box::new(WrongRead::new(
-            trace, item, &read, anomaly, alteration,
-        ))),
+        wrong_read: Some(Box::new(WrongRead::new(trace, item, &read, anomaly, alteration))),
         ..Witness::amid_faults(trace, summary, facts)
     }
 }
@@ -64,11 +57,9 @@ pub(super) fn describe_fact(fact: &Fact) -> String {
             "{actor}: {label} of {item} was sent at {}, and may have taken effect or not.",
             format_time(from_us)
         ),
-        (Role::Read, _) => format!(
-            "{actor}: {label} for {item}, between {} and {}.",
-            format_time(from_us),
-            format_time(to_us)
-        ),
+        (Role::Read, _) => {
+            format!("{actor}: {label} for {item}, between {} and {}.", format_time(from_us), format_time(to_us))
+        }
         _ if to_us == UNBOUNDED_US => format!(
             "{actor}: {label} of {item} was sent at {}, was never answered, and took effect, as reads show.",
             format_time(from_us)
@@ -90,8 +81,8 @@ struct MainRead<'a> {
     short_reader: String,
     op: &'a Op,
     value: ValueId,
-    /// The time up to which the age of earlier events is measured: the read's start, or the time that its backup, restore
-    /// or export represents.
+    /// The time up to which the age of earlier events is measured: the read's start, or the time that its backup,
+    /// restore or export represents.
     from_us: i64,
     /// How the summary refers to `from_us`.
     from_label: &'static str,
@@ -130,8 +121,7 @@ fn diagnose(
     if let Some(total_ops) = core.truncated_from {
         let others = candidates.iter().filter(|it| it.op != *main_read.op);
         let contrast = describe_adjacent_op(trace, read_intervals, item, main_read.op, others);
-        let contrast =
-            contrast.map_or_else(String::new, |neighbour| format!(", though {neighbour}"));
+        let contrast = contrast.map_or_else(String::new, |neighbour| format!(", though {neighbour}"));
         let summary = format!(
             "No order of the operations explains what {short_reader} shows. {reader} shows {value} for {name}{contrast}. No order \
              of its {total_ops} operations explains that; the {count} nearest are below."
@@ -158,12 +148,9 @@ fn diagnose(
         Effect::Changes(change) => changes.writes(change),
         Effect::Sees(_) => None,
     };
-    let writes = candidates
-        .iter()
-        .filter(|candidate| !is_read(&changes, &candidate.op));
+    let writes = candidates.iter().filter(|candidate| !is_read(&changes, &candidate.op));
     let later_write = writes.clone().map(|candidate| &candidate.op).find(|op| {
-        op.lo_us > main_read.op.hi_us
-            && value_written_by(op).is_none_or(|written| written == main_read.value)
+        op.lo_us > main_read.op.hi_us && value_written_by(op).is_none_or(|written| written == main_read.value)
     });
     if let Some(write) = later_write.filter(|_| main_read.value != ABSENT) {
         let summary = format!(
@@ -173,29 +160,16 @@ fn diagnose(
             format_duration(write.lo_us.saturating_sub(main_read.to_us)),
             main_read.to_label
         );
-        return (
-            Anomaly::FutureWrite {
-                delay_us: write.lo_us.saturating_sub(main_read.to_us),
-            },
-            summary,
-        );
+        return (Anomaly::FutureWrite { delay_us: write.lo_us.saturating_sub(main_read.to_us) }, summary);
     }
-    let observation = if main_read.value == ABSENT {
-        "shows no item".to_owned()
-    } else {
-        format!("shows {value}")
-    };
+    let observation = if main_read.value == ABSENT { "shows no item".to_owned() } else { format!("shows {value}") };
     // The core is minimal, so a later read in it is what contradicts the main read.
-    let later_reads = candidates
-        .iter()
-        .filter_map(|candidate| match candidate.op.effect {
-            Effect::Sees(value)
-                if value != main_read.value && candidate.op.lo_us > main_read.op.hi_us =>
-            {
-                Some((candidate, value, ops.get(candidate.op_index)?.source))
-            }
-            _ => None,
-        });
+    let later_reads = candidates.iter().filter_map(|candidate| match candidate.op.effect {
+        Effect::Sees(value) if value != main_read.value && candidate.op.lo_us > main_read.op.hi_us => {
+            Some((candidate, value, ops.get(candidate.op_index)?.source))
+        }
+        _ => None,
+    });
     if let Some((read, value, source)) = later_reads.min_by_key(|(read, ..)| read.op.lo_us) {
         let other_value = match value {
             ABSENT => "no item".to_owned(),
@@ -207,17 +181,11 @@ fn diagnose(
             format_duration(read.op.lo_us.saturating_sub(main_read.to_us)),
             main_read.to_label
         );
-        return (
-            Anomaly::NewerThanLaterRead {
-                item: trace.values.text(value).map(str::to_owned),
-            },
-            summary,
-        );
+        return (Anomaly::NewerThanLaterRead { item: trace.values.text(value).map(str::to_owned) }, summary);
     }
     let lost: Vec<&Candidate> = writes
         .filter(|candidate| {
-            candidate.op.hi_us < main_read.op.lo_us
-                && value_written_by(&candidate.op) != Some(main_read.value)
+            candidate.op.hi_us < main_read.op.lo_us && value_written_by(&candidate.op) != Some(main_read.value)
         })
         .collect();
     if let Some(last) = lost.iter().max_by_key(|candidate| candidate.op.hi_us) {
@@ -248,9 +216,7 @@ fn diagnose(
             main_read.from_label
         );
         // With several updates that depend on the previous value, it is unknown which one was lost.
-        let summary = match lost.iter().all(|it| value_written_by(&it.op).is_none())
-            && lost.len() > 1
-        {
+        let summary = match lost.iter().all(|it| value_written_by(&it.op).is_none()) && lost.len() > 1 {
             true => format!(
                 "An acknowledged update is missing from {short_reader}. {name}: {} updates were acknowledged, the last one ({lost_write_label}) {acknowledged_when}, and at least one is missing: \
                  {reader} {observation}.",
@@ -277,24 +243,15 @@ fn diagnose(
             format_duration(deletion.lo_us.saturating_sub(main_read.to_us)),
             main_read.to_label
         );
-        return (
-            Anomaly::FutureWrite {
-                delay_us: deletion.lo_us.saturating_sub(main_read.to_us),
-            },
-            summary,
-        );
+        return (Anomaly::FutureWrite { delay_us: deletion.lo_us.saturating_sub(main_read.to_us) }, summary);
     }
     // An earlier read returned another value, or no item.
-    let earlier_reads = candidates
-        .iter()
-        .filter_map(|candidate| match candidate.op.effect {
-            Effect::Sees(value)
-                if value != main_read.value && candidate.op.hi_us < main_read.op.lo_us =>
-            {
-                Some((candidate, value, ops.get(candidate.op_index)?.source))
-            }
-            _ => None,
-        });
+    let earlier_reads = candidates.iter().filter_map(|candidate| match candidate.op.effect {
+        Effect::Sees(value) if value != main_read.value && candidate.op.hi_us < main_read.op.lo_us => {
+            Some((candidate, value, ops.get(candidate.op_index)?.source))
+        }
+        _ => None,
+    });
     if let Some((read, value, source)) = earlier_reads.max_by_key(|(read, ..)| read.op.hi_us) {
         let other_value = match value {
             ABSENT => "no item".to_owned(),
@@ -306,12 +263,7 @@ fn diagnose(
             format_duration(main_read.from_us.saturating_sub(read.op.hi_us)),
             main_read.from_label
         );
-        return (
-            Anomaly::OlderThanEarlierRead {
-                item: trace.values.text(value).map(str::to_owned),
-            },
-            summary,
-        );
+        return (Anomaly::OlderThanEarlierRead { item: trace.values.text(value).map(str::to_owned) }, summary);
     }
     let others = candidates.iter().filter(|it| it.op != *main_read.op);
     let summary = match describe_adjacent_op(trace, read_intervals, item, main_read.op, others) {
@@ -326,8 +278,8 @@ fn diagnose(
     (Anomaly::Unordered, summary)
 }
 
-/// The summary when the core has no plain read of the whole item, so that the contradiction lies in other responses: the
-/// outcomes of conditions, `ReturnValues`, projections or index entries.
+/// The summary when the core has no plain read of the whole item, so that the contradiction lies in other responses:
+/// the outcomes of conditions, `ReturnValues`, projections or index entries.
 fn summary_without_a_value(
     trace: &Trace,
     read_intervals: &[Option<ReadInterval<'_>>],
@@ -349,8 +301,8 @@ fn summary_without_a_value(
         };
         Some((candidate, change, ops.get(candidate.op_index)?))
     });
-    let last = ops_with_observed_outcome
-        .max_by_key(|(candidate, change, _)| (changes.is_read(*change), candidate.op.hi_us));
+    let last =
+        ops_with_observed_outcome.max_by_key(|(candidate, change, _)| (changes.is_read(*change), candidate.op.hi_us));
     match last.filter(|_| core.irreducible) {
         Some((candidate, change, traced)) => {
             let call = super::call_name(trace, traced.source);
@@ -360,23 +312,18 @@ fn summary_without_a_value(
                     "No write explains an answer. {call}: {description} for {name}, which no write explains."
                 );
             }
-            let others = core
-                .candidates
-                .iter()
-                .filter(|it| it.op_index != candidate.op_index);
+            let others = core.candidates.iter().filter(|it| it.op_index != candidate.op_index);
             match describe_adjacent_op(trace, read_intervals, item, &candidate.op, others) {
-                Some(neighbour) => format!(
-                    "The answers contradict each other. {call}: {description} for {name}, though {neighbour}."
-                ),
+                Some(neighbour) => {
+                    format!("The answers contradict each other. {call}: {description} for {name}, though {neighbour}.")
+                }
                 None => format!(
                     "The answers contradict each other. {call}: {description} for {name}, and the {count} \
                      operations below fit into no order."
                 ),
             }
         }
-        None => format!(
-            "The answers contradict each other. {count} operations on {name} fit into no order."
-        ),
+        None => format!("The answers contradict each other. {count} operations on {name} fit into no order."),
     }
 }
 
@@ -396,18 +343,12 @@ fn describe_adjacent_op<'s>(
     let before = others.clone().filter(|it| it.op.hi_us < op.lo_us);
     if let Some(last) = before.max_by_key(|it| it.op.hi_us) {
         let gap = format_duration(op.lo_us.saturating_sub(last.op.hi_us));
-        return Some(format!(
-            "{} was over {gap} before it was asked for",
-            describe(last)?
-        ));
+        return Some(format!("{} was over {gap} before it was asked for", describe(last)?));
     }
     let after = others.filter(|it| it.op.lo_us > op.hi_us);
     let first = after.min_by_key(|it| it.op.lo_us)?;
     let gap = format_duration(first.op.lo_us.saturating_sub(op.hi_us));
-    Some(format!(
-        "{} was sent only {gap} after it was answered",
-        describe(first)?
-    ))
+    Some(format!("{} was sent only {gap} after it was answered", describe(first)?))
 }
 
 /// Chooses the read for the summary, preferring backups, restores and exports to ordinary reads, and later reads to

@@ -1,4 +1,5 @@
-//! The contradiction about one item as data, for reports that word it themselves: what a read returned, and what it had to return.
+//! The contradiction about one item as data, for reports that word it themselves: what a read returned, and what it had
+//! to return.
 //!
 //! Items and keys are in DynamoDB JSON, and `None` stands for no item.
 
@@ -95,19 +96,12 @@ impl WrongRead {
             .filter(|it| anomaly != Anomaly::MissedWrite || written_by(it) != Some(read.value))
             .max_by_key(|it| it.op.hi_us);
         let since_us = last_write.map_or(i64::MIN, |it| it.op.lo_us);
-        let contenders = writes
-            .clone()
-            .filter(|it| it.op.hi_us >= since_us && it.op.lo_us <= read.op.hi_us);
+        let contenders = writes.clone().filter(|it| it.op.hi_us >= since_us && it.op.lo_us <= read.op.hi_us);
         let got = text(read.value);
-        let origin = writes
-            .clone()
-            .find(|it| got.is_some() && written_by(it) == Some(read.value));
+        let origin = writes.clone().find(|it| got.is_some() && written_by(it) == Some(read.value));
         Self {
             read: source_of(trace, read.source),
-            table: trace
-                .table_of(item)
-                .map(|it| it.name.clone())
-                .unwrap_or_default(),
+            table: trace.table_of(item).map(|it| it.name.clone()).unwrap_or_default(),
             key: key_json(trace, item),
             got,
             anomaly,

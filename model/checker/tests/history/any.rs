@@ -1,8 +1,7 @@
 //! A proptest strategy for valid histories.
 
 use lookback_checker::history::{
-    Artefact, Call, ClockMove, End, Entry, Estimate, Fault, Header, History, IndexContents, Return,
-    Table, VERSION,
+    Artefact, Call, ClockMove, End, Entry, Estimate, Fault, Header, History, IndexContents, Return, Table, VERSION,
 };
 use proptest::prelude::*;
 use serde_json::value::RawValue;
@@ -41,29 +40,18 @@ fn body() -> impl Strategy<Value = Box<RawValue>> {
 
 fn step() -> impl Strategy<Value = Step> {
     let numbers = (0_u8..12, 0_i64..5_000_000, 0_i64..1_000_000, 0_u32..4);
-    let rest = (
-        any::<String>(),
-        any::<u64>(),
-        body(),
-        any::<bool>(),
-        any::<prop::sample::Index>(),
-    );
+    let rest = (any::<String>(), any::<u64>(), body(), any::<bool>(), any::<prop::sample::Index>());
     (numbers, rest).prop_map(
-        |(
-            (entry_kind, elapsed_us, logging_delay_us, client),
-            (text, number, body, flag, call_choice),
-        )| {
-            Step {
-                entry_kind,
-                elapsed_us,
-                logging_delay_us,
-                client,
-                text,
-                number,
-                body,
-                flag,
-                call_choice,
-            }
+        |((entry_kind, elapsed_us, logging_delay_us, client), (text, number, body, flag, call_choice))| Step {
+            entry_kind,
+            elapsed_us,
+            logging_delay_us,
+            client,
+            text,
+            number,
+            body,
+            flag,
+            call_choice,
         },
     )
 }
@@ -78,9 +66,7 @@ pub fn history() -> impl Strategy<Value = History> {
         let mut history = builder.history;
         history.header.version = VERSION;
         if has_end_entry {
-            let end = End {
-                at_us: builder.now_us,
-            };
+            let end = End { at_us: builder.now_us };
             history.entries.push(Entry::End(end));
         }
         history
@@ -103,8 +89,7 @@ impl HistoryBuilder {
         self.now_us += step.elapsed_us;
         let at_us = self.now_us - step.logging_delay_us;
         let text_if = |condition: bool| condition.then(|| step.text.clone());
-        let referenced_call =
-            (step.flag && !self.call_ids.is_empty()).then(|| *step.call_choice.get(&self.call_ids));
+        let referenced_call = (step.flag && !self.call_ids.is_empty()).then(|| *step.call_choice.get(&self.call_ids));
         let entry = match step.entry_kind {
             0 => {
                 self.history.header = Header {
@@ -125,28 +110,16 @@ impl HistoryBuilder {
                 items: vec![step.body; usize::from(step.flag)],
             }),
             2..=4 => {
-                let id = self
-                    .call_ids
-                    .iter()
-                    .max()
-                    .map_or(step.number % 9, |id| id + 1 + step.number % 2);
+                let id = self.call_ids.iter().max().map_or(step.number % 9, |id| id + 1 + step.number % 2);
                 self.call_ids.push(id);
                 self.pending_calls.push((id, at_us));
-                Entry::Call(Call {
-                    id,
-                    at_us,
-                    client: step.client,
-                    op: step.text,
-                    input: step.body,
-                })
+                Entry::Call(Call { id, at_us, client: step.client, op: step.text, input: step.body })
             }
             5..=7 => {
                 if self.pending_calls.is_empty() {
                     return;
                 }
-                let (id, called_us) = self
-                    .pending_calls
-                    .swap_remove(step.call_choice.index(self.pending_calls.len()));
+                let (id, called_us) = self.pending_calls.swap_remove(step.call_choice.index(self.pending_calls.len()));
                 Entry::Return(Return {
                     id,
                     at_us: at_us.max(called_us),
@@ -189,10 +162,7 @@ impl HistoryBuilder {
                 note: step.flag.then_some(step.text),
             }),
             10 => {
-                let clock = ClockMove {
-                    at_us,
-                    moved_us: step.logging_delay_us * 1000,
-                };
+                let clock = ClockMove { at_us, moved_us: step.logging_delay_us * 1000 };
                 self.now_us += clock.moved_us;
                 Entry::Clock(clock)
             }

@@ -35,9 +35,7 @@ fn entries_are_emitted_as_soon_as_their_line_ends() {
     let mut reader = Reader::new();
     let lines: Vec<&[u8]> = GOLDEN.split_inclusive(|byte| *byte == b'\n').collect();
     for (number, line) in lines.iter().enumerate() {
-        reader
-            .feed(line, |entry| emitted.push(entry.kind()))
-            .unwrap();
+        reader.feed(line, |entry| emitted.push(entry.kind())).unwrap();
         assert_eq!(emitted.len(), number + 1);
     }
     assert_eq!(reader.finish(|_| panic!("nothing is left")).unwrap(), None);

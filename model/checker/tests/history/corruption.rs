@@ -13,29 +13,16 @@ fn complete_line_count(text: &[u8], length: usize) -> usize {
 /// Checks that a text truncated to this length parses to its complete lines.
 fn check_truncation(text: &[u8], length: usize) -> Result<(), TestCaseError> {
     let lines = complete_line_count(text, length);
-    let last_line_start = text[..length]
-        .iter()
-        .rposition(|byte| *byte == b'\n')
-        .map_or(0, |at| at + 1);
+    let last_line_start = text[..length].iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
     let ends_at_line_boundary = length == last_line_start || text.get(length) == Some(&b'\n');
     match read(&text[..length]) {
         Ok(history) => {
             prop_assert!(lines > 0 || ends_at_line_boundary);
-            let readable = if ends_at_line_boundary {
-                length
-            } else {
-                last_line_start
-            };
+            let readable = if ends_at_line_boundary { length } else { last_line_start };
             let written = to_lines(&history);
             prop_assert_eq!(written.trim_ascii_end(), text[..readable].trim_ascii_end());
-            let truncation = Truncation {
-                line: lines as u64 + 1,
-                offset: last_line_start as u64,
-            };
-            prop_assert_eq!(
-                history.truncated,
-                (!ends_at_line_boundary).then_some(truncation)
-            );
+            let truncation = Truncation { line: lines as u64 + 1, offset: last_line_start as u64 };
+            prop_assert_eq!(history.truncated, (!ends_at_line_boundary).then_some(truncation));
         }
         Err(error) => {
             prop_assert_eq!(lines, 0, "{}", error);
@@ -65,18 +52,12 @@ fn check_corruption(text: &[u8], at: usize, byte: u8) -> Result<(), TestCaseErro
         }
         Err(error) => {
             let location = error.place;
-            let line = complete_line_count(&damaged, (location.offset as usize).min(damaged.len()))
-                as u64
-                + 1;
+            let line = complete_line_count(&damaged, (location.offset as usize).min(damaged.len())) as u64 + 1;
             prop_assert_eq!(location.line, line, "{}", error);
             prop_assert!(location.offset <= damaged.len() as u64, "{}", error);
             // The error is at the corrupted line or at a later one that contradicts it, never earlier.
             let corrupted_line = complete_line_count(&damaged, at) as u64 + 1;
-            prop_assert!(
-                location.line >= corrupted_line.min(complete_line_count(text, at) as u64 + 1),
-                "{}",
-                error
-            );
+            prop_assert!(location.line >= corrupted_line.min(complete_line_count(text, at) as u64 + 1), "{}", error);
         }
     }
     Ok(())
@@ -94,20 +75,13 @@ fn any_flipped_bit_gives_a_located_error_or_a_valid_history() {
 #[test]
 fn a_corrupted_line_is_reported_with_its_location() {
     let mut text = GOLDEN.to_vec();
-    let fourth_line_start = text
-        .split(|byte| *byte == b'\n')
-        .take(3)
-        .map(|line| line.len() + 1)
-        .sum::<usize>();
+    let fourth_line_start = text.split(|byte| *byte == b'\n').take(3).map(|line| line.len() + 1).sum::<usize>();
     text[fourth_line_start + 5] = b'\0';
     let error = read(&text).unwrap_err();
     assert_eq!(error.place.line, 4);
     // The parser reports this byte or the one before it.
     assert!((5..=6).contains(&error.place.column), "{error}");
-    assert_eq!(
-        error.place.offset,
-        fourth_line_start as u64 + error.place.column - 1
-    );
+    assert_eq!(error.place.offset, fourth_line_start as u64 + error.place.column - 1);
 }
 
 proptest! {

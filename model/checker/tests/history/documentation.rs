@@ -9,9 +9,7 @@ const PAGE: &str = include_str!("../../../../docs/tools/histories.md");
 fn blocks(language: &str) -> Vec<String> {
     let opening_fence = format!("```{language}\n");
     let texts_after_fence = PAGE.split(&opening_fence).skip(1);
-    texts_after_fence
-        .map(|text| text.split("```").next().unwrap().to_owned())
-        .collect()
+    texts_after_fence.map(|text| text.split("```").next().unwrap().to_owned()).collect()
 }
 
 #[test]
@@ -29,8 +27,7 @@ fn every_example_contract_parses() {
     let contracts = blocks("json");
     assert!(!contracts.is_empty());
     for text in contracts {
-        let contract =
-            Contract::from_json(&text).unwrap_or_else(|error| panic!("{error} in\n{text}"));
+        let contract = Contract::from_json(&text).unwrap_or_else(|error| panic!("{error} in\n{text}"));
         assert!(!contract.artefacts.is_empty());
     }
 }

@@ -36,10 +36,7 @@ fn invalid_headers() {
         &["{\"history\":{\"version\":-1}}"],
         &["{\"history\":{\"seed\":7}}"],
         &["{\"history\":{\"ver"],
-        &[
-            "{\"history\":{\"version\":1}}",
-            "{\"history\":{\"version\":1}}",
-        ],
+        &["{\"history\":{\"version\":1}}", "{\"history\":{\"version\":1}}"],
     ];
     assert_snapshot!(messages("", &texts));
     assert_snapshot!("truncated_header", error_message(b"{\"history\":{\"ver"));
@@ -48,26 +45,15 @@ fn invalid_headers() {
 
 #[test]
 fn the_error_names_a_byte_that_is_not_utf_8() {
-    let text = [
-        HEADER.as_bytes(),
-        b"{\"fault\":{\"at_us\":1,\"kind\":\"\xe9t\xe9\"}}\n",
-    ]
-    .concat();
+    let text = [HEADER.as_bytes(), b"{\"fault\":{\"at_us\":1,\"kind\":\"\xe9t\xe9\"}}\n"].concat();
     let message = error_message(&text);
-    assert!(
-        message.contains("line 2, column 29") && message.contains("0xe9 is not UTF-8"),
-        "{message}"
-    );
+    assert!(message.contains("line 2, column 29") && message.contains("0xe9 is not UTF-8"), "{message}");
 }
 
 #[test]
 fn malformed_lines() {
     let texts: [&[&str]; 11] = [
-        &[
-            CALL,
-            "{\"return\":{\"id\":1,\"at_us\":20000001,\"out\":{]}}",
-            CALL,
-        ],
+        &[CALL, "{\"return\":{\"id\":1,\"at_us\":20000001,\"out\":{]}}", CALL],
         &["{\"return\":{\"id\":1,", "\"at_us\":20000001,\"out\":{}}}"],
         &["{\"end\":{\"at_us\":1}} {\"end\":{\"at_us\":1}}"],
         &["7"],
@@ -92,24 +78,13 @@ fn inconsistent_entries() {
         &[CALL, returned, returned],
         &[CALL, r#"{"return":{"id":1,"at_us":19999999,"out":{}}}"#],
         &[CALL, r#"{"return":{"id":1,"at_us":20000001}}"#],
-        &[
-            CALL,
-            r#"{"return":{"id":1,"at_us":20000001,"out":{},"uncertain":"reset"}}"#,
-        ],
-        &[
-            CALL,
-            r#"{"return":{"id":1,"at_us":20000001,"error":"E","uncertain":"reset"}}"#,
-        ],
+        &[CALL, r#"{"return":{"id":1,"at_us":20000001,"out":{},"uncertain":"reset"}}"#],
+        &[CALL, r#"{"return":{"id":1,"at_us":20000001,"error":"E","uncertain":"reset"}}"#],
         &[CALL, r#"{"fault":{"at_us":3,"kind":"reset"}}"#],
-        &[
-            CALL,
-            r#"{"fault":{"at_us":20000001,"kind":"reset","call":2}}"#,
-        ],
+        &[CALL, r#"{"fault":{"at_us":20000001,"kind":"reset","call":2}}"#],
         &[r#"{"artefact":{"id":1,"kind":"export","table":"music","call":4,"items":[]}}"#],
         &[artefact, artefact],
-        &[
-            r#"{"artefact":{"id":1,"kind":"export","table":"music","anchor_us":9000000000000000000,"items":[]}}"#,
-        ],
+        &[r#"{"artefact":{"id":1,"kind":"export","table":"music","anchor_us":9000000000000000000,"items":[]}}"#],
         &[r#"{"end":{"at_us":-9223372036854775808}}"#],
         &[r#"{"clock":{"at_us":1,"moved_us":-5}}"#],
         &[r#"{"clock":{"at_us":1,"moved_us":9000000000000000000}}"#],

@@ -1,8 +1,6 @@
 //! A history is unchanged after it is written and read again.
 
-use lookback_checker::history::{
-    End, Entry, Header, History, VERSION, append_line, read, to_lines,
-};
+use lookback_checker::history::{End, Entry, Header, History, VERSION, append_line, read, to_lines};
 use proptest::prelude::*;
 use serde_json::value::RawValue;
 
@@ -13,15 +11,10 @@ fn every_kind_of_entry_is_written_as_it_was_read() {
     let history = read(GOLDEN).unwrap();
     assert_eq!(history.truncated, None);
     let kinds: Vec<_> = history.entries.iter().map(Entry::kind).collect();
-    for kind in [
-        "table", "call", "return", "artefact", "fault", "clock", "estimate", "end",
-    ] {
+    for kind in ["table", "call", "return", "artefact", "fault", "clock", "estimate", "end"] {
         assert!(kinds.contains(&kind), "{kind}");
     }
-    assert_eq!(
-        String::from_utf8(to_lines(&history)).unwrap(),
-        String::from_utf8(GOLDEN.to_vec()).unwrap()
-    );
+    assert_eq!(String::from_utf8(to_lines(&history)).unwrap(), String::from_utf8(GOLDEN.to_vec()).unwrap());
 }
 
 #[test]
@@ -35,14 +28,10 @@ fn newlines_between_the_tokens_of_a_body_are_left_out() {
     }
     let lines = to_lines(&history);
     let reparsed = read(&lines).unwrap();
-    let Some(Entry::Call(call)) = reparsed.entries.iter().find(|entry| entry.kind() == "call")
-    else {
+    let Some(Entry::Call(call)) = reparsed.entries.iter().find(|entry| entry.kind() == "call") else {
         panic!("there is a call");
     };
-    assert_eq!(
-        call.input.get(),
-        "{  \"TableName\": \"a\\nb\",  \"Limit\": 1}"
-    );
+    assert_eq!(call.input.get(), "{  \"TableName\": \"a\\nb\",  \"Limit\": 1}");
     assert_eq!(to_lines(&reparsed), lines);
 }
 
@@ -50,10 +39,7 @@ fn newlines_between_the_tokens_of_a_body_are_left_out() {
 fn a_header_is_written_with_the_current_version() {
     let mut line = Vec::new();
     append_line(&Entry::History(Header::default()), &mut line);
-    assert_eq!(
-        line,
-        format!("{{\"history\":{{\"version\":{VERSION}}}}}\n").into_bytes()
-    );
+    assert_eq!(line, format!("{{\"history\":{{\"version\":{VERSION}}}}}\n").into_bytes());
     assert!(read(&to_lines(&History::default())).is_ok());
 }
 

@@ -16,13 +16,7 @@ fn truncation_is_reported() {
     let truncated = &GOLDEN[..GOLDEN.len() - 3];
     let stats = Stats::of(&read(truncated).unwrap());
     let last_line_start = truncated.iter().rposition(|byte| *byte == b'\n').unwrap() as u64 + 1;
-    assert_eq!(
-        stats.truncated,
-        Some(Truncation {
-            line: 16,
-            offset: last_line_start
-        })
-    );
+    assert_eq!(stats.truncated, Some(Truncation { line: 16, offset: last_line_start }));
     assert!(!stats.ended);
 }
 
@@ -30,12 +24,8 @@ fn truncation_is_reported() {
 fn percentiles_of(latencies: &[u64]) -> Latency {
     let mut lines = Vec::new();
     for (id, latency_us) in latencies.iter().enumerate() {
-        lines.push(format!(
-            r#"{{"call":{{"id":{id},"at_us":0,"op":"GetItem","in":{{}}}}}}"#
-        ));
-        lines.push(format!(
-            r#"{{"return":{{"id":{id},"at_us":{latency_us},"out":{{}}}}}}"#
-        ));
+        lines.push(format!(r#"{{"call":{{"id":{id},"at_us":0,"op":"GetItem","in":{{}}}}}}"#));
+        lines.push(format!(r#"{{"return":{{"id":{id},"at_us":{latency_us},"out":{{}}}}}}"#));
     }
     let lines: Vec<&str> = lines.iter().map(String::as_str).collect();
     let stats = Stats::of(&parse_lines(&lines).unwrap());
@@ -45,19 +35,9 @@ fn percentiles_of(latencies: &[u64]) -> Latency {
 #[test]
 fn percentiles_use_the_nearest_rank_method() {
     let all: Vec<u64> = (1..=200).collect();
-    let expected = Latency {
-        p50: 100,
-        p90: 180,
-        p99: 198,
-        max: 200,
-    };
+    let expected = Latency { p50: 100, p90: 180, p99: 198, max: 200 };
     assert_eq!(percentiles_of(&all), expected);
-    let of_single_call = Latency {
-        p50: 7,
-        p90: 7,
-        p99: 7,
-        max: 7,
-    };
+    let of_single_call = Latency { p50: 7, p90: 7, p99: 7, max: 7 };
     assert_eq!(percentiles_of(&[7]), of_single_call);
 }
 

@@ -27,15 +27,13 @@ fn a_restore_names_its_source_and_its_target() {
 
 #[test]
 fn a_batch_names_all_its_tables() {
-    assert_eq!(
-        tables_of(r#"{"RequestItems":{"b":[],"a":{"Keys":[]}}}"#),
-        ["a", "b"]
-    );
+    assert_eq!(tables_of(r#"{"RequestItems":{"b":[],"a":{"Keys":[]}}}"#), ["a", "b"]);
 }
 
 #[test]
 fn a_transaction_names_each_table_once() {
-    let body = r#"{"TransactItems":[{"Put":{"TableName":"b"}},{"Delete":{"TableName":"a"}},{"Put":{"TableName":"b"}}]}"#;
+    let body =
+        r#"{"TransactItems":[{"Put":{"TableName":"b"}},{"Delete":{"TableName":"a"}},{"Put":{"TableName":"b"}}]}"#;
     assert_eq!(tables_of(body), ["a", "b"]);
 }
 

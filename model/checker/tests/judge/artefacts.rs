@@ -46,10 +46,7 @@ fn a_write_begun_over_a_minute_after_a_backup_must_be_excluded() {
     script.backup(10_000, &[item("a", 1)]);
     script.put(75_000, 75_010, "a", 1);
     let summaries = script.violations("dynamodb");
-    assert!(
-        summaries[0].contains("was written only at +75.000 s, 65 s after its point in time"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("was written only at +75.000 s, 65 s after its point in time"), "{summaries:?}");
 }
 
 #[test]
@@ -59,10 +56,7 @@ fn a_deleted_item_must_not_come_back() {
     script.delete(2_000, 2_010, "a");
     script.backup(100_000, &[item("a", 1)]);
     let summaries = script.violations("dynamodb");
-    assert!(
-        summaries[0].contains("the deletion was acknowledged"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("the deletion was acknowledged"), "{summaries:?}");
 }
 
 #[test]
@@ -94,12 +88,7 @@ fn a_restore_that_contradicts_only_reads_breaks_an_inferred_rule_not_a_documente
     script.get(69_000, 69_010, "a", Some(2));
     // ... and the restore, whose read interval ends later, shows the first value again.
     let contract = narrowed_contract("point-in-time-restore");
-    script.artefact(
-        100_000,
-        "point-in-time-restore",
-        &[item("a", 1)],
-        json!({"anchor_us": us(65_000)}),
-    );
+    script.artefact(100_000, "point-in-time-restore", &[item("a", 1)], json!({"anchor_us": us(65_000)}));
     let verdict = script.judge_with_contract(&contract);
     assert_eq!(verdict.violations.len(), 1, "{verdict:#?}");
     assert_eq!(verdict.violations[0].grade, Grade::Inference);
@@ -117,13 +106,7 @@ fn restore_script(requested_ms: i64, reported_ms: i64) -> Script {
     let request = json!({
         "SourceTableName": "t", "TargetTableName": "r", "RestoreDateTime": requested_ms as f64 / 1e3,
     });
-    let call = script.call(
-        80_000,
-        80_010,
-        "RestoreTableToPointInTime",
-        request,
-        json!({}),
-    );
+    let call = script.call(80_000, 80_010, "RestoreTableToPointInTime", request, json!({}));
     let members = json!({"anchor_us": us(reported_ms), "call": call});
     script.artefact(90_000, "point-in-time-restore", &[], members);
     script
@@ -134,10 +117,7 @@ fn a_restore_that_reports_another_time_than_requested_is_a_violation() {
     let summaries = restore_script(20_000, 80_000).violations("dynamodb");
     assert_eq!(summaries.len(), 1, "{summaries:?}");
     assert!(summaries[0].contains("60 s after the one"), "{summaries:?}");
-    assert_eq!(
-        restore_script(20_000, 5_000).violations("dynamodb").len(),
-        1
-    );
+    assert_eq!(restore_script(20_000, 5_000).violations("dynamodb").len(), 1);
 }
 
 #[test]
@@ -153,13 +133,7 @@ fn a_restore_to_the_latest_time_may_report_any_time() {
     let request = json!({
         "SourceTableName": "t", "TargetTableName": "r", "UseLatestRestorableTime": true,
     });
-    let call = script.call(
-        80_000,
-        80_010,
-        "RestoreTableToPointInTime",
-        request,
-        json!({}),
-    );
+    let call = script.call(80_000, 80_010, "RestoreTableToPointInTime", request, json!({}));
     let members = json!({"anchor_us": us(20_000), "call": call});
     script.artefact(90_000, "point-in-time-restore", &[], members);
     script.assert_passes("dynamodb");
@@ -199,10 +173,7 @@ fn a_creation_time_outside_its_call_is_a_violation() {
     let members = json!({"anchor_us": us(90_000), "call": call});
     script.artefact(101_000, "on-demand-backup", &[item("a", 1)], members);
     let summaries = script.violations("dynamodb");
-    assert!(
-        summaries[0].contains("10 s before the call"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("10 s before the call"), "{summaries:?}");
 }
 
 #[test]
@@ -211,13 +182,7 @@ fn a_system_backup_holds_what_was_acknowledged_before_the_deletion() {
         let mut script = Script::new();
         script.put(1_000, 1_010, "a", 1);
         script.put(2_000, 2_010, "a", 2);
-        let call = script.call(
-            3_000,
-            3_010,
-            "DeleteTable",
-            json!({"TableName": "t"}),
-            json!({}),
-        );
+        let call = script.call(3_000, 3_010, "DeleteTable", json!({"TableName": "t"}), json!({}));
         script.artefact(9_000, "system-backup", &observed, json!({"call": call}));
         assert_eq!(script.judge("dynamodb").is_pass(), is_legal);
     }
@@ -229,19 +194,8 @@ fn a_system_backup_may_or_may_not_hold_a_write_concurrent_with_the_table_deletio
         let mut script = Script::new();
         script.put(1_000, 1_010, "a", 1);
         script.put(2_990, 3_005, "a", 2);
-        let call = script.call(
-            3_000,
-            3_010,
-            "DeleteTable",
-            json!({"TableName": "t"}),
-            json!({}),
-        );
-        script.artefact(
-            9_000,
-            "system-backup",
-            &[item("a", observed)],
-            json!({"call": call}),
-        );
+        let call = script.call(3_000, 3_010, "DeleteTable", json!({"TableName": "t"}), json!({}));
+        script.artefact(9_000, "system-backup", &[item("a", observed)], json!({"call": call}));
         script.assert_passes("dynamodb");
     }
 }
@@ -268,18 +222,11 @@ fn a_snapshot_at_a_log_position_holds_exactly_the_writes_up_to_it() {
         let input = json!({"TableName": "t", "Item": item("a", value)});
         let id = 700 + position;
         let at_us = us(position);
-        script.line(
-            position,
-            json!({"call": {"id": id, "at_us": at_us, "op": "PutItem", "in": input}}),
-        );
-        script.line(
-            position,
-            json!({"return": {"id": id, "at_us": at_us, "out": {}, "position": position}}),
-        );
+        script.line(position, json!({"call": {"id": id, "at_us": at_us, "op": "PutItem", "in": input}}));
+        script.line(position, json!({"return": {"id": id, "at_us": at_us, "out": {}, "position": position}}));
     }
     let mut contract = lookback_checker::Contract::log_prefix();
-    contract.artefacts.get_mut("snapshot").unwrap().anchor =
-        lookback_checker::contract::Anchor::Position;
+    contract.artefacts.get_mut("snapshot").unwrap().anchor = lookback_checker::contract::Anchor::Position;
     script.artefact(100, "snapshot", &[item("a", 2)], json!({"position": 25}));
     assert!(script.judge_with_contract(&contract).is_pass());
     script.artefact(101, "snapshot", &[item("a", 2)], json!({"position": 19}));
@@ -291,33 +238,14 @@ fn a_snapshot_at_a_log_position_holds_exactly_the_writes_up_to_it() {
 fn an_sql_statement_reads_all_items_at_one_instant_of_its_call() {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
-    let call = script.call(
-        2_000,
-        3_000,
-        "ExportTableToPointInTime",
-        json!({}),
-        json!({}),
-    );
+    let call = script.call(2_000, 3_000, "ExportTableToPointInTime", json!({}), json!({}));
     script.put(2_400, 2_500, "a", 2);
     script.put(2_600, 2_700, "b", 1);
-    script.artefact(
-        4_000,
-        "snapshot",
-        &[item("a", 2), item("b", 1)],
-        json!({"call": call}),
-    );
+    script.artefact(4_000, "snapshot", &[item("a", 2), item("b", 1)], json!({"call": call}));
     script.assert_passes("statement");
-    script.artefact(
-        4_001,
-        "snapshot",
-        &[item("a", 1), item("b", 1)],
-        json!({"call": call}),
-    );
+    script.artefact(4_001, "snapshot", &[item("a", 1), item("b", 1)], json!({"call": call}));
     let summaries = script.violations("statement");
-    assert!(
-        summaries[0].contains("cannot have been read at one instant"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("cannot have been read at one instant"), "{summaries:?}");
 }
 
 #[test]
@@ -347,13 +275,7 @@ fn the_indexes_of_a_restored_table_are_compared_with_its_items() {
     };
     assert!(verdict_for(index(json!([item("a", 1)]), false, true)).is_pass());
     let missing_entry = verdict_for(index(json!([]), false, false));
-    assert!(
-        missing_entry.violations[0]
-            .witness
-            .summary
-            .contains("lacks"),
-        "{missing_entry:#?}"
-    );
+    assert!(missing_entry.violations[0].witness.summary.contains("lacks"), "{missing_entry:#?}");
     // A global index that has not settled may lag, so a difference is inconclusive. Without a difference it passes.
     let outcome_if_unsettled = |items| {
         let verdict = verdict_for(index(items, true, false));
@@ -375,15 +297,9 @@ fn writes_without_a_log_position_apply_anywhere_but_at_most_once() {
         for at_ms in [10, 20] {
             script.timed_out(at_ms, at_ms + 5, "UpdateItem", add.clone());
         }
-        script.artefact(
-            100,
-            "snapshot",
-            &[item("a", observed)],
-            json!({"position": 1}),
-        );
+        script.artefact(100, "snapshot", &[item("a", observed)], json!({"position": 1}));
         let mut contract = lookback_checker::Contract::log_prefix();
-        contract.artefacts.get_mut("snapshot").unwrap().anchor =
-            lookback_checker::contract::Anchor::Position;
+        contract.artefacts.get_mut("snapshot").unwrap().anchor = lookback_checker::contract::Anchor::Position;
         script.judge_with_contract(&contract).is_pass()
     };
     assert!(passes_with(1));
@@ -406,10 +322,7 @@ fn databases_that_share_a_log_are_restored_to_one_instant() {
     members_for_u["table"] = json!("u");
     script.artefact(4_000, "restore-point", &[item("b", 1)], members_for_u);
     let summaries = script.violations("postgresql");
-    assert!(
-        summaries[0].contains("cannot have been read at one instant"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("cannot have been read at one instant"), "{summaries:?}");
 }
 
 #[test]
@@ -422,10 +335,7 @@ fn a_restore_may_hold_a_write_before_reads_see_it_in_postgresql_but_not_in_a_sna
     script.artefact(3_000, "point-in-time-restore", &[item("a", 2)], anchor);
     script.assert_passes("postgresql");
     let summaries = script.violations("snapshot");
-    assert!(
-        summaries[0].contains("was not there yet for a later read"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("was not there yet for a later read"), "{summaries:?}");
 }
 
 #[test]
@@ -445,10 +355,7 @@ fn an_update_with_all_new_does_not_hide_a_torn_snapshot() {
     let observed = [item("a", 1), item("b", 2)];
     script.artefact(5_000, "export", &observed, json!({"call": call}));
     let summaries = script.violations("postgresql");
-    assert!(
-        summaries[0].contains("cannot have been read at one instant"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("cannot have been read at one instant"), "{summaries:?}");
 }
 
 #[test]
@@ -466,12 +373,7 @@ fn restores_from_one_log_must_agree_on_the_write_order() {
         assert_eq!(verdict.is_pass(), is_legal, "{verdict:#?}");
         if let Some(violation) = verdict.violations.first() {
             let counterexample = &violation.witness;
-            assert!(
-                counterexample
-                    .summary
-                    .contains("older than what was read before"),
-                "{counterexample:#?}"
-            );
+            assert!(counterexample.summary.contains("older than what was read before"), "{counterexample:#?}");
             assert_eq!(violation.grade, Grade::Documented);
         }
     }

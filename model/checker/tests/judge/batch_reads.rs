@@ -30,10 +30,7 @@ fn an_item_that_was_not_requested_is_a_violation() {
     let request = json!({"Keys": [key("a")]});
     let script = batch_get(request.clone(), returning(&[item("a", 1), item("b", 1)]));
     let summary = &script.violations("dynamodb")[0];
-    assert!(
-        summary.contains(r#"not requested. t {"pk":{"S":"b"}}"#),
-        "{summary}"
-    );
+    assert!(summary.contains(r#"not requested. t {"pk":{"S":"b"}}"#), "{summary}");
     for (items, outcome) in [(json!([]), Pass), (json!([item("a", 1)]), Violation)] {
         let output = json!({"Responses": {"t": [item("a", 1)], "other": items}});
         assert_eq!(outcome_of(&request, output), outcome);

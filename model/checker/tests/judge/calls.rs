@@ -25,9 +25,7 @@ fn a_strong_read_of_an_overwritten_value_is_stale() {
     let summaries = script.violations("dynamodb");
     assert_eq!(summaries.len(), 1);
     assert!(
-        summaries[0].contains(
-            "was acknowledged at +0.040 s, 10 ms before it was asked for, and is missing"
-        ),
+        summaries[0].contains("was acknowledged at +0.040 s, 10 ms before it was asked for, and is missing"),
         "{summaries:?}"
     );
 }
@@ -72,12 +70,7 @@ fn a_value_that_was_never_written_is_reported_as_such() {
 fn an_unanswered_write_may_have_happened_or_not_but_not_both() {
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
-    script.timed_out(
-        10,
-        20,
-        "PutItem",
-        json!({"TableName": "t", "Item": item("a", 2)}),
-    );
+    script.timed_out(10, 20, "PutItem", json!({"TableName": "t", "Item": item("a", 2)}));
     script.get(30, 40, "a", Some(1));
     script.assert_passes("dynamodb");
     script.get(50, 60, "a", Some(2));
@@ -106,9 +99,7 @@ fn a_write_that_fails_with_an_internal_error_may_have_taken_effect() {
         script.judge("dynamodb").is_pass()
     };
     assert!(passes_with("InternalServerError"));
-    assert!(passes_with(
-        "com.amazonaws.dynamodb.v20120810#InternalServerError"
-    ));
+    assert!(passes_with("com.amazonaws.dynamodb.v20120810#InternalServerError"));
     assert!(passes_with("503"));
     assert!(!passes_with("413"));
 }
@@ -120,10 +111,7 @@ fn a_duplicated_write_may_take_effect_again() {
     script.put(10, 20, "a", 2);
     script.get(30, 40, "a", Some(1));
     assert_eq!(script.violations("dynamodb").len(), 1);
-    script.line(
-        1,
-        json!({"fault": {"at_us": 1_000, "kind": "duplicated", "call": first}}),
-    );
+    script.line(1, json!({"fault": {"at_us": 1_000, "kind": "duplicated", "call": first}}));
     script.assert_passes("dynamodb");
 }
 
@@ -163,10 +151,7 @@ fn unprocessed_writes_of_a_duplicated_batch_may_have_happened() {
     );
     script.get(20, 25, "a", Some(1));
     assert_eq!(script.violations("dynamodb").len(), 1);
-    script.line(
-        1,
-        json!({"fault": {"at_us": 1_000, "kind": "duplicated", "call": call}}),
-    );
+    script.line(1, json!({"fault": {"at_us": 1_000, "kind": "duplicated", "call": call}}));
     script.assert_passes("dynamodb");
 }
 
@@ -175,8 +160,7 @@ fn a_batch_response_may_write_table_names_and_numbers_differently_from_the_reque
     const ARN: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/t";
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
-    let put =
-        |number: &str| json!({"PutRequest": {"Item": {"pk": {"S": "b"}, "v": {"N": number}}}});
+    let put = |number: &str| json!({"PutRequest": {"Item": {"pk": {"S": "b"}, "v": {"N": number}}}});
     script.call(
         10,
         15,
@@ -209,20 +193,11 @@ fn a_strong_scan_must_return_every_existing_item() {
     script.put(0, 5, "a", 1);
     script.put(0, 5, "b", 1);
     let input = json!({"TableName": "t", "ConsistentRead": true});
-    script.call(
-        10,
-        15,
-        "Scan",
-        input.clone(),
-        json!({"Items": [item("a", 1), item("b", 1)]}),
-    );
+    script.call(10, 15, "Scan", input.clone(), json!({"Items": [item("a", 1), item("b", 1)]}));
     script.assert_passes("dynamodb");
     script.call(20, 25, "Scan", input, json!({"Items": [item("a", 1)]}));
     let summaries = script.violations("dynamodb");
-    assert!(
-        summaries[0].contains(r#"t {"pk":{"S":"b"}}"#),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains(r#"t {"pk":{"S":"b"}}"#), "{summaries:?}");
 }
 
 #[test]
@@ -263,10 +238,7 @@ fn a_projected_read_is_checked_against_the_projected_attributes() {
     let mut script = Script::new();
     script.put(0, 5, "a", 1);
     let get = |out: serde_json::Value| {
-        (
-            json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true, "ProjectionExpression": "v"}),
-            out,
-        )
+        (json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true, "ProjectionExpression": "v"}), out)
     };
     let (input, out) = get(json!({"Item": {"v": {"N": "1"}}}));
     script.call(10, 15, "GetItem", input, out);
@@ -280,13 +252,7 @@ fn a_projected_read_is_checked_against_the_projected_attributes() {
 fn numbers_are_compared_by_value() {
     let mut script = Script::new();
     let written = json!({"pk": {"S": "a"}, "v": {"N": "1.0"}});
-    script.call(
-        0,
-        5,
-        "PutItem",
-        json!({"TableName": "t", "Item": written}),
-        json!({}),
-    );
+    script.call(0, 5, "PutItem", json!({"TableName": "t", "Item": written}), json!({}));
     script.get(10, 20, "a", Some(1));
     script.assert_passes("dynamodb");
 }

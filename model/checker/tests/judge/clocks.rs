@@ -34,12 +34,7 @@ fn clock_uncertainty_widens_the_permitted_interval() {
         add_clock_estimate(&mut script, 0, offset_ms_min, offset_ms_max);
         script.put(1_000, 1_010, "a", 1);
         script.put(3_000, 3_010, "a", 2);
-        script.artefact(
-            4_000,
-            "snapshot",
-            &[item("a", 1)],
-            json!({"anchor_us": us(3_500)}),
-        );
+        script.artefact(4_000, "snapshot", &[item("a", 1)], json!({"anchor_us": us(3_500)}));
         script.judge("snapshot").is_pass()
     };
     assert!(!passes_with(0, 0));
@@ -47,19 +42,12 @@ fn clock_uncertainty_widens_the_permitted_interval() {
 }
 
 #[test]
-fn without_a_clock_estimate_a_backup_with_a_unix_time_is_checked_only_if_the_history_uses_unix_time()
- {
+fn without_a_clock_estimate_a_backup_with_a_unix_time_is_checked_only_if_the_history_uses_unix_time() {
     let verdict_for = |from_ms: i64| {
         let mut script = Script::new();
         script.put(from_ms + 1_000, from_ms + 1_010, "a", 1);
         let input = json!({"TableName": "t", "BackupName": "b"});
-        let call = script.call(
-            from_ms + 200_000,
-            from_ms + 200_010,
-            "CreateBackup",
-            input,
-            json!({}),
-        );
+        let call = script.call(from_ms + 200_000, from_ms + 200_010, "CreateBackup", input, json!({}));
         let anchor = json!({"anchor_us": us(1_798_000_200_005), "call": call});
         script.artefact(from_ms + 300_000, "on-demand-backup", &[], anchor);
         script.judge("dynamodb")
@@ -67,10 +55,7 @@ fn without_a_clock_estimate_a_backup_with_a_unix_time_is_checked_only_if_the_his
     assert_eq!(verdict_for(1_798_000_000_000).violations.len(), 1);
     let verdict = verdict_for(0);
     assert!(verdict.violations.is_empty(), "{verdict:#?}");
-    assert!(
-        verdict.unknowns[0].reason.contains("no estimate"),
-        "{verdict:#?}"
-    );
+    assert!(verdict.unknowns[0].reason.contains("no estimate"), "{verdict:#?}");
 }
 
 #[test]
@@ -81,10 +66,7 @@ fn too_much_clock_uncertainty_makes_the_verdict_unknown() {
     script.artefact(4_000, "snapshot", &[], json!({"anchor_us": us(100_000)}));
     let verdict = script.judge("snapshot");
     assert!(verdict.violations.is_empty(), "{verdict:#?}");
-    assert!(
-        verdict.unknowns[0].reason.contains("uncertain by 40 s"),
-        "{verdict:#?}"
-    );
+    assert!(verdict.unknowns[0].reason.contains("uncertain by 40 s"), "{verdict:#?}");
 }
 
 #[test]
@@ -92,11 +74,8 @@ fn the_verdict_is_unknown_if_the_history_breaks_off_before_a_backups_read_interv
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
     script.backup(100_000, &[]);
-    let verdict = lookback_checker::judge(
-        &script.without_end(),
-        &Contract::dynamodb(),
-        &lookback_checker::Options::default(),
-    );
+    let verdict =
+        lookback_checker::judge(&script.without_end(), &Contract::dynamodb(), &lookback_checker::Options::default());
     assert!(verdict.violations.is_empty(), "{verdict:#?}");
     assert_eq!(verdict.unknowns.len(), 1);
     assert!(!script.judge("dynamodb").is_pass());

@@ -47,10 +47,7 @@ fn a_response_may_return_more_or_fewer_correct_attributes() {
     for (return_values, response) in [
         ("UPDATED_OLD", json!({"Attributes": {}})),
         ("UPDATED_NEW", json!({"Attributes": {}})),
-        (
-            "UPDATED_NEW",
-            json!({"Attributes": {"pk": {"S": "a"}, "v": {"N": "1"}}}),
-        ),
+        ("UPDATED_NEW", json!({"Attributes": {"pk": {"S": "a"}, "v": {"N": "1"}}})),
     ] {
         let mut script = Script::new();
         returning_update["ReturnValues"] = json!(return_values);
@@ -69,14 +66,7 @@ fn only_one_of_two_puts_if_absent_can_succeed() {
     let mut script = Script::new();
     script.call(10, 50, "PutItem", put_if_absent("a", 1), json!({}));
     let condition_failed = "ConditionalCheckFailedException";
-    script.rejected(
-        10,
-        50,
-        "PutItem",
-        put_if_absent("a", 2),
-        condition_failed,
-        json!({}),
-    );
+    script.rejected(10, 50, "PutItem", put_if_absent("a", 2), condition_failed, json!({}));
     script.assert_passes("dynamodb");
     script.call(60, 70, "PutItem", put_if_absent("a", 3), json!({}));
     assert_eq!(script.violations("dynamodb").len(), 1);
@@ -86,14 +76,7 @@ fn only_one_of_two_puts_if_absent_can_succeed() {
 fn a_spurious_condition_failure_is_a_violation() {
     let mut script = Script::new();
     let condition_failed = "ConditionalCheckFailedException";
-    script.rejected(
-        10,
-        50,
-        "PutItem",
-        put_if_absent("a", 1),
-        condition_failed,
-        json!({}),
-    );
+    script.rejected(10, 50, "PutItem", put_if_absent("a", 1), condition_failed, json!({}));
     assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
@@ -105,23 +88,9 @@ fn a_failed_condition_that_returns_the_item_is_a_read() {
     let mut input = put_if_absent("a", 3);
     input["ReturnValuesOnConditionCheckFailure"] = json!("ALL_OLD");
     let condition_failed = "ConditionalCheckFailedException";
-    script.rejected(
-        20,
-        25,
-        "PutItem",
-        input.clone(),
-        condition_failed,
-        json!({"Item": item("a", 2)}),
-    );
+    script.rejected(20, 25, "PutItem", input.clone(), condition_failed, json!({"Item": item("a", 2)}));
     script.assert_passes("dynamodb");
-    script.rejected(
-        30,
-        35,
-        "PutItem",
-        input,
-        condition_failed,
-        json!({"Item": item("a", 1)}),
-    );
+    script.rejected(30, 35, "PutItem", input, condition_failed, json!({"Item": item("a", 1)}));
     assert_eq!(script.violations("dynamodb").len(), 1);
 }
 
@@ -132,14 +101,7 @@ fn a_condition_failure_without_an_item_proves_absence_only_if_other_failures_ret
     let mut input = put_if_absent("a", 2);
     input["ReturnValuesOnConditionCheckFailure"] = json!("ALL_OLD");
     let condition_failed = "ConditionalCheckFailedException";
-    script.rejected(
-        10,
-        15,
-        "PutItem",
-        input.clone(),
-        condition_failed,
-        json!({}),
-    );
+    script.rejected(10, 15, "PutItem", input.clone(), condition_failed, json!({}));
     script.assert_passes("dynamodb");
     let response = json!({"Item": item("a", 1)});
     script.rejected(20, 25, "PutItem", input, condition_failed, response);
@@ -151,13 +113,7 @@ fn put_expiring_item(script: &mut Script, expires_ms: i64) {
     script.call(1, 2, "UpdateTimeToLive", ttl, json!({}));
     let mut expiring = item("a", 1);
     expiring["ttl"] = json!({"N": (expires_ms as f64 / 1e3).to_string()});
-    script.call(
-        10,
-        20,
-        "PutItem",
-        json!({"TableName": "t", "Item": expiring}),
-        json!({}),
-    );
+    script.call(10, 20, "PutItem", json!({"TableName": "t", "Item": expiring}), json!({}));
 }
 
 #[test]
@@ -186,9 +142,7 @@ fn items_may_expire_if_describe_time_to_live_reports_enabled() {
         script.get(1_500, 1_600, "a", None);
         script.judge("dynamodb").is_pass()
     };
-    assert!(passes_with(
-        json!({"TimeToLiveStatus": "ENABLED", "AttributeName": "ttl"})
-    ));
+    assert!(passes_with(json!({"TimeToLiveStatus": "ENABLED", "AttributeName": "ttl"})));
     assert!(!passes_with(json!({"TimeToLiveStatus": "DISABLED"})));
 }
 
@@ -205,18 +159,12 @@ fn a_backup_may_lack_only_items_that_have_expired() {
     let mut script = Script::new();
     put_expiring_item(&mut script, 100_000);
     script.backup(130_000, &[]);
-    script.line(
-        400_000,
-        json!({"fault": {"at_us": us(400_000), "kind": "quiet"}}),
-    );
+    script.line(400_000, json!({"fault": {"at_us": us(400_000), "kind": "quiet"}}));
     script.assert_passes("dynamodb");
     let mut expires_later = Script::new();
     put_expiring_item(&mut expires_later, 300_000);
     expires_later.backup(130_000, &[]);
-    expires_later.line(
-        400_000,
-        json!({"fault": {"at_us": us(400_000), "kind": "quiet"}}),
-    );
+    expires_later.line(400_000, json!({"fault": {"at_us": us(400_000), "kind": "quiet"}}));
     assert_eq!(expires_later.violations("dynamodb").len(), 1);
 }
 
@@ -228,12 +176,7 @@ fn a_hot_item_with_hundreds_of_unanswered_writes_is_checked_within_the_step_limi
         let from_ms = 10 * round;
         match round % 3 {
             0 => script.timed_out(from_ms, from_ms + 5, "UpdateItem", add_one("a")),
-            1 => script.timed_out(
-                from_ms,
-                from_ms + 5,
-                "PutItem",
-                put_if_absent("a", 1_000 * round),
-            ),
+            1 => script.timed_out(from_ms, from_ms + 5, "PutItem", put_if_absent("a", 1_000 * round)),
             _ => {
                 let put = json!({"TableName": "t", "Item": item("a", 1_000 * round)});
                 script.timed_out(from_ms, from_ms + 5, "PutItem", put)

@@ -10,13 +10,7 @@ use crate::script::{Script, item, us};
 fn create_backup(script: &mut Script, at_ms: i64) -> u64 {
     let details = json!({"BackupArn": at_ms.to_string(), "BackupCreationDateTime": at_ms / 1_000});
     let output = json!({ "BackupDetails": details });
-    script.call(
-        at_ms,
-        at_ms + 1,
-        "CreateBackup",
-        json!({"TableName": "t"}),
-        output,
-    )
+    script.call(at_ms, at_ms + 1, "CreateBackup", json!({"TableName": "t"}), output)
 }
 
 /// Restores the backup of `backup_ms`, and scans the new table if `items` are given.
@@ -26,13 +20,7 @@ fn restore(script: &mut Script, backup_ms: i64, at_ms: i64, items: Option<&[Valu
     script.call(at_ms, at_ms + 1, "RestoreTableFromBackup", input, json!({}));
     if let Some(items) = items {
         let input = json!({"TableName": table, "ConsistentRead": true});
-        script.call(
-            at_ms + 2,
-            at_ms + 3,
-            "Scan",
-            input,
-            json!({ "Items": items }),
-        );
+        script.call(at_ms + 2, at_ms + 3, "Scan", input, json!({ "Items": items }));
     }
 }
 
@@ -88,10 +76,7 @@ fn each_restore_must_be_read() {
     };
     assert_eq!(outcome_with_restores_of(&[100_000]), Outcome::Pass);
     assert_eq!(outcome_with_restores_of(&[400_000]), Outcome::Unknown);
-    assert_eq!(
-        outcome_with_restores_of(&[100_000, 100_000]),
-        Outcome::Unknown
-    );
+    assert_eq!(outcome_with_restores_of(&[100_000, 100_000]), Outcome::Unknown);
 }
 
 #[test]
@@ -113,10 +98,7 @@ fn items_are_counted_by_what_the_writes_decide() {
     script.delete(2_000, 2_010, "deleted");
     script.put(90_000, 90_010, "rewritten", 2);
     script.delete(90_000, 90_010, "just deleted");
-    script.backup(
-        100_000,
-        &["old", "other", "rewritten"].map(|key| item(key, 1)),
-    );
+    script.backup(100_000, &["old", "other", "rewritten"].map(|key| item(key, 1)));
     let verdict = script.judge("dynamodb");
     let it = verdict.decided;
     assert_eq!([it.one_value, it.present, it.absent, it.open], [2, 1, 1, 1]);
@@ -132,10 +114,7 @@ fn a_long_key_is_shortened_to_its_two_ends() {
     script.backup(100_000, &[]);
     let summary = &script.violations("dynamodb")[0];
     assert!(summary.chars().count() < 400, "{summary}");
-    assert!(
-        summary.contains("firsté") && summary.contains("élast"),
-        "{summary}"
-    );
+    assert!(summary.contains("firsté") && summary.contains("élast"), "{summary}");
 }
 
 #[test]
@@ -144,19 +123,8 @@ fn a_restore_to_the_start_of_the_window_may_hold_the_items_of_the_enabling() {
         let mut script = Script::new();
         script.put(10_400, 10_410, "a", 1);
         let input = json!({"TableName": "t", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
-        script.call(
-            enabled_ms,
-            enabled_ms + 1,
-            "UpdateContinuousBackups",
-            input,
-            json!({}),
-        );
-        script.artefact(
-            20_000,
-            "point-in-time-restore",
-            &[item("a", 1)],
-            json!({"anchor_us": us(10_000)}),
-        );
+        script.call(enabled_ms, enabled_ms + 1, "UpdateContinuousBackups", input, json!({}));
+        script.artefact(20_000, "point-in-time-restore", &[item("a", 1)], json!({"anchor_us": us(10_000)}));
         let verdict = script.judge("dynamodb");
         assert!(verdict.is_pass());
         assert_eq!(verdict.remarks.len(), remark_count);

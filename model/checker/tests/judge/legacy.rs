@@ -51,10 +51,7 @@ fn add_strong_read(script: &mut Script, from_ms: i64, attributes: Option<Value>)
 #[track_caller]
 fn assert_clean_pass(script: &Script) {
     let verdict = script.judge("dynamodb");
-    assert!(
-        verdict.is_pass() && verdict.remarks.is_empty(),
-        "{verdict:#?}"
-    );
+    assert!(verdict.is_pass() && verdict.remarks.is_empty(), "{verdict:#?}");
 }
 
 #[track_caller]

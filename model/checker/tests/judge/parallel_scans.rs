@@ -87,10 +87,7 @@ fn the_segments_of_different_scans_are_not_mixed() {
     // An abandoned Scan, then a complete one.
     assert_eq!(outcome_of(&moved[1..]), Unknown);
     // Two Scans at once.
-    assert_eq!(
-        outcome_of(&[moved[0], moved[2], moved[1], moved[3]]),
-        Unknown
-    );
+    assert_eq!(outcome_of(&[moved[0], moved[2], moved[1], moved[3]]), Unknown);
     // However these are grouped, `b` is missing.
     assert_eq!(outcome_of(&[(0, &["a"]), (0, &["a"]), (1, &[])]), Violation);
 }

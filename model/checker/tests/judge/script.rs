@@ -31,11 +31,7 @@ pub fn key(key: &str) -> Value {
 impl Script {
     /// A history with an empty table `t` that exists from time 0.
     pub fn new() -> Self {
-        let mut script = Self {
-            lines: Vec::new(),
-            next_call_id: 1,
-            artefact_count: 0,
-        };
+        let mut script = Self { lines: Vec::new(), next_call_id: 1, artefact_count: 0 };
         script.table("t", 0, &[]);
         script
     }
@@ -62,48 +58,28 @@ impl Script {
     fn add_call_entry(&mut self, at_ms: i64, op: &str, input: Value) -> u64 {
         let id = self.next_call_id;
         self.next_call_id += 1;
-        self.line(
-            at_ms,
-            json!({"call": {"id": id, "at_us": us(at_ms), "client": id, "op": op, "in": input}}),
-        );
+        self.line(at_ms, json!({"call": {"id": id, "at_us": us(at_ms), "client": id, "op": op, "in": input}}));
         id
     }
 
     /// A successful call.
     pub fn call(&mut self, from_ms: i64, to_ms: i64, op: &str, input: Value, out: Value) -> u64 {
         let id = self.add_call_entry(from_ms, op, input);
-        self.line(
-            to_ms,
-            json!({"return": {"id": id, "at_us": us(to_ms), "out": out}}),
-        );
+        self.line(to_ms, json!({"return": {"id": id, "at_us": us(to_ms), "out": out}}));
         id
     }
 
     /// A rejected call.
-    pub fn rejected(
-        &mut self,
-        from_ms: i64,
-        to_ms: i64,
-        op: &str,
-        input: Value,
-        error: &str,
-        body: Value,
-    ) -> u64 {
+    pub fn rejected(&mut self, from_ms: i64, to_ms: i64, op: &str, input: Value, error: &str, body: Value) -> u64 {
         let id = self.add_call_entry(from_ms, op, input);
-        self.line(
-            to_ms,
-            json!({"return": {"id": id, "at_us": us(to_ms), "error": error, "out": body}}),
-        );
+        self.line(to_ms, json!({"return": {"id": id, "at_us": us(to_ms), "error": error, "out": body}}));
         id
     }
 
     /// A call that timed out, so that its outcome is unknown.
     pub fn timed_out(&mut self, from_ms: i64, to_ms: i64, op: &str, input: Value) -> u64 {
         let id = self.add_call_entry(from_ms, op, input);
-        self.line(
-            to_ms,
-            json!({"return": {"id": id, "at_us": us(to_ms), "uncertain": "timed out"}}),
-        );
+        self.line(to_ms, json!({"return": {"id": id, "at_us": us(to_ms), "uncertain": "timed out"}}));
         id
     }
 
@@ -133,13 +109,7 @@ impl Script {
         self.read(from_ms, to_ms, name, value, true);
     }
 
-    pub fn get_eventually_consistent(
-        &mut self,
-        from_ms: i64,
-        to_ms: i64,
-        name: &str,
-        value: Option<i64>,
-    ) {
+    pub fn get_eventually_consistent(&mut self, from_ms: i64, to_ms: i64, name: &str, value: Option<i64>) {
         self.read(from_ms, to_ms, name, value, false);
     }
 
@@ -159,29 +129,13 @@ impl Script {
     /// A backup created at `anchor_ms`, with a CreateBackup call around that time.
     pub fn backup(&mut self, anchor_ms: i64, items: &[Value]) -> u64 {
         let input = json!({"TableName": "t", "BackupName": "b"});
-        let call = self.call(
-            anchor_ms - 5,
-            anchor_ms + 5,
-            "CreateBackup",
-            input,
-            json!({}),
-        );
-        self.artefact(
-            anchor_ms + 1_000,
-            "on-demand-backup",
-            items,
-            json!({"anchor_us": us(anchor_ms), "call": call}),
-        )
+        let call = self.call(anchor_ms - 5, anchor_ms + 5, "CreateBackup", input, json!({}));
+        self.artefact(anchor_ms + 1_000, "on-demand-backup", items, json!({"anchor_us": us(anchor_ms), "call": call}))
     }
 
     /// Records the content of a snapshot of `t` that was taken at `anchor_ms`. Returns its id.
     pub fn snapshot(&mut self, anchor_ms: i64, items: &[Value]) -> u64 {
-        self.artefact(
-            anchor_ms + 1,
-            "snapshot",
-            items,
-            json!({"anchor_us": us(anchor_ms)}),
-        )
+        self.artefact(anchor_ms + 1, "snapshot", items, json!({"anchor_us": us(anchor_ms)}))
     }
 
     /// The complete history, including its `end` entry.
@@ -217,15 +171,9 @@ impl Script {
     /// Checks the history, and asserts that the verdict is the same with one thread and with three.
     pub fn judge_with_contract(&self, contract: &Contract) -> Verdict {
         let verdict = judge(&self.history(), contract, &Options::default());
-        let three_threads = Options {
-            threads: 3,
-            ..Options::default()
-        };
+        let three_threads = Options { threads: 3, ..Options::default() };
         let parallel_verdict = judge(&self.history(), contract, &three_threads);
-        assert_eq!(
-            verdict, parallel_verdict,
-            "the verdict depends on the threads"
-        );
+        assert_eq!(verdict, parallel_verdict, "the verdict depends on the threads");
         verdict
     }
 

@@ -36,16 +36,8 @@ fn passes_with_a_read(script: &mut Script, strong: bool, counter: &str) -> bool 
 
 #[test]
 fn the_search_reorders_acknowledged_writes_before_it_tries_every_subset_of_unanswered_ones() {
-    assert!(passes_with_a_read(
-        &mut many_unanswered_updates(),
-        true,
-        "1"
-    ));
-    assert!(!passes_with_a_read(
-        &mut many_unanswered_updates(),
-        true,
-        "-1"
-    ));
+    assert!(passes_with_a_read(&mut many_unanswered_updates(), true, "1"));
+    assert!(!passes_with_a_read(&mut many_unanswered_updates(), true, "-1"));
 }
 
 #[test]
@@ -64,10 +56,7 @@ const HOT_ITEM: &str = include_str!("hot-item.jsonl");
 
 /// Whether the history passes with a search limit of 3,000 steps.
 pub fn passes_in_few_steps(history: &History) -> bool {
-    let options = Options {
-        steps_max: 3_000,
-        ..Options::default()
-    };
+    let options = Options { steps_max: 3_000, ..Options::default() };
     judge(history, &Contract::dynamodb(), &options).is_pass()
 }
 
@@ -89,12 +78,7 @@ fn a_wrong_read_of_a_hot_item_does_not_pass() {
 #[test]
 fn an_unanswered_write_may_take_effect_much_later_but_only_once() {
     let mut script = many_unanswered_updates();
-    script.timed_out(
-        3,
-        4,
-        "PutItem",
-        json!({"TableName": "t", "Item": item("a", 2)}),
-    );
+    script.timed_out(3, 4, "PutItem", json!({"TableName": "t", "Item": item("a", 2)}));
     for value in 10..500 {
         script.put(10 * value, 10 * value + 1, "a", value);
     }
@@ -112,8 +96,8 @@ fn transactions_among_many_unanswered_updates_are_decided() {
     assert!(verdict.is_pass(), "{:#?}", verdict.unknowns);
 }
 
-/// A simulation of the reference model with many duplicated writes. Without a lookahead over the items that its transactions
-/// connect, the search exceeds the default step limit.
+/// A simulation of the reference model with many duplicated writes. Without a lookahead over the items that its
+/// transactions connect, the search exceeds the default step limit.
 #[test]
 fn a_wrong_choice_among_connected_items_is_noticed_early() {
     let history = read(include_bytes!("late-contradiction.jsonl").as_slice()).unwrap();

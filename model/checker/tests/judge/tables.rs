@@ -15,20 +15,8 @@ fn create_table_request() -> Value {
 fn recreated_table() -> Script {
     let mut script = Script::new();
     script.put(1_000, 1_010, "a", 1);
-    script.call(
-        2_000,
-        2_010,
-        "DeleteTable",
-        json!({"TableName": "t"}),
-        json!({}),
-    );
-    script.call(
-        3_000,
-        3_010,
-        "CreateTable",
-        create_table_request(),
-        json!({}),
-    );
+    script.call(2_000, 2_010, "DeleteTable", json!({"TableName": "t"}), json!({}));
+    script.call(3_000, 3_010, "CreateTable", create_table_request(), json!({}));
     script
 }
 
@@ -86,13 +74,7 @@ fn declared_initial_items_must_exist() {
     let mut script = Script::new();
     script.table("old", 0, &[item("a", 5)]);
     let get = json!({"TableName": "old", "Key": {"pk": {"S": "a"}}, "ConsistentRead": true});
-    script.call(
-        10,
-        20,
-        "GetItem",
-        get.clone(),
-        json!({"Item": item("a", 5)}),
-    );
+    script.call(10, 20, "GetItem", get.clone(), json!({"Item": item("a", 5)}));
     script.assert_passes("dynamodb");
     script.call(30, 40, "GetItem", get, json!({}));
     assert_eq!(script.violations("dynamodb").len(), 1);
@@ -105,10 +87,7 @@ fn calls_on_unknown_tables_make_the_verdict_unknown() {
     script.call(10, 20, "GetItem", get, json!({"Item": item("a", 5)}));
     let verdict = script.judge("dynamodb");
     assert!(verdict.violations.is_empty());
-    assert!(
-        verdict.unknowns[0].reason.contains("elsewhere"),
-        "{verdict:#?}"
-    );
+    assert!(verdict.unknowns[0].reason.contains("elsewhere"), "{verdict:#?}");
 }
 
 #[test]
@@ -155,28 +134,15 @@ fn the_duplicate_of_a_read_leaves_nothing_unjudged_when_the_table_may_be_created
     script.put(1_000, 1_010, "a", 1);
     let get = json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true, "ProjectionExpression": "pk"});
     let read = script.call(1_100, 1_110, "GetItem", get, json!({"Item": key("a")}));
-    script.line(
-        1_110,
-        json!({"fault": {"at_us": us(1_110), "kind": "duplicated", "call": read}}),
-    );
-    script.call(
-        2_000,
-        2_010,
-        "DeleteTable",
-        json!({"TableName": "t"}),
-        json!({}),
-    );
+    script.line(1_110, json!({"fault": {"at_us": us(1_110), "kind": "duplicated", "call": read}}));
+    script.call(2_000, 2_010, "DeleteTable", json!({"TableName": "t"}), json!({}));
     script.timed_out(3_000, 3_010, "CreateTable", create_table_request());
     script.assert_passes("dynamodb");
 }
 
 #[test]
 fn a_read_while_the_table_is_replaced_must_fit_the_old_table_or_the_new_one() {
-    for (name, value, is_legal) in [
-        ("a", None, true),
-        ("a", Some(2), false),
-        ("b", Some(1), false),
-    ] {
+    for (name, value, is_legal) in [("a", None, true), ("a", Some(2), false), ("b", Some(1), false)] {
         let mut script = recreated_table();
         script.get(1_500, 3_020, name, value);
         script.get(1_500, 3_020, "a", Some(1));

@@ -5,10 +5,8 @@ use serde_json::{Value, json};
 use crate::script::{Script, item, key, us};
 
 fn transact_write(token: Option<&str>, values: &[(&str, i64)]) -> Value {
-    let puts: Vec<Value> = values
-        .iter()
-        .map(|(name, value)| json!({"Put": {"TableName": "t", "Item": item(name, *value)}}))
-        .collect();
+    let puts: Vec<Value> =
+        values.iter().map(|(name, value)| json!({"Put": {"TableName": "t", "Item": item(name, *value)}})).collect();
     let mut input = json!({"TransactItems": puts});
     if let Some(token) = token {
         input["ClientRequestToken"] = json!(token);
@@ -17,10 +15,7 @@ fn transact_write(token: Option<&str>, values: &[(&str, i64)]) -> Value {
 }
 
 fn transact_get(names: &[&str]) -> Value {
-    let gets: Vec<Value> = names
-        .iter()
-        .map(|name| json!({"Get": {"TableName": "t", "Key": key(name)}}))
-        .collect();
+    let gets: Vec<Value> = names.iter().map(|name| json!({"Get": {"TableName": "t", "Key": key(name)}})).collect();
     json!({"TransactItems": gets})
 }
 
@@ -34,10 +29,7 @@ fn a_transaction_is_seen_whole_or_not_at_all() {
     script.assert_passes("dynamodb");
     script.get(1_300, 1_310, "a", None);
     let summaries = script.violations("dynamodb");
-    assert!(
-        summaries[0].contains("cannot have changed at one instant"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("cannot have changed at one instant"), "{summaries:?}");
 }
 
 #[test]
@@ -47,34 +39,15 @@ fn a_read_transaction_must_see_a_consistent_snapshot() {
     script.put(1_020, 1_030, "b", 1);
     let answer = |a_is_present: bool, b_is_present: bool| {
         let response = |is_present: bool, name: &str| {
-            if is_present {
-                json!({"Item": item(name, 1)})
-            } else {
-                json!({})
-            }
+            if is_present { json!({"Item": item(name, 1)}) } else { json!({}) }
         };
         json!({"Responses": [response(a_is_present, "a"), response(b_is_present, "b")]})
     };
-    script.call(
-        990,
-        1_040,
-        "TransactGetItems",
-        transact_get(&["a", "b"]),
-        answer(true, false),
-    );
+    script.call(990, 1_040, "TransactGetItems", transact_get(&["a", "b"]), answer(true, false));
     script.assert_passes("dynamodb");
-    script.call(
-        990,
-        1_040,
-        "TransactGetItems",
-        transact_get(&["a", "b"]),
-        answer(false, true),
-    );
+    script.call(990, 1_040, "TransactGetItems", transact_get(&["a", "b"]), answer(false, true));
     let summaries = script.violations("dynamodb");
-    assert!(
-        summaries[0].contains("were not there at one instant"),
-        "{summaries:?}"
-    );
+    assert!(summaries[0].contains("were not there at one instant"), "{summaries:?}");
 }
 
 #[test]
@@ -91,19 +64,8 @@ fn reading_one_write_of_an_unanswered_transaction_proves_that_all_took_effect() 
 #[test]
 fn a_transaction_retried_with_its_token_takes_effect_once() {
     let mut script = Script::new();
-    script.timed_out(
-        1_000,
-        1_100,
-        "TransactWriteItems",
-        transact_write(Some("x"), &[("a", 1)]),
-    );
-    script.call(
-        1_200,
-        1_300,
-        "TransactWriteItems",
-        transact_write(Some("x"), &[("a", 1)]),
-        json!({}),
-    );
+    script.timed_out(1_000, 1_100, "TransactWriteItems", transact_write(Some("x"), &[("a", 1)]));
+    script.call(1_200, 1_300, "TransactWriteItems", transact_write(Some("x"), &[("a", 1)]), json!({}));
     script.put(1_400, 1_410, "a", 2);
     script.get(1_500, 1_510, "a", Some(2));
     script.assert_passes("dynamodb");
@@ -117,13 +79,7 @@ fn a_retry_is_blamed_only_if_its_second_effect_explains_the_reads() {
         let (mut script, input) = (Script::new(), transact_write(Some("x"), &[("a", 1)]));
         for at_ms in (1_000..=1_500).step_by(100) {
             if [1_000, retried_ms].contains(&at_ms) {
-                script.call(
-                    at_ms,
-                    at_ms + 10,
-                    "TransactWriteItems",
-                    input.clone(),
-                    json!({}),
-                );
+                script.call(at_ms, at_ms + 10, "TransactWriteItems", input.clone(), json!({}));
             } else if at_ms == 1_200 {
                 script.put(1_200, 1_210, "a", 2);
             } else if at_ms == 1_400 {
@@ -131,11 +87,7 @@ fn a_retry_is_blamed_only_if_its_second_effect_explains_the_reads() {
             }
         }
         let summary = &script.judge("dynamodb").violations[0].witness.summary;
-        assert_eq!(
-            summary.starts_with("A repeated transaction was applied twice."),
-            is_blamed,
-            "{summary}"
-        );
+        assert_eq!(summary.starts_with("A repeated transaction was applied twice."), is_blamed, "{summary}");
     }
 }
 
@@ -147,13 +99,7 @@ fn a_client_token_prevents_reapplication_for_ten_minutes() {
         script.call(1_000, 1_100, "TransactWriteItems", transaction(), json!({}));
         script.put(2_000, 2_010, "a", 2);
         let retry_ms = minutes * 60_000;
-        script.call(
-            retry_ms,
-            retry_ms + 100,
-            "TransactWriteItems",
-            transaction(),
-            json!({}),
-        );
+        script.call(retry_ms, retry_ms + 100, "TransactWriteItems", transaction(), json!({}));
         script.get(retry_ms + 200, retry_ms + 210, "a", Some(observed));
         script.judge("dynamodb").is_pass()
     };
@@ -168,13 +114,7 @@ fn a_transaction_retried_with_its_token_on_a_recreated_table_may_or_may_not_take
         let mut script = Script::new();
         let transaction = || transact_write(Some("x"), &[("a", 1)]);
         script.call(1_000, 1_100, "TransactWriteItems", transaction(), json!({}));
-        script.call(
-            1_200,
-            1_210,
-            "DeleteTable",
-            json!({"TableName": "t"}),
-            json!({}),
-        );
+        script.call(1_200, 1_210, "DeleteTable", json!({"TableName": "t"}), json!({}));
         let create_table = json!({
             "TableName": "t",
             "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
@@ -199,17 +139,9 @@ fn a_cancelled_transaction_changes_nothing_and_its_cancellation_reasons_are_chec
         {"Put": {"TableName": "t", "Item": item("b", 1)}},
         {"ConditionCheck": {"TableName": "t", "Key": key("a"), "ConditionExpression": "attribute_not_exists(pk)"}},
     ]});
-    let body =
-        json!({"CancellationReasons": [{"Code": "None"}, {"Code": "ConditionalCheckFailed"}]});
+    let body = json!({"CancellationReasons": [{"Code": "None"}, {"Code": "ConditionalCheckFailed"}]});
     let cancelled = "TransactionCanceledException";
-    script.rejected(
-        2_000,
-        2_010,
-        "TransactWriteItems",
-        input.clone(),
-        cancelled,
-        body.clone(),
-    );
+    script.rejected(2_000, 2_010, "TransactWriteItems", input.clone(), cancelled, body.clone());
     script.get(3_000, 3_010, "b", None);
     script.assert_passes("dynamodb");
     script.delete(4_000, 4_010, "a");
@@ -242,12 +174,7 @@ fn attempts_of_one_transaction_may_overlap() {
 #[test]
 fn reading_a_value_that_an_update_also_writes_does_not_prove_that_a_transaction_committed() {
     let mut script = Script::new();
-    script.timed_out(
-        1_000,
-        1_100,
-        "TransactWriteItems",
-        transact_write(None, &[("a", 1), ("b", 1)]),
-    );
+    script.timed_out(1_000, 1_100, "TransactWriteItems", transact_write(None, &[("a", 1), ("b", 1)]));
     let update = json!({
         "TableName": "t", "Key": key("a"), "UpdateExpression": "SET v = :one",
         "ExpressionAttributeValues": {":one": {"N": "1"}},
@@ -266,8 +193,7 @@ fn a_rejected_call_that_was_duplicated_may_have_taken_effect() {
             {"Put": {"TableName": "t", "Item": item("a", 1)}},
             {"Put": {"TableName": "t", "Item": item("b", 1), "ConditionExpression": "attribute_not_exists(pk)"}},
         ]});
-        let body =
-            json!({"CancellationReasons": [{"Code": "None"}, {"Code": "ConditionalCheckFailed"}]});
+        let body = json!({"CancellationReasons": [{"Code": "None"}, {"Code": "ConditionalCheckFailed"}]});
         let error = "TransactionCanceledException";
         let call = script.rejected(1_000, 1_010, "TransactWriteItems", input, error, body);
         if is_duplicated {
@@ -295,13 +221,7 @@ fn transact_get_sees_all_or_none_of_a_concurrent_transaction() {
             })
             .collect();
         let answer = json!({"Responses": responses});
-        script.call(
-            1_100,
-            1_900,
-            "TransactGetItems",
-            transact_get(&["a", "b"]),
-            answer,
-        );
+        script.call(1_100, 1_900, "TransactGetItems", transact_get(&["a", "b"]), answer);
         script.judge("dynamodb")
     };
     assert!(verdict_for([false, false]).is_pass());
@@ -315,11 +235,8 @@ fn transact_get_sees_all_or_none_of_a_concurrent_transaction() {
 
 #[test]
 fn a_snapshot_in_the_middle_of_a_transaction_shows_it_whole_or_not_at_all() {
-    for (observed, is_legal) in [
-        (vec![], true),
-        (vec![item("a", 1), item("b", 1)], true),
-        (vec![item("b", 1)], false),
-    ] {
+    for (observed, is_legal) in [(vec![], true), (vec![item("a", 1), item("b", 1)], true), (vec![item("b", 1)], false)]
+    {
         let mut script = Script::new();
         let input = transact_write(None, &[("a", 1), ("b", 1)]);
         script.call(1_000, 2_000, "TransactWriteItems", input, json!({}));
@@ -384,13 +301,7 @@ fn two_read_transactions_see_writes_in_one_order() {
         script.put(1_000, 2_000, "b", 1);
         for (a, b) in [(0, 1), (1, 0)] {
             let answer = json!({"Responses": [{"Item": item("a", a)}, {"Item": item("b", b)}]});
-            script.call(
-                1_000,
-                2_000,
-                "TransactGetItems",
-                transact_get(&["a", "b"]),
-                answer,
-            );
+            script.call(1_000, 2_000, "TransactGetItems", transact_get(&["a", "b"]), answer);
         }
     });
 }
@@ -418,14 +329,11 @@ fn a_long_history_says_which_reads_were_not_judged_across_items() {
     }
     let verdict = script.judge("dynamodb");
     assert!(verdict.is_pass());
-    assert!(
-        verdict.remarks[0].subject.starts_with("500 reads"),
-        "{verdict:#?}"
-    );
+    assert!(verdict.remarks[0].subject.starts_with("500 reads"), "{verdict:#?}");
 }
 
-/// Two transactions write 1 and 2 to both items, after a long history and an unanswered ADD of `addend` to each item. Then
-/// reads show 1 in `a`, and `b_value` in `b`.
+/// Two transactions write 1 and 2 to both items, after a long history and an unanswered ADD of `addend` to each item.
+/// Then reads show 1 in `a`, and `b_value` in `b`.
 fn after_unanswered_updates(addend: i64, b_value: i64) -> lookback_checker::Verdict {
     let mut script = Script::new();
     let mut write = |at_ms, value| {

@@ -57,10 +57,7 @@ fn the_condition_checks_of_an_unanswered_transaction_must_hold_if_it_took_effect
 
 #[test]
 fn an_unanswered_update_is_tied_to_its_condition_check_too() {
-    for (condition, expected) in [
-        ("attribute_exists(pk)", Violation),
-        ("attribute_not_exists(pk)", Pass),
-    ] {
+    for (condition, expected) in [("attribute_exists(pk)", Violation), ("attribute_not_exists(pk)", Pass)] {
         let mut script = with_locks();
         let update = json!({"Update": {
             "TableName": "t", "Key": key("x"), "UpdateExpression": "ADD v :one", "ExpressionAttributeValues": {":one": {"N": "1"}},
@@ -107,14 +104,8 @@ fn a_write_without_a_response_is_not_called_acknowledged() {
         format!("{:?}", script.judge("dynamodb").violations[0].witness)
     };
     let (lost, retried) = (summary(false), summary(true));
-    assert!(
-        lost.contains("never answered") && !lost.contains("acknowledged"),
-        "{lost}"
-    );
-    assert!(
-        retried.contains("acknowledged") && !retried.contains("never answered"),
-        "{retried}"
-    );
+    assert!(lost.contains("never answered") && !lost.contains("acknowledged"), "{lost}");
+    assert!(retried.contains("acknowledged") && !retried.contains("never answered"), "{retried}");
 }
 
 #[test]
@@ -154,8 +145,7 @@ fn a_condition_on_an_unknown_table_does_not_pass() {
     lost.get(4_000, 4_010, "x", Some(1));
     assert_eq!(outcome(&lost), Unknown);
     let mut cancelled = Script::new();
-    let body =
-        json!({"CancellationReasons": [{"Code": "ConditionalCheckFailed"}, {"Code": "None"}]});
+    let body = json!({"CancellationReasons": [{"Code": "ConditionalCheckFailed"}, {"Code": "None"}]});
     let error = "TransactionCanceledException";
     cancelled.rejected(1_000, 1_010, TRANSACT, input, error, body);
     cancelled.get(4_000, 4_010, "x", None);

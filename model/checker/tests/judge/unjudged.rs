@@ -20,20 +20,12 @@ fn an_unmodelled_write_is_named_in_the_verdict() {
     let transaction = json!({"TransactStatements": [{"Statement": "SELECT * FROM t"}, insert]});
     for (op, request, expected_reason) in [
         ("ExecuteStatement", insert.clone(), "PartiQL writes"),
-        (
-            "BatchExecuteStatement",
-            json!({"Statements": [insert]}),
-            "PartiQL writes",
-        ),
+        ("BatchExecuteStatement", json!({"Statements": [insert]}), "PartiQL writes"),
         ("ExecuteTransaction", transaction, "PartiQL writes"),
         ("putItem", put.clone(), "did you mean PutItem?"),
         ("StoreItem", put, "no operation of this name"),
         ("PutItem", json!({"TableName": "t"}), "cannot be read"),
-        (
-            "BatchWriteItem",
-            json!({"RequestItems": 7}),
-            "cannot be read",
-        ),
+        ("BatchWriteItem", json!({"RequestItems": 7}), "cannot be read"),
     ] {
         let verdict = verdict_with_backup_after(op, request);
         assert_eq!(verdict.outcome(), Outcome::Unknown, "{op}: {verdict:#?}");
@@ -64,10 +56,7 @@ fn calls_that_write_no_items_cannot_explain_an_unexpected_item() {
         ("ExecuteStatement", select),
         ("DescribeTable", json!({"TableName": "t"})),
         ("PutResourcePolicy", json!({"ResourceArn": "x"})),
-        (
-            "GetItem",
-            json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true}),
-        ),
+        ("GetItem", json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true})),
     ] {
         let verdict = verdict_with_backup_after(op, request);
         assert_eq!(verdict.outcome(), Outcome::Violation, "{op}: {verdict:#?}");

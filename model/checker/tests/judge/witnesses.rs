@@ -25,12 +25,7 @@ fn a_counterexample_is_minimal() {
 fn violations_of_one_backup_beyond_the_first_few_are_only_counted() {
     let mut script = Script::new();
     for round in 0..20 {
-        script.put(
-            round * 100,
-            round * 100 + 10,
-            &format!("k{round:02}"),
-            round,
-        );
+        script.put(round * 100, round * 100 + 10, &format!("k{round:02}"), round);
     }
     script.backup(100_000, &[]);
     let verdict = script.judge("dynamodb");
@@ -38,10 +33,7 @@ fn violations_of_one_backup_beyond_the_first_few_are_only_counted() {
     // Three of the 20 missing items get a witness; `also` counts the rest.
     assert_eq!(verdict.violations[2].also, 17);
 
-    let no_witnesses = Options {
-        witnesses_max: 0,
-        ..Options::default()
-    };
+    let no_witnesses = Options { witnesses_max: 0, ..Options::default() };
     let verdict = judge(&script.history(), &Contract::dynamodb(), &no_witnesses);
     assert_eq!(verdict.violations[0].also, 19);
 }
@@ -70,13 +62,7 @@ fn add(name: &str, by: i64) -> Value {
 fn a_lost_update_is_reported_with_the_required_updates() {
     let mut script = Script::new();
     for round in 0..30 {
-        script.call(
-            round * 10,
-            round * 10 + 5,
-            "UpdateItem",
-            add("a", 1),
-            json!({}),
-        );
+        script.call(round * 10, round * 10 + 5, "UpdateItem", add("a", 1), json!({}));
         script.get(round * 10 + 7, round * 10 + 8, "b", None);
     }
     script.get(1_000, 1_001, "a", Some(28));
@@ -91,7 +77,8 @@ fn a_lost_update_is_reported_with_the_required_updates() {
 #[test]
 fn two_successful_puts_if_absent_are_reported_with_their_distance() {
     let mut script = Script::new();
-    let put_if_absent = |value| json!({"TableName": "t", "Item": item("a", value), "ConditionExpression": "attribute_not_exists(pk)"});
+    let put_if_absent =
+        |value| json!({"TableName": "t", "Item": item("a", value), "ConditionExpression": "attribute_not_exists(pk)"});
     script.call(10, 20, "PutItem", put_if_absent(1), json!({}));
     script.call(50, 60, "PutItem", put_if_absent(2), json!({}));
     insta::assert_snapshot!(script.violations("dynamodb")[0]);
@@ -128,11 +115,7 @@ fn busy_item_verdict(wrong_result: impl Fn(i64) -> Option<i64>) -> lookback_chec
             Some(value) => script.put(round * 10, round * 10 + 3, "a", value),
             None => script.delete(round * 10, round * 10 + 3, "a"),
         };
-        let observed = if round == 1_000 {
-            wrong_result(round)
-        } else {
-            current_value
-        };
+        let observed = if round == 1_000 { wrong_result(round) } else { current_value };
         script.get(round * 10 + 5, round * 10 + 8, "a", observed);
     }
     script.judge("dynamodb")
@@ -164,8 +147,5 @@ fn an_item_that_is_deleted_later_is_reported_as_missing() {
     script.backup(100_000, &[]);
     script.delete(300_000, 300_010, "a");
     let summary = &script.violations("dynamodb")[0];
-    assert!(
-        summary.contains("is missing from on demand backup 1."),
-        "{summary}"
-    );
+    assert!(summary.contains("is missing from on demand backup 1."), "{summary}");
 }

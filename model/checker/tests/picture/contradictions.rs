@@ -29,10 +29,7 @@ fn a_reported_time_outside_its_call_gets_an_arrow_and_no_read_instants() {
     });
     let drawn = text(&violation);
     assert!(drawn.contains("2.4 s after the call ended"), "{drawn}");
-    assert!(
-        !drawn.contains("possible instants") && !drawn.contains("no instant explains it"),
-        "{drawn}"
-    );
+    assert!(!drawn.contains("possible instants") && !drawn.contains("no instant explains it"), "{drawn}");
 }
 
 #[test]
@@ -46,10 +43,7 @@ fn a_stale_read_gets_an_arrow_from_the_write_that_it_missed() {
         }
     });
     let drawn = text(&violation);
-    assert!(
-        drawn.contains("acknowledged 61.2 s before the read"),
-        "{drawn}"
-    );
+    assert!(drawn.contains("acknowledged 61.2 s before the read"), "{drawn}");
 }
 
 #[test]
@@ -71,10 +65,7 @@ fn no_arrow_is_drawn_if_several_reads_contradict_each_other() {
     read.lane = "client 9".into();
     violation.witness.facts.push(read);
     let drawn = text(&violation);
-    assert!(
-        !drawn.contains("before its time ") && !drawn.contains("before the read"),
-        "{drawn}"
-    );
+    assert!(!drawn.contains("before its time ") && !drawn.contains("before the read"), "{drawn}");
 }
 
 #[test]
@@ -101,10 +92,7 @@ fn an_atomic_read_without_a_common_instant_is_labelled() {
         }
     }
     let drawn = text(&violation);
-    assert!(
-        drawn.contains("no instant is allowed to all of them"),
-        "{drawn}"
-    );
+    assert!(drawn.contains("no instant is allowed to all of them"), "{drawn}");
 }
 
 #[test]

@@ -6,8 +6,7 @@ use roxmltree::Document;
 use crate::samples::lost_write;
 use crate::wellformed::svg_of;
 
-const HOSTILE_TEXT: &str =
-    "</svg><script>alert('x')</script>&\"\u{0}\u{1b}[2J\n\u{202e}\u{ffff}]]>";
+const HOSTILE_TEXT: &str = "</svg><script>alert('x')</script>&\"\u{0}\u{1b}[2J\n\u{202e}\u{ffff}]]>";
 
 #[test]
 fn markup_in_names_is_escaped() {
@@ -16,11 +15,7 @@ fn markup_in_names_is_escaped() {
     violation.clauses = vec![HOSTILE_TEXT.into()];
     for fact in &mut violation.witness.facts {
         // The row name, the label and the description of each event.
-        (fact.lane, fact.what, fact.words) = (
-            HOSTILE_TEXT.into(),
-            HOSTILE_TEXT.into(),
-            HOSTILE_TEXT.into(),
-        );
+        (fact.lane, fact.what, fact.words) = (HOSTILE_TEXT.into(), HOSTILE_TEXT.into(), HOSTILE_TEXT.into());
         fact.item = Some(HOSTILE_TEXT.into());
     }
     let hostile = Some(HOSTILE_TEXT.to_owned());
@@ -43,11 +38,7 @@ fn a_terminal_gets_no_control_characters() {
     violation.witness.facts[0].what = HOSTILE_TEXT.into();
     violation.witness.facts[0].words = HOSTILE_TEXT.into();
     let text = picture::text(&violation, 80, Glyphs::UNICODE);
-    assert!(
-        text.chars()
-            .all(|character| character == '\n' || !character.is_control()),
-        "{text:?}"
-    );
+    assert!(text.chars().all(|character| character == '\n' || !character.is_control()), "{text:?}");
     assert!(text.contains(r"\u{1b}[2J\n\u{202e}"), "{text}");
 }
 

@@ -41,37 +41,25 @@ fn a_lost_write_as_a_page() {
 
 #[test]
 fn a_torn_transaction_as_a_page() {
-    insta::assert_snapshot!(one_element_per_line(&picture::html(
-        &torn_transaction(),
-        &meta()
-    )));
+    insta::assert_snapshot!(one_element_per_line(&picture::html(&torn_transaction(), &meta())));
 }
 
 #[test]
 fn a_resurrected_item_as_a_page() {
-    insta::assert_snapshot!(one_element_per_line(&picture::html(
-        &resurrected_item(),
-        &meta()
-    )));
+    insta::assert_snapshot!(one_element_per_line(&picture::html(&resurrected_item(), &meta())));
 }
 
 #[test]
 fn missing_metadata_is_omitted() {
     let page = picture::html(&lost_write(), &Meta::default());
-    assert!(
-        !page.contains("See it again") && !page.contains("<dl>"),
-        "{page}"
-    );
+    assert!(!page.contains("See it again") && !page.contains("<dl>"), "{page}");
 }
 
 /// To regenerate: `cargo run -p lookback-checker --example picture lost-write svg > docs/data/lost-write.svg`.
 #[test]
 fn the_checked_in_picture_is_current() {
     let drawn = picture::svg(&lost_write());
-    assert!(
-        drawn == include_str!("../../../../docs/data/lost-write.svg"),
-        "docs/data/lost-write.svg is stale"
-    );
+    assert!(drawn == include_str!("../../../../docs/data/lost-write.svg"), "docs/data/lost-write.svg is stale");
     assert!(drawn.len() < 30_000, "{} bytes", drawn.len());
 }
 

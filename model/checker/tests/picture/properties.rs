@@ -24,23 +24,12 @@ fn span() -> impl Strategy<Value = (i64, i64)> {
 }
 
 fn name() -> impl Strategy<Value = String> {
-    prop_oneof![
-        vec(any::<char>(), 0..30).prop_map(String::from_iter),
-        "(client|export) [0-2]",
-        "[<>&\"' a]{0,200}"
-    ]
+    prop_oneof![vec(any::<char>(), 0..30).prop_map(String::from_iter), "(client|export) [0-2]", "[<>&\"' a]{0,200}"]
 }
 
 fn role() -> impl Strategy<Value = Role> {
     use Role::{ArtefactRead, ClockMove, Fault, Read, UncertainWrite, Write};
-    proptest::sample::select(vec![
-        Write,
-        UncertainWrite,
-        Read,
-        ArtefactRead,
-        Fault,
-        ClockMove,
-    ])
+    proptest::sample::select(vec![Write, UncertainWrite, Read, ArtefactRead, Fault, ClockMove])
 }
 
 prop_compose! {

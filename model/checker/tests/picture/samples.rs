@@ -12,14 +12,7 @@ const fn at(ms: i64) -> i64 {
 }
 
 /// An event without times. `lane` is the name of its row in the timeline.
-fn fact(
-    role: Role,
-    source: Source,
-    lane: &str,
-    item: Option<&str>,
-    label: &str,
-    sentence: &str,
-) -> Fact {
+fn fact(role: Role, source: Source, lane: &str, item: Option<&str>, label: &str, sentence: &str) -> Fact {
     Fact {
         role,
         source,
@@ -35,11 +28,7 @@ fn fact(
 
 /// Gives an event the interval of a call, during which it may take effect at any instant.
 fn call(fact: Fact, from_us: i64, to_us: i64) -> Fact {
-    Fact {
-        shown_us: (from_us, to_us),
-        allowed_us: vec![(from_us, to_us)],
-        ..fact
-    }
+    Fact { shown_us: (from_us, to_us), allowed_us: vec![(from_us, to_us)], ..fact }
 }
 
 /// A backup holds item A but not item B, whose write was acknowledged 61.2 s before the backup's creation time.
@@ -48,14 +37,7 @@ pub fn lost_write() -> Violation {
         shown_us: (at(63_050), at(63_130)),
         allowed_us: vec![(at(3_100), at(123_100))],
         anchor_us: Some(at(63_100)),
-        ..fact(
-            Role::ArtefactRead,
-            Source::Artefact(backup_id),
-            "on-demand-backup 1",
-            Some(item),
-            label,
-            sentence,
-        )
+        ..fact(Role::ArtefactRead, Source::Artefact(backup_id), "on-demand-backup 1", Some(item), label, sentence)
     };
     Violation {
         rule: Rule::ItemOrder,
@@ -63,7 +45,8 @@ pub fn lost_write() -> Violation {
         clauses: vec!["CONSISTENCY-001".into(), "CONSISTENCY-002".into()],
         also: 0,
         witness: Witness {
-            wrong_read: None, repeated_call: None,
+            wrong_read: None,
+            repeated_call: None,
             summary: "A@12:00:03.120 is present, B@12:00:01.900 was acknowledged 61.2 s before the backup's creation \
                       time and is missing"
                 .into(),
@@ -117,29 +100,11 @@ pub fn torn_transaction() -> Violation {
         shown_us: (at(31_500), at(31_620)),
         allowed_us: vec![allowed],
         anchor_us: Some(at(30_040)),
-        ..fact(
-            Role::ArtefactRead,
-            Source::Artefact(3),
-            "point-in-time-restore 3",
-            Some(item),
-            label,
-            sentence,
-        )
+        ..fact(Role::ArtefactRead, Source::Artefact(3), "point-in-time-restore 3", Some(item), label, sentence)
     };
     let transaction = |id, number: u32, from, to, sentence| {
         let label = format!("TransactWriteItems X={number} Y={number}");
-        call(
-            fact(
-                Role::Write,
-                Source::Call(id),
-                "client 4",
-                None,
-                &label,
-                sentence,
-            ),
-            at(from),
-            at(to),
-        )
+        call(fact(Role::Write, Source::Call(id), "client 4", None, &label, sentence), at(from), at(to))
     };
     Violation {
         rule: Rule::TransactionInstant,
@@ -147,15 +112,38 @@ pub fn torn_transaction() -> Violation {
         clauses: vec!["PITR-RESTORE-011".into()],
         also: 0,
         witness: Witness {
-            wrong_read: None, repeated_call: None,
+            wrong_read: None,
+            repeated_call: None,
             summary: "the restored table holds X of the second transaction and Y from before the first: no instant \
                       has both"
                 .into(),
             facts: vec![
-                transaction(88, 1, 30_010, 30_024, "Client 4 wrote X=1 and Y=1 in one transaction, acknowledged at 12:00:30.024."),
-                transaction(91, 2, 30_050, 30_066, "Client 4 wrote X=2 and Y=2 in one transaction, called at 12:00:30.050."),
-                restore("X", "shows X=2", (at(30_050), at(30_540)), "The restored table shows X=2: not before 12:00:30.050."),
-                restore("Y", "shows Y=0", (at(29_540), at(30_024)), "The restored table shows Y=0: not after 12:00:30.024."),
+                transaction(
+                    88,
+                    1,
+                    30_010,
+                    30_024,
+                    "Client 4 wrote X=1 and Y=1 in one transaction, acknowledged at 12:00:30.024.",
+                ),
+                transaction(
+                    91,
+                    2,
+                    30_050,
+                    30_066,
+                    "Client 4 wrote X=2 and Y=2 in one transaction, called at 12:00:30.050.",
+                ),
+                restore(
+                    "X",
+                    "shows X=2",
+                    (at(30_050), at(30_540)),
+                    "The restored table shows X=2: not before 12:00:30.050.",
+                ),
+                restore(
+                    "Y",
+                    "shows Y=0",
+                    (at(29_540), at(30_024)),
+                    "The restored table shows Y=0: not after 12:00:30.024.",
+                ),
             ],
             context: Vec::new(),
         },
@@ -173,13 +161,21 @@ pub fn resurrected_item() -> Violation {
         clauses: vec!["CONSISTENCY-005".into()],
         also: 0,
         witness: Witness {
-            wrong_read: None, repeated_call: None,
+            wrong_read: None,
+            repeated_call: None,
             summary: "the export shows n=1, which was deleted 75 s before its ExportTime; the write that was never \
                       answered would have left n=2"
                 .into(),
             facts: vec![
                 call(
-                    fact(Role::Write, Source::Call(5), "client 0", item, "PutItem n=1", "Client 0 put n=1, acknowledged at +2.018 s."),
+                    fact(
+                        Role::Write,
+                        Source::Call(5),
+                        "client 0",
+                        item,
+                        "PutItem n=1",
+                        "Client 0 put n=1, acknowledged at +2.018 s.",
+                    ),
                     2 * second,
                     2 * second + 18_000,
                 ),
@@ -197,7 +193,14 @@ pub fn resurrected_item() -> Violation {
                     i64::MAX,
                 ),
                 call(
-                    fact(Role::Write, Source::Call(9), "client 0", item, "DeleteItem", "Client 0 deleted it, acknowledged at +10.009 s."),
+                    fact(
+                        Role::Write,
+                        Source::Call(9),
+                        "client 0",
+                        item,
+                        "DeleteItem",
+                        "Client 0 deleted it, acknowledged at +10.009 s.",
+                    ),
                     10 * second,
                     10 * second + 9_000,
                 ),
@@ -217,7 +220,14 @@ pub fn resurrected_item() -> Violation {
             ],
             context: vec![
                 call(
-                    fact(Role::Fault, Source::Call(6), "proxy", None, "answer-dropped", "The answer of call 6 was dropped."),
+                    fact(
+                        Role::Fault,
+                        Source::Call(6),
+                        "proxy",
+                        None,
+                        "answer-dropped",
+                        "The answer of call 6 was dropped.",
+                    ),
                     8_412_000,
                     8_412_000,
                 ),

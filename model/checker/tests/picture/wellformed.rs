@@ -18,10 +18,7 @@ pub fn svg_of(page: &str) -> &str {
 }
 
 pub fn text_of(node: Node<'_, '_>) -> String {
-    node.descendants()
-        .filter(Node::is_text)
-        .filter_map(|node| node.text())
-        .collect()
+    node.descendants().filter(Node::is_text).filter_map(|node| node.text()).collect()
 }
 
 #[test]
@@ -35,18 +32,8 @@ fn each_sample_is_well_formed() {
 #[test]
 fn the_page_needs_no_network_and_no_script() {
     for sample in samples() {
-        let page =
-            picture::html(&sample, &Meta::default()).replace("http://www.w3.org/2000/svg", "");
-        for needle in [
-            "http:",
-            "https:",
-            "//",
-            "<script",
-            "<link",
-            "@import",
-            "@font-face",
-            "src=",
-        ] {
+        let page = picture::html(&sample, &Meta::default()).replace("http://www.w3.org/2000/svg", "");
+        for needle in ["http:", "https:", "//", "<script", "<link", "@import", "@font-face", "src="] {
             assert!(!page.contains(needle), "{needle} in {page}");
         }
     }
@@ -58,27 +45,13 @@ fn title_and_description_contain_the_counterexample() {
     let svg = picture::svg(&sample);
     let document = Document::parse(&svg).unwrap();
     let root = document.root_element();
-    let by_id = |id: &str| {
-        root.children()
-            .find(|node| node.attribute("id") == Some(id))
-            .unwrap()
-    };
+    let by_id = |id: &str| root.children().find(|node| node.attribute("id") == Some(id)).unwrap();
     assert_eq!(root.attribute("role"), Some("img"));
-    assert_eq!(
-        root.attribute("aria-labelledby"),
-        Some("lookback-title lookback-desc")
-    );
+    assert_eq!(root.attribute("aria-labelledby"), Some("lookback-title lookback-desc"));
     assert_eq!(text_of(by_id("lookback-title")), sample.witness.summary);
     // It has the sentence (`words`) of each event (`fact`).
     let description = text_of(by_id("lookback-desc"));
-    assert!(
-        sample
-            .witness
-            .facts
-            .iter()
-            .all(|fact| description.contains(&fact.words)),
-        "{description}"
-    );
+    assert!(sample.witness.facts.iter().all(|fact| description.contains(&fact.words)), "{description}");
 }
 
 #[test]
@@ -97,9 +70,7 @@ fn contradictory_facts_have_a_distinct_number_style() {
     let svg = picture::svg(&lost_write());
     let document = Document::parse(&svg).unwrap();
     let numbers = |class: &str| {
-        let texts = document
-            .descendants()
-            .filter(|node| node.has_tag_name(("http://www.w3.org/2000/svg", "text")));
+        let texts = document.descendants().filter(|node| node.has_tag_name(("http://www.w3.org/2000/svg", "text")));
         let with_class = texts.filter(|node| node.attribute("class") == Some(class));
         with_class.map(text_of).collect::<Vec<_>>()
     };

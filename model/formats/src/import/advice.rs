@@ -1,4 +1,5 @@
-//! Explains why an object cannot be imported. DynamoDB's own error names only the symptom, such as a missing key attribute.
+//! Explains why an object cannot be imported. DynamoDB's own error names only the symptom, such as a missing key
+//! attribute.
 
 use std::io::{BufRead, Read};
 
@@ -19,10 +20,7 @@ impl ImportSource {
         let mut sample = Vec::new();
         let input = self.compression.decompressed(object).ok()?;
         input.take(SAMPLE_BYTES).read_to_end(&mut sample).ok()?;
-        if matches!(
-            sample[..],
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [_, 0, _, 0, ..]
-        ) {
+        if matches!(sample[..], [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [_, 0, _, 0, ..]) {
             return Some("the object is in UTF-16: save it as UTF-8".to_owned());
         }
         let text = String::from_utf8_lossy(&sample);
@@ -33,9 +31,7 @@ impl ImportSource {
                 None => header_line_cause(key, text, csv.delimiter.into()),
             },
             SourceFormat::DynamoDbJson | SourceFormat::Ion => {
-                let words = text
-                    .split(['{', '}', ',', ':'])
-                    .map(|it| it.trim().trim_matches(['"', '\'']));
+                let words = text.split(['{', '}', ',', ':']).map(|it| it.trim().trim_matches(['"', '\'']));
                 misspelling(key, words)
             }
         })
@@ -47,9 +43,7 @@ fn compression_cause(declared: Compression, start: &[u8]) -> Option<String> {
     let name = match start {
         [0x1f, 0x8b, ..] => "GZIP",
         [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => "ZSTD",
-        [b'P', b'K', 3, 4, ..]
-        | [0xfd, b'7', b'z', b'X', b'Z', ..]
-        | [b'B', b'Z', b'h', _, b'1', b'A', b'Y', ..] => {
+        [b'P', b'K', 3, 4, ..] | [0xfd, b'7', b'z', b'X', b'Z', ..] | [b'B', b'Z', b'h', _, b'1', b'A', b'Y', ..] => {
             let advice = "the object is a ZIP, XZ or bzip2 file: unpack it, or use GZIP or ZSTD";
             return Some(advice.to_owned());
         }
@@ -71,9 +65,7 @@ fn header_line_cause(key: &str, text: &str, delimiter: char) -> Option<String> {
     let found = [delimiter].into_iter().chain(DELIMITERS).find_map(|used| {
         let mut lines = lines.clone();
         let found = lines.find(|(line, _)| cells(line, used).any(|name| resembles(name, key)));
-        found
-            .filter(|(line, _)| used != ' ' || !line.contains(delimiter))
-            .map(|line| (line, used))
+        found.filter(|(line, _)| used != ' ' || !line.contains(delimiter)).map(|line| (line, used))
     });
     let Some(((line, number), used)) = found else {
         return Some(format!(
@@ -112,9 +104,7 @@ fn resembles(name: &str, key: &str) -> bool {
 /// The advice for `names` that have the key only in another case or with blanks around it.
 fn misspelling<'n>(key: &str, mut names: impl Iterator<Item = &'n str> + Clone) -> Option<String> {
     let name = names.clone().find(|name| resembles(name, key))?;
-    let text = format!(
-        "the key is {key:?}, not {name:?}: names must match exactly, so rename one of them"
-    );
+    let text = format!("the key is {key:?}, not {name:?}: names must match exactly, so rename one of them");
     names.all(|name| name != key).then_some(text)
 }
 

@@ -40,21 +40,14 @@ impl Compression {
         let empty = object.fill_buf()?.is_empty();
         let compressed_bytes = Arc::new(AtomicU64::new(0));
         let bytes = Arc::clone(&compressed_bytes);
-        let object = BufReader::new(CountingReader {
-            inner: object,
-            bytes,
-        });
+        let object = BufReader::new(CountingReader { inner: object, bytes });
         let decoder: Box<dyn Read + Send + 'r> = match self {
             Self::None => Box::new(object),
             _ if empty => Box::new(io::empty()),
             Self::Gzip => Box::new(MultiGzDecoder::new(object)),
             Self::Zstd => Box::new(ZstdFrames::BetweenFrames(object)),
         };
-        Ok(Box::new(ExpansionLimit {
-            decoder,
-            compressed_bytes,
-            output_bytes: 0,
-        }))
+        Ok(Box::new(ExpansionLimit { decoder, compressed_bytes, output_bytes: 0 }))
     }
 }
 
@@ -136,9 +129,7 @@ impl<R: BufRead> Read for ZstdFrames<R> {
                     }
                     // The decoder computes the checksum but does not compare it.
                     let stored_checksum = frame.decoder.get_checksum_from_data();
-                    if stored_checksum.is_some()
-                        && stored_checksum != frame.decoder.get_calculated_checksum()
-                    {
+                    if stored_checksum.is_some() && stored_checksum != frame.decoder.get_calculated_checksum() {
                         return Err(io::Error::other("a frame does not match its checksum"));
                     }
                     *self = Self::BetweenFrames(frame.into_inner());
@@ -157,22 +148,14 @@ mod tests {
         for (compressed_bytes, output_bytes, accepted) in [
             (1, IMPORT_OBJECT.max as u64, true),
             (53_000, IMPORT_OBJECT.max as u64 + 1, false),
-            (
-                IMPORT_OBJECT.max as u64 / 100,
-                IMPORT_OBJECT.max as u64 + 1,
-                true,
-            ),
+            (IMPORT_OBJECT.max as u64 / 100, IMPORT_OBJECT.max as u64 + 1, true),
         ] {
             let mut bounded = ExpansionLimit {
                 decoder: io::repeat(b'x'),
                 compressed_bytes: Arc::new(AtomicU64::new(compressed_bytes)),
                 output_bytes: output_bytes - 1,
             };
-            assert_eq!(
-                bounded.read(&mut [0]).is_ok(),
-                accepted,
-                "{compressed_bytes}"
-            );
+            assert_eq!(bounded.read(&mut [0]).is_ok(), accepted, "{compressed_bytes}");
         }
     }
 }

@@ -35,29 +35,22 @@ impl CsvSource {
         let definitions = parameters.map(|parameters| parameters.attribute_definitions.as_slice());
         let parse_key_type = |name: &str| KeyType::from_name(name);
         Self {
-            delimiter: delimiter
-                .and_then(|delimiter| delimiter.bytes().next())
-                .unwrap_or(b','),
+            delimiter: delimiter.and_then(|delimiter| delimiter.bytes().next()).unwrap_or(b','),
             header: csv.and_then(|csv| csv.header_list.clone()),
             key_types: definitions
                 .unwrap_or_default()
                 .iter()
                 .filter_map(|definition| {
-                    Some((
-                        definition.attribute_name.clone(),
-                        parse_key_type(&definition.attribute_type)?,
-                    ))
+                    Some((definition.attribute_name.clone(), parse_key_type(&definition.attribute_type)?))
                 })
                 .collect(),
         }
     }
 
-    /// Parses the rows of one object. A row with the wrong number of columns stops the parsing, because its cells cannot
-    /// be matched to names (undocumented, IMPORT-035). An object without the header line that it needs is an error (IMPORT-059).
-    pub(super) fn parsed_items<R: Read>(
-        &self,
-        input: R,
-    ) -> impl Iterator<Item = ParsedItem> + use<R> {
+    /// Parses the rows of one object. A row with the wrong number of columns stops the parsing, because its cells
+    /// cannot be matched to names (undocumented, IMPORT-035). An object without the header line that it needs is an
+    /// error (IMPORT-059).
+    pub(super) fn parsed_items<R: Read>(&self, input: R) -> impl Iterator<Item = ParsedItem> + use<R> {
         let mut rows = ReaderBuilder::new()
             .delimiter(self.delimiter)
             .has_headers(false)
@@ -99,11 +92,7 @@ impl CsvSource {
     }
 }
 
-fn parse_row(
-    header: &[String],
-    key_types: &BTreeMap<String, KeyType>,
-    row: &StringRecord,
-) -> ParsedItem {
+fn parse_row(header: &[String], key_types: &BTreeMap<String, KeyType>, row: &StringRecord) -> ParsedItem {
     if row.len() != header.len() {
         return Err(ServiceError::validation(format!(
             "The row has {} columns, and the header {}; check the Delimiter and the first line",
@@ -124,9 +113,7 @@ fn parse_row(
             },
         };
         if item.insert(name.clone(), value).is_some() {
-            return Err(ServiceError::validation(format!(
-                "Two columns are named {name:?}; rename one of them"
-            )));
+            return Err(ServiceError::validation(format!("Two columns are named {name:?}; rename one of them")));
         }
     }
     Ok(item)

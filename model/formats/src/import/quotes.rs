@@ -42,15 +42,7 @@ enum Defect {
 
 impl<R> StrictCsv<R> {
     pub(super) fn new(input: R, delimiter: u8) -> Self {
-        Self {
-            input,
-            delimiter,
-            state: CellState::Start,
-            line: 1,
-            row_start_line: 1,
-            row_bytes: 0,
-            defect: None,
-        }
+        Self { input, delimiter, state: CellState::Start, line: 1, row_start_line: 1, row_bytes: 0, defect: None }
     }
 
     fn advance(&mut self, byte: u8) -> Result<(), Defect> {
@@ -59,9 +51,7 @@ impl<R> StrictCsv<R> {
         self.state = match (self.state, byte) {
             _ if self.row_bytes > IMPORT_ROW.max => return Err(Defect::TooLong),
             (CellState::Quoted, b'"') => CellState::AfterQuote,
-            (CellState::Start | CellState::AfterQuote, b'"') | (CellState::Quoted, _) => {
-                CellState::Quoted
-            }
+            (CellState::Start | CellState::AfterQuote, b'"') | (CellState::Quoted, _) => CellState::Quoted,
             (_, b'\n' | b'\r') => {
                 (self.row_start_line, self.row_bytes) = (self.line, 0);
                 CellState::Start
@@ -81,8 +71,7 @@ impl<R: Read> Read for StrictCsv<R> {
         let mut valid_bytes = 0;
         if self.defect.is_none() && !buffer.is_empty() {
             let count = self.input.read(buffer)?;
-            self.defect =
-                (count == 0 && self.state == CellState::Quoted).then_some(Defect::Unclosed);
+            self.defect = (count == 0 && self.state == CellState::Quoted).then_some(Defect::Unclosed);
             for byte in buffer.iter().take(count) {
                 if let Err(defect) = self.advance(*byte) {
                     self.defect = Some(defect);
@@ -93,10 +82,9 @@ impl<R: Read> Read for StrictCsv<R> {
         }
         match self.defect {
             // The rows before a defect are delivered first.
-            Some(defect) if valid_bytes == 0 => Err(io::Error::new(
-                io::ErrorKind::InvalidData,
-                format!("line {}: {defect}", self.row_start_line),
-            )),
+            Some(defect) if valid_bytes == 0 => {
+                Err(io::Error::new(io::ErrorKind::InvalidData, format!("line {}: {defect}", self.row_start_line)))
+            }
             _ => Ok(valid_bytes),
         }
     }

@@ -87,14 +87,7 @@ struct Scanner {
 
 impl Scanner {
     fn new(syntax: Syntax) -> Self {
-        Self {
-            syntax,
-            state: State::Structure,
-            depth: 0,
-            brackets: 0,
-            commas: 0,
-            line_feeds: 0,
-        }
+        Self { syntax, state: State::Structure, depth: 0, brackets: 0, commas: 0, line_feeds: 0 }
     }
 
     /// Reads to the end of the value, to the end of the input, or just beyond [`IMPORT_VALUE`].
@@ -121,22 +114,14 @@ impl Scanner {
     fn check(&self, text: &[u8]) -> Result<(), String> {
         let advice = "an item has at most 400 KB; check for a missing bracket or quote";
         if text.len() > IMPORT_VALUE.max {
-            return Err(format!(
-                "it is longer than {} MiB, but {advice}",
-                IMPORT_VALUE.max >> 20
-            ));
+            return Err(format!("it is longer than {} MiB, but {advice}", IMPORT_VALUE.max >> 20));
         }
         if self.brackets.max(self.commas) > IMPORT_ELEMENTS.max {
-            return Err(format!(
-                "it has more than {} elements, but {advice}",
-                IMPORT_ELEMENTS.max
-            ));
+            return Err(format!("it has more than {} elements, but {advice}", IMPORT_ELEMENTS.max));
         }
         // It is unknown whether DynamoDB accepts a byte-order mark here.
         if text.trim_ascii_start().starts_with(super::UTF8_BOM) {
-            return Err(
-                "it begins with a byte-order mark; save the file as UTF-8 without one".to_owned(),
-            );
+            return Err("it begins with a byte-order mark; save the file as UTF-8 without one".to_owned());
         }
         Ok(())
     }
@@ -160,9 +145,7 @@ impl Scanner {
             (Slash, b'/') | (LineComment, _) => LineComment,
             (BlockComment | BlockCommentStar, b'*') => BlockCommentStar,
             (Slash, b'*') | (BlockComment | BlockCommentStar, _) => BlockComment,
-            (Structure | Brace | Slash | TwoApostrophes | End, _) => {
-                self.next_state_in_structure(byte)
-            }
+            (Structure | Brace | Slash | TwoApostrophes | End, _) => self.next_state_in_structure(byte),
         }
     }
 

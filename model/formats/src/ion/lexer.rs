@@ -18,8 +18,7 @@ pub(super) struct Numeral {
 
 impl<'l> Lexer<'l> {
     pub(super) fn new(input: &'l [u8]) -> Result<Self, String> {
-        let input =
-            std::str::from_utf8(input).map_err(|error| format!("invalid UTF-8: {error}"))?;
+        let input = std::str::from_utf8(input).map_err(|error| format!("invalid UTF-8: {error}"))?;
         Ok(Self { input, offset: 0 })
     }
 
@@ -30,10 +29,7 @@ impl<'l> Lexer<'l> {
             None => format!("{message} at column {}", self.offset + 1),
             Some((_, last_line)) => {
                 let line = before.split('\n').count();
-                format!(
-                    "{message} at line {line} column {} of the item",
-                    last_line.len() + 1
-                )
+                format!("{message} at line {line} column {} of the item", last_line.len() + 1)
             }
         }
     }

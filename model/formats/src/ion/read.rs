@@ -46,23 +46,14 @@ pub(crate) fn read_items(text: &[u8]) -> Result<Vec<WireItem>, String> {
         Some(WireValue::L(values)) => values,
         value => value.into_iter().collect(),
     };
-    let item = |value| {
-        struct_members(
-            struct_members(value)?
-                .remove("Item")
-                .ok_or("it has no field Item")?,
-        )
-    };
+    let item = |value| struct_members(struct_members(value)?.remove("Item").ok_or("it has no field Item")?);
     values.into_iter().map(item).collect()
 }
 
 fn struct_members(value: WireValue) -> Result<WireItem, String> {
     match value {
         WireValue::M(members) => Ok(members),
-        other => Err(format!(
-            "a struct is expected, not a {}",
-            ion_type_name(&other)
-        )),
+        other => Err(format!("a struct is expected, not a {}", ion_type_name(&other))),
     }
 }
 
@@ -122,9 +113,7 @@ impl Reader<'_> {
                 continue;
             }
             break match word {
-                "null" if !self.lexer.is_at(".") || self.lexer.eat(".null") => {
-                    WireValue::Null(true)
-                }
+                "null" if !self.lexer.is_at(".") || self.lexer.eat(".null") => WireValue::Null(true),
                 "true" => WireValue::Bool(true),
                 "false" => WireValue::Bool(false),
                 _ => {
@@ -138,10 +127,9 @@ impl Reader<'_> {
         self.lexer.skip_whitespace();
         match (annotation, value) {
             (Some(annotation), WireValue::L(values)) => list_to_set(&annotation, values),
-            (Some(annotation), value) if self.purpose == Purpose::Import => Err(format!(
-                "a {} cannot have the annotation {annotation}",
-                ion_type_name(&value)
-            )),
+            (Some(annotation), value) if self.purpose == Purpose::Import => {
+                Err(format!("a {} cannot have the annotation {annotation}", ion_type_name(&value)))
+            }
             (_, value) => Ok(value),
         }
     }
@@ -206,9 +194,7 @@ impl Reader<'_> {
         if self.lexer.eat(",") || self.lexer.is_at(end) {
             return Ok(());
         }
-        Err(self
-            .lexer
-            .error(format_args!("a comma or {end} is missing")))
+        Err(self.lexer.error(format_args!("a comma or {end} is missing")))
     }
 }
 

@@ -63,19 +63,9 @@ fn write_value(value: &AttributeValue, out: &mut Vec<u8>) {
         AttributeValue::Null => out.extend_from_slice(b"null"),
         AttributeValue::M(attributes) => write_struct(attributes, out),
         AttributeValue::L(values) => write_list(None, values.iter(), write_value, out),
-        AttributeValue::Ss(set) => write_list(
-            Some(STRING_SET),
-            set,
-            |text, out| write_string(text, out),
-            out,
-        ),
+        AttributeValue::Ss(set) => write_list(Some(STRING_SET), set, |text, out| write_string(text, out), out),
         AttributeValue::Ns(set) => write_list(Some(NUMBER_SET), set, write_decimal, out),
-        AttributeValue::Bs(set) => write_list(
-            Some(BINARY_SET),
-            set,
-            |bytes, out| write_blob(bytes, out),
-            out,
-        ),
+        AttributeValue::Bs(set) => write_list(Some(BINARY_SET), set, |bytes, out| write_blob(bytes, out), out),
     }
 }
 
@@ -138,11 +128,8 @@ fn write_string(text: &str, out: &mut Vec<u8>) {
 /// Writes a field name, quoted unless it is an identifier.
 fn write_field_name(name: &str, out: &mut Vec<u8>) {
     let mut bytes = name.bytes();
-    let has_valid_start = bytes
-        .next()
-        .is_some_and(|byte| byte.is_ascii_alphabetic() || byte == b'_');
-    let is_identifier =
-        has_valid_start && bytes.all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    let has_valid_start = bytes.next().is_some_and(|byte| byte.is_ascii_alphabetic() || byte == b'_');
+    let is_identifier = has_valid_start && bytes.all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
     if is_identifier && !matches!(name, "null" | "true" | "false" | "nan") {
         out.extend_from_slice(name.as_bytes());
     } else {

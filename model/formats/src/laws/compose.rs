@@ -9,9 +9,10 @@ use crate::manifest::View;
 
 /// Checks one key: its records in consecutive exports (`parts`) against its record for the combined period (`whole`).
 ///
-/// With [`View::NewAndOldImages`], the net changes must be equal, and each part must start from the previous part's result.
-/// A record with equal images counts as no change (EXPORT-INCR-018). With [`View::NewImage`], the initial state is unknown, so
-/// only the final images are compared, and only if both sides have a record. See [`composed_effect`] for a stronger check.
+/// With [`View::NewAndOldImages`], the net changes must be equal, and each part must start from the previous part's
+/// result. A record with equal images counts as no change (EXPORT-INCR-018). With [`View::NewImage`], the initial state
+/// is unknown, so only the final images are compared, and only if both sides have a record. See [`composed_effect`] for
+/// a stronger check.
 pub fn composed_key<'c, V: Clone + PartialEq + 'c>(
     view: View,
     parts: impl IntoIterator<Item = Option<&'c ImageChange<V>>>,
@@ -36,9 +37,7 @@ pub fn composed_key<'c, V: Clone + PartialEq + 'c>(
         first_and_last = Some((first_and_last.map_or(change, |(first, _)| first), change));
     }
     let final_mismatch = match (view, first_and_last, whole) {
-        (View::NewImage, Some((_, last)), Some(whole)) => {
-            same_key(last.new.as_ref(), whole.new.as_ref())
-        }
+        (View::NewImage, Some((_, last)), Some(whole)) => same_key(last.new.as_ref(), whole.new.as_ref()),
         (View::NewImage, ..) => None,
         (View::NewAndOldImages, ..) => {
             let old = first_and_last.and_then(|(first, _)| first.old.as_ref());
@@ -64,18 +63,9 @@ pub fn composed<K: Ord + Clone, V: Clone + PartialEq>(
     whole: &Changes<K, V>,
 ) -> Vec<Difference<K, V>> {
     let exports = [first, second, whole];
-    let keys: BTreeSet<&K> = exports
-        .iter()
-        .flat_map(|export| export.records.keys())
-        .collect();
-    let all_have_old_images = exports
-        .iter()
-        .all(|export| export.view == View::NewAndOldImages);
-    let view = if all_have_old_images {
-        View::NewAndOldImages
-    } else {
-        View::NewImage
-    };
+    let keys: BTreeSet<&K> = exports.iter().flat_map(|export| export.records.keys()).collect();
+    let all_have_old_images = exports.iter().all(|export| export.view == View::NewAndOldImages);
+    let view = if all_have_old_images { View::NewAndOldImages } else { View::NewImage };
     let differences = |key: &K| {
         let parts = [first.records.get(key), second.records.get(key)];
         with_key(key, composed_key(view, parts, whole.records.get(key)))
@@ -91,10 +81,7 @@ pub fn composed_effect<K: Ord + Clone, V: Clone + PartialEq>(
     second: &Changes<K, V>,
     whole: &Changes<K, V>,
 ) -> Vec<Difference<K, V>> {
-    let changes = whole
-        .records
-        .iter()
-        .map(|(key, change)| (key.clone(), change.new.clone()));
+    let changes = whole.records.iter().map(|(key, change)| (key.clone(), change.new.clone()));
     let expected_table = Table::from_iter(apply_changes(table.clone(), changes));
     check_replay(table, &[first.clone(), second.clone()], &expected_table)
 }

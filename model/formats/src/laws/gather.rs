@@ -52,10 +52,7 @@ impl KeyNames {
 
 impl From<&KeySchema> for KeyNames {
     fn from(schema: &KeySchema) -> Self {
-        Self {
-            hash: schema.hash.name.clone(),
-            range: schema.range.as_ref().map(|range| range.name.clone()),
-        }
+        Self { hash: schema.hash.name.clone(), range: schema.range.as_ref().map(|range| range.name.clone()) }
     }
 }
 
@@ -68,19 +65,13 @@ impl FromStr for KeyNames {
             Some((hash, range)) => (hash, Some(range)),
             None => (text, None),
         };
-        let is_invalid =
-            hash.is_empty() || range.is_some_and(|range| range.is_empty() || range == hash);
+        let is_invalid = hash.is_empty() || range.is_some_and(|range| range.is_empty() || range == hash);
         if is_invalid || range.is_some_and(|range| range.contains(',')) {
-            return Err(
-                "give the name of the hash attribute, or of the hash and the range attribute, \
+            return Err("give the name of the hash attribute, or of the hash and the range attribute, \
                  such as id or id,sort"
-                    .to_owned(),
-            );
+                .to_owned());
         }
-        Ok(Self {
-            hash: hash.to_owned(),
-            range: range.map(str::to_owned),
-        })
+        Ok(Self { hash: hash.to_owned(), range: range.map(str::to_owned) })
     }
 }
 
@@ -122,18 +113,12 @@ pub fn changes_of(
     let indexed = index_by_key(records, |record| match record {
         ExportRecord::Item(_) => None,
         ExportRecord::Change(change) => {
-            let images = ImageChange {
-                old: change.old_image,
-                new: change.new_image,
-            };
+            let images = ImageChange { old: change.old_image, new: change.new_image };
             Some((change.keys, images))
         }
     });
     KeyedRecords {
-        found: Changes {
-            view,
-            records: indexed.found,
-        },
+        found: Changes { view, records: indexed.found },
         duplicates: indexed.duplicates,
         strangers: indexed.strangers,
     }
@@ -143,11 +128,7 @@ fn index_by_key<T>(
     records: impl IntoIterator<Item = ExportRecord>,
     key_and_content: impl Fn(ExportRecord) -> Option<(Item, T)>,
 ) -> KeyedRecords<BTreeMap<String, T>> {
-    let mut indexed = KeyedRecords {
-        found: BTreeMap::new(),
-        duplicates: Vec::new(),
-        strangers: 0,
-    };
+    let mut indexed = KeyedRecords { found: BTreeMap::new(), duplicates: Vec::new(), strangers: 0 };
     for record in records {
         let Some((key, content)) = key_and_content(record) else {
             indexed.strangers += 1;

@@ -41,29 +41,13 @@ pub fn imported<K: Ord + Clone, V: Clone + PartialEq>(
     let mut mismatches: Vec<_> = differences.into_iter().map(ImportMismatch::Item).collect();
     let imported_or_failed = counts.imported.saturating_add(counts.errors);
     for (count_names, expected, found) in [
-        (
-            "ItemCount of the export, and its items",
-            exported.len() as u64,
-            counts.exported,
-        ),
-        (
-            "ProcessedItemCount, and ItemCount of the export",
-            counts.exported,
-            counts.processed,
-        ),
-        (
-            "ProcessedItemCount, and ImportedItemCount with ErrorCount",
-            counts.processed,
-            imported_or_failed,
-        ),
+        ("ItemCount of the export, and its items", exported.len() as u64, counts.exported),
+        ("ProcessedItemCount, and ItemCount of the export", counts.exported, counts.processed),
+        ("ProcessedItemCount, and ImportedItemCount with ErrorCount", counts.processed, imported_or_failed),
         ("ErrorCount", 0, counts.errors),
     ] {
         if expected != found {
-            mismatches.push(ImportMismatch::Count {
-                what: count_names,
-                expected,
-                found,
-            });
+            mismatches.push(ImportMismatch::Count { what: count_names, expected, found });
         }
     }
     mismatches

@@ -38,19 +38,10 @@ pub fn check_replay<K: Ord + Clone, V: Clone + PartialEq>(
     later: &Table<K, V>,
 ) -> Vec<Difference<K, V>> {
     let changed_keys = changes.iter().flat_map(|export| export.records.keys());
-    let keys: BTreeSet<&K> = earlier
-        .keys()
-        .chain(later.keys())
-        .chain(changed_keys)
-        .collect();
+    let keys: BTreeSet<&K> = earlier.keys().chain(later.keys()).chain(changed_keys).collect();
     let differences = |key: &K| {
-        let records = changes
-            .iter()
-            .map(|export| (export.view, export.records.get(key)));
-        with_key(
-            key,
-            check_replay_for_key(earlier.get(key), records, later.get(key)),
-        )
+        let records = changes.iter().map(|export| (export.view, export.records.get(key)));
+        with_key(key, check_replay_for_key(earlier.get(key), records, later.get(key)))
     };
     keys.into_iter().flat_map(differences).collect()
 }

@@ -5,16 +5,11 @@ use std::collections::BTreeSet;
 use super::{Difference, Mismatch, Table};
 
 /// Compares the expected and the actual item for one key.
-pub fn same_key<V: Clone + PartialEq>(
-    expected: Option<&V>,
-    found: Option<&V>,
-) -> Option<Mismatch<V>> {
+pub fn same_key<V: Clone + PartialEq>(expected: Option<&V>, found: Option<&V>) -> Option<Mismatch<V>> {
     match (expected.cloned(), found.cloned()) {
         (Some(expected), None) => Some(Mismatch::Missing { expected }),
         (None, Some(found)) => Some(Mismatch::Unexpected { found }),
-        (Some(expected), Some(found)) if expected != found => {
-            Some(Mismatch::Differs { expected, found })
-        }
+        (Some(expected), Some(found)) if expected != found => Some(Mismatch::Differs { expected, found }),
         _ => None,
     }
 }
@@ -28,10 +23,7 @@ pub fn same_items<K: Ord + Clone, V: Clone + PartialEq>(
     let difference = |key: &K| {
         let mismatch = same_key(expected.get(key), found.get(key))?;
         let key = key.clone();
-        Some(Difference {
-            key,
-            departure: mismatch,
-        })
+        Some(Difference { key, departure: mismatch })
     };
     keys.into_iter().filter_map(difference).collect()
 }

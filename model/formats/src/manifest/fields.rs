@@ -29,7 +29,8 @@ pub(super) enum Need {
 /// What could be read of a manifest.
 #[derive(Debug)]
 pub struct Salvaged<T> {
-    /// `None` if the data cannot be read by it. An invalid text is empty here, and an invalid count is [`UNKNOWN_COUNT`].
+    /// `None` if the data cannot be read by it. An invalid text is empty here, and an invalid count is
+    /// [`UNKNOWN_COUNT`].
     pub content: Option<T>,
     /// One message for each field that is missing or invalid.
     pub faults: Vec<String>,
@@ -43,20 +44,11 @@ impl<T> Salvaged<T> {
     }
 }
 
-pub(super) fn salvage<T: DeserializeOwned>(
-    bytes: &[u8],
-    fields: &[(&str, Kind, Need)],
-) -> Salvaged<T> {
-    let unusable = |faults| Salvaged {
-        content: None,
-        faults,
-    };
+pub(super) fn salvage<T: DeserializeOwned>(bytes: &[u8], fields: &[(&str, Kind, Need)]) -> Salvaged<T> {
+    let unusable = |faults| Salvaged { content: None, faults };
     let error = match serde_json::from_slice(bytes) {
         Ok(content) => {
-            return Salvaged {
-                content: Some(content),
-                faults: Vec::new(),
-            };
+            return Salvaged { content: Some(content), faults: Vec::new() };
         }
         Err(error) => format!("invalid JSON document: {error}"),
     };
@@ -94,8 +86,5 @@ pub(super) fn salvage<T: DeserializeOwned>(
         return unusable(vec![error]);
     }
     let content = serde_json::from_value(object.into()).ok();
-    Salvaged {
-        content: content.filter(|_| is_usable),
-        faults,
-    }
+    Salvaged { content: content.filter(|_| is_usable), faults }
 }

@@ -45,9 +45,7 @@ impl FileEntry {
     /// [`FormatError::Line`]: a line is invalid or lacks its line feed.
     pub fn read_all(manifest: &[u8]) -> Result<Vec<Self>, FormatError> {
         let entries = (1..).zip(Self::salvage_all(manifest));
-        entries
-            .map(|(line, it)| it.whole().map_err(|what| FormatError::Line { line, what }))
-            .collect()
+        entries.map(|(line, it)| it.whole().map_err(|what| FormatError::Line { line, what })).collect()
     }
 
     /// Like [`Self::read_all`], for each line, but goes on past the fields that a reader of the data can do without.

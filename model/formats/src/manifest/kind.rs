@@ -97,9 +97,7 @@ impl Summary {
         let view = self.output_view.as_deref();
         let view = view.ok_or_else(|| missing("outputView"))?;
         Ok(ExportKind::Incremental {
-            from: self
-                .export_from_time
-                .ok_or_else(|| missing("exportFromTime"))?,
+            from: self.export_from_time.ok_or_else(|| missing("exportFromTime"))?,
             to: self.export_to_time.ok_or_else(|| missing("exportToTime"))?,
             view: View::from_name(view).ok_or_else(|| format!("outputView is {view:?}"))?,
         })

@@ -13,16 +13,8 @@ pub struct ManifestTime(pub i64);
 
 impl fmt::Display for ManifestTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let nearest_limit = if self.0 < 0 {
-            Timestamp::MIN
-        } else {
-            Timestamp::MAX
-        };
-        write!(
-            f,
-            "{:.3}",
-            Timestamp::from_microsecond(self.0).unwrap_or(nearest_limit)
-        )
+        let nearest_limit = if self.0 < 0 { Timestamp::MIN } else { Timestamp::MAX };
+        write!(f, "{:.3}", Timestamp::from_microsecond(self.0).unwrap_or(nearest_limit))
     }
 }
 

@@ -27,10 +27,7 @@ impl Digest {
 
     /// The digest of an item with these attributes, in any order.
     pub fn of_attributes(attributes: impl IntoIterator<Item = Self>) -> Self {
-        Self(combine_unordered(
-            HashSeed::Map,
-            attributes.into_iter().map(|digest| digest.0),
-        ))
+        Self(combine_unordered(HashSeed::Map, attributes.into_iter().map(|digest| digest.0)))
     }
 }
 
@@ -76,10 +73,7 @@ fn combine_unordered(seed: HashSeed, members: impl Iterator<Item = u128>) -> u12
 
 /// The digest of a map or an item.
 fn hash_attributes(item: &Attributes) -> u128 {
-    combine_unordered(
-        HashSeed::Map,
-        item.iter().map(|(name, value)| hash_attribute(name, value)),
-    )
+    combine_unordered(HashSeed::Map, item.iter().map(|(name, value)| hash_attribute(name, value)))
 }
 
 fn hash_attribute(name: &str, value: &AttributeValue) -> u128 {
@@ -88,11 +82,7 @@ fn hash_attribute(name: &str, value: &AttributeValue) -> u128 {
 
 /// Combines an attribute's name with the digest of its value.
 fn hash_with_name(name: &str, value: u128) -> u128 {
-    combine_ordered(
-        HashSeed::Attribute,
-        hash_bytes(HashSeed::Attribute, name.as_bytes()),
-        value,
-    )
+    combine_ordered(HashSeed::Attribute, hash_bytes(HashSeed::Attribute, name.as_bytes()), value)
 }
 
 fn hash_number(number: &Number) -> u128 {
@@ -107,14 +97,10 @@ fn hash_value(value: &AttributeValue) -> u128 {
         AttributeValue::N(number) => hash_number(number),
         AttributeValue::B(bytes) => hash_bytes(HashSeed::Binary, bytes),
         AttributeValue::Ss(set) => {
-            let members = set
-                .iter()
-                .map(|text| hash_bytes(HashSeed::String, text.as_bytes()));
+            let members = set.iter().map(|text| hash_bytes(HashSeed::String, text.as_bytes()));
             combine_unordered(HashSeed::StringSet, members)
         }
-        AttributeValue::Ns(set) => {
-            combine_unordered(HashSeed::NumberSet, set.iter().map(hash_number))
-        }
+        AttributeValue::Ns(set) => combine_unordered(HashSeed::NumberSet, set.iter().map(hash_number)),
         AttributeValue::Bs(set) => {
             let members = set.iter().map(|bytes| hash_bytes(HashSeed::Binary, bytes));
             combine_unordered(HashSeed::BinarySet, members)
@@ -122,9 +108,7 @@ fn hash_value(value: &AttributeValue) -> u128 {
         AttributeValue::M(map) => hash_attributes(map),
         AttributeValue::L(list) => {
             let start = hash_bytes(HashSeed::List, &[]);
-            let append = |digest, element| {
-                combine_ordered(HashSeed::ListElement, digest, hash_value(element))
-            };
+            let append = |digest, element| combine_ordered(HashSeed::ListElement, digest, hash_value(element));
             list.iter().fold(start, append)
         }
         AttributeValue::Bool(true) => hash_bytes(HashSeed::True, &[]),
@@ -189,13 +173,8 @@ mod tests {
     #[test]
     fn an_item_digest_can_be_built_from_attribute_digests() {
         let item = item(json!({"a": {"S": "x"}, "b": {"S": "y"}}));
-        let parts = item
-            .iter()
-            .map(|(name, value)| Digest::of_attribute(name, value));
+        let parts = item.iter().map(|(name, value)| Digest::of_attribute(name, value));
         let parts: Vec<Digest> = parts.collect();
-        assert_eq!(
-            Digest::of_attributes(parts.into_iter().rev()),
-            Digest::of(&item)
-        );
+        assert_eq!(Digest::of_attributes(parts.into_iter().rev()), Digest::of(&item));
     }
 }

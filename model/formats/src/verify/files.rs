@@ -46,10 +46,7 @@ impl ETag {
 pub fn entry_faults(entry: &FileEntry, layout: &ExportLayout, format: Format) -> Vec<String> {
     let mut faults = Vec::new();
     if Md5::from_base64(&entry.md5_checksum).is_none() {
-        faults.push(format!(
-            "md5Checksum is not a base64 MD5: {}",
-            entry.md5_checksum
-        ));
+        faults.push(format!("md5Checksum is not a base64 MD5: {}", entry.md5_checksum));
     }
     if ETag::of(&entry.etag) == ETag::Strange {
         faults.push(format!("etag is not a valid S3 ETag: {}", entry.etag));
@@ -57,16 +54,11 @@ pub fn entry_faults(entry: &FileEntry, layout: &ExportLayout, format: Format) ->
     let folder = layout.data_file("");
     let name = entry.data_file_s3_key.strip_prefix(&folder);
     match name.and_then(|name| name.strip_suffix(format.suffix())) {
-        None => faults.push(format!(
-            "dataFileS3Key is not {folder}<name>{}: {}",
-            format.suffix(),
-            entry.data_file_s3_key
-        )),
+        None => {
+            faults.push(format!("dataFileS3Key is not {folder}<name>{}: {}", format.suffix(), entry.data_file_s3_key))
+        }
         Some(name) if name.is_empty() || name.contains('/') => {
-            faults.push(format!(
-                "dataFileS3Key has an invalid file name: {}",
-                entry.data_file_s3_key
-            ));
+            faults.push(format!("dataFileS3Key has an invalid file name: {}", entry.data_file_s3_key));
         }
         Some(_) => {}
     }

@@ -29,11 +29,7 @@ impl From<ExportKind> for Shape {
     fn from(kind: ExportKind) -> Self {
         match kind {
             ExportKind::Full { .. } => Self::Items,
-            ExportKind::Incremental { from, to, view } => Self::Changes {
-                view,
-                from_us: from.0,
-                to_us: to.0,
-            },
+            ExportKind::Incremental { from, to, view } => Self::Changes { view, from_us: from.0, to_us: to.0 },
         }
     }
 }
@@ -88,25 +84,16 @@ impl RecordRules {
 
     /// Fast path for a valid item in JSON. An item is never larger than its text, so a short line needs no size check.
     fn validate_json_item(&self, line: &[u8]) -> Option<RecordDigests> {
-        let can_use_fast_path = self.shape == Shape::Items
-            && self.format == Format::DynamoDbJson
-            && line.len() < ITEM_SIZE_BYTES_MAX;
-        let text = line
-            .strip_prefix(b"{\"Item\":")
-            .filter(|_| can_use_fast_path)?
-            .strip_suffix(b"}")?;
+        let can_use_fast_path =
+            self.shape == Shape::Items && self.format == Format::DynamoDbJson && line.len() < ITEM_SIZE_BYTES_MAX;
+        let text = line.strip_prefix(b"{\"Item\":").filter(|_| can_use_fast_path)?.strip_suffix(b"}")?;
         let item = JsonItem::read(str::from_utf8(text).ok()?)?;
         let digest = item.digest();
         let (key, kinds) = match &self.key {
             Some(names) => item.key(names)?,
             None => (digest, [None, None]),
         };
-        Some(RecordDigests {
-            key,
-            kinds,
-            old: None,
-            new: self.images.then_some(digest),
-        })
+        Some(RecordDigests { key, kinds, old: None, new: self.images.then_some(digest) })
     }
 
     fn validate_record(&self, line: &[u8], is_projected: bool) -> Result<RecordDigests, String> {
@@ -115,14 +102,7 @@ impl RecordRules {
         }
         match (self.shape, self.format.read_record(line)?) {
             (Shape::Items, ExportRecord::Item(item)) => self.validate_item(&item),
-            (
-                Shape::Changes {
-                    view,
-                    from_us,
-                    to_us,
-                },
-                ExportRecord::Change(change),
-            ) => {
+            (Shape::Changes { view, from_us, to_us }, ExportRecord::Change(change)) => {
                 let at_us = change.write_timestamp_us;
                 if !(from_us..to_us).contains(&at_us) {
                     return Err(format!(
@@ -143,35 +123,19 @@ impl RecordRules {
             Some(names) => key_digest_and_types(names, item)?,
             None => (new.unwrap_or_else(|| Digest::of(item)), [None, None]),
         };
-        Ok(RecordDigests {
-            key,
-            kinds,
-            old: None,
-            new,
-        })
+        Ok(RecordDigests { key, kinds, old: None, new })
     }
 
-    fn validate_change(
-        &self,
-        view: View,
-        change: &Change,
-        is_projected: bool,
-    ) -> Result<RecordDigests, String> {
+    fn validate_change(&self, view: View, change: &Change, is_projected: bool) -> Result<RecordDigests, String> {
         let names = match &self.key {
             Some(names) => names.clone(),
-            None => {
-                KeyNames::of_keys(&change.keys).ok_or_else(|| wrong_keys_message(&change.keys))?
-            }
+            None => KeyNames::of_keys(&change.keys).ok_or_else(|| wrong_keys_message(&change.keys))?,
         };
         if change.keys.len() != names.iter().count() {
             return Err(wrong_keys_message(&change.keys));
         }
-        let (key, kinds) = key_digest_and_types(&names, &change.keys)
-            .map_err(|reason| format!("Keys: {reason}"))?;
-        for (member, image) in [
-            ("OldImage", &change.old_image),
-            ("NewImage", &change.new_image),
-        ] {
+        let (key, kinds) = key_digest_and_types(&names, &change.keys).map_err(|reason| format!("Keys: {reason}"))?;
+        for (member, image) in [("OldImage", &change.old_image), ("NewImage", &change.new_image)] {
             let Some(image) = image else { continue };
             check_size(image).map_err(|reason| format!("{member}: {reason}"))?;
             for (name, value) in change.keys.iter() {
@@ -185,9 +149,7 @@ impl RecordRules {
                 return Err("an OldImage in an export with NEW_IMAGE".to_owned());
             }
             (View::NewAndOldImages, None, None) => {
-                return Err(
-                    "neither OldImage nor NewImage: a record needs at least one image".to_owned(),
-                );
+                return Err("neither OldImage nor NewImage: a record needs at least one image".to_owned());
             }
             _ => {}
         }
@@ -195,21 +157,13 @@ impl RecordRules {
             let image = image.as_deref().filter(|_| self.images);
             image.map(Digest::of)
         };
-        Ok(RecordDigests {
-            key,
-            kinds,
-            old: digest(&change.old_image),
-            new: digest(&change.new_image),
-        })
+        Ok(RecordDigests { key, kinds, old: digest(&change.old_image), new: digest(&change.new_image) })
     }
 }
 
 fn wrong_keys_message(keys: &Item) -> String {
     let names: Vec<&str> = keys.iter().map(|(name, _)| name.as_str()).collect();
-    format!(
-        "Keys does not match the table's key attributes: {}",
-        names.join(", ")
-    )
+    format!("Keys does not match the table's key attributes: {}", names.join(", "))
 }
 
 /// No item is larger than 400 KB (ITEM-006).
@@ -223,9 +177,7 @@ fn check_size(item: &Item) -> Result<(), String> {
 
 fn key_digest_and_types(names: &KeyNames, item: &Item) -> Result<(Digest, KeyKinds), String> {
     let attribute = |name: &str| -> Result<(Digest, KeyType), String> {
-        let value = item
-            .get(name)
-            .ok_or_else(|| format!("the key attribute {name} is missing"))?;
+        let value = item.get(name).ok_or_else(|| format!("the key attribute {name} is missing"))?;
         let kind = match value {
             AttributeValue::S(text) if !text.is_empty() => KeyType::S,
             AttributeValue::B(bytes) if !bytes.is_empty() => KeyType::B,
@@ -234,10 +186,7 @@ fn key_digest_and_types(names: &KeyNames, item: &Item) -> Result<(Digest, KeyKin
                 return Err(format!("the key attribute {name} is empty"));
             }
             other => {
-                return Err(format!(
-                    "the key attribute {name} has the type {}",
-                    other.descriptor()
-                ));
+                return Err(format!("the key attribute {name} has the type {}", other.descriptor()));
             }
         };
         Ok((Digest::of_attribute(name, value), kind))
@@ -245,8 +194,5 @@ fn key_digest_and_types(names: &KeyNames, item: &Item) -> Result<(Digest, KeyKin
     let (hash, hash_kind) = attribute(&names.hash)?;
     let range = names.range.as_deref().map(attribute).transpose()?;
     let digests = std::iter::once(hash).chain(range.map(|(digest, _)| digest));
-    Ok((
-        Digest::of_attributes(digests),
-        [Some(hash_kind), range.map(|(_, kind)| kind)],
-    ))
+    Ok((Digest::of_attributes(digests), [Some(hash_kind), range.map(|(_, kind)| kind)]))
 }

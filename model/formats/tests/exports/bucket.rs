@@ -17,11 +17,7 @@ use serde_json::{Value, json};
 pub struct Bucket(pub Vec<(String, Vec<u8>)>);
 
 impl Sink for Bucket {
-    fn put(
-        &mut self,
-        key: &str,
-        write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
-    ) -> io::Result<()> {
+    fn put(&mut self, key: &str, write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
         let mut bytes = Vec::new();
         write(&mut bytes)?;
         self.0.push((key.to_owned(), bytes));
@@ -44,9 +40,7 @@ impl Bucket {
 /// Decompresses gzip.
 pub fn unzipped(bytes: &[u8]) -> String {
     let mut text = String::new();
-    MultiGzDecoder::new(bytes)
-        .read_to_string(&mut text)
-        .unwrap();
+    MultiGzDecoder::new(bytes).read_to_string(&mut text).unwrap();
     text
 }
 
@@ -73,13 +67,7 @@ pub fn change(at_us: i64, pk: &str, old: Option<Value>, new: Option<Value>) -> E
 
 /// A key schema with the partition key `pk`.
 pub fn key_schema() -> KeySchema {
-    KeySchema {
-        hash: KeyAttribute {
-            name: "pk".to_owned(),
-            kind: KeyType::S,
-        },
-        range: None,
-    }
+    KeySchema { hash: KeyAttribute { name: "pk".to_owned(), kind: KeyType::S }, range: None }
 }
 
 fn description(overrides: Value) -> ExportDescription {
@@ -152,12 +140,7 @@ pub fn order_changes() -> Vec<ExportRecord> {
     let new = json!({"pk": {"S": "o-3"}, "qty": {"N": "1"}});
     vec![
         change(1_801_631_400_000_123, "o-3", None, Some(new)),
-        change(
-            1_801_631_407_000_123,
-            "o-1",
-            Some(order("3")),
-            Some(order("4")),
-        ),
+        change(1_801_631_407_000_123, "o-1", Some(order("3")), Some(order("4"))),
         change(1_801_631_409_000_123, "o-2", Some(deleted), None),
     ]
 }
@@ -172,8 +155,5 @@ pub fn export_to_bucket(description: &ExportDescription, records: &[ExportRecord
 
 /// The same description with the format set to Ion.
 pub fn in_ion(description: ExportDescription) -> ExportDescription {
-    ExportDescription {
-        export_format: Some(Format::Ion.name().to_owned()),
-        ..description
-    }
+    ExportDescription { export_format: Some(Format::Ion.name().to_owned()), ..description }
 }

@@ -37,10 +37,7 @@ fn a_bad_json_line_is_reported_with_its_number() {
         ("{\"Item\":{\"pk\":{}}}", "Supplied AttributeValue is empty"),
         ("{\"Thing\":{}}", "unknown field"),
         ("{\"Keys\":{},\"Item\":{}}", "expected either only Item"),
-        (
-            "{\"Metadata\":{},\"Keys\":{\"pk\":{\"S\":\"a\"}}}",
-            "no numeric WriteTimestampMicros",
-        ),
+        ("{\"Metadata\":{},\"Keys\":{\"pk\":{\"S\":\"a\"}}}", "no numeric WriteTimestampMicros"),
     ] {
         let file = zipped(&format!("{VALID_LINE}{bad}\n{VALID_LINE}"));
         let (valid_records, error) = first_error(&file, Format::DynamoDbJson);
@@ -105,8 +102,5 @@ fn a_bad_manifest_entry_is_reported_with_its_line() {
 #[test]
 fn a_bad_summary_says_what_is_missing() {
     let error = Summary::read(b"{\"version\":\"2020-06-30\"}").unwrap_err();
-    assert!(
-        error.to_string().contains("missing field `exportArn`"),
-        "{error}"
-    );
+    assert!(error.to_string().contains("missing field `exportArn`"), "{error}");
 }

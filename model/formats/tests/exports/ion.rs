@@ -13,14 +13,8 @@ fn read(value: &str) -> Result<lookback_protocol::export::ExportRecord, String> 
 #[test]
 fn alternative_ion_syntax_for_values_is_parsed() {
     let cases: [(&str, Value); 16] = [
-        (
-            r#""\x41\u00e9\U0001f600\ud83d\ude00""#,
-            json!({"S": "Aé😀😀"}),
-        ),
-        (
-            r#""\"\'\/\\\?\n\r\t\0\a\b\v\f""#,
-            json!({"S": "\"'/\\?\n\r\t\0\x07\x08\x0b\x0c"}),
-        ),
+        (r#""\x41\u00e9\U0001f600\ud83d\ude00""#, json!({"S": "Aé😀😀"})),
+        (r#""\"\'\/\\\?\n\r\t\0\a\b\v\f""#, json!({"S": "\"'/\\?\n\r\t\0\x07\x08\x0b\x0c"})),
         ("'''a \"b\"''' /* and */ '''c'''", json!({"S": "a \"b\"c"})),
         ("''''''", json!({"S": ""})),
         ("1_000.5", json!({"N": "1000.5"})),
@@ -31,15 +25,9 @@ fn alternative_ion_syntax_for_values_is_parsed() {
         ("{{ AQ I= }}", json!({"B": "AQI="})),
         ("{{//8=}}", json!({"B": "//8="})),
         ("seen::'by us'::true", json!({"BOOL": true})),
-        (
-            "$dynamodb_SS :: [\"a\" , \"b\",]",
-            json!({"SS": ["a", "b"]}),
-        ),
+        ("$dynamodb_SS :: [\"a\" , \"b\",]", json!({"SS": ["a", "b"]})),
         ("[]", json!({"L": []})),
-        (
-            "{'x y': 1., \"z\": 2., _$1: 3.,}",
-            json!({"M": {"x y": {"N": "1"}, "z": {"N": "2"}, "_$1": {"N": "3"}}}),
-        ),
+        ("{'x y': 1., \"z\": 2., _$1: 3.,}", json!({"M": {"x y": {"N": "1"}, "z": {"N": "2"}, "_$1": {"N": "3"}}})),
         ("// nothing\n \"a\"", json!({"S": "a"})),
     ];
     for (text, value) in cases {
@@ -56,10 +44,7 @@ fn invalid_values_are_reported_without_panicking() {
         ("\"\\q\"", "invalid escape sequence"),
         ("\"a", "a quote is missing"),
         ("\"\x01\"", "a control character"),
-        (
-            "{$99999999999999999999:1.}",
-            "$99999999999999999999 is not a valid field name",
-        ),
+        ("{$99999999999999999999:1.}", "$99999999999999999999 is not a valid field name"),
         ("{null:1.}", "null is not a valid field name"),
         ("{b:1.,b:1.}", "b: duplicate field"),
         ("{b 1.}", "a colon is missing"),

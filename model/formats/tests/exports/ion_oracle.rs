@@ -11,9 +11,7 @@ pub fn item(line: &[u8]) -> WireItem {
 }
 
 fn members(members: &Struct) -> WireItem {
-    let member = |(name, value): (&ion_rs::Symbol, &Element)| {
-        (name.text().unwrap().to_owned(), self::value(value))
-    };
+    let member = |(name, value): (&ion_rs::Symbol, &Element)| (name.text().unwrap().to_owned(), self::value(value));
     members.fields().map(member).collect()
 }
 

@@ -15,13 +15,11 @@ use crate::bucket::{export_to_bucket, full_export_description, in_ion, unzipped}
 use crate::ion_oracle;
 
 fn number() -> impl Strategy<Value = Number> {
-    let decimal = (any::<bool>(), "[0-9]{1,38}", -120_i32..80).prop_filter_map(
-        "in range",
-        |(negative, digits, exponent)| {
+    let decimal =
+        (any::<bool>(), "[0-9]{1,38}", -120_i32..80).prop_filter_map("in range", |(negative, digits, exponent)| {
             let sign = if negative { "-" } else { "" };
             Number::parse(&format!("{sign}{digits}e{exponent}")).ok()
-        },
-    );
+        });
     prop_oneof![any::<i64>().prop_map(Number::from), decimal]
 }
 
@@ -44,8 +42,7 @@ fn value() -> impl Strategy<Value = AttributeValue> {
     leaf.prop_recursive(4, 24, 4, |inner| {
         prop_oneof![
             vec(inner.clone(), 0..4).prop_map(AttributeValue::list),
-            btree_map(name(), inner, 0..4)
-                .prop_map(|map| AttributeValue::map(map.into_iter().collect())),
+            btree_map(name(), inner, 0..4).prop_map(|map| AttributeValue::map(map.into_iter().collect())),
         ]
     })
 }
@@ -67,12 +64,7 @@ fn export_record() -> impl Strategy<Value = ExportRecord> {
     prop_oneof![
         item().prop_map(|item| ExportRecord::Item(Arc::new(item))),
         change.prop_map(|(write_timestamp_us, keys, old_image, new_image)| {
-            ExportRecord::Change(Change {
-                write_timestamp_us,
-                keys,
-                old_image,
-                new_image,
-            })
+            ExportRecord::Change(Change { write_timestamp_us, keys, old_image, new_image })
         }),
     ]
 }

@@ -9,8 +9,7 @@ use lookback_protocol::export::ExportRecord;
 use lookback_protocol::value::AttributeValue;
 
 use crate::bucket::{
-    export_to_bucket, full_export_description, incremental_export_description, order_changes,
-    orders, record,
+    export_to_bucket, full_export_description, incremental_export_description, order_changes, orders, record,
 };
 
 const FULL_SUMMARY: &str = r#"{"version":"2020-06-30","exportArn":"arn:aws:dynamodb:eu-west-1:111122223333:table/Orders/export/01801627506789-0a1b2c3d","startTime":"2027-02-03T04:05:06.789Z","endTime":"2027-02-03T04:11:08.289Z","tableArn":"arn:aws:dynamodb:eu-west-1:111122223333:table/Orders","tableId":"0f0e0d0c-0b0a-4908-8706-050403020100","exportTime":"2027-02-03T04:05:06.789Z","s3Bucket":"demo-bucket","s3Prefix":"nightly","s3SseAlgorithm":"AES256","s3SseKmsKeyId":null,"manifestFilesS3Key":"nightly/AWSDynamoDB/01801627506789-0a1b2c3d/manifest-files.json","billedSizeBytes":0,"itemCount":2,"outputFormat":"DYNAMODB_JSON"}"#;
@@ -30,9 +29,7 @@ const ION: &str = r#"$ion_1_0 {Item:{pk:"o-2",qty:3.,ratio:1.25,paid:true,blob:{
 
 fn from_hex(hex: &str) -> Vec<u8> {
     let digits = hex.as_bytes().chunks(2);
-    digits
-        .map(|pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap())
-        .collect()
+    digits.map(|pair| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap()).collect()
 }
 
 #[test]
@@ -40,17 +37,11 @@ fn written_summaries_match_the_documented_bytes() {
     let bucket = export_to_bucket(&full_export_description(2), &orders());
     let summary = bucket.object_ending_with("manifest-summary.json");
     assert_eq!(std::str::from_utf8(summary).unwrap(), FULL_SUMMARY);
-    assert_eq!(
-        bucket.object_ending_with("manifest-summary.md5"),
-        b"Yt+3PFwG3SsYnHnG3TjEqQ=="
-    );
+    assert_eq!(bucket.object_ending_with("manifest-summary.md5"), b"Yt+3PFwG3SsYnHnG3TjEqQ==");
     let bucket = export_to_bucket(&incremental_export_description(3), &order_changes());
     let summary = bucket.object_ending_with("manifest-summary.json");
     assert_eq!(std::str::from_utf8(summary).unwrap(), INCREMENTAL_SUMMARY);
-    assert_eq!(
-        bucket.object_ending_with("manifest-summary.md5"),
-        b"XoLTPeka96oI2vaYC2xtsQ=="
-    );
+    assert_eq!(bucket.object_ending_with("manifest-summary.md5"), b"XoLTPeka96oI2vaYC2xtsQ==");
 }
 
 #[test]
@@ -74,10 +65,7 @@ fn the_documented_files_manifest_round_trips() {
     let entries = FileEntry::read_all(FILES_MANIFEST.as_bytes()).unwrap();
     assert_eq!(entries.len(), 2);
     assert_eq!(FileEntry::write_all(&entries), FILES_MANIFEST.as_bytes());
-    assert_eq!(
-        Md5::of(FILES_MANIFEST).to_base64(),
-        "RMzzkb9hfhZXoY+2XM9dOw=="
-    );
+    assert_eq!(Md5::of(FILES_MANIFEST).to_base64(), "RMzzkb9hfhZXoY+2XM9dOw==");
 }
 
 #[test]
@@ -97,10 +85,7 @@ fn a_recorded_data_file_is_read_and_its_checksums_agree() {
 fn documented_json_lines_parse_to_the_documented_records() {
     let read = |line: &str| Format::DynamoDbJson.read_record(line.as_bytes()).unwrap();
     assert_eq!(ITEMS.lines().map(read).collect::<Vec<_>>(), orders());
-    assert_eq!(
-        CHANGES.lines().map(read).collect::<Vec<_>>(),
-        order_changes()
-    );
+    assert_eq!(CHANGES.lines().map(read).collect::<Vec<_>>(), order_changes());
 }
 
 #[test]

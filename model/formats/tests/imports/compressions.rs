@@ -14,11 +14,7 @@ fn compression_option(kind: &str) -> Value {
 fn every_compression_gives_the_same_item_and_byte_counts() {
     let text = json_lines(1_000);
     let zstd = compress_to_vec(text.as_bytes(), CompressionLevel::Fastest);
-    for (kind, object) in [
-        ("NONE", text.clone().into_bytes()),
-        ("GZIP", gzip(&text)),
-        ("ZSTD", zstd),
-    ] {
+    for (kind, object) in [("NONE", text.clone().into_bytes()), ("GZIP", gzip(&text)), ("ZSTD", zstd)] {
         let parsed = read(compression_option(kind), &object);
         assert_eq!(parsed.accepted_and_rejected(), (1_000, 0), "{kind}");
         // The byte count is that of the uncompressed text, line feeds included.
@@ -30,33 +26,20 @@ fn every_compression_gives_the_same_item_and_byte_counts() {
 fn concatenated_gzip_members_and_zstd_frames_are_read() {
     let text = json_lines(10);
     let twice = [gzip(&text), gzip(&text)].concat();
-    assert_eq!(
-        read(compression_option("GZIP"), &twice).accepted_and_rejected(),
-        (20, 0)
-    );
+    assert_eq!(read(compression_option("GZIP"), &twice).accepted_and_rejected(), (20, 0));
     let zstd = compress_to_vec(text.as_bytes(), CompressionLevel::Fastest);
     // A skippable frame, which pzstd writes before each data frame.
     let skippable_frame = [&b"\x50\x2a\x4d\x18\x04\0\0\0"[..], b"abcd"].concat();
     let twice = [&*skippable_frame, &zstd, &skippable_frame, &zstd].concat();
-    assert_eq!(
-        read(compression_option("ZSTD"), &twice).accepted_and_rejected(),
-        (20, 0)
-    );
+    assert_eq!(read(compression_option("ZSTD"), &twice).accepted_and_rejected(), (20, 0));
     let truncated = [&*zstd, &skippable_frame[..10]].concat();
-    assert_eq!(
-        read(compression_option("ZSTD"), &truncated).accepted_and_rejected(),
-        (10, 1)
-    );
+    assert_eq!(read(compression_option("ZSTD"), &truncated).accepted_and_rejected(), (10, 1));
 }
 
 #[test]
 fn an_empty_object_is_valid_with_every_compression() {
     for kind in ["NONE", "GZIP", "ZSTD"] {
-        assert_eq!(
-            read(compression_option(kind), b"").accepted_and_rejected(),
-            (0, 0),
-            "{kind}"
-        );
+        assert_eq!(read(compression_option(kind), b"").accepted_and_rejected(), (0, 0), "{kind}");
     }
 }
 
@@ -70,19 +53,14 @@ fn a_wrongly_declared_compression_gives_one_error_and_no_items() {
         ("NONE", gzip(&text)),
         ("ZSTD", gzip(&text)),
     ] {
-        assert_eq!(
-            read(compression_option(kind), &object).accepted_and_rejected(),
-            (0, 1),
-            "{kind}"
-        );
+        assert_eq!(read(compression_option(kind), &object).accepted_and_rejected(), (0, 1), "{kind}");
     }
 }
 
 #[test]
 fn a_truncated_object_yields_its_items_and_one_error() {
     let object = gzip(&json_lines(10_000));
-    let (items, errors) =
-        read(compression_option("GZIP"), &object[..object.len() / 2]).accepted_and_rejected();
+    let (items, errors) = read(compression_option("GZIP"), &object[..object.len() / 2]).accepted_and_rejected();
     assert!(items > 0 && items < 10_000, "{items}");
     assert_eq!(errors, 1);
 }

@@ -57,17 +57,9 @@ fn a_key_out_of_range_skips_its_row_and_one_that_is_no_number_stops_the_parsing(
 #[test]
 fn an_empty_object_is_an_error_only_where_a_header_line_is_needed() {
     for compression in ["NONE", "GZIP", "ZSTD"] {
-        for (mut import, errors) in [
-            (csv(json!({})), 1),
-            (csv(json!({"HeaderList": ["pk"]})), 0),
-            (json!({}), 0),
-        ] {
+        for (mut import, errors) in [(csv(json!({})), 1), (csv(json!({"HeaderList": ["pk"]})), 0), (json!({}), 0)] {
             import["InputCompressionType"] = compression.into();
-            assert_eq!(
-                read(import, b"").accepted_and_rejected(),
-                (0, errors),
-                "{compression}"
-            );
+            assert_eq!(read(import, b"").accepted_and_rejected(), (0, errors), "{compression}");
         }
     }
 }
@@ -75,8 +67,7 @@ fn an_empty_object_is_an_error_only_where_a_header_line_is_needed() {
 #[test]
 fn the_likely_cause_of_a_missing_key_is_named() {
     let cause = |mut import: Value, object: &str| {
-        import["TableCreationParameters"]["KeySchema"] =
-            json!([{"AttributeName": "id", "KeyType": "HASH"}]);
+        import["TableCreationParameters"]["KeySchema"] = json!([{"AttributeName": "id", "KeyType": "HASH"}]);
         let source = ImportSource::of(&serde_json::from_value(import).unwrap()).unwrap();
         source.likely_cause(object.as_bytes())
     };
@@ -86,55 +77,19 @@ fn the_likely_cause_of_a_missing_key_is_named() {
     json["InputFormat"] = "DYNAMODB_JSON".into();
     for (import, object, start) in [
         (plain(), "i\0d\0,\0n\0", "the object is in UTF-16"),
-        (
-            plain(),
-            "id;price\nA1;1,5\n",
-            r#"the columns are separated by ";""#,
-        ),
-        (
-            plain(),
-            "\u{feff}\"id\";\"name\"\r\n",
-            r#"the columns are separated by ";""#,
-        ),
-        (
-            plain(),
-            "name\tid\n",
-            r#"the columns are separated by "\t""#,
-        ),
-        (
-            csv(json!({"Delimiter": ";"})),
-            "id,name\n",
-            r#"the columns are separated by ",""#,
-        ),
-        (
-            plain(),
-            "Orders by id\n\nid,name\n",
-            "the header is on line 3",
-        ),
-        (
-            plain(),
-            "sep=;\nid;name\n",
-            "the header is on line 2: remove the lines above it; the columns",
-        ),
+        (plain(), "id;price\nA1;1,5\n", r#"the columns are separated by ";""#),
+        (plain(), "\u{feff}\"id\";\"name\"\r\n", r#"the columns are separated by ";""#),
+        (plain(), "name\tid\n", r#"the columns are separated by "\t""#),
+        (csv(json!({"Delimiter": ";"})), "id,name\n", r#"the columns are separated by ",""#),
+        (plain(), "Orders by id\n\nid,name\n", "the header is on line 3"),
+        (plain(), "sep=;\nid;name\n", "the header is on line 2: remove the lines above it; the columns"),
         (plain(), "ID,name\n", r#"the key is "id", not "ID""#),
         (plain(), "name, id\n", r#"the key is "id", not " id""#),
         (plain(), "order id,name\n", "the first line has no column"),
         (plain(), "A1,Ann\n", "the first line has no column"),
-        (
-            listed(["Id", "name"]),
-            "A1,Ann\n",
-            r#"the key is "id", not "Id""#,
-        ),
-        (
-            listed(["id", "name"]),
-            "A1;Ann\n",
-            r#"the columns are separated by ";""#,
-        ),
-        (
-            json.clone(),
-            r#"{"Item":{"ID":{"S":"a"}}}"#,
-            r#"the key is "id", not "ID""#,
-        ),
+        (listed(["Id", "name"]), "A1,Ann\n", r#"the key is "id", not "Id""#),
+        (listed(["id", "name"]), "A1;Ann\n", r#"the columns are separated by ";""#),
+        (json.clone(), r#"{"Item":{"ID":{"S":"a"}}}"#, r#"the key is "id", not "ID""#),
     ] {
         let cause = cause(import, object).unwrap_or_default();
         assert!(cause.starts_with(start), "{object:?}: {cause}");
@@ -154,10 +109,7 @@ fn with_a_header_list_the_first_line_is_data() {
     let options = json!({"HeaderList": ["pk", "v"]});
     let parsed = read(csv(options), b"pk,v\na,1\n");
     let items: Vec<Value> = parsed.items.into_iter().flatten().collect();
-    let expected = [
-        json!({"pk": {"S": "pk"}, "v": {"S": "v"}}),
-        json!({"pk": {"S": "a"}, "v": {"S": "1"}}),
-    ];
+    let expected = [json!({"pk": {"S": "pk"}, "v": {"S": "v"}}), json!({"pk": {"S": "a"}, "v": {"S": "1"}})];
     assert_eq!(items, expected);
 }
 
@@ -203,10 +155,7 @@ fn a_byte_order_mark_may_precede_a_quoted_cell() {
     // The mark may be split across reads.
     for buffer_bytes in 1..5 {
         let object = BufReader::with_capacity(buffer_bytes, &object[..]);
-        assert_eq!(
-            read_from(csv(json!({})), object).items,
-            [Some(item.clone())]
-        );
+        assert_eq!(read_from(csv(json!({})), object).items, [Some(item.clone())]);
     }
 }
 
@@ -214,10 +163,7 @@ fn a_byte_order_mark_may_precede_a_quoted_cell() {
 fn csv_may_be_compressed_too() {
     let mut members = csv(json!({}));
     members["InputCompressionType"] = json!("GZIP");
-    assert_eq!(
-        read(members, &gzip("pk\na\nb\n")).accepted_and_rejected(),
-        (2, 0)
-    );
+    assert_eq!(read(members, &gzip("pk\na\nb\n")).accepted_and_rejected(), (2, 0));
 }
 
 #[test]
@@ -238,23 +184,13 @@ fn the_dialects_of_excel_pandas_and_the_aws_console_give_the_same_items() {
         "pk,sk,v\né,1.0,\"a,\"\"b\"\"\nc\\\"\n007,,\n",
         "\"pk\",\"sk\",\"v\"\n\"é\",\"1\",\"a,\"\"b\"\"\nc\\\"\n\"007\",\"\",\"\"",
     ] {
-        assert_eq!(
-            read(csv(json!({})), object.as_bytes()).items,
-            expected,
-            "{object}"
-        );
+        assert_eq!(read(csv(json!({})), object.as_bytes()).items, expected, "{object}");
     }
 }
 
 #[test]
 fn a_cell_of_spaces_is_kept_and_a_duplicate_column_is_an_error() {
-    assert_eq!(
-        read(csv(json!({})), b"pk\n\" \"\n").items,
-        [Some(json!({"pk": {"S": " "}}))]
-    );
+    assert_eq!(read(csv(json!({})), b"pk\n\" \"\n").items, [Some(json!({"pk": {"S": " "}}))]);
     let duplicate_column = read(csv(json!({})), b"pk,v,v\na,1,2\n");
-    assert_eq!(
-        duplicate_column.errors,
-        ["Two columns are named \"v\"; rename one of them"]
-    );
+    assert_eq!(duplicate_column.errors, ["Two columns are named \"v\"; rename one of them"]);
 }

@@ -17,27 +17,18 @@ fn each_line_is_an_item() {
 #[test]
 fn several_items_may_share_a_line() {
     let object = json_lines(5).replace('\n', "");
-    assert_eq!(
-        read(json!({}), object.as_bytes()).accepted_and_rejected(),
-        (5, 0)
-    );
+    assert_eq!(read(json!({}), object.as_bytes()).accepted_and_rejected(), (5, 0));
 }
 
 #[test]
 fn blank_lines_are_skipped() {
     for object in ["", "\n", "  \n\t\n"] {
         let ion = json!({"InputFormat": "ION"});
-        assert_eq!(
-            read(json!({}), object.as_bytes()).accepted_and_rejected(),
-            (0, 0)
-        );
+        assert_eq!(read(json!({}), object.as_bytes()).accepted_and_rejected(), (0, 0));
         assert_eq!(read(ion, object.as_bytes()).accepted_and_rejected(), (0, 0));
     }
     let object = format!("\n{}\n \n{}", json_lines(1), json_lines(2));
-    assert_eq!(
-        read(json!({}), object.as_bytes()).accepted_and_rejected(),
-        (3, 0)
-    );
+    assert_eq!(read(json!({}), object.as_bytes()).accepted_and_rejected(), (3, 0));
 }
 
 #[test]
@@ -53,33 +44,15 @@ fn a_malformed_item_stops_the_parsing_of_its_object() {
         "{\"Item\":{\"pk\":{\"S\":5}}}",
     ] {
         let object = format!("{}{bad}\n{}", json_lines(2), json_lines(4));
-        assert_eq!(
-            read(json!({}), object.as_bytes()).accepted_and_rejected(),
-            (2, 1),
-            "{bad}"
-        );
+        assert_eq!(read(json!({}), object.as_bytes()).accepted_and_rejected(), (2, 1), "{bad}");
     }
 }
 
 #[test]
 fn an_invalid_value_skips_only_its_item() {
-    for bad in [
-        "{\"N\":\"1E126\"}",
-        "{\"N\":\"1E2147483647\"}",
-        "{}",
-        "{\"SS\":[]}",
-        "{\"S\":\"a\",\"N\":\"1\"}",
-    ] {
-        let object = format!(
-            "{}{{\"Item\":{{\"pk\":{bad}}}}}\n{}",
-            json_lines(2),
-            json_lines(4)
-        );
-        assert_eq!(
-            read(json!({}), object.as_bytes()).accepted_and_rejected(),
-            (6, 1),
-            "{bad}"
-        );
+    for bad in ["{\"N\":\"1E126\"}", "{\"N\":\"1E2147483647\"}", "{}", "{\"SS\":[]}", "{\"S\":\"a\",\"N\":\"1\"}"] {
+        let object = format!("{}{{\"Item\":{{\"pk\":{bad}}}}}\n{}", json_lines(2), json_lines(4));
+        assert_eq!(read(json!({}), object.as_bytes()).accepted_and_rejected(), (6, 1), "{bad}");
     }
 }
 
@@ -95,12 +68,7 @@ fn a_value_that_is_no_number_stops_the_parsing_of_its_object() {
         json!({"NS": ["1", "NaN"]}),
         json!({"L": [{"N": "1E126"}, {"M": {"a": {"N": "1,5"}}}]}),
     ] {
-        let object = format!(
-            "{}{}\n{}",
-            json_lines(2),
-            json!({"Item": {"v": bad}}),
-            json_lines(4)
-        );
+        let object = format!("{}{}\n{}", json_lines(2), json!({"Item": {"v": bad}}), json_lines(4));
         let counts = read(json!({}), object.as_bytes()).accepted_and_rejected();
         assert_eq!(counts, (2, 1), "{bad}");
     }
@@ -124,16 +92,7 @@ fn an_ion_value_of_no_dynamodb_type_stops_the_parsing_of_its_object() {
         let object = format!("{{Item:{{v:{value}}}}}\n{{Item:{{v:1.}}}}\n");
         read(json!({"InputFormat": "ION"}), object.as_bytes()).accepted_and_rejected()
     };
-    for bad in [
-        "2026-01-01T",
-        "1e0",
-        "name",
-        "(a)",
-        "usd::1.",
-        "a::{}",
-        "a::[1.]",
-        "$dynamodb_SS::\"a\"",
-    ] {
+    for bad in ["2026-01-01T", "1e0", "name", "(a)", "usd::1.", "a::{}", "a::[1.]", "$dynamodb_SS::\"a\""] {
         assert_eq!(counts(bad), (0, 1), "{bad}");
     }
     assert_eq!(counts("1d126"), (1, 1));
@@ -142,34 +101,22 @@ fn an_ion_value_of_no_dynamodb_type_stops_the_parsing_of_its_object() {
 /// IMPORT-029.
 #[test]
 fn an_incremental_export_record_is_rejected() {
-    let line =
-        "{\"Metadata\":{\"WriteTimestampMicros\":{\"N\":\"1\"}},\"Keys\":{\"pk\":{\"S\":\"a\"}}}\n";
-    assert_eq!(
-        read(json!({}), line.as_bytes()).accepted_and_rejected(),
-        (0, 1)
-    );
+    let line = "{\"Metadata\":{\"WriteTimestampMicros\":{\"N\":\"1\"}},\"Keys\":{\"pk\":{\"S\":\"a\"}}}\n";
+    assert_eq!(read(json!({}), line.as_bytes()).accepted_and_rejected(), (0, 1));
 }
 
 #[test]
 fn ion_is_read_line_by_line() {
     let ion = json!({"InputFormat": "ION"});
-    let object =
-        "$ion_1_0 {Item:{pk:\"a\",v:1.5,s:$dynamodb_NS::[1.,2.]}}\n$ion_1_0 {Item:{pk:\"b\"}}";
+    let object = "$ion_1_0 {Item:{pk:\"a\",v:1.5,s:$dynamodb_NS::[1.,2.]}}\n$ion_1_0 {Item:{pk:\"b\"}}";
     let parsed = read(ion.clone(), object.as_bytes());
     let first = json!({"pk": {"S": "a"}, "v": {"N": "1.5"}, "s": {"NS": ["1", "2"]}});
     assert_eq!(parsed.items, [Some(first), Some(json!({"pk": {"S": "b"}}))]);
-    for (bad, counts) in [
-        ("$ion_1_0 {Thing:{}}", (1, 1)),
-        ("$ion_1_0 {", (1, 1)),
-        ("$ion_1_0 {Item:{pk:$dynamodb_SS::[]}}", (2, 1)),
-    ] {
-        let object =
-            format!("$ion_1_0 {{Item:{{pk:\"a\"}}}}\n{bad}\n$ion_1_0 {{Item:{{pk:\"c\"}}}}\n");
-        assert_eq!(
-            read(ion.clone(), object.as_bytes()).accepted_and_rejected(),
-            counts,
-            "{bad}"
-        );
+    for (bad, counts) in
+        [("$ion_1_0 {Thing:{}}", (1, 1)), ("$ion_1_0 {", (1, 1)), ("$ion_1_0 {Item:{pk:$dynamodb_SS::[]}}", (2, 1))]
+    {
+        let object = format!("$ion_1_0 {{Item:{{pk:\"a\"}}}}\n{bad}\n$ion_1_0 {{Item:{{pk:\"c\"}}}}\n");
+        assert_eq!(read(ion.clone(), object.as_bytes()).accepted_and_rejected(), counts, "{bad}");
     }
 }
 
@@ -184,7 +131,8 @@ fn json_items_may_span_several_lines() {
 
 #[test]
 fn ion_items_may_span_several_lines_share_a_line_or_be_in_a_list() {
-    let text = "{ // it's }\r\n Item:{ /*/ \" } **/\n '}':{{ //8= }},\n s:'''a'}\r\nb\\\n''' '''\\'''',\n m:{n:\"]\"}, }\n}";
+    let text =
+        "{ // it's }\r\n Item:{ /*/ \" } **/\n '}':{{ //8= }},\n s:'''a'}\r\nb\\\n''' '''\\'''',\n m:{n:\"]\"}, }\n}";
     let item = json!({"}": {"B": "//8="}, "s": {"S": "a'}\nb'"}, "m": {"M": {"n": {"S": "]"}}}});
     for object in [
         format!("$ion_1_0 {text}\n$ion_1_0\n{text}\n// end"),
@@ -192,12 +140,7 @@ fn ion_items_may_span_several_lines_share_a_line_or_be_in_a_list() {
         format!("$ion_1_0\n[\n{text},\n{text}\n]\n"),
     ] {
         let parsed = read(json!({"InputFormat": "ION"}), object.as_bytes());
-        assert_eq!(
-            parsed.items,
-            vec![Some(item.clone()); 2],
-            "{:?}",
-            parsed.errors
-        );
+        assert_eq!(parsed.items, vec![Some(item.clone()); 2], "{:?}", parsed.errors);
     }
 }
 
@@ -206,11 +149,7 @@ fn ion_integers_are_rejected() {
     let ion = json!({"InputFormat": "ION"});
     for (value, counts) in [("1.", (1, 0)), ("1", (0, 1)), ("[{a:1}]", (0, 1))] {
         let object = format!("$ion_1_0 {{Item:{{pk:\"a\",v:{value}}}}}\n");
-        assert_eq!(
-            read(ion.clone(), object.as_bytes()).accepted_and_rejected(),
-            counts,
-            "{value}"
-        );
+        assert_eq!(read(ion.clone(), object.as_bytes()).accepted_and_rejected(), counts, "{value}");
     }
 }
 
@@ -225,9 +164,7 @@ fn utf16_is_diagnosed() {
             let content = [byte_order_mark, &text].concat();
             let object: Vec<u8> = content.encode_utf16().flat_map(u16::to_le_bytes).collect();
             let parsed = read(json!({"InputFormat": format}), &object);
-            let [error] = &*parsed.errors else {
-                panic!("{format}: {:?}", parsed.errors)
-            };
+            let [error] = &*parsed.errors else { panic!("{format}: {:?}", parsed.errors) };
             assert!(error.contains("UTF-16"), "{format}: {error}");
         }
     }

@@ -54,11 +54,7 @@ pub fn read_from(members: Value, object: impl BufRead + Send) -> ParsedObject {
         }
     });
     let parsed = parsed.collect();
-    ParsedObject {
-        items: parsed,
-        errors,
-        bytes: items.bytes(),
-    }
+    ParsedObject { items: parsed, errors, bytes: items.bytes() }
 }
 
 pub fn gzip(text: &str) -> Vec<u8> {

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use lookback_formats::laws::{
-    Changes, ImageChange, Table, check_replay, composed, composed_effect, same_items,
-};
+use lookback_formats::laws::{Changes, ImageChange, Table, check_replay, composed, composed_effect, same_items};
 use lookback_formats::manifest::View;
 use proptest::prelude::*;
 
@@ -12,39 +10,21 @@ type State = Table<u8, u8>;
 
 /// The incremental export between two states. With `include_unchanged`, it has records for items rewritten with the
 /// same value.
-fn incremental_export(
-    before: &State,
-    after: &State,
-    written_keys: &[u8],
-    include_unchanged: bool,
-) -> Changes<u8, u8> {
+fn incremental_export(before: &State, after: &State, written_keys: &[u8], include_unchanged: bool) -> Changes<u8, u8> {
     let records = written_keys.iter().filter_map(|key| {
         let old = before.get(key).copied();
         let new = after.get(key).copied();
         let has_record = old != new || (include_unchanged && new.is_some());
         has_record.then_some((*key, ImageChange { old, new }))
     });
-    Changes {
-        view: View::NewAndOldImages,
-        records: records.collect(),
-    }
+    Changes { view: View::NewAndOldImages, records: records.collect() }
 }
 
 fn without_old_images(changes: &Changes<u8, u8>) -> Changes<u8, u8> {
     let records = changes.records.iter();
     Changes {
         view: View::NewImage,
-        records: records
-            .map(|(key, change)| {
-                (
-                    *key,
-                    ImageChange {
-                        old: None,
-                        new: change.new,
-                    },
-                )
-            })
-            .collect(),
+        records: records.map(|(key, change)| (*key, ImageChange { old: None, new: change.new })).collect(),
     }
 }
 

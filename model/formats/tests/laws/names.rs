@@ -29,10 +29,7 @@ fn key_names_parse_from_one_or_two_distinct_names() {
 #[test]
 fn key_names_are_inferred_from_a_record() {
     let names = |keys| KeyNames::of_keys(&item(keys));
-    assert_eq!(
-        names(json!({"pk": {"S": "a"}})),
-        Some("pk".parse().unwrap())
-    );
+    assert_eq!(names(json!({"pk": {"S": "a"}})), Some("pk".parse().unwrap()));
     let two = names(json!({"sk": {"N": "1"}, "pk": {"S": "a"}}));
     assert_eq!(two, Some("pk,sk".parse().unwrap()));
     assert_eq!(names(json!({})), None);
@@ -44,18 +41,12 @@ fn key_names_are_inferred_from_a_record() {
 fn items_are_indexed_by_key_and_duplicates_reported() {
     let record_with = |n: &str| ExportRecord::Item(item(json!({"pk": {"S": "a"}, "n": {"N": n}})));
     let keyless = ExportRecord::Item(item(json!({"n": {"N": "1"}})));
-    let indexed = table_of(
-        [record_with("1"), record_with("2"), keyless],
-        &"pk".parse().unwrap(),
-    );
+    let indexed = table_of([record_with("1"), record_with("2"), keyless], &"pk".parse().unwrap());
     let key = r#"{"pk":{"S":"a"}}"#;
     assert_eq!(indexed.duplicates, [key]);
     assert_eq!(indexed.strangers, 1);
     assert_eq!(indexed.found.len(), 1);
-    assert_eq!(
-        ExportRecord::Item(indexed.found[key].clone()),
-        record_with("1")
-    );
+    assert_eq!(ExportRecord::Item(indexed.found[key].clone()), record_with("1"));
 }
 
 #[test]

@@ -25,10 +25,7 @@ fn assert_every_feature_exercised(tally: Tally) {
     assert!(tally.cancelled_transactions > 5, "{tally:?}");
     assert!(tally.expired_items > 20, "{tally:?}");
     assert!(tally.restores > 500, "{tally:?}");
-    assert!(
-        tally.restores_differing_from_current_table > 100,
-        "{tally:?}"
-    );
+    assert!(tally.restores_differing_from_current_table > 100, "{tally:?}");
     assert!(tally.rejected_restore_times > 20, "{tally:?}");
     assert!(tally.restores_without_recovery > 5, "{tally:?}");
     assert!(tally.system_backups_listed > 20, "{tally:?}");
@@ -36,10 +33,7 @@ fn assert_every_feature_exercised(tally: Tally) {
     assert!(tally.full_length_windows > 5, "{tally:?}");
     assert!(tally.shortened_windows > 5, "{tally:?}");
     assert!(tally.backups_restored > 50, "{tally:?}");
-    assert!(
-        tally.backups_in_use > 5 && tally.deleted_backups > 5,
-        "{tally:?}"
-    );
+    assert!(tally.backups_in_use > 5 && tally.deleted_backups > 5, "{tally:?}");
     assert!(tally.restores_into_original > 5, "{tally:?}");
 }
 
@@ -61,13 +55,8 @@ fn adversarial_programs_exercise_every_feature() {
 /// table. The counterexample must shrink to a few steps with short waits.
 #[test]
 fn a_failing_program_shrinks_to_few_steps_and_short_gaps() {
-    let config = ProptestConfig {
-        failure_persistence: None,
-        max_shrink_iters: 1_000,
-        ..ProptestConfig::default()
-    };
-    let mut runner =
-        TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
+    let config = ProptestConfig { failure_persistence: None, max_shrink_iters: 1_000, ..ProptestConfig::default() };
+    let mut runner = TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
     let outcome = runner.run(&program(), |program| {
         let tally = run(Choices::exact(), &program).tally;
         prop_assert_eq!(tally.restores_differing_from_current_table, 0);
@@ -93,8 +82,7 @@ impl Tally {
             restores_differing_from_current_table: self.restores_differing_from_current_table
                 + other.restores_differing_from_current_table,
             rejected_restore_times: self.rejected_restore_times + other.rejected_restore_times,
-            restores_without_recovery: self.restores_without_recovery
-                + other.restores_without_recovery,
+            restores_without_recovery: self.restores_without_recovery + other.restores_without_recovery,
             system_backups_listed: self.system_backups_listed + other.system_backups_listed,
             system_backups_restored: self.system_backups_restored + other.system_backups_restored,
             full_length_windows: self.full_length_windows + other.full_length_windows,

@@ -1,4 +1,5 @@
-//! The model's random programs in full number. The quick tier runs a few of them, as a part of the test program `service`.
+//! The model's random programs in full number. The quick tier runs a few of them, as a part of the test program
+//! `service`.
 #![cfg(test)]
 
 mod generator;

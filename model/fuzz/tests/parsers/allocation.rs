@@ -1,4 +1,5 @@
-//! Limits a parser's allocations to a linear function of its input. This catches quadratic behaviour long before it becomes slow.
+//! Limits a parser's allocations to a linear function of its input. This catches quadratic behaviour long before it
+//! becomes slow.
 
 /// The fixed allowance.
 const BASE_BYTES: usize = 1024 * 1024;
@@ -11,10 +12,7 @@ pub fn with_allocation_limit<T>(length: usize, work: impl FnOnce() -> T) -> T {
     let mut result = None;
     let allocated = allocation_counter::measure(|| result = Some(work())).bytes_total;
     let bytes_max = BASE_BYTES + BYTES_PER_INPUT_BYTE * length;
-    assert!(
-        allocated <= bytes_max as u64,
-        "{length} bytes of input take {allocated} bytes of memory"
-    );
+    assert!(allocated <= bytes_max as u64, "{length} bytes of input take {allocated} bytes of memory");
     result.unwrap()
 }
 

@@ -30,11 +30,7 @@ fn history_with_each_kind(contract: &Contract) -> History {
     };
     for (id, kind) in (1..).zip(contract.artefacts.keys().take(4)) {
         let kind = kind.clone();
-        let copy = Artefact {
-            id,
-            kind,
-            ..artefact.clone()
-        };
+        let copy = Artefact { id, kind, ..artefact.clone() };
         history.entries.insert(index, Entry::Artefact(copy));
     }
     history

@@ -71,9 +71,7 @@ pub fn check(input: &[u8]) {
 
 /// Returns the value, or asserts that the error has a message.
 fn ok_or_assert_message<T>(result: Result<T, ServiceError>) -> Option<T> {
-    result
-        .map_err(|error| assert!(!error.to_string().is_empty()))
-        .ok()
+    result.map_err(|error| assert!(!error.to_string().is_empty())).ok()
 }
 
 fn assert_condition_round_trip(kind: ExpressionKind, condition: &Condition<'_>) {

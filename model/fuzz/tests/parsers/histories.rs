@@ -7,11 +7,7 @@ use lookback_checker::{Contract, Options, judge};
 use crate::allocation::with_allocation_limit;
 
 /// A search budget that suffices for fuzz-sized inputs.
-pub const OPTIONS: Options = Options {
-    threads: 1,
-    steps_max: 10_000,
-    witnesses_max: 3,
-};
+pub const OPTIONS: Options = Options { threads: 1, steps_max: 10_000, witnesses_max: 3 };
 
 pub fn check(input: &[u8]) {
     let whole = with_allocation_limit(input.len(), || read(input));

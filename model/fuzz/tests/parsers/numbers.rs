@@ -15,23 +15,14 @@ pub fn check(input: &[u8]) {
     };
     // The key encoding preserves numeric order.
     assert_eq!(encoded(&left).cmp(&encoded(&right)), left.cmp(&right));
-    assert_eq!(
-        to_big_decimal(&left).cmp(&to_big_decimal(&right)),
-        left.cmp(&right)
-    );
+    assert_eq!(to_big_decimal(&left).cmp(&to_big_decimal(&right)), left.cmp(&right));
     let sum = left.checked_add(&right);
     assert_eq!(sum, right.checked_add(&left));
     if let Ok(sum) = sum {
-        assert_eq!(
-            to_big_decimal(&sum),
-            to_big_decimal(&left) + to_big_decimal(&right)
-        );
+        assert_eq!(to_big_decimal(&sum), to_big_decimal(&left) + to_big_decimal(&right));
     }
     if let Ok(difference) = left.checked_sub(&right) {
-        assert_eq!(
-            to_big_decimal(&difference),
-            to_big_decimal(&left) - to_big_decimal(&right)
-        );
+        assert_eq!(to_big_decimal(&difference), to_big_decimal(&left) - to_big_decimal(&right));
     }
 }
 

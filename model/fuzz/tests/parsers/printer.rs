@@ -39,10 +39,7 @@ impl Printer {
             }
             Condition::Not(inner) => {
                 self.text.push_str("NOT ");
-                self.subcondition(
-                    inner,
-                    matches!(**inner, Condition::And(_) | Condition::Or(_)),
-                );
+                self.subcondition(inner, matches!(**inner, Condition::And(_) | Condition::Or(_)));
             }
             Condition::Compare(comparator, left, right) => {
                 self.operand(left);
@@ -64,10 +61,7 @@ impl Printer {
             Condition::NotExists(path) => self.function("attribute_not_exists", path),
             Condition::Type(operand, kind) => {
                 let kind = AttributeValue::S((*kind).into());
-                self.call(
-                    "attribute_type",
-                    [operand, &Operand::Value(&kind)].into_iter(),
-                );
+                self.call("attribute_type", [operand, &Operand::Value(&kind)].into_iter());
             }
             Condition::BeginsWith(value, prefix) => {
                 self.call("begins_with", [value, prefix].into_iter());

@@ -22,10 +22,7 @@ pub fn check(input: &[u8]) {
             assert_eq!(json(|out| reparsed.to_json(out)), written);
         }
         Err(error) => {
-            let expected = [
-                ErrorCode::SerializationException,
-                ErrorCode::ValidationException,
-            ];
+            let expected = [ErrorCode::SerializationException, ErrorCode::ValidationException];
             assert!(expected.contains(&error.code), "{error}");
         }
     }

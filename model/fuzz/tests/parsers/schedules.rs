@@ -15,24 +15,12 @@ pub fn check(input: &[u8]) {
     let rule = json!({"RuleName": "r", "TargetBackupVaultName": "main", "ScheduleExpression": expression, "ScheduleExpressionTimezone": zone});
     for (days, operation, body) in [
         (0, "CreateBackupVault", json!({"BackupVaultName": "main"})),
-        (
-            0,
-            "CreateBackupPlan",
-            json!({"BackupPlan": {"BackupPlanName": "p", "Rules": [rule]}}),
-        ),
+        (0, "CreateBackupPlan", json!({"BackupPlan": {"BackupPlanName": "p", "Rules": [rule]}})),
         (3, "ListBackupPlans", json!({})),
     ] {
         let target = format!("AWSBackup.{operation}");
-        let answer = service.answer(
-            START_US + days * DAY_US,
-            &caller,
-            Some(&target),
-            body.to_string().as_bytes(),
-        );
+        let answer = service.answer(START_US + days * DAY_US, &caller, Some(&target), body.to_string().as_bytes());
         let output = String::from_utf8(answer.body).unwrap();
-        assert!(
-            answer.status == 200 || output.contains("InvalidParameterValueException"),
-            "{output}"
-        );
+        assert!(answer.status == 200 || output.contains("InvalidParameterValueException"), "{output}");
     }
 }

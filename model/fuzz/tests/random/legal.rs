@@ -12,22 +12,10 @@ fn plan(calls: usize) -> impl Strategy<Value = Plan> {
     (any::<u64>(), calls).prop_map(|(workload, calls)| Plan { workload, calls })
 }
 
-fn assert_no_violation(
-    plan: &Plan,
-    store_kind: StoreKind,
-    must_pass: bool,
-) -> Result<(), TestCaseError> {
+fn assert_no_violation(plan: &Plan, store_kind: StoreKind, must_pass: bool) -> Result<(), TestCaseError> {
     let scenario = Scenario::from_plan(plan, store_kind);
-    let verdict = judge(
-        &scenario.history(),
-        &store_kind.contract(),
-        &Options::default(),
-    );
-    prop_assert!(
-        verdict.violations.is_empty(),
-        "{verdict:#?}\n{}",
-        scenario.text()
-    );
+    let verdict = judge(&scenario.history(), &store_kind.contract(), &Options::default());
+    prop_assert!(verdict.violations.is_empty(), "{verdict:#?}\n{}", scenario.text());
     if must_pass && !scenario.has_ambiguous_source_table {
         prop_assert_eq!(verdict.outcome(), Outcome::Pass, "{}", scenario.text());
     }

@@ -1,5 +1,5 @@
-//! Tests with random histories: legal ones pass, corrupted ones fail, and on tiny ones the checker agrees with brute force.
-//! The histories come from a deliberately simple store that shares no logic with the checker.
+//! Tests with random histories: legal ones pass, corrupted ones fail, and on tiny ones the checker agrees with brute
+//! force. The histories come from a deliberately simple store that shares no logic with the checker.
 #![cfg(test)]
 
 /// Compares the checker with a brute-force oracle.

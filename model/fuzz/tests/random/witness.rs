@@ -47,21 +47,13 @@ fn check_minimal(trace: &Trace, violation: &Violation) -> Result<(), String> {
     let mut error = format!("its facts contradict nothing: {}", describe());
     for (item, kept) in non_linearizable_items {
         let superfluous = (0..kept.len())
-            .map(|omitted| {
-                (
-                    omitted,
-                    check_linearizable(trace, item, &kept, Some(omitted)),
-                )
-            })
+            .map(|omitted| (omitted, check_linearizable(trace, item, &kept, Some(omitted))))
             .find(|(_, remainder_result)| *remainder_result != Order::Possible);
         match superfluous {
             None => return Ok(()),
             Some((omitted, remainder_result)) => {
                 let fact = &facts[omitted].words;
-                error = format!(
-                    "without «{fact}» the rest is {remainder_result:?}: {}",
-                    describe()
-                );
+                error = format!("without «{fact}» the rest is {remainder_result:?}: {}", describe());
             }
         }
     }
@@ -73,25 +65,12 @@ fn matching_ops(trace: &Trace, item: &TracedItem, facts: &[Fact]) -> Option<Vec<
     let mut matches: Vec<(usize, Op)> = Vec::new();
     for fact in facts {
         let (lo_us, hi_us) = *fact.allowed_us.first()?;
-        let found = trace
-            .ops_of(item)
-            .iter()
-            .enumerate()
-            .find(|(op_index, traced)| {
-                let is_matched = matches
-                    .iter()
-                    .any(|(matched_index, _)| matched_index == op_index);
-                !is_matched && matches_fact(trace, traced, fact, (lo_us, hi_us))
-            });
+        let found = trace.ops_of(item).iter().enumerate().find(|(op_index, traced)| {
+            let is_matched = matches.iter().any(|(matched_index, _)| matched_index == op_index);
+            !is_matched && matches_fact(trace, traced, fact, (lo_us, hi_us))
+        });
         let (op_index, traced) = found?;
-        matches.push((
-            op_index,
-            Op {
-                lo_us,
-                hi_us,
-                ..traced.op
-            },
-        ));
+        matches.push((op_index, Op { lo_us, hi_us, ..traced.op }));
     }
     Some(matches)
 }
@@ -105,27 +84,18 @@ fn matches_fact(trace: &Trace, traced: &TracedOp, fact: &Fact, allowed_us: (i64,
                 && (traced.op.lo_us, traced.op.hi_us) == allowed_us
                 && traced.op.must == is_certain
         }
-        (OpSource::Artefact(artefact), Source::Artefact(id)) => {
-            trace.artefacts[artefact as usize].id == id
-        }
+        (OpSource::Artefact(artefact), Source::Artefact(id)) => trace.artefacts[artefact as usize].id == id,
         _ => false,
     }
 }
 
 /// Whether the operations in `kept` are linearizable, optionally without `kept[omitted]`. Each comes with its index
 /// among the item's operations. The item's other writes may take effect at any time, or never.
-fn check_linearizable(
-    trace: &Trace,
-    item: &TracedItem,
-    kept: &[(usize, Op)],
-    omitted: Option<usize>,
-) -> Order {
+fn check_linearizable(trace: &Trace, item: &TracedItem, kept: &[(usize, Op)], omitted: Option<usize>) -> Order {
     let mut changes = ItemChanges::new(trace, item);
     let kept = kept.iter().enumerate();
-    let kept: Vec<(usize, Op)> = kept
-        .filter(|(index, _)| Some(*index) != omitted)
-        .map(|(_, indexed_op)| *indexed_op)
-        .collect();
+    let kept: Vec<(usize, Op)> =
+        kept.filter(|(index, _)| Some(*index) != omitted).map(|(_, indexed_op)| *indexed_op).collect();
     let mut ops: Vec<Op> = kept.iter().map(|(_, op)| *op).collect();
     for (op_index, traced) in trace.ops_of(item).iter().enumerate() {
         let is_write = match traced.op.effect {
@@ -134,12 +104,7 @@ fn check_linearizable(
             Effect::Changes(change) => !changes.is_read(change),
         };
         if is_write && kept.iter().all(|(kept_index, _)| *kept_index != op_index) {
-            ops.push(Op {
-                lo_us: i64::MIN,
-                hi_us: UNBOUNDED_US,
-                must: false,
-                ..traced.op
-            });
+            ops.push(Op { lo_us: i64::MIN, hi_us: UNBOUNDED_US, must: false, ..traced.op });
         }
     }
     let may_expire = changes.may_expire();

@@ -14,22 +14,11 @@ impl ExportLayout {
     /// ends in one (EXPORT-FORMAT-001). `export_id` is the last part of ExportArn.
     pub fn new(prefix: Option<&str>, export_id: &str, incremental: bool) -> Self {
         let prefix = prefix.unwrap_or_default();
-        let slash = if prefix.is_empty() || prefix.ends_with('/') {
-            ""
-        } else {
-            "/"
-        };
+        let slash = if prefix.is_empty() || prefix.ends_with('/') { "" } else { "/" };
         let root = format!("{prefix}{slash}AWSDynamoDB/");
         let folder = format!("{root}{export_id}/");
-        let data_folder = if incremental {
-            format!("{root}data/")
-        } else {
-            format!("{folder}data/")
-        };
-        Self {
-            folder,
-            data_folder,
-        }
+        let data_folder = if incremental { format!("{root}data/") } else { format!("{folder}data/") };
+        Self { folder, data_folder }
     }
 
     /// The empty object that is written first (EXPORT-FORMAT-004).

@@ -30,27 +30,22 @@ impl Update<'_> {
     pub fn apply(&self, item: Item) -> Result<Applied, ServiceError> {
         let mut writes = Vec::with_capacity(self.actions.len());
         for action in &self.actions {
-            let write = compute_write(action, &item)
-                .map_err(|error| error.into_service_error(self.notation))?;
+            let write = compute_write(action, &item).map_err(|error| error.into_service_error(self.notation))?;
             writes.push((&action.path, write));
         }
         let mut item = item;
-        // Removing something absent only validates its path. That comes first, or it could hit an element that a put appends.
+        // Removing something absent only validates its path. That comes first, or it could hit an element that a put
+        // appends.
         let is_absent = |path: &Path<'_>| path.resolve(&item).is_none();
-        let absent_removals: Vec<_> = writes
-            .extract_if(.., |(path, write)| {
-                matches!(write, Write::Remove) && is_absent(path)
-            })
-            .collect();
+        let absent_removals: Vec<_> =
+            writes.extract_if(.., |(path, write)| matches!(write, Write::Remove) && is_absent(path)).collect();
         // Apply puts in ascending order, so that values past the end of a list are appended in order. Then apply
         // removals in descending order, so that the remaining indexes stay valid.
-        writes.sort_by(|(left, left_write), (right, right_write)| {
-            match (left_write, right_write) {
-                (Write::Put(_), Write::Remove) => std::cmp::Ordering::Less,
-                (Write::Remove, Write::Put(_)) => std::cmp::Ordering::Greater,
-                (Write::Put(_), Write::Put(_)) => left.cmp(right),
-                (Write::Remove, Write::Remove) => right.cmp(left),
-            }
+        writes.sort_by(|(left, left_write), (right, right_write)| match (left_write, right_write) {
+            (Write::Put(_), Write::Remove) => std::cmp::Ordering::Less,
+            (Write::Remove, Write::Put(_)) => std::cmp::Ordering::Greater,
+            (Write::Put(_), Write::Put(_)) => left.cmp(right),
+            (Write::Remove, Write::Remove) => right.cmp(left),
         });
         for (path, write) in absent_removals.into_iter().chain(writes) {
             apply_write(&mut item, path, write)?;
@@ -78,10 +73,10 @@ impl From<NumberError> for OperandError {
 impl OperandError {
     fn into_service_error(self, notation: Notation) -> ServiceError {
         match (self, notation) {
-            (Self::Type, Notation::Expression) => ServiceError::validation(
-                "An operand in the update expression has an incorrect data type",
-            )
-            .citing("ITEM-060"),
+            (Self::Type, Notation::Expression) => {
+                ServiceError::validation("An operand in the update expression has an incorrect data type")
+                    .citing("ITEM-060")
+            }
             (Self::Type, Notation::Legacy) => {
                 ServiceError::validation("Type mismatch for attribute to update").citing("ITEM-060")
             }
@@ -123,11 +118,7 @@ fn evaluate_set_value(value: &SetValue<'_>, item: &Item) -> Result<AttributeValu
     else {
         return Err(OperandError::Type);
     };
-    let result = if is_sum {
-        first.checked_add(&second)
-    } else {
-        first.checked_sub(&second)
-    };
+    let result = if is_sum { first.checked_add(&second) } else { first.checked_sub(&second) };
     Ok(AttributeValue::N(result?))
 }
 
@@ -142,9 +133,9 @@ fn operand_value(operand: &SetOperand<'_>, item: &Item) -> Result<AttributeValue
         SetOperand::ListAppend(lists) => {
             let [first, second] = &**lists;
             match (operand_value(first, item)?, operand_value(second, item)?) {
-                (AttributeValue::L(list), AttributeValue::L(more)) => Ok(AttributeValue::list(
-                    [list.as_slice(), more.as_slice()].concat(),
-                )),
+                (AttributeValue::L(list), AttributeValue::L(more)) => {
+                    Ok(AttributeValue::list([list.as_slice(), more.as_slice()].concat()))
+                }
                 _ => Err(OperandError::Type),
             }
         }
@@ -163,21 +154,12 @@ fn add(current: &AttributeValue, addend: &AttributeValue) -> Result<AttributeVal
 }
 
 /// Removes members from a set. If none remain, the attribute is removed (ITEM-008).
-fn remove_members(
-    current: &AttributeValue,
-    members: &AttributeValue,
-) -> Result<Write, OperandError> {
+fn remove_members(current: &AttributeValue, members: &AttributeValue) -> Result<Write, OperandError> {
     use AttributeValue::{Bs, Ns, Ss};
     let remaining = match (current, members) {
-        (Ss(all), Ss(gone)) => {
-            (!all.is_subset(gone)).then(|| Ss(all.difference(gone).cloned().collect()))
-        }
-        (Ns(all), Ns(gone)) => {
-            (!all.is_subset(gone)).then(|| Ns(all.difference(gone).cloned().collect()))
-        }
-        (Bs(all), Bs(gone)) => {
-            (!all.is_subset(gone)).then(|| Bs(all.difference(gone).cloned().collect()))
-        }
+        (Ss(all), Ss(gone)) => (!all.is_subset(gone)).then(|| Ss(all.difference(gone).cloned().collect())),
+        (Ns(all), Ns(gone)) => (!all.is_subset(gone)).then(|| Ns(all.difference(gone).cloned().collect())),
+        (Bs(all), Bs(gone)) => (!all.is_subset(gone)).then(|| Bs(all.difference(gone).cloned().collect())),
         _ => return Err(OperandError::Type),
     };
     Ok(remaining.map_or(Write::Remove, Write::Put))
@@ -191,10 +173,8 @@ enum Target<'i, 'p> {
 
 fn apply_write(item: &mut Item, path: &Path<'_>, write: Write) -> Result<(), ServiceError> {
     let target = resolve_target(item, path).ok_or_else(|| {
-        ServiceError::validation(
-            "The document path provided in the update expression is invalid for update",
-        )
-        .citing("ITEM-060")
+        ServiceError::validation("The document path provided in the update expression is invalid for update")
+            .citing("ITEM-060")
     })?;
     match (target, write) {
         (Target::Map(map, name), Write::Put(value)) => match map.get_mut(name) {
@@ -234,9 +214,7 @@ fn resolve_target<'i, 'p>(item: &'i mut Item, path: &'p Path<'_>) -> Option<Targ
     }
     match (last, parent) {
         (Step::Name(name), AttributeValue::M(map)) => Some(Target::Map(Arc::make_mut(map), name)),
-        (Step::Index(index), AttributeValue::L(list)) => {
-            Some(Target::List(Arc::make_mut(list), *index))
-        }
+        (Step::Index(index), AttributeValue::L(list)) => Some(Target::List(Arc::make_mut(list), *index)),
         _ => None,
     }
 }

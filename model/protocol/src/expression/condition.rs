@@ -71,10 +71,7 @@ struct Term<'a> {
 impl<'a> Term<'a> {
     /// A term without parentheses.
     fn bare(node: Node<'a>) -> Self {
-        Self {
-            node,
-            parenthesised: false,
-        }
+        Self { node, parenthesised: false }
     }
 }
 
@@ -130,11 +127,7 @@ impl<'a> Parser<'a, '_> {
             self.advance();
             let second = self.terms(right_precedence)?;
             let both = Box::new([first, self.as_condition(second)?]);
-            let joined = if precedence == Precedence::And {
-                Condition::And(both)
-            } else {
-                Condition::Or(both)
-            };
+            let joined = if precedence == Precedence::And { Condition::And(both) } else { Condition::Or(both) };
             left = Term::bare(Node::Condition(joined));
         }
     }
@@ -146,11 +139,7 @@ impl<'a> Parser<'a, '_> {
             self.advance();
             negations += 1;
         }
-        let term = if self.at(b'(') {
-            self.parentheses()?
-        } else {
-            Term::bare(self.primary()?)
-        };
+        let term = if self.at(b'(') { self.parentheses()? } else { Term::bare(self.primary()?) };
         let mut term = self.comparison(term)?;
         for _ in 0..negations {
             let inner = self.as_condition(term)?;
@@ -172,10 +161,7 @@ impl<'a> Parser<'a, '_> {
         }
         self.expect(b')')?;
         self.depth -= 1;
-        Ok(Term {
-            node: inner.node,
-            parenthesised: true,
-        })
+        Ok(Term { node: inner.node, parenthesised: true })
     }
 
     /// Reads the rest of a comparison whose left side was read; a term without comparator stays as it is.
@@ -254,19 +240,14 @@ impl<'a> Parser<'a, '_> {
     fn primary(&mut self) -> Result<Node<'a>, ServiceError> {
         match self.peek() {
             TokenKind::ValueReference => Ok(Node::Operand(Operand::Value(self.value()?))),
-            TokenKind::Word if self.peek_second() == TokenKind::Punctuation(b'(') => {
-                self.function()
-            }
+            TokenKind::Word if self.peek_second() == TokenKind::Punctuation(b'(') => self.function(),
             _ => Ok(Node::Operand(Operand::Path(self.path(KEYWORDS)?))),
         }
     }
 
     fn function(&mut self) -> Result<Node<'a>, ServiceError> {
         let name = self.token_text();
-        if KEYWORDS
-            .iter()
-            .any(|keyword| name.eq_ignore_ascii_case(keyword))
-        {
+        if KEYWORDS.iter().any(|keyword| name.eq_ignore_ascii_case(keyword)) {
             return Err(self.syntax_error());
         }
         self.count_operator()?;

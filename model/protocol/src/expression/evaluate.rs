@@ -31,33 +31,18 @@ impl Condition<'_> {
             Self::Between(operands) => {
                 let [value, lower, upper] = &**operands;
                 let value = value.value(item);
-                let at_least = compare(
-                    Comparator::GreaterOrEqual,
-                    value.as_deref(),
-                    lower.value(item).as_deref(),
-                );
-                at_least
-                    && compare(
-                        Comparator::LessOrEqual,
-                        value.as_deref(),
-                        upper.value(item).as_deref(),
-                    )
+                let at_least = compare(Comparator::GreaterOrEqual, value.as_deref(), lower.value(item).as_deref());
+                at_least && compare(Comparator::LessOrEqual, value.as_deref(), upper.value(item).as_deref())
             }
             Self::In(value, list) => {
                 let value = value.value(item);
-                list.iter().any(|other| {
-                    compare(
-                        Comparator::Equal,
-                        value.as_deref(),
-                        other.value(item).as_deref(),
-                    )
-                })
+                list.iter().any(|other| compare(Comparator::Equal, value.as_deref(), other.value(item).as_deref()))
             }
             Self::Exists(path) => path.resolve(item).is_some(),
             Self::NotExists(path) => path.resolve(item).is_none(),
-            Self::Type(operand, descriptor) => operand
-                .value(item)
-                .is_some_and(|value| value.descriptor() == *descriptor),
+            Self::Type(operand, descriptor) => {
+                operand.value(item).is_some_and(|value| value.descriptor() == *descriptor)
+            }
             Self::BeginsWith(value, prefix) => match (value.value(item), prefix.value(item)) {
                 (Some(value), Some(prefix)) => begins_with(&value, &prefix),
                 _ => false,
@@ -78,20 +63,14 @@ impl Operand<'_> {
             Self::Value(value) => Some(Cow::Borrowed(*value)),
             Self::Size(operand) => {
                 let size = size(&*operand.value(item)?)?;
-                Some(Cow::Owned(AttributeValue::N(Number::from(
-                    u64::try_from(size).ok()?,
-                ))))
+                Some(Cow::Owned(AttributeValue::N(Number::from(u64::try_from(size).ok()?))))
             }
         }
     }
 }
 
 /// Compares two values by type and value.
-pub(super) fn compare(
-    comparator: Comparator,
-    left: Option<&AttributeValue>,
-    right: Option<&AttributeValue>,
-) -> bool {
+pub(super) fn compare(comparator: Comparator, left: Option<&AttributeValue>, right: Option<&AttributeValue>) -> bool {
     let equal = || matches!((left, right), (Some(left), Some(right)) if left == right);
     let order = || order(left?, right?);
     match comparator {

@@ -5,7 +5,8 @@ use super::parser::{ErrorClass, Parser};
 use crate::value::AttributeValue;
 
 /// How a message names the type of a path, which may have any (AWS record 23.5 in `corpus/records`).
-const TYPES_OF_A_PATH: &str = "{S,SS,N,NS,B,BS,BOOL,NULL,L,M,HD,DOUBLE,FLOAT,HDS,FS,DOUBLESET,DICT,DECIMAL,INT,DECIMALSET,INTSET}";
+const TYPES_OF_A_PATH: &str =
+    "{S,SS,N,NS,B,BS,BOOL,NULL,L,M,HD,DOUBLE,FLOAT,HDS,FS,DOUBLESET,DICT,DECIMAL,INT,DECIMALSET,INTSET}";
 
 /// A parsed function call.
 pub(super) enum Call<'a> {
@@ -26,9 +27,7 @@ impl Parser<'_, '_> {
     pub(super) fn record_misused_function(&mut self, name: &str) {
         self.record_error(
             ErrorClass::MisusedFunction,
-            format_args!(
-                "The function is not allowed to be used this way in an expression; function: {name}"
-            ),
+            format_args!("The function is not allowed to be used this way in an expression; function: {name}"),
         );
     }
 
@@ -45,9 +44,7 @@ impl Parser<'_, '_> {
     pub(super) fn record_missing_path(&mut self, name: &str) {
         self.record_error(
             ErrorClass::Operands,
-            format_args!(
-                "Operator or function requires a document path; operator or function: {name}"
-            ),
+            format_args!("Operator or function requires a document path; operator or function: {name}"),
         );
     }
 
@@ -71,22 +68,13 @@ pub(super) fn operand_count(name: &str) -> Option<usize> {
 }
 
 /// Builds a function call and records its errors in the parser.
-pub(super) fn call<'a>(
-    parser: &mut Parser<'a, '_>,
-    name: &'a str,
-    operands: Vec<Operand<'a>>,
-) -> Call<'a> {
+pub(super) fn call<'a>(parser: &mut Parser<'a, '_>, name: &'a str, operands: Vec<Operand<'a>>) -> Call<'a> {
     let Some(expected_count) = operand_count(name) else {
         let problem = match name {
-            "if_not_exists" | "list_append" => {
-                "The function is not allowed in a condition expression"
-            }
+            "if_not_exists" | "list_append" => "The function is not allowed in a condition expression",
             _ => "Invalid function name",
         };
-        parser.record_error(
-            ErrorClass::UnknownFunction,
-            format_args!("{problem}; function: {name}"),
-        );
+        parser.record_error(ErrorClass::UnknownFunction, format_args!("{problem}; function: {name}"));
         return dummy_call(operands);
     };
     if operands.len() != expected_count {
@@ -105,12 +93,8 @@ pub(super) fn call<'a>(
             }
             Call::Operand(Operand::Size(Box::new(operand)))
         }
-        ("attribute_exists", Some(Operand::Path(path)), _) => {
-            Call::Condition(Condition::Exists(path))
-        }
-        ("attribute_not_exists", Some(Operand::Path(path)), _) => {
-            Call::Condition(Condition::NotExists(path))
-        }
+        ("attribute_exists", Some(Operand::Path(path)), _) => Call::Condition(Condition::Exists(path)),
+        ("attribute_not_exists", Some(Operand::Path(path)), _) => Call::Condition(Condition::NotExists(path)),
         ("attribute_exists" | "attribute_not_exists", Some(operand), _) => {
             parser.record_missing_path(name);
             dummy_call(vec![operand])
@@ -118,8 +102,7 @@ pub(super) fn call<'a>(
         ("begins_with", Some(value), Some(prefix)) => {
             check_distinct(parser, name, &value, &prefix);
             for operand in [&value, &prefix] {
-                if let Some(kind) = literal_type(operand).filter(|kind| !matches!(*kind, "S" | "B"))
-                {
+                if let Some(kind) = literal_type(operand).filter(|kind| !matches!(*kind, "S" | "B")) {
                     parser.record_wrong_type(name, kind);
                 }
             }
@@ -134,11 +117,7 @@ pub(super) fn call<'a>(
     }
 }
 
-fn attribute_type<'a>(
-    parser: &mut Parser<'a, '_>,
-    operand: Operand<'a>,
-    kind: Operand<'a>,
-) -> Call<'a> {
+fn attribute_type<'a>(parser: &mut Parser<'a, '_>, operand: Operand<'a>, kind: Operand<'a>) -> Call<'a> {
     match kind {
         Operand::Value(AttributeValue::S(descriptor)) => {
             if !AttributeValue::DESCRIPTORS.contains(&&**descriptor) {
@@ -173,17 +152,15 @@ pub(super) fn check_comparison<'a>(
     }
 }
 
-/// Checks that the literals of BETWEEN have ordered types and, if both bounds are literals, that they have the same type
-/// and are in ascending order.
+/// Checks that the literals of BETWEEN have ordered types and, if both bounds are literals, that they have the same
+/// type and are in ascending order.
 pub(super) fn check_between<'a>(parser: &mut Parser<'a, '_>, operands: &[Operand<'a>; 3]) {
     check_ordered(parser, "BETWEEN", operands.iter());
     let [_, Operand::Value(lower), Operand::Value(upper)] = operands else {
         return;
     };
     let problem = match (lower, upper) {
-        _ if lower.descriptor() != upper.descriptor() => {
-            "same data type for lower and upper bounds"
-        }
+        _ if lower.descriptor() != upper.descriptor() => "same data type for lower and upper bounds",
         (AttributeValue::S(lower), AttributeValue::S(upper)) if lower <= upper => return,
         (AttributeValue::N(lower), AttributeValue::N(upper)) if lower <= upper => return,
         (AttributeValue::B(lower), AttributeValue::B(upper)) if lower <= upper => return,
@@ -214,12 +191,7 @@ fn check_ordered<'o, 'a: 'o>(
 }
 
 /// Records an error if both operands are the same path.
-fn check_distinct<'a>(
-    parser: &mut Parser<'a, '_>,
-    operator: &str,
-    left: &Operand<'a>,
-    right: &Operand<'a>,
-) {
+fn check_distinct<'a>(parser: &mut Parser<'a, '_>, operator: &str, left: &Operand<'a>, right: &Operand<'a>) {
     if let (Operand::Path(left), Operand::Path(right)) = (left, right)
         && left == right
     {

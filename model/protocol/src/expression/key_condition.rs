@@ -72,9 +72,7 @@ impl<'a> KeyTerms<'a> {
     }
 
     /// Builds the terms from legacy KeyConditions, whose attributes are already distinct.
-    pub(super) fn from_terms(
-        terms: impl Iterator<Item = (&'a str, Option<RangeCondition>)>,
-    ) -> Self {
+    pub(super) fn from_terms(terms: impl Iterator<Item = (&'a str, Option<RangeCondition>)>) -> Self {
         let terms = terms.collect();
         Self { terms }
     }
@@ -82,23 +80,17 @@ impl<'a> KeyTerms<'a> {
     fn collect(&mut self, condition: &Condition<'a>) -> Result<(), ServiceError> {
         let (name, term) = match condition {
             Condition::And(both) => {
-                return both
-                    .iter()
-                    .try_for_each(|condition| self.collect(condition));
+                return both.iter().try_for_each(|condition| self.collect(condition));
             }
             Condition::Compare(comparator, left, right) => comparison(*comparator, left, right)?,
             Condition::Between(operands) => {
                 let [value, lower, upper] = &**operands;
                 let name = key_attribute_name("BETWEEN", value, &[lower, upper])?;
-                (
-                    name,
-                    RangeCondition::Between(literal(lower)?, literal(upper)?),
-                )
+                (name, RangeCondition::Between(literal(lower)?, literal(upper)?))
             }
-            Condition::BeginsWith(value, prefix) => (
-                key_attribute_name("begins_with", value, &[prefix])?,
-                RangeCondition::BeginsWith(literal(prefix)?),
-            ),
+            Condition::BeginsWith(value, prefix) => {
+                (key_attribute_name("begins_with", value, &[prefix])?, RangeCondition::BeginsWith(literal(prefix)?))
+            }
             Condition::Or(_)
             | Condition::Not(_)
             | Condition::In(..)
@@ -108,9 +100,7 @@ impl<'a> KeyTerms<'a> {
             | Condition::Contains(..) => return Err(invalid_operator()),
         };
         if self.terms.iter().any(|(existing, _)| *existing == name) {
-            return Err(validation_error(
-                "KeyConditionExpressions must only contain one condition per key",
-            ));
+            return Err(validation_error("KeyConditionExpressions must only contain one condition per key"));
         }
         self.terms.push((name, Some(term)));
         Ok(())
@@ -127,30 +117,20 @@ fn comparison<'a>(
     }
     // The attribute may be on either side.
     let (name, value, swapped) = match (left, right) {
-        (Operand::Value(_), Operand::Path(_)) => (
-            key_attribute_name(comparator.text(), right, &[left])?,
-            literal(left)?,
-            true,
-        ),
+        (Operand::Value(_), Operand::Path(_)) => {
+            (key_attribute_name(comparator.text(), right, &[left])?, literal(left)?, true)
+        }
         (Operand::Value(_), Operand::Value(_)) => {
             return Err(validation_error("No key attribute specified"));
         }
-        _ => (
-            key_attribute_name(comparator.text(), left, &[right])?,
-            literal(right)?,
-            false,
-        ),
+        _ => (key_attribute_name(comparator.text(), left, &[right])?, literal(right)?, false),
     };
     let term = match (comparator, swapped) {
         (Comparator::Equal | Comparator::NotEqual, _) => RangeCondition::Equal(value),
         (Comparator::Less, false) | (Comparator::Greater, true) => RangeCondition::Less(value),
-        (Comparator::LessOrEqual, false) | (Comparator::GreaterOrEqual, true) => {
-            RangeCondition::LessOrEqual(value)
-        }
+        (Comparator::LessOrEqual, false) | (Comparator::GreaterOrEqual, true) => RangeCondition::LessOrEqual(value),
         (Comparator::Greater, false) | (Comparator::Less, true) => RangeCondition::Greater(value),
-        (Comparator::GreaterOrEqual, false) | (Comparator::LessOrEqual, true) => {
-            RangeCondition::GreaterOrEqual(value)
-        }
+        (Comparator::GreaterOrEqual, false) | (Comparator::LessOrEqual, true) => RangeCondition::GreaterOrEqual(value),
     };
     Ok((name, term))
 }
@@ -163,9 +143,7 @@ fn key_attribute_name<'a>(
 ) -> Result<&'a str, ServiceError> {
     let operands = || std::iter::once(first).chain(others.iter().copied());
     if operands().any(|operand| matches!(operand, Operand::Size(_))) {
-        return Err(validation_error(
-            "KeyConditionExpressions cannot contain nested operations",
-        ));
+        return Err(validation_error("KeyConditionExpressions cannot contain nested operations"));
     }
     let Operand::Path(path) = first else {
         return Err(ServiceError::validation(format!(
@@ -173,19 +151,11 @@ fn key_attribute_name<'a>(
         ))
         .citing("ITEM-054"));
     };
-    if operands()
-        .filter(|operand| matches!(operand, Operand::Path(_)))
-        .count()
-        > 1
-    {
-        return Err(invalid_condition(
-            "Multiple attribute names used in one condition",
-        ));
+    if operands().filter(|operand| matches!(operand, Operand::Path(_))).count() > 1 {
+        return Err(invalid_condition("Multiple attribute names used in one condition"));
     }
     if !path.steps.is_empty() {
-        return Err(validation_error(
-            "KeyConditionExpressions cannot have conditions on nested attributes",
-        ));
+        return Err(validation_error("KeyConditionExpressions cannot have conditions on nested attributes"));
     }
     Ok(path.root)
 }
@@ -193,9 +163,7 @@ fn key_attribute_name<'a>(
 fn literal(operand: &Operand<'_>) -> Result<AttributeValue, ServiceError> {
     match operand {
         Operand::Value(value) => Ok((*value).clone()),
-        _ => Err(invalid_condition(
-            "Multiple attribute names used in one condition",
-        )),
+        _ => Err(invalid_condition("Multiple attribute names used in one condition")),
     }
 }
 
@@ -204,13 +172,9 @@ fn invalid_operator() -> ServiceError {
 }
 
 fn invalid_condition(text: impl std::fmt::Display) -> ServiceError {
-    validation_error(&format!(
-        "Invalid condition in KeyConditionExpression: {text}"
-    ))
+    validation_error(&format!("Invalid condition in KeyConditionExpression: {text}"))
 }
 
 fn validation_error(text: &str) -> ServiceError {
-    ExpressionKind::KeyCondition
-        .validation_error(text)
-        .citing("ITEM-054")
+    ExpressionKind::KeyCondition.validation_error(text).citing("ITEM-054")
 }

@@ -67,11 +67,7 @@ pub(super) fn token_at(text: &str, from: usize) -> Token {
         start += 1;
     }
     let Some(first) = byte_at(start) else {
-        return Token {
-            kind: TokenKind::End,
-            start: text.len(),
-            end: text.len(),
-        };
+        return Token { kind: TokenKind::End, start: text.len(), end: text.len() };
     };
     let end_of_run = |from: usize, is_in_run: fn(u8) -> bool| {
         let mut end = from;
@@ -87,13 +83,8 @@ pub(super) fn token_at(text: &str, from: usize) -> Token {
             end if first == b'#' => (TokenKind::NameReference, end),
             end => (TokenKind::ValueReference, end),
         },
-        b'0'..=b'9' => (
-            TokenKind::Digits,
-            end_of_run(start + 1, |byte| byte.is_ascii_digit()),
-        ),
-        b'(' | b')' | b'[' | b']' | b',' | b'.' | b'+' | b'-' => {
-            (TokenKind::Punctuation(first), start + 1)
-        }
+        b'0'..=b'9' => (TokenKind::Digits, end_of_run(start + 1, |byte| byte.is_ascii_digit())),
+        b'(' | b')' | b'[' | b']' | b',' | b'.' | b'+' | b'-' => (TokenKind::Punctuation(first), start + 1),
         b'=' => (TokenKind::Comparator(Comparator::Equal), start + 1),
         b'<' => match byte_at(start + 1) {
             Some(b'>') => (TokenKind::Comparator(Comparator::NotEqual), start + 2),
@@ -105,10 +96,7 @@ pub(super) fn token_at(text: &str, from: usize) -> Token {
             _ => (TokenKind::Comparator(Comparator::Greater), start + 1),
         },
         _ => {
-            let width = text
-                .get(start..)
-                .and_then(|rest| rest.chars().next())
-                .map_or(1, char::len_utf8);
+            let width = text.get(start..).and_then(|rest| rest.chars().next()).map_or(1, char::len_utf8);
             (TokenKind::Unknown, start + width)
         }
     };

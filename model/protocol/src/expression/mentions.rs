@@ -29,9 +29,7 @@ impl Condition<'_> {
                 both.iter().for_each(|condition| condition.each_path(visit));
             }
             Self::Not(inner) => inner.each_path(visit),
-            Self::Compare(_, left, right)
-            | Self::BeginsWith(left, right)
-            | Self::Contains(left, right) => {
+            Self::Compare(_, left, right) | Self::BeginsWith(left, right) | Self::Contains(left, right) => {
                 left.each_path(visit);
                 right.each_path(visit);
             }
@@ -65,11 +63,7 @@ mod tests {
         let text = "attribute_exists(a) AND NOT (size(b.x) IN (c, d) OR contains(e[0], f))";
         let mut placeholders = Placeholders::none();
         let condition = Condition::parse(ExpressionKind::Filter, text, &mut placeholders).unwrap();
-        assert!(
-            ["a", "b", "c", "d", "e", "f"]
-                .iter()
-                .all(|name| condition.mentions(name))
-        );
+        assert!(["a", "b", "c", "d", "e", "f"].iter().all(|name| condition.mentions(name)));
         assert!(!condition.mentions("x"));
         assert!(condition.looks_inside("b") && condition.looks_inside("e"));
         assert!(!condition.looks_inside("a"));

@@ -52,9 +52,7 @@ impl<'a, 'p> Parser<'a, 'p> {
         placeholders: &'p mut Placeholders<'a>,
     ) -> Result<Self, ServiceError> {
         if text.len() > EXPRESSION_BYTES_MAX {
-            return Err(
-                kind.validation_error("Expression size has exceeded the maximum allowed size;")
-            );
+            return Err(kind.validation_error("Expression size has exceeded the maximum allowed size;"));
         }
         let current = token_at(text, 0);
         if current.kind == TokenKind::End {
@@ -89,9 +87,7 @@ impl<'a, 'p> Parser<'a, 'p> {
     }
 
     pub(super) fn token_text(&self) -> &'a str {
-        self.text
-            .get(self.current.start..self.current.end)
-            .unwrap_or_default()
+        self.text.get(self.current.start..self.current.end).unwrap_or_default()
     }
 
     /// The token after the current one.
@@ -119,11 +115,7 @@ impl<'a, 'p> Parser<'a, 'p> {
     }
 
     pub(super) fn expect(&mut self, punctuation: u8) -> Result<(), ServiceError> {
-        if self.eat(punctuation) {
-            Ok(())
-        } else {
-            Err(self.syntax_error())
-        }
+        if self.eat(punctuation) { Ok(()) } else { Err(self.syntax_error()) }
     }
 
     /// Whether the current token is this keyword, ignoring case.
@@ -134,20 +126,10 @@ impl<'a, 'p> Parser<'a, 'p> {
     /// A syntax error that quotes the current token and its two neighbours.
     pub(super) fn syntax_error(&self) -> ServiceError {
         let next = token_at(self.text, self.current.end);
-        let token = if self.current.kind == TokenKind::End {
-            "<EOF>"
-        } else {
-            self.token_text()
-        };
-        let end = if next.kind == TokenKind::End {
-            self.current.end
-        } else {
-            next.end
-        };
+        let token = if self.current.kind == TokenKind::End { "<EOF>" } else { self.token_text() };
+        let end = if next.kind == TokenKind::End { self.current.end } else { next.end };
         let near = self.text.get(self.previous_start..end).unwrap_or_default();
-        self.kind.validation_error(format_args!(
-            "Syntax error; token: \"{token}\", near: \"{near}\""
-        ))
+        self.kind.validation_error(format_args!("Syntax error; token: \"{token}\", near: \"{near}\""))
     }
 
     /// Records a non-syntax error, unless an equally or more severe one is already recorded.
@@ -162,11 +144,7 @@ impl<'a, 'p> Parser<'a, 'p> {
     }
 
     pub(super) fn record_service_error(&mut self, class: ErrorClass, error: ServiceError) {
-        if self
-            .recorded_error
-            .as_ref()
-            .is_none_or(|(recorded_class, _)| class < *recorded_class)
-        {
+        if self.recorded_error.as_ref().is_none_or(|(recorded_class, _)| class < *recorded_class) {
             self.recorded_error = Some((class, error));
         }
     }
@@ -234,19 +212,15 @@ impl<'a, 'p> Parser<'a, 'p> {
         let word = self.token_text();
         let name = match self.current.kind {
             TokenKind::Word => {
-                if keywords
-                    .iter()
-                    .any(|keyword| word.eq_ignore_ascii_case(keyword))
-                {
+                if keywords.iter().any(|keyword| word.eq_ignore_ascii_case(keyword)) {
                     return Err(self.syntax_error());
                 }
-                // The documented list has SIZE, but the name of that function is accepted (AWS record 23.5 in `corpus/records`).
+                // The documented list has SIZE, but the name of that function is accepted (AWS record 23.5 in
+                // `corpus/records`).
                 if is_reserved(word) && word != "size" {
                     self.record_error(
                         ErrorClass::Reserved,
-                        format_args!(
-                            "Attribute name is a reserved keyword; reserved keyword: {word}"
-                        ),
+                        format_args!("Attribute name is a reserved keyword; reserved keyword: {word}"),
                     );
                 }
                 word
@@ -275,10 +249,7 @@ impl<'a, 'p> Parser<'a, 'p> {
             return Err(self.syntax_error());
         }
         let digits = self.token_text();
-        let index = digits
-            .parse::<i32>()
-            .ok()
-            .and_then(|index| usize::try_from(index).ok());
+        let index = digits.parse::<i32>().ok().and_then(|index| usize::try_from(index).ok());
         if index.is_none() {
             self.record_error(
                 ErrorClass::Operands,

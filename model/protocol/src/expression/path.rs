@@ -36,21 +36,16 @@ enum Clash {
 impl<'a> Path<'a> {
     /// The path of a top-level attribute.
     pub fn attribute(root: &'a str) -> Self {
-        Self {
-            root,
-            steps: Vec::new(),
-        }
+        Self { root, steps: Vec::new() }
     }
 
     /// The value at this path.
     pub fn resolve<'v>(&self, item: &'v Item) -> Option<&'v AttributeValue> {
-        self.steps
-            .iter()
-            .try_fold(item.get(self.root)?, |value, step| match (step, value) {
-                (Step::Name(name), AttributeValue::M(map)) => map.get(*name),
-                (Step::Index(index), AttributeValue::L(list)) => list.get(*index),
-                _ => None,
-            })
+        self.steps.iter().try_fold(item.get(self.root)?, |value, step| match (step, value) {
+            (Step::Name(name), AttributeValue::M(map)) => map.get(*name),
+            (Step::Index(index), AttributeValue::L(list)) => list.get(*index),
+            _ => None,
+        })
     }
 
     /// All steps, the top-level attribute first.
@@ -88,10 +83,7 @@ impl fmt::Display for Path<'_> {
 }
 
 /// Rejects the first pair of overlapping or conflicting paths.
-pub(super) fn check_disjoint(
-    kind: ExpressionKind,
-    paths: &[&Path<'_>],
-) -> Result<(), ServiceError> {
+pub(super) fn check_disjoint(kind: ExpressionKind, paths: &[&Path<'_>]) -> Result<(), ServiceError> {
     for (index, second) in paths.iter().enumerate() {
         for first in paths.iter().take(index) {
             let verb = match first.clash(second) {

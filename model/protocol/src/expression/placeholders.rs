@@ -33,22 +33,12 @@ impl<'a> Placeholders<'a> {
         let mut attribute_names = names.into_iter().flat_map(BTreeMap::values);
         attribute_names.try_for_each(|name| check_name_length(name))?;
         check_keys("ExpressionAttributeValues", ':', values)?;
-        Ok(Self {
-            names,
-            values,
-            ..Self::none()
-        })
+        Ok(Self { names, values, ..Self::none() })
     }
 
     /// No placeholders.
     pub fn none() -> Self {
-        Self {
-            names: None,
-            values: None,
-            used_names: Vec::new(),
-            used_values: Vec::new(),
-            prefixes_error_count: false,
-        }
+        Self { names: None, values: None, used_names: Vec::new(), used_values: Vec::new(), prefixes_error_count: false }
     }
 
     /// Makes errors about unused placeholders start with "1 validation error detected: ", as those of PutItem,
@@ -86,23 +76,9 @@ impl<'a> Placeholders<'a> {
     /// # Errors
     /// Some placeholder is unused.
     pub fn finish(self) -> Result<(), ServiceError> {
-        let prefix = if self.prefixes_error_count {
-            "1 validation error detected: "
-        } else {
-            ""
-        };
-        check_used(
-            prefix,
-            "ExpressionAttributeNames",
-            self.names,
-            &self.used_names,
-        )?;
-        check_used(
-            prefix,
-            "ExpressionAttributeValues",
-            self.values,
-            &self.used_values,
-        )
+        let prefix = if self.prefixes_error_count { "1 validation error detected: " } else { "" };
+        check_used(prefix, "ExpressionAttributeNames", self.names, &self.used_names)?;
+        check_used(prefix, "ExpressionAttributeValues", self.values, &self.used_values)
     }
 
     /// Resolves `#name` and marks it as used.
@@ -120,23 +96,14 @@ impl<'a> Placeholders<'a> {
     }
 }
 
-fn check_keys<V>(
-    parameter: &str,
-    sigil: char,
-    map: Option<&BTreeMap<String, V>>,
-) -> Result<(), ServiceError> {
+fn check_keys<V>(parameter: &str, sigil: char, map: Option<&BTreeMap<String, V>>) -> Result<(), ServiceError> {
     let Some(map) = map else { return Ok(()) };
     if map.is_empty() {
-        return Err(
-            ServiceError::validation(format!("{parameter} must not be empty")).citing("API-005"),
-        );
+        return Err(ServiceError::validation(format!("{parameter} must not be empty")).citing("API-005"));
     }
     let is_well_formed = |key: &str| {
         key.strip_prefix(sigil).is_some_and(|rest| {
-            !rest.is_empty()
-                && rest
-                    .bytes()
-                    .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+            !rest.is_empty() && rest.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
         })
     };
     let is_too_long = |key: &str| key.len() > PLACEHOLDER_BYTES_MAX;
@@ -173,11 +140,7 @@ fn check_used<V>(
     used: &[&str],
 ) -> Result<(), ServiceError> {
     let Some(map) = map else { return Ok(()) };
-    let unused: Vec<&str> = map
-        .keys()
-        .map(String::as_str)
-        .filter(|key| !used.contains(key))
-        .collect();
+    let unused: Vec<&str> = map.keys().map(String::as_str).filter(|key| !used.contains(key)).collect();
     if unused.is_empty() {
         return Ok(());
     }

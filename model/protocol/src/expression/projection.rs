@@ -68,23 +68,16 @@ impl<'a> Projection<'a> {
 
     /// The top-level attributes that the projection reads.
     pub fn attributes(&self) -> impl Iterator<Item = &'a str> {
-        self.root
-            .children
-            .iter()
-            .filter_map(|(step, _)| match step {
-                Step::Name(name) => Some(*name),
-                Step::Index(_) => None,
-            })
+        self.root.children.iter().filter_map(|(step, _)| match step {
+            Step::Name(name) => Some(*name),
+            Step::Index(_) => None,
+        })
     }
 
     /// Applies the projection. Nesting is preserved, selected list elements keep their order without gaps, and missing
     /// paths are omitted.
     pub fn project(&self, item: &Item) -> Item {
-        self.root
-            .children
-            .iter()
-            .filter_map(|(step, subtree)| project_member(step, subtree, item))
-            .collect()
+        self.root.children.iter().filter_map(|(step, subtree)| project_member(step, subtree, item)).collect()
     }
 }
 
@@ -92,10 +85,7 @@ impl<'a> Tree<'a> {
     fn insert(&mut self, steps: impl Iterator<Item = Step<'a>>) {
         let mut tree = self;
         for step in steps {
-            let index = match tree
-                .children
-                .binary_search_by(|(child_step, _)| child_step.cmp(&step))
-            {
+            let index = match tree.children.binary_search_by(|(child_step, _)| child_step.cmp(&step)) {
                 Ok(index) => index,
                 Err(index) => {
                     tree.children.insert(index, (step, Tree::default()));
@@ -115,11 +105,8 @@ impl<'a> Tree<'a> {
         }
         match value {
             AttributeValue::M(map) => {
-                let projected: Item = self
-                    .children
-                    .iter()
-                    .filter_map(|(step, subtree)| project_member(step, subtree, map))
-                    .collect();
+                let projected: Item =
+                    self.children.iter().filter_map(|(step, subtree)| project_member(step, subtree, map)).collect();
                 (!projected.is_empty()).then(|| AttributeValue::map(projected))
             }
             AttributeValue::L(list) => {
@@ -138,11 +125,7 @@ impl<'a> Tree<'a> {
     }
 }
 
-fn project_member(
-    step: &Step<'_>,
-    subtree: &Tree<'_>,
-    map: &Item,
-) -> Option<(String, AttributeValue)> {
+fn project_member(step: &Step<'_>, subtree: &Tree<'_>, map: &Item) -> Option<(String, AttributeValue)> {
     match step {
         Step::Name(name) => Some(((*name).to_owned(), subtree.project(map.get(*name)?)?)),
         Step::Index(_) => None,

@@ -3,28 +3,18 @@
 /// Whether the word is reserved, ignoring case.
 pub fn is_reserved(word: &str) -> bool {
     let letter = match word.as_bytes().first() {
-        Some(first) if first.is_ascii_alphabetic() => {
-            usize::from(first.to_ascii_uppercase() - b'A')
-        }
+        Some(first) if first.is_ascii_alphabetic() => usize::from(first.to_ascii_uppercase() - b'A'),
         _ => return false,
     };
-    let (Some(&start), Some(&end)) = (
-        START_INDEX_BY_LETTER.get(letter),
-        START_INDEX_BY_LETTER.get(letter + 1),
-    ) else {
+    let (Some(&start), Some(&end)) = (START_INDEX_BY_LETTER.get(letter), START_INDEX_BY_LETTER.get(letter + 1)) else {
         return false;
     };
     let same_letter = RESERVED_WORDS.get(start..end).unwrap_or_default();
-    same_letter
-        .iter()
-        .any(|reserved| reserved.eq_ignore_ascii_case(word))
+    same_letter.iter().any(|reserved| reserved.eq_ignore_ascii_case(word))
 }
 
 /// The index of the first word for each initial letter, followed by the number of words.
-#[expect(
-    clippy::indexing_slicing,
-    reason = "evaluated by the compiler, which refuses a wrong index"
-)]
+#[expect(clippy::indexing_slicing, reason = "evaluated by the compiler, which refuses a wrong index")]
 const START_INDEX_BY_LETTER: [usize; 27] = {
     let mut first = [RESERVED_WORDS.len(); 27];
     let mut index = RESERVED_WORDS.len();
@@ -118,23 +108,13 @@ mod tests {
     fn finds_every_word_in_any_case() {
         assert!(RESERVED_WORDS.is_sorted());
         for word in RESERVED_WORDS {
-            assert!(
-                is_reserved(word) && is_reserved(&word.to_lowercase()),
-                "{word}"
-            );
+            assert!(is_reserved(word) && is_reserved(&word.to_lowercase()), "{word}");
         }
     }
 
     #[test]
     fn other_words_are_not_reserved() {
-        for word in [
-            "pk",
-            "",
-            "statuses",
-            "localtimestamps",
-            "a_very_long_attribute_name",
-            "größe",
-        ] {
+        for word in ["pk", "", "statuses", "localtimestamps", "a_very_long_attribute_name", "größe"] {
             assert!(!is_reserved(word), "{word}");
         }
     }

@@ -91,9 +91,7 @@ impl Change<'_> {
     /// The type descriptor of the written value, if it is known without the item.
     pub(crate) fn written_type(&self) -> Option<&'static str> {
         match self {
-            Self::Set(SetValue::Operand(SetOperand::Value(value))) | Self::Add(value) => {
-                Some(value.descriptor())
-            }
+            Self::Set(SetValue::Operand(SetOperand::Value(value))) | Self::Add(value) => Some(value.descriptor()),
             Self::Set(SetValue::Operand(SetOperand::ListAppend(_))) => Some("L"),
             Self::Set(SetValue::Sum(..) | SetValue::Difference(..)) => Some("N"),
             Self::Set(SetValue::Operand(_)) | Self::Remove | Self::Delete(_) => None,
@@ -128,8 +126,7 @@ impl<'a> Update<'a> {
 
     /// Whether all actions are REMOVE or DELETE. Such an update does not create a missing item (ITEM-015).
     pub fn only_removes(&self) -> bool {
-        let removes =
-            |action: &Action<'_>| matches!(action.change, Change::Remove | Change::Delete(_));
+        let removes = |action: &Action<'_>| matches!(action.change, Change::Remove | Change::Delete(_));
         !self.actions.is_empty() && self.actions.iter().all(removes)
     }
 
@@ -142,24 +139,15 @@ impl<'a> Update<'a> {
 impl<'a> Parser<'a, '_> {
     /// Parses one SET, REMOVE, ADD or DELETE section into `actions`. `seen_sections` has one flag per entry of
     /// [`KEYWORDS`].
-    fn section(
-        &mut self,
-        seen_sections: &mut [bool; 4],
-        actions: &mut Vec<Action<'a>>,
-    ) -> Result<(), ServiceError> {
-        let section_entry = KEYWORDS
-            .iter()
-            .zip(seen_sections)
-            .find(|(keyword, _)| self.at_keyword(keyword));
+    fn section(&mut self, seen_sections: &mut [bool; 4], actions: &mut Vec<Action<'a>>) -> Result<(), ServiceError> {
+        let section_entry = KEYWORDS.iter().zip(seen_sections).find(|(keyword, _)| self.at_keyword(keyword));
         let Some((keyword, was_seen)) = section_entry else {
             return Err(self.syntax_error());
         };
         if std::mem::replace(was_seen, true) {
             self.record_error(
                 ErrorClass::Section,
-                format_args!(
-                    "The \"{keyword}\" section can only be used once in an update expression;"
-                ),
+                format_args!("The \"{keyword}\" section can only be used once in an update expression;"),
             );
         }
         self.advance();
@@ -229,11 +217,7 @@ impl<'a> Parser<'a, '_> {
         for operand in [&first, &second] {
             self.check_operand(operator, operand, Some("N"));
         }
-        Ok(if operator == "+" {
-            SetValue::Sum(first, second)
-        } else {
-            SetValue::Difference(first, second)
-        })
+        Ok(if operator == "+" { SetValue::Sum(first, second) } else { SetValue::Difference(first, second) })
     }
 
     fn set_operand(&mut self) -> Result<SetOperand<'a>, ServiceError> {
@@ -252,9 +236,7 @@ impl<'a> Parser<'a, '_> {
                 inner
             }
             TokenKind::ValueReference => SetOperand::Value(self.value()?),
-            TokenKind::Word if self.peek_second() == TokenKind::Punctuation(b'(') => {
-                self.set_function()?
-            }
+            TokenKind::Word if self.peek_second() == TokenKind::Punctuation(b'(') => self.set_function()?,
             _ => SetOperand::Path(self.path(KEYWORDS)?),
         };
         self.depth -= 1;
@@ -276,15 +258,11 @@ impl<'a> Parser<'a, '_> {
                 Some(_) => "The function is not allowed in an update expression",
                 None => "Invalid function name",
             };
-            self.record_error(
-                ErrorClass::UnknownFunction,
-                format_args!("{problem}; function: {name}"),
-            );
+            self.record_error(ErrorClass::UnknownFunction, format_args!("{problem}; function: {name}"));
         }
         let count = operands.len();
         let mut operands = operands.into_iter();
-        let (Some(first), Some(second), None) = (operands.next(), operands.next(), operands.next())
-        else {
+        let (Some(first), Some(second), None) = (operands.next(), operands.next(), operands.next()) else {
             self.record_wrong_operand_count(name, count);
             return Ok(SetOperand::Path(Path::attribute(name)));
         };
@@ -308,12 +286,7 @@ impl<'a> Parser<'a, '_> {
 
     /// Records an error for a literal that is not of `expected_type`, or for a nested `list_append` (AWS record 13.5
     /// in `corpus/records`).
-    fn check_operand(
-        &mut self,
-        operator: &str,
-        operand: &SetOperand<'a>,
-        expected_type: Option<&str>,
-    ) {
+    fn check_operand(&mut self, operator: &str, operand: &SetOperand<'a>, expected_type: Option<&str>) {
         let kind = match operand {
             SetOperand::Value(value) => value.descriptor(),
             SetOperand::ListAppend(_) => return self.record_misused_function("list_append"),

@@ -17,10 +17,7 @@ pub fn admit(rules: &ItemRules, key: &Item) -> Result<Key, ServiceError> {
 }
 
 /// Returns the item or its projection, which may be empty.
-pub fn apply<'i>(
-    existing: Option<&'i Item>,
-    projection: Option<&Projection<'_>>,
-) -> Option<Cow<'i, Item>> {
+pub fn apply<'i>(existing: Option<&'i Item>, projection: Option<&Projection<'_>>) -> Option<Cow<'i, Item>> {
     let item = existing?;
     Some(match projection {
         Some(projection) => Cow::Owned(projection.project(item)),

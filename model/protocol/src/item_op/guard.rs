@@ -16,10 +16,7 @@ pub struct Guard<'a> {
 impl<'a> Guard<'a> {
     /// `on_failure` is the parameter ReturnValuesOnConditionCheckFailure.
     pub fn new(condition: &'a Option<Condition<'a>>, on_failure: &Option<String>) -> Self {
-        Self {
-            condition: condition.as_ref(),
-            item_on_failure: on_failure.as_deref() == Some("ALL_OLD"),
-        }
+        Self { condition: condition.as_ref(), item_on_failure: on_failure.as_deref() == Some("ALL_OLD") }
     }
 }
 
@@ -29,16 +26,10 @@ impl Guard<'_> {
     /// # Errors
     /// ConditionalCheckFailedException, with the item if requested.
     pub fn check(&self, existing: Option<&Item>) -> Result<(), ServiceError> {
-        if self
-            .condition
-            .is_none_or(|condition| condition.holds(existing))
-        {
+        if self.condition.is_none_or(|condition| condition.holds(existing)) {
             return Ok(());
         }
-        let mut error = ServiceError::new(
-            ErrorCode::ConditionalCheckFailedException,
-            "The conditional request failed",
-        );
+        let mut error = ServiceError::new(ErrorCode::ConditionalCheckFailedException, "The conditional request failed");
         if self.item_on_failure {
             error.item = existing.cloned().map(Box::new);
         }

@@ -46,29 +46,17 @@ impl ReturnValues {
     pub fn check_put_or_delete(self) -> Result<(), ServiceError> {
         match self {
             Self::None | Self::AllOld => Ok(()),
-            _ => Err(
-                ServiceError::validation("ReturnValues can only be ALL_OLD or NONE")
-                    .citing("API-001"),
-            ),
+            _ => Err(ServiceError::validation("ReturnValues can only be ALL_OLD or NONE").citing("API-001")),
         }
     }
 
     /// What a put or a deletion returns: the old item, when asked for and when there was one.
     pub fn of_replaced(self, old: Option<&Item>) -> Option<Item> {
-        if self == Self::AllOld {
-            old.cloned()
-        } else {
-            None
-        }
+        if self == Self::AllOld { old.cloned() } else { None }
     }
 
     /// What an update returns. `None` if the response has no Attributes member.
-    pub fn of_updated(
-        self,
-        old: Option<&Item>,
-        new: Option<&Item>,
-        update: &Update<'_>,
-    ) -> Option<Item> {
+    pub fn of_updated(self, old: Option<&Item>, new: Option<&Item>, update: &Update<'_>) -> Option<Item> {
         let updated_values = |item: &Item| {
             let projected = Projection::of_paths(update.paths()).project(item);
             (!projected.is_empty()).then_some(projected)

@@ -4,12 +4,8 @@ use super::{TOO_LARGE, UPDATED_TOO_LARGE};
 use crate::error::ServiceError;
 use crate::expression::Update;
 use crate::expression::update::{Change, SetOperand, SetValue};
-use crate::key::{
-    HASH_KEY_BYTES_MAX, Key, KeySchema, RANGE_KEY_BYTES_MAX, empty_index_key, empty_key_value,
-};
-use crate::value::{
-    AttributeValue, ITEM_SIZE_BYTES_MAX, Item, NESTED_TOO_DEEP, NESTING_LEVELS_MAX, item_size_bytes,
-};
+use crate::key::{HASH_KEY_BYTES_MAX, Key, KeySchema, RANGE_KEY_BYTES_MAX, empty_index_key, empty_key_value};
+use crate::value::{AttributeValue, ITEM_SIZE_BYTES_MAX, Item, NESTED_TOO_DEEP, NESTING_LEVELS_MAX, item_size_bytes};
 
 /// The key of a secondary index.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -47,17 +43,11 @@ impl ItemRules {
     /// is too large (ITEM-006).
     pub(super) fn validate_item(&self, item: &Item) -> Result<Key, ServiceError> {
         let key = self.key.key_of_item(item)?;
-        if let Some((index, attribute, value, problem)) =
-            self.find_invalid_index_key(item, |_| true)
-        {
+        if let Some((index, attribute, value, problem)) = self.find_invalid_index_key(item, |_| true) {
             return Err(match problem {
-                IndexKeyProblem::Type => {
-                    index_type_mismatch(&index.name, attribute, value.descriptor())
-                }
+                IndexKeyProblem::Type => index_type_mismatch(&index.name, attribute, value.descriptor()),
                 IndexKeyProblem::Empty(kind) => empty_index_key(kind, &index.name, &attribute.name),
-                IndexKeyProblem::Size { bytes_max } => {
-                    index_key_too_long(index, attribute, value, bytes_max)
-                }
+                IndexKeyProblem::Size { bytes_max } => index_key_too_long(index, attribute, value, bytes_max),
             });
         }
         check_nesting(item)?;
@@ -116,10 +106,7 @@ impl ItemRules {
         }
         for index in &self.indexes {
             for attribute in index.schema.attributes() {
-                let written = update
-                    .actions
-                    .iter()
-                    .filter(|action| action.path.root == attribute.name);
+                let written = update.actions.iter().filter(|action| action.path.root == attribute.name);
                 for action in written {
                     if !action.path.steps.is_empty() {
                         return Err(key_is_no_document(&attribute.name).citing("ITEM-058"));
@@ -139,20 +126,13 @@ impl ItemRules {
     ///
     /// # Errors
     /// An invalid index key, or an item that is too deep or too large.
-    pub(super) fn validate_updated_item(
-        &self,
-        item: &Item,
-        update: &Update<'_>,
-    ) -> Result<(), ServiceError> {
+    pub(super) fn validate_updated_item(&self, item: &Item, update: &Update<'_>) -> Result<(), ServiceError> {
         let touched = |name: &str| update.touches(name);
-        if let Some((index, attribute, value, problem)) = self.find_invalid_index_key(item, touched)
-        {
+        if let Some((index, attribute, value, problem)) = self.find_invalid_index_key(item, touched) {
             return Err(ServiceError::validation(match problem {
-                IndexKeyProblem::Type => {
-                    "The update expression attempted to update the secondary index key to \
+                IndexKeyProblem::Type => "The update expression attempted to update the secondary index key to \
                                      unsupported type"
-                        .to_owned()
-                }
+                    .to_owned(),
                 IndexKeyProblem::Empty(kind) => index_key_made_empty(kind),
                 IndexKeyProblem::Size { bytes_max } => {
                     return Err(index_key_too_long(index, attribute, value, bytes_max));
@@ -172,22 +152,11 @@ impl ItemRules {
         &'s self,
         item: &'s Item,
         relevant: impl Fn(&str) -> bool,
-    ) -> Option<(
-        &'s IndexKey,
-        &'s crate::key::KeyAttribute,
-        &'s AttributeValue,
-        IndexKeyProblem,
-    )> {
+    ) -> Option<(&'s IndexKey, &'s crate::key::KeyAttribute, &'s AttributeValue, IndexKeyProblem)> {
         self.indexes.iter().find_map(|index| {
             index.schema.attributes().find_map(|attribute| {
-                let value = item
-                    .get(&attribute.name)
-                    .filter(|_| relevant(&attribute.name))?;
-                let bytes_max = if attribute == &index.schema.hash {
-                    HASH_KEY_BYTES_MAX
-                } else {
-                    RANGE_KEY_BYTES_MAX
-                };
+                let value = item.get(&attribute.name).filter(|_| relevant(&attribute.name))?;
+                let bytes_max = if attribute == &index.schema.hash { HASH_KEY_BYTES_MAX } else { RANGE_KEY_BYTES_MAX };
                 let problem = if !attribute.kind.accepts(value) {
                     IndexKeyProblem::Type
                 } else if let Some(kind) = empty_key_value(value) {
@@ -221,7 +190,8 @@ fn index_key_too_long(
         attribute.name,
         value.size_bytes(),
         index.name
-    )).citing("ITEM-058")
+    ))
+    .citing("ITEM-058")
 }
 
 /// The error for a path that leads into a key attribute.
@@ -232,11 +202,7 @@ pub fn key_is_no_document(name: &str) -> ServiceError {
 }
 
 /// The error for a key attribute of an index whose value has the type `actual`.
-pub fn index_type_mismatch(
-    index: &str,
-    attribute: &crate::key::KeyAttribute,
-    actual: &str,
-) -> ServiceError {
+pub fn index_type_mismatch(index: &str, attribute: &crate::key::KeyAttribute, actual: &str) -> ServiceError {
     ServiceError::invalid_parameter(format_args!(
         "Type mismatch for Index Key {} Expected: {} Actual: {actual} IndexName: {index}",
         attribute.name,
@@ -246,10 +212,7 @@ pub fn index_type_mismatch(
 }
 
 fn check_nesting(item: &Item) -> Result<(), ServiceError> {
-    if item
-        .values()
-        .all(|value| nests_within(value, NESTING_LEVELS_MAX))
-    {
+    if item.values().all(|value| nests_within(value, NESTING_LEVELS_MAX)) {
         return Ok(());
     }
     Err(ServiceError::validation(NESTED_TOO_DEEP).citing("ITEM-009"))

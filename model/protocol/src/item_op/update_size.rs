@@ -1,4 +1,5 @@
-//! The size that DynamoDB attributes to an update expression of a transaction, separately from the resulting item (ITEM-006).
+//! The size that DynamoDB attributes to an update expression of a transaction, separately from the resulting item
+//! (ITEM-006).
 //!
 //! The constants were measured at the 409,600-byte limit (AWS records 13.14 and 13.15 in `corpus/records`). The costs
 //! of nested functions and list indexes are inferred.
@@ -61,11 +62,7 @@ fn operand_bytes(operand: &SetOperand<'_>) -> usize {
     match operand {
         SetOperand::Path(path) => path_bytes(path),
         SetOperand::Value(value) => value.size_bytes(),
-        SetOperand::IfNotExists(path, fallback) => {
-            FUNCTION_BYTES + path_bytes(path) + operand_bytes(fallback)
-        }
-        SetOperand::ListAppend(lists) => {
-            FUNCTION_BYTES + lists.iter().map(operand_bytes).sum::<usize>()
-        }
+        SetOperand::IfNotExists(path, fallback) => FUNCTION_BYTES + path_bytes(path) + operand_bytes(fallback),
+        SetOperand::ListAppend(lists) => FUNCTION_BYTES + lists.iter().map(operand_bytes).sum::<usize>(),
     }
 }

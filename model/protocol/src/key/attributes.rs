@@ -22,10 +22,7 @@ pub struct IndexKeySchema {
 impl IndexKeySchema {
     /// Borrows the hash and range attributes as slices.
     pub fn as_attributes(&self) -> KeyAttributes<'_> {
-        KeyAttributes {
-            hash: &self.hash,
-            range: &self.range,
-        }
+        KeyAttributes { hash: &self.hash, range: &self.range }
     }
 
     /// Splits the key into schemas with one hash attribute and at most one range attribute, preserving order. This
@@ -34,28 +31,18 @@ impl IndexKeySchema {
         let Some((last, leading)) = self.hash.split_last() else {
             return Vec::new();
         };
-        let key = |hash: &KeyAttribute, range: Option<&KeyAttribute>| KeySchema {
-            hash: hash.clone(),
-            range: range.cloned(),
-        };
+        let key =
+            |hash: &KeyAttribute, range: Option<&KeyAttribute>| KeySchema { hash: hash.clone(), range: range.cloned() };
         let mut keys: Vec<_> = leading.iter().map(|hash| key(hash, None)).collect();
         keys.push(key(last, self.range.first()));
-        keys.extend(
-            self.range
-                .iter()
-                .skip(1)
-                .map(|range| key(last, Some(range))),
-        );
+        keys.extend(self.range.iter().skip(1).map(|range| key(last, Some(range))));
         keys
     }
 }
 
 impl From<KeySchema> for IndexKeySchema {
     fn from(schema: KeySchema) -> Self {
-        Self {
-            hash: vec![schema.hash],
-            range: schema.range.into_iter().collect(),
-        }
+        Self { hash: vec![schema.hash], range: schema.range.into_iter().collect() }
     }
 }
 
@@ -83,8 +70,7 @@ impl<'a> KeyAttributes<'a> {
     /// type, empty or too long. Such an item has no entry in the index.
     pub fn index_key_of_item(self, item: &Item) -> Option<Key> {
         let mut key = Vec::with_capacity(USUAL_KEY_BYTES);
-        self.append_index_key(item, &mut key)
-            .then(|| Key::from_encoded(key))
+        self.append_index_key(item, &mut key).then(|| Key::from_encoded(key))
     }
 
     /// Appends the bytes of [`Self::index_key_of_item`], and returns whether the item has such a key.
@@ -111,11 +97,7 @@ impl<'a> KeyAttributes<'a> {
 
     /// Extracts these attributes from an item, as for LastEvaluatedKey.
     pub fn of_item(self, item: &Item) -> Item {
-        self.iter()
-            .filter_map(|attribute| {
-                Some((attribute.name.clone(), item.get(&attribute.name)?.clone()))
-            })
-            .collect()
+        self.iter().filter_map(|attribute| Some((attribute.name.clone(), item.get(&attribute.name)?.clone()))).collect()
     }
 
     /// Encodes attributes whose presence and types were checked.
@@ -145,11 +127,7 @@ impl<'a> KeyAttributes<'a> {
         }
         for (index, attribute) in self.range.iter().enumerate() {
             let range = value_of(attribute, RANGE_KEY_BYTES_MAX, Flaw::LongRange)?;
-            let encode = if index + 1 == self.range.len() {
-                encode_range
-            } else {
-                encode_hash
-            };
+            let encode = if index + 1 == self.range.len() { encode_range } else { encode_hash };
             encode(range, out).ok_or(Flaw::Mismatch)?;
         }
         Ok(())
@@ -191,18 +169,17 @@ impl Flaw<'_> {
     fn into_error(self) -> ServiceError {
         match self {
             Self::Mismatch => {
-                ServiceError::validation("The provided key element does not match the schema")
-                    .citing("ITEM-005")
+                ServiceError::validation("The provided key element does not match the schema").citing("ITEM-005")
             }
             Self::Empty { name, kind } => ServiceError::validation(format!(
                 "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain \
                  an empty {kind} value. Key: {name}"
             ))
             .citing("ITEM-002"),
-            Self::LongHash => ServiceError::invalid_parameter(
-                "Size of hashkey has exceeded the maximum size limit of2048 bytes",
-            )
-            .citing("ITEM-002"),
+            Self::LongHash => {
+                ServiceError::invalid_parameter("Size of hashkey has exceeded the maximum size limit of2048 bytes")
+                    .citing("ITEM-002")
+            }
             Self::LongRange => ServiceError::invalid_parameter(
                 "Aggregated size of all range keys has exceeded the size limit of 1024 bytes",
             )
@@ -217,7 +194,8 @@ pub fn empty_index_key(kind: &str, index: &str, attribute: &str) -> ServiceError
         "One or more parameter values are not valid. A value specified for a secondary index key is not supported. \
          The AttributeValue for a key attribute cannot contain an empty {kind} value. IndexName: {index}, IndexKey: \
          {attribute}"
-    )).citing("ITEM-058")
+    ))
+    .citing("ITEM-058")
 }
 
 fn check_not_empty(name: &str, value: &AttributeValue) -> Result<(), ServiceError> {

@@ -37,10 +37,7 @@ pub struct KeyRange {
 impl KeyRange {
     /// Every key.
     pub fn all() -> Self {
-        Self {
-            start: Vec::new(),
-            end: None,
-        }
+        Self { start: Vec::new(), end: None }
     }
 
     /// Every key that starts with these bytes.
@@ -83,10 +80,7 @@ impl KeyRange {
 
     /// The bounds for an ordered map. They are never reversed, so the map's `range` cannot panic.
     pub fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>) {
-        let end = self
-            .end
-            .as_deref()
-            .map_or(Bound::Unbounded, Bound::Excluded);
+        let end = self.end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
         (Bound::Included(self.start.as_slice()), end)
     }
 
@@ -111,13 +105,8 @@ impl KeySchema {
     /// # Errors
     /// A value of another type than the schema's, `begins_with` on a number, or a range condition on a key without
     /// range attribute.
-    pub fn key_range(
-        &self,
-        hash: &AttributeValue,
-        range: Option<&RangeCondition>,
-    ) -> Result<KeyRange, ServiceError> {
-        self.as_attributes()
-            .key_range(std::slice::from_ref(hash), range)
+    pub fn key_range(&self, hash: &AttributeValue, range: Option<&RangeCondition>) -> Result<KeyRange, ServiceError> {
+        self.as_attributes().key_range(std::slice::from_ref(hash), range)
     }
 }
 
@@ -128,17 +117,11 @@ impl KeyAttributes<'_> {
     /// # Errors
     /// A value of another type than the schema's, `begins_with` on a number, or more values than the key has
     /// attributes.
-    pub fn key_range(
-        self,
-        equal: &[AttributeValue],
-        next: Option<&RangeCondition>,
-    ) -> Result<KeyRange, ServiceError> {
+    pub fn key_range(self, equal: &[AttributeValue], next: Option<&RangeCondition>) -> Result<KeyRange, ServiceError> {
         let mut attributes = self.iter();
         let mut prefix = Vec::new();
         for value in equal {
-            let has_key_type = attributes
-                .next()
-                .is_some_and(|attribute| attribute.kind.accepts(value));
+            let has_key_type = attributes.next().is_some_and(|attribute| attribute.kind.accepts(value));
             let encoded = has_key_type.then(|| encode_hash(value, &mut prefix));
             encoded.flatten().ok_or_else(type_mismatch)?;
         }
@@ -153,40 +136,23 @@ impl KeyAttributes<'_> {
             encoded.flatten().ok_or_else(type_mismatch)?;
             Ok::<_, ServiceError>(encoded_key)
         };
-        let (encode_value, encode_prefix): (Encode, Encode) = if is_last {
-            (encode_range, encode_range)
-        } else {
-            (encode_hash, encode_hash_prefix)
-        };
+        let (encode_value, encode_prefix): (Encode, Encode) =
+            if is_last { (encode_range, encode_range) } else { (encode_hash, encode_hash_prefix) };
         let first_key = |value| key_for(value, encode_value);
         // A self-delimiting value is a prefix of many keys. The last attribute's value matches exactly one key.
         let key_after = |value| {
             let encoded_key = first_key(value)?;
-            let end = if is_last {
-                None
-            } else {
-                after_prefix(&encoded_key)
-            };
+            let end = if is_last { None } else { after_prefix(&encoded_key) };
             Ok::<_, ServiceError>(end.unwrap_or_else(|| immediate_successor(&encoded_key)))
         };
         let unrestricted = KeyRange::prefix(prefix.clone());
         Ok(match condition {
-            RangeCondition::Equal(value) => {
-                KeyRange::new(first_key(value)?, Some(key_after(value)?))
-            }
-            RangeCondition::Less(value) => {
-                KeyRange::new(unrestricted.start, Some(first_key(value)?))
-            }
-            RangeCondition::LessOrEqual(value) => {
-                KeyRange::new(unrestricted.start, Some(key_after(value)?))
-            }
+            RangeCondition::Equal(value) => KeyRange::new(first_key(value)?, Some(key_after(value)?)),
+            RangeCondition::Less(value) => KeyRange::new(unrestricted.start, Some(first_key(value)?)),
+            RangeCondition::LessOrEqual(value) => KeyRange::new(unrestricted.start, Some(key_after(value)?)),
             RangeCondition::Greater(value) => KeyRange::new(key_after(value)?, unrestricted.end),
-            RangeCondition::GreaterOrEqual(value) => {
-                KeyRange::new(first_key(value)?, unrestricted.end)
-            }
-            RangeCondition::Between(lower, upper) => {
-                KeyRange::new(first_key(lower)?, Some(key_after(upper)?))
-            }
+            RangeCondition::GreaterOrEqual(value) => KeyRange::new(first_key(value)?, unrestricted.end),
+            RangeCondition::Between(lower, upper) => KeyRange::new(first_key(lower)?, Some(key_after(upper)?)),
             RangeCondition::BeginsWith(AttributeValue::N(_)) => return Err(type_mismatch()),
             RangeCondition::BeginsWith(value) => KeyRange::prefix(key_for(value, encode_prefix)?),
         })
@@ -198,8 +164,7 @@ type Encode = fn(&AttributeValue, &mut Vec<u8>) -> Option<()>;
 
 /// The error for a key condition value whose type differs from the schema.
 pub(crate) fn type_mismatch() -> ServiceError {
-    ServiceError::invalid_parameter("Condition parameter type does not match schema type")
-        .citing("ITEM-054")
+    ServiceError::invalid_parameter("Condition parameter type does not match schema type").citing("ITEM-054")
 }
 
 fn immediate_successor(key: &[u8]) -> Vec<u8> {

@@ -33,10 +33,7 @@ impl KeySchema {
 
     /// Borrows the hash and range attributes as slices.
     pub fn as_attributes(&self) -> KeyAttributes<'_> {
-        KeyAttributes {
-            hash: std::slice::from_ref(&self.hash),
-            range: self.range.as_slice(),
-        }
+        KeyAttributes { hash: std::slice::from_ref(&self.hash), range: self.range.as_slice() }
     }
 
     /// Whether this attribute is part of the key.
@@ -53,14 +50,10 @@ impl KeySchema {
             let name = &attribute.name;
             // If the hash key is missing, DynamoDB compares the type of the range key with its own (AWS record 23.6).
             let misplaced = || self.range.as_ref().and_then(|range| item.get(&range.name));
-            let value = item
-                .get(name)
-                .or_else(|| misplaced().filter(|it| !attribute.kind.accepts(it)));
+            let value = item.get(name).or_else(|| misplaced().filter(|it| !attribute.kind.accepts(it)));
             let Some(value) = value else {
-                return Err(ServiceError::invalid_parameter(format_args!(
-                    "Missing the key {name} in the item"
-                ))
-                .citing("ITEM-004"));
+                return Err(ServiceError::invalid_parameter(format_args!("Missing the key {name} in the item"))
+                    .citing("ITEM-004"));
             };
             if !attribute.kind.accepts(value) {
                 return Err(ServiceError::invalid_parameter(format_args!(
@@ -79,15 +72,12 @@ impl KeySchema {
     /// # Errors
     /// An extra, missing or mistyped attribute (ITEM-005), an empty or oversized value (ITEM-002).
     pub fn key_of_argument(&self, key: &Item) -> Result<Key, ServiceError> {
-        let has_key_type = |attribute: &KeyAttribute| {
-            key.get(&attribute.name)
-                .is_some_and(|value| attribute.kind.accepts(value))
-        };
+        let has_key_type =
+            |attribute: &KeyAttribute| key.get(&attribute.name).is_some_and(|value| attribute.kind.accepts(value));
         if key.len() != self.attributes().count() || !self.attributes().all(has_key_type) {
-            return Err(ServiceError::validation(
-                "The provided key element does not match the schema",
-            )
-            .citing("ITEM-005"));
+            return Err(
+                ServiceError::validation("The provided key element does not match the schema").citing("ITEM-005")
+            );
         }
         self.as_attributes().encode(key)
     }

@@ -30,8 +30,8 @@ impl Number {
         out.push(mask);
     }
 
-    /// The bytes that DynamoDB hashes to place an item (AWS record 23.7 in `corpus/records`): a byte for the power of 100,
-    /// then one for each pair of digits on either side of the point. The form of negative numbers is not recorded.
+    /// The bytes that DynamoDB hashes to place an item (AWS record 23.7 in `corpus/records`): a byte for the power of
+    /// 100, then one for each pair of digits on either side of the point. The form of negative numbers is not recorded.
     pub fn hashed_bytes(&self) -> Vec<u8> {
         if self.is_zero() {
             return vec![0x80];
@@ -45,11 +45,7 @@ impl Number {
         let power = u8::try_from(193 + self.magnitude().div_euclid(2)).unwrap_or_default();
         match self.negative {
             false => [power].into_iter().chain(pairs.map(|it| it + 1)).collect(),
-            true => [!power]
-                .into_iter()
-                .chain(pairs.map(|it| 101 - it))
-                .chain([102])
-                .collect(),
+            true => [!power].into_iter().chain(pairs.map(|it| 101 - it)).chain([102]).collect(),
         }
     }
 
@@ -71,9 +67,7 @@ impl Number {
             if pair > 99 {
                 return None;
             }
-            coefficient = coefficient
-                .checked_mul(100)?
-                .checked_add(u128::from(pair))?;
+            coefficient = coefficient.checked_mul(100)?.checked_add(u128::from(pair))?;
         }
         // The first of the 2 * length digits has the power `magnitude`.
         let power = i64::from(magnitude ^ mask) + i64::from(MAGNITUDE_MIN);

@@ -76,9 +76,7 @@ pub(super) fn parse(text: &str) -> Result<Number, NumberError> {
         return Err(NumberError::TooManyDigits);
     }
     // The exponent is checked even for zero (AWS record 13.12 in `corpus/records`).
-    let magnitude = exponent
-        .saturating_sub(digits.fraction)
-        .saturating_add(digits.significant.max(1) - 1);
+    let magnitude = exponent.saturating_sub(digits.fraction).saturating_add(digits.significant.max(1) - 1);
     if magnitude > i64::from(MAGNITUDE_MAX) {
         return Err(NumberError::Overflow);
     }
@@ -88,11 +86,7 @@ pub(super) fn parse(text: &str) -> Result<Number, NumberError> {
     if digits.significant == 0 {
         return Ok(Number::ZERO);
     }
-    Number::normalised(
-        negative,
-        digits.coefficient,
-        exponent - digits.fraction + i64::from(digits.pending_zeros),
-    )
+    Number::normalised(negative, digits.coefficient, exponent - digits.fraction + i64::from(digits.pending_zeros))
 }
 
 /// Parses the signed integer after `e`. An exponent beyond 64 bits is invalid (AWS record 13.12 in `corpus/records`).

@@ -3,9 +3,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use serde::de::{
-    DeserializeSeed, Deserializer, IgnoredAny, IntoDeserializer, MapAccess, SeqAccess, Visitor,
-};
+use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, IntoDeserializer, MapAccess, SeqAccess, Visitor};
 
 use super::check::{CheckedSeed, Context};
 use super::constraint::Constraint;
@@ -23,10 +21,7 @@ pub(super) enum Map<'c, A> {
 impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, A> {
     type Error = A::Error;
 
-    fn next_key_seed<K: DeserializeSeed<'de>>(
-        &mut self,
-        seed: K,
-    ) -> Result<Option<K::Value>, A::Error> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
         match self {
             Self::Structure(members) => members.next_key_seed(seed),
             Self::Entries(entries) => entries.next_key_seed(seed),
@@ -38,12 +33,7 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Map<'_, A> {
         let (inner, context) = match self {
             Self::Structure(members) => {
                 let (inner, context) = (&mut members.inner, members.context);
-                (
-                    inner,
-                    members
-                        .current
-                        .map_or(*context, |member| member_context(context, member)),
-                )
+                (inner, members.current.map_or(*context, |member| member_context(context, member)))
             }
             Self::Entries(entries) => {
                 let context = Context {
@@ -74,13 +64,7 @@ pub(super) struct StructureMembers<'c, A> {
 
 impl<'c, A> StructureMembers<'c, A> {
     pub(super) fn new(inner: A, members: &'static [Member], context: &'c Context<'c>) -> Self {
-        Self {
-            inner,
-            members,
-            context,
-            seen_mask: 0,
-            current: None,
-        }
+        Self { inner, members, context, seen_mask: 0, current: None }
     }
 
     fn record_missing_members(&self) {
@@ -88,9 +72,7 @@ impl<'c, A> StructureMembers<'c, A> {
             && self.seen_mask == 0
             && self.context.shape.name == "TransactWriteItem"
         {
-            self.context
-                .log
-                .record_violation(list, self.context.shape, Constraint::MissingAction);
+            self.context.log.record_violation(list, self.context.shape, Constraint::MissingAction);
         }
         for (position, member) in self.members.iter().enumerate() {
             if member.required && self.seen_mask & bit(position) == 0 {
@@ -115,10 +97,7 @@ fn bit(position: usize) -> u64 {
 }
 
 impl<'de, A: MapAccess<'de>> StructureMembers<'_, A> {
-    fn next_key_seed<K: DeserializeSeed<'de>>(
-        &mut self,
-        seed: K,
-    ) -> Result<Option<K::Value>, A::Error> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
         loop {
             match self.inner.next_key_seed(MemberLookup(self.members))? {
                 None => {
@@ -131,9 +110,7 @@ impl<'de, A: MapAccess<'de>> StructureMembers<'_, A> {
                 Some(Some((position, member))) => {
                     self.seen_mask |= bit(position);
                     self.current = Some(member);
-                    return seed
-                        .deserialize(member.name.as_str().into_deserializer())
-                        .map(Some);
+                    return seed.deserialize(member.name.as_str().into_deserializer()).map(Some);
                 }
             }
         }
@@ -159,11 +136,7 @@ impl Visitor<'_> for MemberLookup {
     }
 
     fn visit_str<E>(self, name: &str) -> Result<Self::Value, E> {
-        Ok(self
-            .0
-            .iter()
-            .enumerate()
-            .find(|(_, member)| member.name == name))
+        Ok(self.0.iter().enumerate().find(|(_, member)| member.name == name))
     }
 }
 
@@ -178,10 +151,7 @@ pub(super) struct Elements<'c, A> {
 impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
     type Error = A::Error;
 
-    fn next_element_seed<T: DeserializeSeed<'de>>(
-        &mut self,
-        seed: T,
-    ) -> Result<Option<T::Value>, A::Error> {
+    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, A::Error> {
         let context = Context {
             shape: self.element,
             path: Path::Element(&self.context.path, *self.count),
@@ -189,9 +159,7 @@ impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Elements<'_, A> {
             is_nested: false,
             log: self.context.log,
         };
-        let element = self
-            .inner
-            .next_element_seed(CheckedSeed { seed, context })?;
+        let element = self.inner.next_element_seed(CheckedSeed { seed, context })?;
         *self.count += usize::from(element.is_some());
         Ok(element)
     }
@@ -216,35 +184,20 @@ impl<'c, A> Entries<'c, A> {
         context: &'c Context<'c>,
         count: &'c mut usize,
     ) -> Self {
-        Self {
-            inner,
-            key,
-            value,
-            context,
-            count,
-            name: String::new(),
-        }
+        Self { inner, key, value, context, count, name: String::new() }
     }
 }
 
 impl<'de, A: MapAccess<'de>> Entries<'_, A> {
-    fn next_key_seed<K: DeserializeSeed<'de>>(
-        &mut self,
-        seed: K,
-    ) -> Result<Option<K::Value>, A::Error> {
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, A::Error> {
         let Some(name) = self.inner.next_key::<String>()? else {
             return Ok(None);
         };
         self.name = name;
         *self.count += 1;
-        let context = Context {
-            shape: self.key,
-            path: Path::Key(&self.context.path, &self.name),
-            ..*self.context
-        };
+        let context = Context { shape: self.key, path: Path::Key(&self.context.path, &self.name), ..*self.context };
         context.check_text(&self.name);
-        seed.deserialize(self.name.as_str().into_deserializer())
-            .map(Some)
+        seed.deserialize(self.name.as_str().into_deserializer()).map(Some)
     }
 }
 

@@ -25,8 +25,7 @@ pub(super) struct Context<'c> {
 
 impl Context<'_> {
     pub(super) fn record_violation(&self, constraint: Constraint) {
-        self.log
-            .record_violation(&self.path, self.shape, constraint);
+        self.log.record_violation(&self.path, self.shape, constraint);
     }
 
     fn record_violations(&self, constraints: impl Iterator<Item = Constraint>) {
@@ -40,7 +39,8 @@ impl Context<'_> {
         }
     }
 
-    /// Whether `wire::value` words a wrong type here. It does unless the attribute value is itself a member of a structure.
+    /// Whether `wire::value` words a wrong type here. It does unless the attribute value is itself a member of a
+    /// structure.
     fn is_inside_item(&self) -> bool {
         !matches!(self.path, Path::Member(_, member) if matches!(member.shape.kind, Kind::AttributeValue))
             || self.is_nested
@@ -73,16 +73,7 @@ pub(super) struct Checked<'c, D> {
 impl<'c, D> Checked<'c, D> {
     /// Starts at the root of a request.
     pub(super) fn root(inner: D, shape: &'static Shape, log: &'c ViolationLog) -> Self {
-        Self {
-            inner,
-            context: Context {
-                shape,
-                path: Path::Root,
-                required: false,
-                is_nested: false,
-                log,
-            },
-        }
+        Self { inner, context: Context { shape, path: Path::Root, required: false, is_nested: false, log } }
     }
 }
 
@@ -90,10 +81,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Checked<'_, D> {
     type Error = D::Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        self.inner.deserialize_any(CheckingVisitor {
-            visitor,
-            context: self.context,
-        })
+        self.inner.deserialize_any(CheckingVisitor { visitor, context: self.context })
     }
 
     fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
@@ -101,10 +89,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Checked<'_, D> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        self.inner.deserialize_option(CheckingOptionVisitor {
-            visitor,
-            context: self.context,
-        })
+        self.inner.deserialize_option(CheckingOptionVisitor { visitor, context: self.context })
     }
 
     forward_to_deserialize_any! {
@@ -124,10 +109,7 @@ impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for CheckedSeed<'_, S> {
 
     #[inline(never)] // a copy for each member of each request takes long to compile
     fn deserialize<D: Deserializer<'de>>(self, inner: D) -> Result<S::Value, D::Error> {
-        self.seed.deserialize(Checked {
-            inner,
-            context: self.context,
-        })
+        self.seed.deserialize(Checked { inner, context: self.context })
     }
 }
 
@@ -162,14 +144,11 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
     fn visit_i64<E: serde::de::Error>(self, value: i64) -> Result<V::Value, E> {
         match self.context.shape.kind {
             Kind::Integer(bounds) => {
-                self.context
-                    .record_violations(constraint::range_violations(bounds, value));
-                self.visitor
-                    .visit_i64(value.clamp(i32::MIN.into(), i32::MAX.into()))
+                self.context.record_violations(constraint::range_violations(bounds, value));
+                self.visitor.visit_i64(value.clamp(i32::MIN.into(), i32::MAX.into()))
             }
             Kind::Long(bounds) => {
-                self.context
-                    .record_violations(constraint::range_violations(bounds, value));
+                self.context.record_violations(constraint::range_violations(bounds, value));
                 self.visitor.visit_i64(value)
             }
             Kind::Double | Kind::Timestamp => self.visitor.visit_i64(value),
@@ -247,15 +226,9 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
             _ => return self.type_error(JsonType::List),
         };
         let mut count = 0;
-        let elements = Elements {
-            inner,
-            element,
-            context: &self.context,
-            count: &mut count,
-        };
+        let elements = Elements { inner, element, context: &self.context, count: &mut count };
         let list = self.visitor.visit_seq(elements)?;
-        self.context
-            .record_violations(constraint::length_violations(length, count));
+        self.context.record_violations(constraint::length_violations(length, count));
         Ok(list)
     }
 
@@ -267,25 +240,18 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingVisitor<'_, V> {
             }
             // Items, keys and expression values have unconstrained names.
             Kind::Map { value, .. } if matches!(value.kind, Kind::AttributeValue) => {
-                let context = Context {
-                    shape: value,
-                    ..self.context
-                };
+                let context = Context { shape: value, ..self.context };
                 self.visitor.visit_map(Map::Unconstrained(inner, context))
             }
             Kind::AttributeValue => {
-                let context = Context {
-                    is_nested: true,
-                    ..self.context
-                };
+                let context = Context { is_nested: true, ..self.context };
                 self.visitor.visit_map(Map::Unconstrained(inner, context))
             }
             Kind::Map { key, value, length } => {
                 let mut count = 0;
                 let entries = Entries::new(inner, key, value, &self.context, &mut count);
                 let map = self.visitor.visit_map(Map::Entries(entries))?;
-                self.context
-                    .record_violations(constraint::length_violations(*length, count));
+                self.context.record_violations(constraint::length_violations(*length, count));
                 Ok(map)
             }
             _ => self.type_error(JsonType::Map),
@@ -318,9 +284,6 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for CheckingOptionVisitor<'_, V> {
     }
 
     fn visit_some<D: Deserializer<'de>>(self, inner: D) -> Result<V::Value, D::Error> {
-        self.visitor.visit_some(Checked {
-            inner,
-            context: self.context,
-        })
+        self.visitor.visit_some(Checked { inner, context: self.context })
     }
 }

@@ -1,9 +1,6 @@
 //! The format of `corpus/api/shapes.json`, which `corpus/api/README.md` documents.
 
-#![expect(
-    dead_code,
-    reason = "shared by the library and `build.rs`, which read different fields"
-)]
+#![expect(dead_code, reason = "shared by the library and `build.rs`, which read different fields")]
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,5 +1,5 @@
-//! How a request is rejected with a list of all its violations, and what is reported before that list (AWS record 23.2 in
-//! `corpus/records`).
+//! How a request is rejected with a list of all its violations, and what is reported before that list (AWS record 23.2
+//! in `corpus/records`).
 
 use serde_json::Value;
 
@@ -13,14 +13,9 @@ use crate::error::ServiceError;
 const REQUESTS_IN_ORDER: [&str; 2] = ["GetItemInput", "ListTablesInput"];
 
 /// The requests whose list has no violation of the rules for a table's name.
-const REQUESTS_WITHOUT_NAME_RULES: [&str; 3] =
-    ["DeleteItemInput", "PutItemInput", "UpdateItemInput"];
+const REQUESTS_WITHOUT_NAME_RULES: [&str; 3] = ["DeleteItemInput", "PutItemInput", "UpdateItemInput"];
 
-pub(super) fn error(
-    shape: &Shape,
-    mut violations: Vec<Violation>,
-    request: &Value,
-) -> ServiceError {
+pub(super) fn error(shape: &Shape, mut violations: Vec<Violation>, request: &Value) -> ServiceError {
     if let Some(name) = missing_parameter(shape, &violations, request) {
         return ServiceError::validation(format!(
             "The parameter '{name}' is required but was not present in the request"
@@ -53,26 +48,17 @@ pub(super) fn error(
     violations.sort_by_cached_key(|violation| violation.sort_key(position));
     // A collection may be large, so it is quoted once however many of its parts are invalid.
     violations.dedup_by(|next, first| {
-        next.constraint.is_of_parts_like(first.constraint)
-            && next.sort_key(position) == first.sort_key(position)
+        next.constraint.is_of_parts_like(first.constraint) && next.sort_key(position) == first.sort_key(position)
     });
     counted(violations.iter().map(|it| it.describe(request)))
 }
 
 /// The member whose absence has a message of its own.
-fn missing_parameter(
-    shape: &Shape,
-    violations: &[Violation],
-    request: &Value,
-) -> Option<&'static str> {
-    let missing = violations
-        .iter()
-        .find_map(|violation| match violation.steps.as_slice() {
-            [Step::Member(member)] if member.reported_alone && violation.is_missing() => {
-                Some(member.name.as_str())
-            }
-            _ => None,
-        });
+fn missing_parameter(shape: &Shape, violations: &[Violation], request: &Value) -> Option<&'static str> {
+    let missing = violations.iter().find_map(|violation| match violation.steps.as_slice() {
+        [Step::Member(member)] if member.reported_alone && violation.is_missing() => Some(member.name.as_str()),
+        _ => None,
+    });
     let lacks = |member| request.get(member).is_none_or(Value::is_null);
     // Record 19.18.
     let lacks_table = shape.name == "RestoreTableToPointInTimeInput"
@@ -84,11 +70,8 @@ fn missing_parameter(
 /// those of a name, unless the text is too long even for an ARN.
 fn keep_one_rule_for_names(shape: &Shape, violations: &mut Vec<Violation>) {
     let is_of_either = |it: &Violation| it.shape.name == "TableNameOrArn" && it.is_of_bound();
-    let is_too_long =
-        |it: &Violation| is_of_either(it) && matches!(it.constraint, Constraint::LengthMax(_));
-    if REQUESTS_WITHOUT_NAME_RULES.contains(&shape.name.as_str())
-        || violations.iter().any(is_too_long)
-    {
+    let is_too_long = |it: &Violation| is_of_either(it) && matches!(it.constraint, Constraint::LengthMax(_));
+    if REQUESTS_WITHOUT_NAME_RULES.contains(&shape.name.as_str()) || violations.iter().any(is_too_long) {
         violations.retain(|it| !it.is_of_name());
     } else {
         violations.retain(|it| !is_of_either(it));

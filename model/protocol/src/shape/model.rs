@@ -127,36 +127,21 @@ pub struct Pattern {
 
 impl Pattern {
     fn new(text: &str) -> Result<Self, String> {
-        let expression = regex_lite::Regex::new(&format!(r"\A(?:{text})\z"))
-            .map_err(|error| format!("pattern {text}: {error}"))?;
-        let character_class = text
-            .strip_prefix('[')
-            .and_then(|text| text.strip_suffix("]+"));
-        let ascii_matches = character_class
-            .filter(|class| !class.contains([']', '\\']))
-            .map(|_| {
-                let ascii = (0..128_u8).map(char::from);
-                ascii
-                    .map(|letter| expression.is_match(letter.encode_utf8(&mut [0; 4])))
-                    .collect()
-            });
-        Ok(Self {
-            text: text.to_owned(),
-            expression,
-            ascii_matches,
-        })
+        let expression =
+            regex_lite::Regex::new(&format!(r"\A(?:{text})\z")).map_err(|error| format!("pattern {text}: {error}"))?;
+        let character_class = text.strip_prefix('[').and_then(|text| text.strip_suffix("]+"));
+        let ascii_matches = character_class.filter(|class| !class.contains([']', '\\'])).map(|_| {
+            let ascii = (0..128_u8).map(char::from);
+            ascii.map(|letter| expression.is_match(letter.encode_utf8(&mut [0; 4]))).collect()
+        });
+        Ok(Self { text: text.to_owned(), expression, ascii_matches })
     }
 
     /// Whether the whole text matches.
     pub fn matches(&self, text: &str) -> bool {
         match &self.ascii_matches {
             Some(ascii_matches) if text.is_ascii() => {
-                let is_in_class = |byte| {
-                    ascii_matches
-                        .get(usize::from(byte))
-                        .copied()
-                        .unwrap_or_default()
-                };
+                let is_in_class = |byte| ascii_matches.get(usize::from(byte)).copied().unwrap_or_default();
                 !text.is_empty() && text.bytes().all(is_in_class)
             }
             _ => self.expression.is_match(text),
@@ -179,54 +164,32 @@ impl Api {
             .map(|(name, operation)| {
                 let input = file.resolve(&operation.input, &mut shapes)?;
                 let output = operation.output.as_ref();
-                let output = output
-                    .map(|name| file.resolve(name, &mut shapes))
-                    .transpose()?;
+                let output = output.map(|name| file.resolve(name, &mut shapes)).transpose()?;
                 Ok((name.clone(), ApiOperation { input, output }))
             })
             .collect::<Result<_, String>>()?;
-        Ok(Self {
-            operation_names: file.operation_names,
-            operations,
-        })
+        Ok(Self { operation_names: file.operation_names, operations })
     }
 }
 
 impl ApiFile {
     /// Builds a shape and everything below it. Attribute values are the only shape that contains itself,
     /// and they are not expanded.
-    fn resolve(
-        &self,
-        name: &str,
-        resolved: &mut BTreeMap<String, Arc<Shape>>,
-    ) -> Result<Arc<Shape>, String> {
+    fn resolve(&self, name: &str, resolved: &mut BTreeMap<String, Arc<Shape>>) -> Result<Arc<Shape>, String> {
         if let Some(shape) = resolved.get(name) {
             return Ok(Arc::clone(shape));
         }
-        let row = self
-            .shapes
-            .get(name)
-            .ok_or_else(|| format!("no shape {name}"))?;
+        let row = self.shapes.get(name).ok_or_else(|| format!("no shape {name}"))?;
         let mut resolve_nested = |nested: &Option<String>| match nested {
             Some(nested) => self.resolve(nested, resolved),
             None => Err(format!("shape {name} does not say what it contains")),
         };
-        let bounds = Bounds {
-            min: row.min,
-            max: row.max,
-        };
+        let bounds = Bounds { min: row.min, max: row.max };
         let kind = match row.r#type.as_str() {
             "structure" if name == "AttributeValue" => Kind::AttributeValue,
             "structure" => Kind::Structure(self.members(&row.members, resolved)?),
-            "list" => Kind::List {
-                element: resolve_nested(&row.member)?,
-                length: bounds,
-            },
-            "map" => Kind::Map {
-                key: resolve_nested(&row.key)?,
-                value: resolve_nested(&row.value)?,
-                length: bounds,
-            },
+            "list" => Kind::List { element: resolve_nested(&row.member)?, length: bounds },
+            "map" => Kind::Map { key: resolve_nested(&row.key)?, value: resolve_nested(&row.value)?, length: bounds },
             "string" => {
                 let pattern = row.pattern.as_deref().map(Pattern::new).transpose()?;
                 let bare = row.bare.as_deref();
@@ -244,11 +207,7 @@ impl ApiFile {
             "timestamp" => Kind::Timestamp,
             other => return Err(format!("shape {name} has the unknown type {other}")),
         };
-        let shape = Arc::new(Shape {
-            name: name.to_owned(),
-            kind,
-            token: row.token.clone(),
-        });
+        let shape = Arc::new(Shape { name: name.to_owned(), kind, token: row.token.clone() });
         resolved.insert(name.to_owned(), Arc::clone(&shape));
         Ok(shape)
     }
@@ -280,10 +239,5 @@ impl ApiFile {
 /// `TableName` -> `tableName`, as the service prints paths.
 fn lower_camel(name: &str) -> String {
     let mut letters = name.chars();
-    letters
-        .next()
-        .map(|first| first.to_ascii_lowercase())
-        .into_iter()
-        .chain(letters)
-        .collect()
+    letters.next().map(|first| first.to_ascii_lowercase()).into_iter().chain(letters).collect()
 }

@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use super::model::{Kind, Shape};
 
-/// The maximum size of a value quoted in a message. No limit was observed on DynamoDB (AWS record 15.2 in `corpus/records`).
+/// The maximum size of a value quoted in a message. No limit was observed on DynamoDB (AWS record 15.2 in
+/// `corpus/records`).
 pub(super) const VALUE_BYTES_MAX: usize = 1024 * 1024;
 
 const SHAPES_WITH_WORKLOAD_PROFILE: [&str; 2] = ["Get", "PutRequest"];
@@ -44,15 +45,10 @@ pub(super) fn print(text: &mut String, shape: &Shape, value: &Value) -> fmt::Res
             write!(text, "{}(", shape.name)?;
             for (position, member) in members.iter().enumerate() {
                 write!(text, "{}{}=", separator(position), member.path_name)?;
-                print(
-                    text,
-                    &member.shape,
-                    object.get(&member.name).unwrap_or(&Value::Null),
-                )?;
+                print(text, &member.shape, object.get(&member.name).unwrap_or(&Value::Null))?;
             }
             // DynamoDB prints this undocumented member.
-            let undocumented_member = if SHAPES_WITH_WORKLOAD_PROFILE.contains(&shape.name.as_str())
-            {
+            let undocumented_member = if SHAPES_WITH_WORKLOAD_PROFILE.contains(&shape.name.as_str()) {
                 ", workloadProfileName=null"
             } else {
                 ""
@@ -75,10 +71,9 @@ pub(super) fn print(text: &mut String, shape: &Shape, value: &Value) -> fmt::Res
             }
             text.push('}');
         }
-        // The casts truncate and saturate, as DynamoDB does before it checks a range (AWS record 19.13 in `corpus/records`).
-        (Kind::Integer(_), value) if let Some(number) = value.as_f64() => {
-            write!(text, "{}", number as i32)?
-        }
+        // The casts truncate and saturate, as DynamoDB does before it checks a range (AWS record 19.13 in
+        // `corpus/records`).
+        (Kind::Integer(_), value) if let Some(number) = value.as_f64() => write!(text, "{}", number as i32)?,
         (Kind::AttributeValue, value) => print_attribute(text, value)?,
         (_, value) => write!(text, "{value}")?,
     }

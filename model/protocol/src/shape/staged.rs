@@ -20,14 +20,8 @@ struct Stages {
 }
 
 /// The members that are checked last, after the number of conditions that a ConditionalOperator joins.
-const CONDITIONS: [&str; 6] = [
-    "ConditionalOperator",
-    "Expected",
-    "KeyConditions",
-    "QueryFilter",
-    "ScanFilter",
-    "Select",
-];
+const CONDITIONS: [&str; 6] =
+    ["ConditionalOperator", "Expected", "KeyConditions", "QueryFilter", "ScanFilter", "Select"];
 
 const WRITES_AND_BATCHES: Stages = Stages {
     together: &[
@@ -46,12 +40,7 @@ const WRITES_AND_BATCHES: Stages = Stages {
 const READS: Stages = Stages {
     together: &["TableName", "ReturnConsumedCapacity"],
     alone: &["IndexName"],
-    uncounted: &[
-        "ConditionalOperator",
-        "KeyConditions",
-        "QueryFilter",
-        "ScanFilter",
-    ],
+    uncounted: &["ConditionalOperator", "KeyConditions", "QueryFilter", "ScanFilter"],
 };
 
 const UPDATE_ITEM: Stages = Stages {
@@ -63,18 +52,16 @@ const UPDATE_ITEM: Stages = Stages {
         "ReturnConsumedCapacity",
         "AttributeUpdates",
     ],
-    uncounted: &[
-        "ReturnValuesOnConditionCheckFailure",
-        "ReturnConsumedCapacity",
-    ],
+    uncounted: &["ReturnValuesOnConditionCheckFailure", "ReturnConsumedCapacity"],
 };
 
 fn stages(request: &Shape) -> Option<&'static Stages> {
     match request.name.strip_suffix("Input")? {
         "GetItem" | "Query" | "Scan" => Some(&READS),
         "UpdateItem" => Some(&UPDATE_ITEM),
-        "PutItem" | "DeleteItem" | "BatchGetItem" | "BatchWriteItem" | "TransactGetItems"
-        | "TransactWriteItems" => Some(&WRITES_AND_BATCHES),
+        "PutItem" | "DeleteItem" | "BatchGetItem" | "BatchWriteItem" | "TransactGetItems" | "TransactWriteItems" => {
+            Some(&WRITES_AND_BATCHES)
+        }
         _ => None,
     }
 }
@@ -84,24 +71,14 @@ pub(super) fn applies_to(request: &Shape) -> bool {
     stages(request).is_some()
 }
 
-pub(super) fn error(
-    shape: &Shape,
-    mut violations: Vec<Violation>,
-    request: &Value,
-) -> ServiceError {
+pub(super) fn error(shape: &Shape, mut violations: Vec<Violation>, request: &Value) -> ServiceError {
     let stages = stages(shape).unwrap_or(&WRITES_AND_BATCHES);
     violations.sort_by_cached_key(|violation| violation.sort_key(|member| member.position));
     let mut bounds = violations.iter().filter(|it| it.is_of_bound());
     if let Some(violation) = bounds.find(|it| !it.is_of_name()) {
         return bound_error(shape, violation);
     }
-    let order = || {
-        stages
-            .together
-            .iter()
-            .chain(stages.alone)
-            .chain(&CONDITIONS)
-    };
+    let order = || stages.together.iter().chain(stages.alone).chain(&CONDITIONS);
     violations.sort_by_key(|it| order().position(|member| *member == it.root()));
     let is_together = |violation: &Violation| stages.together.contains(&violation.root());
     match violations.first() {
@@ -112,10 +89,7 @@ pub(super) fn error(
             if shape.name == "UpdateItemInput" {
                 violations.reverse();
             } else {
-                violations = violations
-                    .into_iter()
-                    .map(Violation::at_its_collection)
-                    .collect();
+                violations = violations.into_iter().map(Violation::at_its_collection).collect();
                 keep_first_at_each_path(&mut violations);
             }
             counted(violations.iter().map(|it| describe(it, request)))
@@ -129,32 +103,22 @@ fn bound_error(shape: &Shape, violation: &Violation) -> ServiceError {
     let is_empty = matches!(violation.constraint, Constraint::LengthMin(_));
     // Record 15.2.
     if shape.name == "BatchWriteItemInput" && is_empty && path == "RequestItems" {
-        return ServiceError::validation(
-            "The requestItems parameter is required for BatchWriteItem",
-        );
+        return ServiceError::validation("The requestItems parameter is required for BatchWriteItem");
     }
     let constraint = violation.constraint;
-    counted([format!(
-        "Value at '{path}' failed to satisfy constraint: {constraint}"
-    )])
+    counted([format!("Value at '{path}' failed to satisfy constraint: {constraint}")])
 }
 
 fn single_error(stages: &Stages, violation: &Violation, request: &Value) -> ServiceError {
     let has_count = |member| !stages.uncounted.contains(&member);
     let (error, has_count) = match check_condition_count(request) {
-        Err(error) if CONDITIONS.contains(&violation.root()) => {
-            (error, has_count("ConditionalOperator"))
-        }
+        Err(error) if CONDITIONS.contains(&violation.root()) => (error, has_count("ConditionalOperator")),
         _ => {
             let error = ServiceError::validation(describe(violation, request));
             (error, has_count(violation.root()))
         }
     };
-    if has_count {
-        error.with_error_count()
-    } else {
-        error
-    }
+    if has_count { error.with_error_count() } else { error }
 }
 
 fn check_condition_count(request: &Value) -> Result<(), ServiceError> {
@@ -167,11 +131,9 @@ fn check_condition_count(request: &Value) -> Result<(), ServiceError> {
 /// These stages have their own words for two enumerations, and quote the map of a batch as JSON (record 15.25).
 fn describe(violation: &Violation, request: &Value) -> String {
     match (violation.root(), violation.constraint) {
-        ("ReturnValues", _) => {
-            "Failed to satisfy constraint: Member must satisfy enum value set: [ALL_OLD, \
+        ("ReturnValues", _) => "Failed to satisfy constraint: Member must satisfy enum value set: [ALL_OLD, \
                                 UPDATED_OLD, ALL_NEW, UPDATED_NEW, NONE]"
-                .to_owned()
-        }
+            .to_owned(),
         ("ConditionalOperator", _) => {
             let value = violation.value(request).and_then(Value::as_str);
             format!(
@@ -180,9 +142,7 @@ fn describe(violation: &Violation, request: &Value) -> String {
                 value.unwrap_or_default()
             )
         }
-        (_, Constraint::MapKeys(_)) => {
-            violation.describe_with(violation.value(request).map(Value::to_string))
-        }
+        (_, Constraint::MapKeys(_)) => violation.describe_with(violation.value(request).map(Value::to_string)),
         _ => violation.describe(request),
     }
 }

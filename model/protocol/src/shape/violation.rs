@@ -90,10 +90,7 @@ impl Violation {
     pub fn is_of_bound(&self) -> bool {
         matches!(
             self.constraint,
-            Constraint::LengthMin(_)
-                | Constraint::LengthMax(_)
-                | Constraint::ValueMin(_)
-                | Constraint::ValueMax(_)
+            Constraint::LengthMin(_) | Constraint::LengthMax(_) | Constraint::ValueMin(_) | Constraint::ValueMax(_)
         )
     }
 
@@ -120,34 +117,23 @@ impl Violation {
     pub fn at_its_collection(mut self) -> Self {
         let (collection, constraint) = match (self.steps.as_slice(), &self.shape.kind) {
             ([.., Step::Member(map), Step::Key(_)], _) => (*map, Constraint::MapKeys(self.shape)),
-            ([.., Step::Member(map), Step::Entry(_)], Kind::List { .. }) => {
-                (*map, Constraint::MapValue(self.shape))
-            }
-            ([.., Step::Member(list), Step::Element(_)], Kind::String { .. })
-                if !self.is_missing() =>
-            {
+            ([.., Step::Member(map), Step::Entry(_)], Kind::List { .. }) => (*map, Constraint::MapValue(self.shape)),
+            ([.., Step::Member(list), Step::Element(_)], Kind::String { .. }) if !self.is_missing() => {
                 (*list, Constraint::ListMembers(self.shape))
             }
             _ => return self,
         };
         self.steps.pop();
-        Self {
-            steps: self.steps,
-            shape: &collection.shape,
-            constraint,
-        }
+        Self { steps: self.steps, shape: &collection.shape, constraint }
     }
 
     /// The value in the request, unless it is missing.
     pub fn value<'r>(&self, request: &'r Value) -> Option<&'r Value> {
-        let value = self
-            .steps
-            .iter()
-            .try_fold(request, |value, step| match step {
-                Step::Member(member) => value.get(&member.name),
-                Step::Element(position) => value.get(position),
-                Step::Entry(name) | Step::Key(name) => value.get(name),
-            });
+        let value = self.steps.iter().try_fold(request, |value, step| match step {
+            Step::Member(member) => value.get(&member.name),
+            Step::Element(position) => value.get(position),
+            Step::Entry(name) | Step::Key(name) => value.get(name),
+        });
         value.filter(|value| !value.is_null())
     }
 
@@ -171,10 +157,7 @@ impl Violation {
             format!("'{text}'")
         });
         let path = self.path(|member| &member.path_name);
-        format!(
-            "Value {value} at '{path}' failed to satisfy constraint: {}",
-            self.constraint
-        )
+        format!("Value {value} at '{path}' failed to satisfy constraint: {}", self.constraint)
     }
 }
 
@@ -208,11 +191,7 @@ impl ViolationLog {
     pub fn record_violation(&self, path: &Path<'_>, shape: &'static Shape, constraint: Constraint) {
         let mut violations = self.0.borrow_mut();
         if violations.len() < LOGGED_VIOLATIONS_MAX {
-            violations.push(Violation {
-                steps: path.steps(),
-                shape,
-                constraint,
-            });
+            violations.push(Violation { steps: path.steps(), shape, constraint });
         }
     }
 

@@ -15,14 +15,9 @@ impl Serialize for AttributeValue {
             Self::N(number) => map.serialize_entry(descriptor, &NumberText(number))?,
             Self::B(bytes) => map.serialize_entry(descriptor, &Base64Bytes(bytes))?,
             Self::Ss(set) => map.serialize_entry(descriptor, &**set)?,
-            Self::Ns(set) => {
-                map.serialize_entry(descriptor, &IterArray(|| set.iter().map(NumberText)))?
-            }
+            Self::Ns(set) => map.serialize_entry(descriptor, &IterArray(|| set.iter().map(NumberText)))?,
             Self::Bs(set) => {
-                map.serialize_entry(
-                    descriptor,
-                    &IterArray(|| set.iter().map(|bytes| Base64Bytes(bytes))),
-                )?;
+                map.serialize_entry(descriptor, &IterArray(|| set.iter().map(|bytes| Base64Bytes(bytes))))?;
             }
             Self::M(values) => map.serialize_entry(descriptor, &AttributeMap(values))?,
             Self::L(values) => map.serialize_entry(descriptor, values)?,

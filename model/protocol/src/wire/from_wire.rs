@@ -24,9 +24,7 @@ pub fn item_from_wire(item: WireItem) -> Result<Item, ServiceError> {
 }
 
 /// Validates ExpressionAttributeValues.
-pub fn values_from_wire(
-    values: Option<WireItem>,
-) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
+pub fn values_from_wire(values: Option<WireItem>) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
     convert_placeholders(values, 1)
 }
 
@@ -44,10 +42,9 @@ fn convert_placeholders(
 ) -> Result<Option<BTreeMap<String, AttributeValue>>, ServiceError> {
     let validate = |(name, value): (String, WireValue)| match convert_value(value, level) {
         Ok(value) => Ok((name, value)),
-        Err(error) => Err(error.locating_types(
-            "ExpressionAttributeValues contains invalid value: ",
-            &format!(" for key {name}"),
-        )),
+        Err(error) => {
+            Err(error.locating_types("ExpressionAttributeValues contains invalid value: ", &format!(" for key {name}")))
+        }
     };
     let values = values.map(|values| values.into_iter().map(validate).collect());
     values.transpose()
@@ -86,10 +83,9 @@ pub(crate) fn check_name(name: &str) -> Result<(), ServiceError> {
 /// Like [`check_name`], where a name may be empty.
 pub(crate) fn check_name_length(name: &str) -> Result<(), ServiceError> {
     if name.len() > NAME_BYTES_MAX {
-        return Err(ServiceError::validation(
-            "Attribute name is too large, must be less than 65536 bytes",
-        )
-        .citing("ITEM-057"));
+        return Err(
+            ServiceError::validation("Attribute name is too large, must be less than 65536 bytes").citing("ITEM-057")
+        );
     }
     Ok(())
 }
@@ -108,18 +104,14 @@ fn convert_value(wire: WireValue, level: usize) -> Result<AttributeValue, Servic
         WireValue::Bs(list) => AttributeValue::Bs(binary_set(list)?.into()),
         WireValue::M(values) => AttributeValue::map(convert_attributes(values, level + 1)?),
         WireValue::L(values) => {
-            let values = values
-                .into_iter()
-                .map(|wire| convert_value(wire, level + 1));
+            let values = values.into_iter().map(|wire| convert_value(wire, level + 1));
             AttributeValue::list(values.collect::<Result<_, _>>()?)
         }
         WireValue::Bool(truth) => AttributeValue::Bool(truth),
         WireValue::Null(true) => AttributeValue::Null,
         WireValue::Null(false) => {
-            return Err(ServiceError::invalid_parameter(
-                "Null attribute value types must have the value of true",
-            )
-            .citing("ITEM-001"));
+            return Err(ServiceError::invalid_parameter("Null attribute value types must have the value of true")
+                .citing("ITEM-001"));
         }
         WireValue::Empty => return Err(types_error("is empty")),
         WireValue::Several => return Err(types_error("has more than one datatypes set")),
@@ -127,20 +119,13 @@ fn convert_value(wire: WireValue, level: usize) -> Result<AttributeValue, Servic
 }
 
 fn types_error(problem: &str) -> ServiceError {
-    let text = format!(
-        "Supplied AttributeValue {problem}, must contain exactly one of the supported datatypes"
-    );
-    ServiceError {
-        is_about_types: true,
-        ..ServiceError::validation(text).citing("ITEM-001")
-    }
+    let text = format!("Supplied AttributeValue {problem}, must contain exactly one of the supported datatypes");
+    ServiceError { is_about_types: true, ..ServiceError::validation(text).citing("ITEM-001") }
 }
 
 fn string_set(list: Vec<String>) -> Result<BTreeSet<String>, ServiceError> {
     if list.is_empty() {
-        return Err(
-            ServiceError::invalid_parameter("An string set  may not be empty").citing("ITEM-008"),
-        );
+        return Err(ServiceError::invalid_parameter("An string set  may not be empty").citing("ITEM-008"));
     }
     distinct_members(list).map_err(|reported| {
         ServiceError::invalid_parameter(format_args!(
@@ -165,26 +150,19 @@ fn distinct_members<T: Ord>(list: Vec<T>) -> Result<BTreeSet<T>, Vec<T>> {
 
 fn number_set(list: &[String]) -> Result<BTreeSet<Number>, ServiceError> {
     if list.is_empty() {
-        return Err(
-            ServiceError::invalid_parameter("An number set  may not be empty").citing("ITEM-008"),
-        );
+        return Err(ServiceError::invalid_parameter("An number set  may not be empty").citing("ITEM-008"));
     }
     let numbers = list.iter().map(|text| Number::parse(text));
     let numbers = numbers.collect::<Result<BTreeSet<_>, _>>()?;
     if numbers.len() < list.len() {
-        return Err(
-            ServiceError::invalid_parameter("Input collection contains duplicates.")
-                .citing("ITEM-008"),
-        );
+        return Err(ServiceError::invalid_parameter("Input collection contains duplicates.").citing("ITEM-008"));
     }
     Ok(numbers)
 }
 
 fn binary_set(list: Vec<Vec<u8>>) -> Result<BTreeSet<Vec<u8>>, ServiceError> {
     if list.is_empty() {
-        return Err(
-            ServiceError::invalid_parameter("Binary sets should not be empty").citing("ITEM-008"),
-        );
+        return Err(ServiceError::invalid_parameter("Binary sets should not be empty").citing("ITEM-008"));
     }
     distinct_members(list).map_err(|reported| {
         let texts: Vec<String> = reported.iter().map(|it| STANDARD.encode(it)).collect();

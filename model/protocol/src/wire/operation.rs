@@ -179,10 +179,7 @@ pub fn is_known_operation_name(name: &str) -> bool {
 fn input_shape(operation: &str) -> Result<&'static Shape, ServiceError> {
     match shape::api()?.operations.get(operation) {
         Some(shapes) => Ok(&shapes.input),
-        None => Err(ServiceError::new(
-            ErrorCode::InternalServerError,
-            format!("the API model lacks {operation}"),
-        )),
+        None => Err(ServiceError::new(ErrorCode::InternalServerError, format!("the API model lacks {operation}"))),
     }
 }
 

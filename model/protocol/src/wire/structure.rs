@@ -1,5 +1,5 @@
-//! One generic visitor for all generated structures. Deriving one per type takes much longer to compile. So does inlining,
-//! by which every enclosing structure is optimised with a copy of its members' code.
+//! One generic visitor for all generated structures. Deriving one per type takes much longer to compile. So does
+//! inlining, by which every enclosing structure is optimised with a copy of its members' code.
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -76,24 +76,13 @@ mod tests {
             ("0", 0),
             ("1e300", i64::MAX),
         ] {
-            assert_eq!(
-                serde_json::from_str::<Timestamp>(text).unwrap(),
-                Timestamp(micros),
-                "{text}"
-            );
+            assert_eq!(serde_json::from_str::<Timestamp>(text).unwrap(), Timestamp(micros), "{text}");
         }
     }
 
     #[test]
     fn writes_at_most_milliseconds_without_float_noise() {
-        for text in [
-            "1576616366",
-            "1576616366.715",
-            "1700000017.149",
-            "0",
-            "0.001",
-            "-0.5",
-        ] {
+        for text in ["1576616366", "1576616366.715", "1700000017.149", "0", "0.001", "-0.5"] {
             assert_eq!(round_trip(text), text);
         }
         assert_eq!(round_trip("1576616366.7"), "1576616366.7");
@@ -104,8 +93,7 @@ mod tests {
     #[test]
     fn every_millisecond_of_a_second_prints_exactly() {
         for millis in 0..1000_i64 {
-            let text =
-                serde_json::to_string(&Timestamp(1_893_456_000_000_000 + millis * 1000)).unwrap();
+            let text = serde_json::to_string(&Timestamp(1_893_456_000_000_000 + millis * 1000)).unwrap();
             let exact = format!("1893456000.{millis:03}");
             assert_eq!(text, exact.trim_end_matches('0').trim_end_matches('.'));
         }

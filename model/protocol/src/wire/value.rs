@@ -7,14 +7,11 @@ use std::marker::PhantomData;
 use base64::Engine as _;
 use base64::display::Base64Display;
 use base64::engine::general_purpose::STANDARD;
-use serde::de::{
-    Deserialize, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor,
-};
+use serde::de::{Deserialize, DeserializeSeed, Deserializer, Error, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use crate::shape::mismatch::{
-    Expected, JsonType, NULL_IN_BINARY_SET, NULL_IN_NUMBER_SET, NULL_IN_STRING_SET, mismatch,
-    parse_boolean,
+    Expected, JsonType, NULL_IN_BINARY_SET, NULL_IN_NUMBER_SET, NULL_IN_STRING_SET, mismatch, parse_boolean,
 };
 
 /// An unvalidated item or key.
@@ -176,10 +173,7 @@ impl<'de, T: Content<'de>> Visitor<'de> for ContentVisitor<T> {
 }
 
 /// Deserializes the members of a set. A null member fails with `null_message`.
-fn members<'de, T: Content<'de>, A: SeqAccess<'de>>(
-    mut list: A,
-    null_message: &str,
-) -> Result<Vec<T>, A::Error> {
+fn members<'de, T: Content<'de>, A: SeqAccess<'de>>(mut list: A, null_message: &str) -> Result<Vec<T>, A::Error> {
     let mut members = Vec::new();
     while let Some(member) = list.next_element_seed(ContentVisitor::<T>(PhantomData))? {
         members.push(member.ok_or_else(|| A::Error::custom(null_message))?);
@@ -218,9 +212,7 @@ impl<'de> Content<'de> for Vec<u8> {
             )));
         }
         // The misspelling is the service's own.
-        STANDARD
-            .decode(text)
-            .map_err(|_| E::custom("Invalid last non-pad Base64 character dectected"))
+        STANDARD.decode(text).map_err(|_| E::custom("Invalid last non-pad Base64 character dectected"))
     }
 }
 
@@ -284,9 +276,7 @@ impl<'de> Content<'de> for WireValue {
             map: &mut A,
             make: fn(T) -> WireValue,
         ) -> Result<Option<WireValue>, A::Error> {
-            Ok(map
-                .next_value_seed(ContentVisitor::<T>(PhantomData))?
-                .map(make))
+            Ok(map.next_value_seed(ContentVisitor::<T>(PhantomData))?.map(make))
         }
         let mut value = Self::Empty;
         while let Some(descriptor) = map.next_key()? {
@@ -307,11 +297,7 @@ impl<'de> Content<'de> for WireValue {
                 }
             };
             if let Some(next) = next {
-                value = if value == Self::Empty {
-                    next
-                } else {
-                    Self::Several
-                };
+                value = if value == Self::Empty { next } else { Self::Several };
             }
         }
         Ok(value)
@@ -328,8 +314,7 @@ impl Serialize for WireValue {
             Self::Ss(set) => map.serialize_entry("SS", set)?,
             Self::Ns(set) => map.serialize_entry("NS", set)?,
             Self::Bs(set) => {
-                let set: Vec<Base64Bytes<'_>> =
-                    set.iter().map(|bytes| Base64Bytes(bytes)).collect();
+                let set: Vec<Base64Bytes<'_>> = set.iter().map(|bytes| Base64Bytes(bytes)).collect();
                 map.serialize_entry("BS", &set)?;
             }
             Self::M(values) => map.serialize_entry("M", values)?,

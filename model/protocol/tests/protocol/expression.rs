@@ -36,12 +36,7 @@ pub fn ss(members: &[&str]) -> AttributeValue {
 
 /// A number set.
 pub fn ns(members: &[&str]) -> AttributeValue {
-    AttributeValue::Ns(
-        members
-            .iter()
-            .map(|member| Number::parse(member).unwrap())
-            .collect(),
-    )
+    AttributeValue::Ns(members.iter().map(|member| Number::parse(member).unwrap()).collect())
 }
 
 pub fn list(values: &[AttributeValue]) -> AttributeValue {
@@ -66,10 +61,7 @@ pub fn sample_item() -> Item {
         ("letters", list(&[s("a"), s("b"), n("3")])),
         (
             "info",
-            map(&[
-                ("deep", map(&[("x", n("1"))])),
-                ("arr", list(&[map(&[("v", n("1"))]), map(&[("v", n("2"))])])),
-            ]),
+            map(&[("deep", map(&[("x", n("1"))])), ("arr", list(&[map(&[("v", n("1"))]), map(&[("v", n("2"))])]))]),
         ),
     ])
 }

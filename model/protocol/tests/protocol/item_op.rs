@@ -17,14 +17,8 @@ use lookback_protocol::value::{AttributeValue, Item};
 use crate::{error_message, item, n, s};
 
 fn schema(hash: (&str, KeyType), range: Option<(&str, KeyType)>) -> KeySchema {
-    let attribute = |(name, kind): (&str, _)| KeyAttribute {
-        name: name.to_owned(),
-        kind,
-    };
-    KeySchema {
-        hash: attribute(hash),
-        range: range.map(attribute),
-    }
+    let attribute = |(name, kind): (&str, _)| KeyAttribute { name: name.to_owned(), kind };
+    KeySchema { hash: attribute(hash), range: range.map(attribute) }
 }
 
 /// A table with the key `pk`, and an index `by-genre` with the key (`genre`, `since`).
@@ -46,10 +40,7 @@ pub fn values() -> BTreeMap<String, AttributeValue> {
         (":empty".to_owned(), s("")),
         (":huge".to_owned(), s(&"x".repeat(400 * 1024))),
         (":long".to_owned(), s(&"x".repeat(2049))),
-        (
-            ":set".to_owned(),
-            AttributeValue::Ss(["red".to_owned()].into()),
-        ),
+        (":set".to_owned(), AttributeValue::Ss(["red".to_owned()].into())),
     ])
 }
 
@@ -73,8 +64,5 @@ pub fn with_condition<T>(text: &str, item_on_failure: bool, run: impl FnOnce(Gua
     let values = values();
     let mut placeholders = Placeholders::new(None, Some(&values)).unwrap();
     let condition = Condition::parse(ExpressionKind::Condition, text, &mut placeholders).unwrap();
-    run(Guard {
-        condition: Some(&condition),
-        item_on_failure,
-    })
+    run(Guard { condition: Some(&condition), item_on_failure })
 }

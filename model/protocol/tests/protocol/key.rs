@@ -3,9 +3,7 @@
 
 use std::cmp::Ordering;
 
-use lookback_protocol::key::{
-    IndexKeySchema, Key, KeyAttribute, KeyRange, KeySchema, KeyType, RangeCondition,
-};
+use lookback_protocol::key::{IndexKeySchema, Key, KeyAttribute, KeyRange, KeySchema, KeyType, RangeCondition};
 use lookback_protocol::number::Number;
 use lookback_protocol::value::{AttributeValue, Item};
 use proptest::prelude::*;
@@ -13,19 +11,11 @@ use proptest::prelude::*;
 use crate::{item, n, s};
 
 fn schema(hash: KeyType, range: Option<KeyType>) -> KeySchema {
-    let attribute = |name: &str, kind| KeyAttribute {
-        name: name.to_owned(),
-        kind,
-    };
-    KeySchema {
-        hash: attribute("pk", hash),
-        range: range.map(|kind| attribute("sk", kind)),
-    }
+    let attribute = |name: &str, kind| KeyAttribute { name: name.to_owned(), kind };
+    KeySchema { hash: attribute("pk", hash), range: range.map(|kind| attribute("sk", kind)) }
 }
 
-fn error_message<T: std::fmt::Debug>(
-    result: Result<T, lookback_protocol::error::ServiceError>,
-) -> String {
+fn error_message<T: std::fmt::Debug>(result: Result<T, lookback_protocol::error::ServiceError>) -> String {
     result.unwrap_err().to_string()
 }
 
@@ -36,22 +26,13 @@ fn a_stored_item_must_carry_its_whole_key() {
         @"ValidationException: One or more parameter values were invalid: Missing the key sk in the item");
     insta::assert_snapshot!(error_message(schema.key_of_item(&item(&[("pk", n(1)), ("sk", n(1))]))),
         @"ValidationException: One or more parameter values were invalid: Type mismatch for key pk expected: S actual: N");
-    assert!(
-        schema
-            .key_of_item(&item(&[("pk", s("a")), ("sk", n(1)), ("other", n(1))]))
-            .is_ok()
-    );
+    assert!(schema.key_of_item(&item(&[("pk", s("a")), ("sk", n(1)), ("other", n(1))])).is_ok());
 }
 
 #[test]
 fn a_key_argument_must_be_exactly_the_key() {
     let schema = schema(KeyType::S, None);
-    for wrong in [
-        item(&[]),
-        item(&[("pk", n(1))]),
-        item(&[("pk", s("a")), ("x", s("a"))]),
-        item(&[("x", s("a"))]),
-    ] {
+    for wrong in [item(&[]), item(&[("pk", n(1))]), item(&[("pk", s("a")), ("x", s("a"))]), item(&[("x", s("a"))])] {
         assert_eq!(
             error_message(schema.key_of_argument(&wrong)),
             "ValidationException: The provided key element does not match the schema"
@@ -64,24 +45,15 @@ fn a_key_value_may_not_be_empty() {
     let text = "ValidationException: One or more parameter values are not valid. The AttributeValue for a key \
                 attribute cannot contain an empty string value. Key: pk";
     let schema = schema(KeyType::S, None);
-    assert_eq!(
-        error_message(schema.key_of_item(&item(&[("pk", s(""))]))),
-        text
-    );
-    assert_eq!(
-        error_message(schema.key_of_argument(&item(&[("pk", s(""))]))),
-        text
-    );
+    assert_eq!(error_message(schema.key_of_item(&item(&[("pk", s(""))]))), text);
+    assert_eq!(error_message(schema.key_of_argument(&item(&[("pk", s(""))]))), text);
 }
 
 #[test]
 fn a_key_value_has_a_largest_size() {
     let schema = schema(KeyType::S, Some(KeyType::S));
     let key = |hash: usize, range: usize| {
-        schema.key_of_item(&item(&[
-            ("pk", s(&"h".repeat(hash))),
-            ("sk", s(&"r".repeat(range))),
-        ]))
+        schema.key_of_item(&item(&[("pk", s(&"h".repeat(hash))), ("sk", s(&"r".repeat(range)))]))
     };
     assert!(key(2048, 1024).is_ok());
     insta::assert_snapshot!(error_message(key(2049, 1)),
@@ -93,14 +65,7 @@ fn a_key_value_has_a_largest_size() {
 #[test]
 fn two_spellings_of_a_number_are_one_key() {
     let schema = schema(KeyType::N, None);
-    let key = |text| {
-        schema
-            .key_of_item(&item(&[(
-                "pk",
-                AttributeValue::N(Number::parse(text).unwrap()),
-            )]))
-            .unwrap()
-    };
+    let key = |text| schema.key_of_item(&item(&[("pk", AttributeValue::N(Number::parse(text).unwrap()))])).unwrap();
     assert_eq!(key("1"), key("1.0"));
     assert_ne!(key("1"), key("10"));
 }
@@ -109,25 +74,15 @@ fn two_spellings_of_a_number_are_one_key() {
 fn an_item_without_the_index_key_has_no_index_entry() {
     let schema = schema(KeyType::S, Some(KeyType::S));
     assert_eq!(schema.index_key_of_item(&item(&[("pk", s("a"))])), None);
-    assert_eq!(
-        schema.index_key_of_item(&item(&[("pk", s("a")), ("sk", n(1))])),
-        None
-    );
-    assert!(
-        schema
-            .index_key_of_item(&item(&[("pk", s("a")), ("sk", s("b"))]))
-            .is_some()
-    );
+    assert_eq!(schema.index_key_of_item(&item(&[("pk", s("a")), ("sk", n(1))])), None);
+    assert!(schema.index_key_of_item(&item(&[("pk", s("a")), ("sk", s("b"))])).is_some());
 }
 
 #[test]
 fn key_attributes_returns_only_the_key() {
     let schema = schema(KeyType::S, Some(KeyType::N));
     let whole = item(&[("a", n(1)), ("pk", s("p")), ("sk", n(2))]);
-    assert_eq!(
-        schema.key_attributes(&whole),
-        item(&[("pk", s("p")), ("sk", n(2))])
-    );
+    assert_eq!(schema.key_attributes(&whole), item(&[("pk", s("p")), ("sk", n(2))]));
 }
 
 #[test]
@@ -136,58 +91,31 @@ fn a_condition_of_another_type_is_rejected() {
     let text = "ValidationException: One or more parameter values were invalid: Condition parameter type does not \
                 match schema type";
     assert_eq!(error_message(schema.key_range(&n(1), None)), text);
-    assert_eq!(
-        error_message(schema.key_range(&s("a"), Some(&RangeCondition::Equal(s("b"))))),
-        text
-    );
+    assert_eq!(error_message(schema.key_range(&s("a"), Some(&RangeCondition::Equal(s("b"))))), text);
 }
 
 #[test]
 fn a_reversed_range_is_empty_and_does_not_panic() {
     let schema = schema(KeyType::S, Some(KeyType::N));
-    let range = schema
-        .key_range(&s("a"), Some(&RangeCondition::Between(n(2), n(1))))
-        .unwrap();
-    let map: std::collections::BTreeMap<Key, ()> = (0..4)
-        .map(|k| {
-            (
-                schema
-                    .key_of_item(&item(&[("pk", s("a")), ("sk", n(k))]))
-                    .unwrap(),
-                (),
-            )
-        })
-        .collect();
+    let range = schema.key_range(&s("a"), Some(&RangeCondition::Between(n(2), n(1)))).unwrap();
+    let map: std::collections::BTreeMap<Key, ()> =
+        (0..4).map(|k| (schema.key_of_item(&item(&[("pk", s("a")), ("sk", n(k))])).unwrap(), ())).collect();
     assert_eq!(map.range::<[u8], _>(range.bounds()).count(), 0);
     let key = map.keys().next().unwrap();
-    assert_eq!(
-        map.range::<[u8], _>(KeyRange::all().after(key.as_bytes()).bounds())
-            .count(),
-        3
-    );
-    assert_eq!(
-        map.range::<[u8], _>(KeyRange::all().before(key.as_bytes()).bounds())
-            .count(),
-        0
-    );
+    assert_eq!(map.range::<[u8], _>(KeyRange::all().after(key.as_bytes()).bounds()).count(), 3);
+    assert_eq!(map.range::<[u8], _>(KeyRange::all().before(key.as_bytes()).bounds()).count(), 0);
 }
 
 /// Values of one key type, from a small domain so that equal values and shared prefixes are common.
 fn value(kind: KeyType) -> BoxedStrategy<AttributeValue> {
     match kind {
-        KeyType::S => "[\u{0}\u{1}ab\u{ff}]{1,4}"
-            .prop_map(|it| AttributeValue::S(it.into()))
-            .boxed(),
+        KeyType::S => "[\u{0}\u{1}ab\u{ff}]{1,4}".prop_map(|it| AttributeValue::S(it.into())).boxed(),
         KeyType::N => (-50i64..50, -2i32..3)
-            .prop_map(|(digits, power)| {
-                AttributeValue::N(Number::parse(&format!("{digits}e{power}")).unwrap())
-            })
+            .prop_map(|(digits, power)| AttributeValue::N(Number::parse(&format!("{digits}e{power}")).unwrap()))
             .boxed(),
         KeyType::B => {
             let byte = prop_oneof![Just(0u8), Just(1), Just(0x7F), Just(0xFE), Just(0xFF)];
-            proptest::collection::vec(byte, 1..4)
-                .prop_map(|it| AttributeValue::B(it.into()))
-                .boxed()
+            proptest::collection::vec(byte, 1..4).prop_map(|it| AttributeValue::B(it.into())).boxed()
         }
     }
 }
@@ -214,9 +142,7 @@ fn two_keys() -> impl Strategy<Value = (KeySchema, [AttributeValue; 2], [Attribu
 }
 
 fn encode(schema: &KeySchema, hash: &AttributeValue, range: &AttributeValue) -> Key {
-    schema
-        .key_of_item(&item(&[("pk", hash.clone()), ("sk", range.clone())]))
-        .unwrap()
+    schema.key_of_item(&item(&[("pk", hash.clone()), ("sk", range.clone())])).unwrap()
 }
 
 fn begins_with(value: &AttributeValue, prefix: &AttributeValue) -> bool {
@@ -277,18 +203,13 @@ proptest! {
 fn multi_attribute_keys() -> impl Strategy<Value = (IndexKeySchema, [Item; 2])> {
     proptest::array::uniform4(kind()).prop_flat_map(|kinds| {
         let names = ["h1", "h2", "r1", "r2"];
-        let attributes = names.iter().zip(kinds).map(|(name, kind)| KeyAttribute {
-            name: (*name).to_owned(),
-            kind,
-        });
+        let attributes = names.iter().zip(kinds).map(|(name, kind)| KeyAttribute { name: (*name).to_owned(), kind });
         let mut hash: Vec<_> = attributes.collect();
         let range = hash.split_off(2);
         let item = || {
             kinds.map(value).prop_map(move |values| {
                 let named = names.iter().zip(values);
-                named
-                    .map(|(name, value)| ((*name).to_owned(), value))
-                    .collect::<Item>()
+                named.map(|(name, value)| ((*name).to_owned(), value)).collect::<Item>()
             })
         };
         (Just(IndexKeySchema { hash, range }), [item(), item()])

@@ -28,9 +28,7 @@ fn n(value: i64) -> AttributeValue {
 
 fn item(attributes: &[(&str, AttributeValue)]) -> Item {
     let attributes = attributes.iter();
-    attributes
-        .map(|(name, value)| ((*name).to_owned(), value.clone()))
-        .collect()
+    attributes.map(|(name, value)| ((*name).to_owned(), value.clone())).collect()
 }
 
 /// The message of an error, which must be a ValidationException.

@@ -29,15 +29,9 @@ fn parsed_numbers_print_in_normalised_form() {
         ("1e3", "1000"),
         ("-1.20E-3", "-0.0012"),
         ("100", "100"),
-        (
-            "12345678901234567890123456789012345678",
-            "12345678901234567890123456789012345678",
-        ),
+        ("12345678901234567890123456789012345678", "12345678901234567890123456789012345678"),
         ("0.000001000", "0.000001"),
-        (
-            "1000000000000000000000000000000000000000000",
-            "1000000000000000000000000000000000000000000",
-        ),
+        ("1000000000000000000000000000000000000000000", "1000000000000000000000000000000000000000000"),
     ] {
         assert_eq!(number(text).to_string(), printed, "{text}");
     }
@@ -45,19 +39,10 @@ fn parsed_numbers_print_in_normalised_form() {
 
 #[test]
 fn prints_the_extremes_without_exponent() {
-    assert_eq!(
-        number("1E+125").to_string(),
-        format!("1{}", "0".repeat(125))
-    );
-    assert_eq!(
-        number("1E-130").to_string(),
-        format!("0.{}1", "0".repeat(129))
-    );
+    assert_eq!(number("1E+125").to_string(), format!("1{}", "0".repeat(125)));
+    assert_eq!(number("1E-130").to_string(), format!("0.{}1", "0".repeat(129)));
     let largest = format!("{}E+88", "9".repeat(38));
-    assert_eq!(
-        number(&largest).to_string(),
-        format!("{}{}", "9".repeat(38), "0".repeat(88))
-    );
+    assert_eq!(number(&largest).to_string(), format!("{}{}", "9".repeat(38), "0".repeat(88)));
 }
 
 #[test]
@@ -83,24 +68,14 @@ fn rejects_non_numeric_text() {
         "1e9223372036854775808",
         "１",
     ] {
-        assert_eq!(
-            Number::parse(text),
-            Err(NumberError::NotNumeric(text.to_owned())),
-            "{text}"
-        );
+        assert_eq!(Number::parse(text), Err(NumberError::NotNumeric(text.to_owned())), "{text}");
     }
     assert_eq!(Number::parse(""), Err(NumberError::Empty));
 }
 
 #[test]
 fn rejects_what_is_out_of_range() {
-    for text in [
-        "1e126",
-        "-1e126",
-        "10e125",
-        "1e9223372036854775807",
-        "0e126",
-    ] {
+    for text in ["1e126", "-1e126", "10e125", "1e9223372036854775807", "0e126"] {
         assert_eq!(Number::parse(text), Err(NumberError::Overflow), "{text}");
     }
     let both = "123456789012345678901234567890123456789e125";
@@ -108,35 +83,17 @@ fn rejects_what_is_out_of_range() {
     for text in ["1e-131", "-0.1e-130", "1e-9223372036854775808", "0E-131"] {
         assert_eq!(Number::parse(text), Err(NumberError::Underflow), "{text}");
     }
-    for text in [
-        "123456789012345678901234567890123456789",
-        "1.00000000000000000000000000000000000001",
-    ] {
-        assert_eq!(
-            Number::parse(text),
-            Err(NumberError::TooManyDigits),
-            "{text}"
-        );
+    for text in ["123456789012345678901234567890123456789", "1.00000000000000000000000000000000000001"] {
+        assert_eq!(Number::parse(text), Err(NumberError::TooManyDigits), "{text}");
     }
 }
 
 #[test]
 fn errors_carry_the_messages_of_dynamodb() {
-    let texts: Vec<_> = [
-        "",
-        "x",
-        "1e126",
-        "1e-131",
-        "123456789012345678901234567890123456789",
-    ]
-    .iter()
-    .map(|text| {
-        Number::parse(text)
-            .unwrap_err()
-            .to_service_error()
-            .to_string()
-    })
-    .collect();
+    let texts: Vec<_> = ["", "x", "1e126", "1e-131", "123456789012345678901234567890123456789"]
+        .iter()
+        .map(|text| Number::parse(text).unwrap_err().to_service_error().to_string())
+        .collect();
     insta::assert_debug_snapshot!(texts, @r#"
     [
         "ValidationException: The parameter cannot be converted to a numeric value: ",
@@ -150,26 +107,11 @@ fn errors_carry_the_messages_of_dynamodb() {
 
 #[test]
 fn a_sum_past_the_range_or_past_38_digits_overflows() {
-    assert_eq!(
-        number("9e125").checked_add(&number("9e125")),
-        Err(NumberError::Overflow)
-    );
-    assert_eq!(
-        number("1e50").checked_add(&number("1")),
-        Err(NumberError::Overflow)
-    );
-    assert_eq!(
-        number("1e125").checked_sub(&number("1e-130")),
-        Err(NumberError::Overflow)
-    );
-    assert_eq!(
-        number("9e125").checked_add(&number("9e124")).unwrap(),
-        number("9.9e125")
-    );
-    assert_eq!(
-        number("1e38").checked_sub(&number("1")).unwrap(),
-        number(&"9".repeat(38))
-    );
+    assert_eq!(number("9e125").checked_add(&number("9e125")), Err(NumberError::Overflow));
+    assert_eq!(number("1e50").checked_add(&number("1")), Err(NumberError::Overflow));
+    assert_eq!(number("1e125").checked_sub(&number("1e-130")), Err(NumberError::Overflow));
+    assert_eq!(number("9e125").checked_add(&number("9e124")).unwrap(), number("9.9e125"));
+    assert_eq!(number("1e38").checked_sub(&number("1")).unwrap(), number(&"9".repeat(38)));
 }
 
 #[test]
@@ -205,15 +147,13 @@ fn only_whole_numbers_become_integers() {
 
 /// Texts of numbers inside the range: sign, up to 38 digits, a point anywhere, an exponent.
 fn text() -> impl Strategy<Value = String> {
-    ("-?", "[0-9]{1,19}", "[0-9]{0,19}", -60i32..60).prop_map(
-        |(sign, whole, fraction, exponent)| format!("{sign}{whole}.{fraction}e{exponent}"),
-    )
+    ("-?", "[0-9]{1,19}", "[0-9]{0,19}", -60i32..60)
+        .prop_map(|(sign, whole, fraction, exponent)| format!("{sign}{whole}.{fraction}e{exponent}"))
 }
 
 /// Numbers that are close together, so that comparisons and sums depend on every digit.
 fn clustered_text() -> impl Strategy<Value = String> {
-    ("-?", 0u32..1200, -3i32..3)
-        .prop_map(|(sign, digits, exponent)| format!("{sign}{digits}e{exponent}"))
+    ("-?", 0u32..1200, -3i32..3).prop_map(|(sign, digits, exponent)| format!("{sign}{digits}e{exponent}"))
 }
 
 fn any_text() -> impl Strategy<Value = String> {

@@ -13,10 +13,7 @@ const BODIES: [&str; 4] = [
 
 fn assert_parses_or_fails_cleanly(operation: Operation, body: &[u8]) {
     if let Err(error) = Request::parse(operation, body) {
-        let expected = [
-            ErrorCode::SerializationException,
-            ErrorCode::ValidationException,
-        ];
+        let expected = [ErrorCode::SerializationException, ErrorCode::ValidationException];
         assert!(expected.contains(&error.code), "{error}");
         // Some values of a wrong type are rejected without a message.
         assert!(error.message.is_none_or(|message| !message.is_empty()));

@@ -12,9 +12,7 @@ fn error_message(operation: Operation, body: &str) -> String {
 
 /// One line per body, with its error.
 fn error_messages(operation: Operation, bodies: &[&str]) -> String {
-    let lines = bodies
-        .iter()
-        .map(|body| format!("{body} -> {}", error_message(operation, body)));
+    let lines = bodies.iter().map(|body| format!("{body} -> {}", error_message(operation, body)));
     lines.collect::<Vec<_>>().join("\n")
 }
 
@@ -38,24 +36,15 @@ fn scalars_of_the_wrong_type() {
 
 #[test]
 fn booleans_of_the_wrong_type() {
-    let body = |value: &str| {
-        format!(
-            r#"{{"PointInTimeRecoverySpecification":{{"PointInTimeRecoveryEnabled":{value}}}}}"#
-        )
-    };
+    let body =
+        |value: &str| format!(r#"{{"PointInTimeRecoverySpecification":{{"PointInTimeRecoveryEnabled":{value}}}}}"#);
     let bodies = ["1", "1.5", "\"off\"", "[]", "{}"].map(body);
     let bodies = bodies.each_ref().map(String::as_str);
     insta::assert_snapshot!(error_messages(Operation::UpdateContinuousBackups, &bodies));
     let text = r#"{"TableName":"music","PointInTimeRecoverySpecification":{"PointInTimeRecoveryEnabled":"True"}}"#;
     let request = Request::parse(Operation::UpdateContinuousBackups, text.as_bytes()).unwrap();
-    let Request::UpdateContinuousBackups(request) = request else {
-        panic!("parsed as a different operation")
-    };
-    assert!(
-        request
-            .point_in_time_recovery_specification
-            .point_in_time_recovery_enabled
-    );
+    let Request::UpdateContinuousBackups(request) = request else { panic!("parsed as a different operation") };
+    assert!(request.point_in_time_recovery_specification.point_in_time_recovery_enabled);
 }
 
 #[test]
@@ -68,20 +57,14 @@ fn structures_lists_and_maps_of_the_wrong_type() {
         r#"{"KeySchema":["pk"]}"#,
         r#"{"KeySchema":[[]]}"#,
     ];
-    insta::assert_snapshot!(
-        "create_table",
-        error_messages(Operation::CreateTable, &bodies)
-    );
+    insta::assert_snapshot!("create_table", error_messages(Operation::CreateTable, &bodies));
     let bodies = [
         r#"{"RequestItems":1}"#,
         r#"{"RequestItems":[]}"#,
         r#"{"RequestItems":{"music":1}}"#,
         r#"{"RequestItems":{"music":[{"PutRequest":1}]}}"#,
     ];
-    insta::assert_snapshot!(
-        "batch_write",
-        error_messages(Operation::BatchWriteItem, &bodies)
-    );
+    insta::assert_snapshot!("batch_write", error_messages(Operation::BatchWriteItem, &bodies));
 }
 
 #[test]
@@ -115,17 +98,7 @@ fn attribute_values_of_the_wrong_type() {
 #[test]
 fn binaries_that_are_not_base64() {
     let body = |value: &str| format!(r#"{{"TableName":"music","Item":{{"a":{{"B":{value}}}}}}}"#);
-    let bodies = [
-        r#""AQ""#,
-        r#""AQ=""#,
-        r#""A===""#,
-        r#""AR==""#,
-        r#""AQ=*""#,
-        r#""-_-_""#,
-        "5",
-        "[]",
-        "{}",
-    ];
+    let bodies = [r#""AQ""#, r#""AQ=""#, r#""A===""#, r#""AR==""#, r#""AQ=*""#, r#""-_-_""#, "5", "[]", "{}"];
     let bodies = bodies.map(body);
     let bodies = bodies.each_ref().map(String::as_str);
     insta::assert_snapshot!(error_messages(Operation::PutItem, &bodies));
@@ -155,18 +128,13 @@ fn bodies_that_are_not_one_json_object() {
 
 #[test]
 fn a_body_that_is_not_utf_8_is_a_serialization_exception() {
-    let error =
-        Request::parse(Operation::DescribeTable, b"{\"TableName\":\"\xff\xff\"}").unwrap_err();
+    let error = Request::parse(Operation::DescribeTable, b"{\"TableName\":\"\xff\xff\"}").unwrap_err();
     assert_eq!(error.code, ErrorCode::SerializationException);
 }
 
 #[test]
 fn extreme_nesting_does_not_overflow_the_stack() {
-    let unknown = format!(
-        r#"{{"TableName":"music","Unknown":{}{}}}"#,
-        "[".repeat(100_000),
-        "]".repeat(100_000)
-    );
+    let unknown = format!(r#"{{"TableName":"music","Unknown":{}{}}}"#, "[".repeat(100_000), "]".repeat(100_000));
     Request::parse(Operation::DescribeTable, unknown.as_bytes()).unwrap();
     let value = format!("{}{}", r#"{"L":["#.repeat(50_000), "]}".repeat(50_000));
     let deep = format!(r#"{{"TableName":"music","Item":{{"a":{value}}}}}"#);
@@ -177,10 +145,7 @@ fn extreme_nesting_does_not_overflow_the_stack() {
 #[test]
 fn a_duplicate_member_is_rejected() {
     assert_eq!(
-        error_message(
-            Operation::DescribeTable,
-            r#"{"TableName":"a","TableName":"b"}"#
-        ),
+        error_message(Operation::DescribeTable, r#"{"TableName":"a","TableName":"b"}"#),
         "duplicate field `TableName`"
     );
 }

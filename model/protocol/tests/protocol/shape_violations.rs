@@ -81,37 +81,12 @@ fn a_value_at_its_bound_is_accepted_and_the_next_is_not() {
         let text = error_message(operation, &outside.to_string());
         assert!(text.contains(message), "{text}");
     };
-    check(
-        Operation::CreateBackup,
-        name(3),
-        name(2),
-        "length greater than or equal to 3",
-    );
-    check(
-        Operation::CreateBackup,
-        name(255),
-        name(256),
-        "length less than or equal to 255",
-    );
-    check(
-        Operation::ListBackups,
-        limit(1),
-        limit(0),
-        "value greater than or equal to 1",
-    );
-    check(
-        Operation::ListBackups,
-        limit(100),
-        limit(101),
-        "value less than or equal to 100",
-    );
+    check(Operation::CreateBackup, name(3), name(2), "length greater than or equal to 3");
+    check(Operation::CreateBackup, name(255), name(256), "length less than or equal to 255");
+    check(Operation::ListBackups, limit(1), limit(0), "value greater than or equal to 1");
+    check(Operation::ListBackups, limit(100), limit(101), "value less than or equal to 100");
     let (at_limit, over_limit) = (transaction(100), transaction(101));
-    check(
-        Operation::TransactWriteItems,
-        at_limit,
-        over_limit,
-        "Value at 'TransactItems' failed",
-    );
+    check(Operation::TransactWriteItems, at_limit, over_limit, "Value at 'TransactItems' failed");
 }
 
 #[test]
@@ -148,14 +123,8 @@ fn an_oversized_list_inside_a_map_is_reported_with_the_path_of_the_map() {
 #[test]
 fn at_most_ten_violations_are_reported() {
     let tags = vec![json!({ "Key": "" }); 20];
-    let text = error_message(
-        Operation::TagResource,
-        &json!({ "ResourceArn": "arn", "Tags": tags }).to_string(),
-    );
-    assert!(
-        text.starts_with("10 validation errors detected: "),
-        "{text}"
-    );
+    let text = error_message(Operation::TagResource, &json!({ "ResourceArn": "arn", "Tags": tags }).to_string());
+    assert!(text.starts_with("10 validation errors detected: "), "{text}");
     assert_eq!(text.matches("Member must").count(), 10);
 }
 

@@ -32,10 +32,7 @@ fn a_serialization_exception_capitalises_the_message_member() {
 fn an_unknown_operation_has_only_a_type() {
     let mut error = ServiceError::new(ErrorCode::UnknownOperationException, "");
     error.message = None;
-    assert_eq!(
-        body(&error),
-        r#"{"__type":"com.amazon.coral.service#UnknownOperationException"}"#
-    );
+    assert_eq!(body(&error), r#"{"__type":"com.amazon.coral.service#UnknownOperationException"}"#);
 }
 
 #[test]
@@ -49,11 +46,7 @@ fn a_failed_condition_may_carry_the_item() {
 fn a_cancelled_transaction_reports_a_reason_for_each_member() {
     let mut error = ServiceError::new(ErrorCode::TransactionCanceledException, "Cancelled");
     error.cancellation_reasons = vec![
-        CancellationReason {
-            code: "None".to_owned(),
-            message: None,
-            item: None,
-        },
+        CancellationReason { code: "None".to_owned(), message: None, item: None },
         CancellationReason {
             code: "ConditionalCheckFailed".to_owned(),
             message: Some("The conditional request failed".to_owned()),
@@ -66,10 +59,7 @@ fn a_cancelled_transaction_reports_a_reason_for_each_member() {
 #[test]
 fn the_error_count_is_never_added_to_datatype_errors() {
     let counted = |is_about_types| {
-        let error = ServiceError {
-            is_about_types,
-            ..ServiceError::validation("Empty")
-        };
+        let error = ServiceError { is_about_types, ..ServiceError::validation("Empty") };
         error.with_error_count().message.unwrap()
     };
     assert_eq!(counted(false), "1 validation error detected: Empty");

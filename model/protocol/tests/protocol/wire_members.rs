@@ -31,13 +31,8 @@ fn responses_without_members_have_an_empty_body() {
 fn absent_members_are_not_written() {
     let body = br#"{"TableName":"music","Key":{"pk":{"S":"a"}}}"#;
     let mut written = Vec::new();
-    Request::parse(Operation::GetItem, body)
-        .unwrap()
-        .to_json(&mut written);
-    assert_eq!(
-        String::from_utf8(written).unwrap(),
-        String::from_utf8_lossy(body)
-    );
+    Request::parse(Operation::GetItem, body).unwrap().to_json(&mut written);
+    assert_eq!(String::from_utf8(written).unwrap(), String::from_utf8_lossy(body));
 }
 
 #[test]
@@ -58,10 +53,8 @@ fn unknown_members_are_ignored_at_every_depth() {
 
 #[test]
 fn null_members_count_as_absent() {
-    let body =
-        br#"{"TableName":"music","Limit":null,"BackupType":null,"TimeRangeLowerBound":null}"#;
-    let Request::ListBackups(request) = Request::parse(Operation::ListBackups, body).unwrap()
-    else {
+    let body = br#"{"TableName":"music","Limit":null,"BackupType":null,"TimeRangeLowerBound":null}"#;
+    let Request::ListBackups(request) = Request::parse(Operation::ListBackups, body).unwrap() else {
         panic!("parsed as a different operation")
     };
     assert_eq!(request.table_name.as_deref(), Some("music"));
@@ -72,8 +65,7 @@ fn null_members_count_as_absent() {
 #[test]
 fn a_fraction_in_an_integer_member_is_truncated() {
     let body = br#"{"Limit":10.9}"#;
-    let Request::ListBackups(request) = Request::parse(Operation::ListBackups, body).unwrap()
-    else {
+    let Request::ListBackups(request) = Request::parse(Operation::ListBackups, body).unwrap() else {
         panic!("parsed as a different operation")
     };
     assert_eq!(request.limit, Some(10));

@@ -2,9 +2,7 @@
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::value::AttributeValue;
-use lookback_protocol::wire::{
-    AnswerItem, Operation, Request, WireItem, WireValue, item_from_wire,
-};
+use lookback_protocol::wire::{AnswerItem, Operation, Request, WireItem, WireValue, item_from_wire};
 use serde_json::{Value, json};
 
 #[allow(clippy::needless_pass_by_value)]
@@ -29,19 +27,13 @@ fn all_ten_types_are_written_as_they_were_read() {
     let wire: WireItem = serde_json::from_value(item.clone()).unwrap();
     assert_eq!(serde_json::to_value(&wire).unwrap(), item);
     let validated = item_from_wire(wire).unwrap();
-    assert_eq!(
-        serde_json::to_value(AnswerItem::from(validated)).unwrap(),
-        item
-    );
+    assert_eq!(serde_json::to_value(AnswerItem::from(validated)).unwrap(), item);
 }
 
 #[test]
 fn numbers_are_normalised_and_sets_sorted() {
     let value = validated(json!({ "NS": ["10", "007.50", "-3"] })).unwrap();
-    assert_eq!(
-        serde_json::to_string(&value).unwrap(),
-        r#"{"NS":["-3","7.5","10"]}"#
-    );
+    assert_eq!(serde_json::to_string(&value).unwrap(), r#"{"NS":["-3","7.5","10"]}"#);
 }
 
 #[test]
@@ -80,10 +72,7 @@ fn wrong_values_are_reported_with_dynamodbs_messages() {
 fn null_in_a_set_is_rejected() {
     // DynamoDB's message is known only for string sets.
     for (set, expected_suffix) in [
-        (
-            json!({ "SS": [null, "a"] }),
-            "An string set may not have a null string as a member",
-        ),
+        (json!({ "SS": [null, "a"] }), "An string set may not have a null string as a member"),
         (json!({ "NS": ["1", null] }), ""),
         (json!({ "BS": [null] }), ""),
     ] {
@@ -100,10 +89,7 @@ fn names_have_1_to_65535_bytes_at_every_level() {
     let named = |bytes: usize| validated(json!({ "M": { "n".repeat(bytes): { "S": "x" } } }));
     assert!(named(1).is_ok() && named(65_535).is_ok());
     assert_eq!(named(0).unwrap_err(), "Empty attribute name");
-    assert_eq!(
-        named(65_536).unwrap_err(),
-        "Attribute name is too large, must be less than 65536 bytes"
-    );
+    assert_eq!(named(65_536).unwrap_err(), "Attribute name is too large, must be less than 65536 bytes");
 }
 
 /// A value of this many levels: a scalar inside documents.
@@ -113,10 +99,7 @@ fn nested(levels: usize, document: fn(Value) -> Value) -> Value {
 
 #[test]
 fn documents_nest_32_levels_and_not_33() {
-    for document in [
-        |value| json!({ "L": [value] }),
-        |value| json!({ "M": { "a": value } }),
-    ] {
+    for document in [|value| json!({ "L": [value] }), |value| json!({ "M": { "a": value } })] {
         validated(nested(32, document)).unwrap();
         assert_eq!(
             validated(nested(33, document)).unwrap_err(),
@@ -129,26 +112,18 @@ fn documents_nest_32_levels_and_not_33() {
 fn the_first_invalid_attribute_in_name_order_is_reported() {
     let wire: WireItem = serde_json::from_value(json!({ "b": {}, "a": { "SS": [] } })).unwrap();
     let text = item_from_wire(wire).unwrap_err().message.unwrap();
-    assert_eq!(
-        text,
-        "One or more parameter values were invalid: An string set  may not be empty"
-    );
+    assert_eq!(text, "One or more parameter values were invalid: An string set  may not be empty");
 }
 
 /// The writer handles a string in blocks of up to 64 bytes.
 #[test]
 fn a_character_is_escaped_as_serde_json_does_at_every_position() {
-    let characters = [
-        '"', '\\', '/', '\0', '\n', '\u{1f}', '\u{7f}', 'é', '\u{2028}', '😀',
-    ];
+    let characters = ['"', '\\', '/', '\0', '\n', '\u{1f}', '\u{7f}', 'é', '\u{2028}', '😀'];
     for character in characters {
         for (before, after) in (0..70).flat_map(|it| [(it, 0), (it, 1), (it, 70 - it)]) {
             let text = format!("{}{character}{}", "a".repeat(before), "b".repeat(after));
             let mut written = Vec::new();
-            lookback_protocol::wire::write_item(
-                &crate::item(&[(&text, crate::s(&text))]),
-                &mut written,
-            );
+            lookback_protocol::wire::write_item(&crate::item(&[(&text, crate::s(&text))]), &mut written);
             let expected = serde_json::json!({ &text: { "S": text } }).to_string();
             assert_eq!(String::from_utf8(written).unwrap(), expected);
         }

@@ -44,17 +44,9 @@ pub(super) struct Terms {
 
 impl Terms {
     /// The members that a call and a rule have in common.
-    pub fn parse(
-        input: &Input,
-        vault: &str,
-        completion_minutes: Option<i64>,
-    ) -> Result<Self, Error> {
+    pub fn parse(input: &Input, vault: &str, completion_minutes: Option<i64>) -> Result<Self, Error> {
         let lifecycle = Lifecycle::of(input)?.unwrap_or_default();
-        let window = input.integer(
-            "StartWindowMinutes",
-            START_WINDOW_MINUTES_MIN,
-            WINDOW_MINUTES_MAX,
-        )?;
+        let window = input.integer("StartWindowMinutes", START_WINDOW_MINUTES_MIN, WINDOW_MINUTES_MAX)?;
         Ok(Self {
             vault: vault.to_owned(),
             lifecycle,
@@ -96,25 +88,19 @@ fn check_resource(arn: &str, call: &Call<'_>) -> Result<(), Error> {
     let is_own = |it: Arn<'_>| table_arn(call.caller, it.table) == arn;
     match *Vec::from_iter(arn.splitn(6, ':')) {
         _ if Arn::parse(arn).is_some_and(is_own) => Ok(()),
-        ["arn", _, service, _, _, _] if service != "dynamodb" => Err(Error::invalid_value(
-            "Lookback backs up only DynamoDB tables: skip or stub this call in tests",
-        )),
+        ["arn", _, service, _, _, _] if service != "dynamodb" => {
+            Err(Error::invalid_value("Lookback backs up only DynamoDB tables: skip or stub this call in tests"))
+        }
         _ => Err(Error::access_denied()),
     }
 }
 
 pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let role = input.optional_text("IamRoleArn")?;
-    let (role, resource) = (
-        role.ok_or_else(Error::access_denied)?,
-        input.text("ResourceArn")?,
-    );
+    let (role, resource) = (role.ok_or_else(Error::access_denied)?, input.text("ResourceArn")?);
     let vault = vault::existing(service, call, input, "BackupVaultName")?;
     check_resource(resource, call)?;
-    if input
-        .optional_text("LogicallyAirGappedBackupVaultArn")?
-        .is_some()
-    {
+    if input.optional_text("LogicallyAirGappedBackupVaultArn")?.is_some() {
         return Err(Error::invalid_value("Lookback has no air-gapped vaults"));
     }
     let completion_minutes = input.integer("CompleteWindowMinutes", 1, WINDOW_MINUTES_MAX)?;
@@ -137,23 +123,15 @@ pub(super) fn accept<'s>(
     terms: Arc<Terms>,
 ) -> &'s BackupJob {
     let window_us = terms.start_window_us();
-    let complete_by_us = terms
-        .completion_minutes
-        .map_or(i64::MAX, |it| call.now_us + it * MINUTE_US);
+    let complete_by_us = terms.completion_minutes.map_or(i64::MAX, |it| call.now_us + it * MINUTE_US);
     let serial = service.next_serial();
     let drawn_us = call.now_us + service.choices.backup_job_wait_us(serial, window_us);
     let holdings = service.aws_backup.of(call.caller);
     let lock = holdings.vaults.get(&terms.vault).and_then(|it| it.lock);
     // One job runs for a table at a time (rule 12).
-    let earlier = holdings
-        .unfinished_backups
-        .get(resource)
-        .into_iter()
-        .flatten();
+    let earlier = holdings.unfinished_backups.get(resource).into_iter().flatten();
     let earlier = earlier.filter_map(|id| Some(&holdings.backup_jobs.get(id)?.run));
-    let start_us = earlier
-        .filter(|it| it.start_us < it.end_us)
-        .fold(drawn_us, |start_us, it| start_us.max(it.end_us));
+    let start_us = earlier.filter(|it| it.start_us < it.end_us).fold(drawn_us, |start_us, it| start_us.max(it.end_us));
     let times_us = (start_us, start_us + service.choices.job_run_us(serial));
     let mut run = Run::new(service, call, serial, (role, resource), times_us);
     run.created_by.clone_from(&terms.created_by);
@@ -163,9 +141,7 @@ pub(super) fn accept<'s>(
     let start_by_us = call.now_us + window_us;
     if start_us > start_by_us {
         run.fail(start_by_us.min(complete_by_us), Ending::Expired);
-    } else if let Some(ending) =
-        lock.and_then(|it| it.rejection("Backup", terms.lifecycle, &terms.vault))
-    {
+    } else if let Some(ending) = lock.and_then(|it| it.rejection("Backup", terms.lifecycle, &terms.vault)) {
         run.fail(start_us, ending);
     } else if run.end_us > complete_by_us {
         run.fail(complete_by_us, Ending::Expired);
@@ -184,22 +160,12 @@ pub(super) fn accept<'s>(
     let unfinished = holdings.unfinished_backups.entry(resource.to_owned());
     unfinished.or_default().push(id);
     holdings.note_job(&run);
-    let job = BackupJob {
-        run,
-        terms,
-        point_arn,
-        tags: Tags::new(),
-    };
+    let job = BackupJob { run, terms, point_arn, tags: Tags::new() };
     holdings.backup_jobs.insert(job)
 }
 
 /// Runs a step on a job, which is out of its map meanwhile.
-fn with_job(
-    service: &mut Service,
-    call: &Call<'_>,
-    id: &str,
-    step: impl FnOnce(&mut Service, &mut BackupJob),
-) {
+fn with_job(service: &mut Service, call: &Call<'_>, id: &str, step: impl FnOnce(&mut Service, &mut BackupJob)) {
     if let Some(mut job) = service.aws_backup.of(call.caller).backup_jobs.remove(id) {
         step(service, &mut job);
         let jobs = &mut service.aws_backup.of(call.caller).backup_jobs;
@@ -209,40 +175,28 @@ fn with_job(
 
 /// Reads the table, and keeps it from being deleted until the job ends (rule 16).
 pub(super) fn begin(service: &mut Service, call: &Call<'_>, id: &str) {
-    with_job(
-        service,
-        call,
-        id,
-        |service,
-         BackupJob {
-             run, terms, tags, ..
-         }| {
-            let content = match Content::capture(service, call, run.table_name(), run.serial) {
-                Ok(content) => content,
-                Err(ending) => {
-                    run.fail(call.now_us, ending);
-                    return run.finish(service, "backup");
-                }
-            };
-            // What was read at the request counts only if the table is still the same one.
-            if run
-                .content
-                .as_ref()
-                .is_some_and(|it| it.store == content.store)
-            {
-                Content::release(Some(content), &mut service.storage);
-            } else {
-                Content::release(run.content.take(), &mut service.storage);
-                run.hold(content);
+    with_job(service, call, id, |service, BackupJob { run, terms, tags, .. }| {
+        let content = match Content::capture(service, call, run.table_name(), run.serial) {
+            Ok(content) => content,
+            Err(ending) => {
+                run.fail(call.now_us, ending);
+                return run.finish(service, "backup");
             }
-            let tables = &mut service.tenant(call.caller).tables;
-            if let Some(table) = tables.get_mut(run.table_name()) {
-                table.backed_up_until_us = run.end_us;
-                *tags = table.tags.visible(call.now_us).clone();
-                tags.extend(terms.tags.clone());
-            }
-        },
-    );
+        };
+        // What was read at the request counts only if the table is still the same one.
+        if run.content.as_ref().is_some_and(|it| it.store == content.store) {
+            Content::release(Some(content), &mut service.storage);
+        } else {
+            Content::release(run.content.take(), &mut service.storage);
+            run.hold(content);
+        }
+        let tables = &mut service.tenant(call.caller).tables;
+        if let Some(table) = tables.get_mut(run.table_name()) {
+            table.backed_up_until_us = run.end_us;
+            *tags = table.tags.visible(call.now_us).clone();
+            tags.extend(terms.tags.clone());
+        }
+    });
 }
 
 /// Stores the point, and starts the copies of the job's rule.
@@ -259,13 +213,7 @@ pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
             tags: Arc::new(std::mem::take(&mut job.tags)),
         };
         if run.ending == Ending::Completed {
-            match point::store(
-                service,
-                (call.caller, &terms.vault),
-                run,
-                origin,
-                terms.lifecycle,
-            ) {
+            match point::store(service, (call.caller, &terms.vault), run, origin, terms.lifecycle) {
                 true => {
                     for action in &terms.copies {
                         copy_job::follow(service, call, run, &job.point_arn, action);
@@ -293,11 +241,7 @@ impl Holdings {
 impl BackupJob {
     fn describe(&self, call: &Call<'_>) -> Value {
         let (run, now_us) = (&self.run, call.now_us);
-        let waiting = if now_us < run.start_us - PENDING_US {
-            "CREATED"
-        } else {
-            "PENDING"
-        };
+        let waiting = if now_us < run.start_us - PENDING_US { "CREATED" } else { "PENDING" };
         let has_started = run.start_us <= now_us.min(run.end_us);
         let more = json!({
             "BackupJobId": run.id,
@@ -322,9 +266,7 @@ impl BackupJob {
 pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let jobs = &service.aws_backup.of(call.caller).backup_jobs;
     let job = jobs.get(input.text("BackupJobId")?);
-    Ok(job
-        .ok_or_else(|| Error::not_found("Backup job"))?
-        .describe(call))
+    Ok(job.ok_or_else(|| Error::not_found("Backup job"))?.describe(call))
 }
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {

@@ -74,8 +74,8 @@ impl Choices {
         self.choose("job rules: limit", 0, 0, 1, (0, 1)) == 1
     }
 
-    /// Whether a doubtful request is rejected at once. Otherwise a restore or a copy that cannot succeed fails as a job, a used
-    /// token returns its first job, and a second validation result is ignored (rules 4, 35, 37 and 39).
+    /// Whether a doubtful request is rejected at once. Otherwise a restore or a copy that cannot succeed fails as a
+    /// job, a used token returns its first job, and a second validation result is ignored (rules 4, 35, 37 and 39).
     pub(super) fn rejects_at_once(&self, serial: u64) -> bool {
         self.choose("job rules: rejection", serial, 1, 1, (0, 1)) == 1
     }

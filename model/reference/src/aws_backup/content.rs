@@ -23,12 +23,7 @@ pub(super) struct Content {
 
 impl Content {
     /// Reads a table as it is now, or says how a job ends that cannot (rules 13 and 15).
-    pub fn capture(
-        service: &mut Service,
-        call: &Call<'_>,
-        name: &str,
-        serial: u64,
-    ) -> Result<Self, Ending> {
+    pub fn capture(service: &mut Service, call: &Call<'_>, name: &str, serial: u64) -> Result<Self, Ending> {
         let snapshot = backup_snapshot(service, call, serial);
         let action = match service.aws_backup.of(call.caller).settings.is_advanced() {
             true => "StartAwsBackupJob",
@@ -69,11 +64,7 @@ impl Content {
     /// The same content with a pin of its own, which outlives this one.
     pub fn share(&self, storage: &mut Storage) -> Self {
         storage.pin(self.store, Pin::Snapshot(self.snapshot));
-        Self {
-            definition: Arc::clone(&self.definition),
-            dropped_settings: self.dropped_settings.clone(),
-            ..*self
-        }
+        Self { definition: Arc::clone(&self.definition), dropped_settings: self.dropped_settings.clone(), ..*self }
     }
 
     pub fn release(content: Option<Self>, storage: &mut Storage) {

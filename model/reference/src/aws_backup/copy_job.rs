@@ -57,17 +57,14 @@ impl CopyAction {
     pub fn parse(input: &Input) -> Result<Self, Error> {
         let destination = input.optional_text("DestinationBackupVaultArn")?;
         Ok(Self {
-            destination: parse_vault_arn(
-                destination.ok_or_else(|| Error::null("Backup Vault ARN"))?,
-            )?,
+            destination: parse_vault_arn(destination.ok_or_else(|| Error::null("Backup Vault ARN"))?)?,
             lifecycle: Lifecycle::of(input)?,
         })
     }
 }
 
 fn parse_vault_arn(arn: &str) -> Result<Destination, Error> {
-    if let ["arn", _, "backup", region, account, "backup-vault", name] =
-        *Vec::from_iter(arn.split(':'))
+    if let ["arn", _, "backup", region, account, "backup-vault", name] = *Vec::from_iter(arn.split(':'))
         && Caller::account_of(account) == account
         && !region.is_empty()
     {
@@ -85,13 +82,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
     let (source_arn, is_cold) = (source.arn.clone(), source.is_cold(call.now_us));
     let has_quota = service.throttling() == Throttling::Documented;
     let jobs = &service.aws_backup.of(call.caller).copy_jobs;
-    if has_quota
-        && jobs
-            .values()
-            .filter(|it| !it.run.has_ended(call.now_us))
-            .count()
-            >= RUNNING_COPIES_MAX
-    {
+    if has_quota && jobs.values().filter(|it| !it.run.has_ended(call.now_us)).count() >= RUNNING_COPIES_MAX {
         let message = format!("Only {RUNNING_COPIES_MAX} copies of tables can run at a time");
         return Err(Error::limit_exceeded(message));
     }
@@ -105,45 +96,28 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
         }
     }
     service.aws_backup.remark_on_role(role, call.caller);
-    let output =
-        json!({ "CopyJobId": job.run.id, "CreationDate": time(call.now_us), "IsParent": false });
+    let output = json!({ "CopyJobId": job.run.id, "CreationDate": time(call.now_us), "IsParent": false });
     job.accept(service, call);
     Ok(output)
 }
 
 /// Starts a copy of the point that a plan's backup job has just stored.
-pub(super) fn follow(
-    service: &mut Service,
-    call: &Call<'_>,
-    backup: &Run,
-    point_arn: &str,
-    action: &CopyAction,
-) {
+pub(super) fn follow(service: &mut Service, call: &Call<'_>, backup: &Run, point_arn: &str, action: &CopyAction) {
     if let Some(mut job) = CopyJob::new(service, call, &backup.role, point_arn, action) {
         job.backup_job_id = Some(backup.id.clone());
         job.run.created_by.clone_from(&backup.created_by);
         let (owner, vault) = &action.destination;
-        job.run
-            .expose_to_faults(service, SCHEDULED_COPY, &vault_arn(owner, vault));
+        job.run.expose_to_faults(service, SCHEDULED_COPY, &vault_arn(owner, vault));
         job.accept(service, call);
     }
 }
 
 impl CopyJob {
     /// `None` if the caller has no such point.
-    fn new(
-        service: &mut Service,
-        call: &Call<'_>,
-        role: &str,
-        source_arn: &str,
-        action: &CopyAction,
-    ) -> Option<Self> {
+    fn new(service: &mut Service, call: &Call<'_>, role: &str, source_arn: &str, action: &CopyAction) -> Option<Self> {
         let source = service.aws_backup.of(call.caller).points.get(source_arn)?;
         let lifecycle = source.lifecycle.of_copy(action.lifecycle);
-        let origin = Origin {
-            source_vault_arn: Some(vault_arn(call.caller, &source.vault)),
-            ..source.origin.clone()
-        };
+        let origin = Origin { source_vault_arn: Some(vault_arn(call.caller, &source.vault)), ..source.origin.clone() };
         let serial = service.next_serial();
         let start_us = call.now_us + service.choices.job_wait_us(serial, false);
         let times_us = (start_us, start_us + service.choices.job_run_us(serial));
@@ -162,8 +136,7 @@ impl CopyJob {
         if let Some(content) = point::share_content(service, call, &self.source_arn) {
             self.run.hold(content);
         }
-        self.run
-            .schedule(service, call, Step::EndCopy, self.run.end_us);
+        self.run.schedule(service, call, Step::EndCopy, self.run.end_us);
         let holdings = service.aws_backup.of(call.caller);
         holdings.note_job(&self.run);
         holdings.copy_jobs.insert(self);
@@ -181,50 +154,27 @@ impl CopyJob {
         };
         let source_name = source_arn.rsplit(':').next().unwrap_or_default();
         let source = state.of(caller).vaults.get(source_name);
-        if source
-            .and_then(|it| it.policy.as_ref())
-            .is_some_and(|it| it.denies(&out))
-        {
-            return Some(format!(
-                "the policy of the vault {source_arn} denies {}",
-                out.action
-            ));
+        if source.and_then(|it| it.policy.as_ref()).is_some_and(|it| it.denies(&out)) {
+            return Some(format!("the policy of the vault {source_arn} denies {}", out.action));
         }
         let arn = vault_arn(owner, name);
-        let into = Access {
-            action: "backup:CopyIntoBackupVault",
-            resources: &[&arn],
-            ..out
-        };
+        let into = Access { action: "backup:CopyIntoBackupVault", resources: &[&arn], ..out };
         let is_own = owner.account == *account;
-        if !is_own
-            && [account, &owner.account]
-                .iter()
-                .any(|it| state.forbids_other_accounts(it))
-        {
-            return Some(format!(
-                "a copy into {arn} needs the global setting {CROSS_ACCOUNT}"
-            ));
+        if !is_own && [account, &owner.account].iter().any(|it| state.forbids_other_accounts(it)) {
+            return Some(format!("a copy into {arn} needs the global setting {CROSS_ACCOUNT}"));
         }
         let is_taken = state.of(owner).vaults.get(name).is_some_and(|vault| {
-            vault.policy.as_ref().map_or(is_own, |it| {
-                (is_own || it.allows(&into)) && !it.denies(&into)
-            })
+            vault.policy.as_ref().map_or(is_own, |it| (is_own || it.allows(&into)) && !it.denies(&into))
         });
         (!is_taken).then(|| {
-            format!(
-                "the vault {arn} does not exist, or its policy does not allow {} to {}",
-                into.action, self.run.role
-            )
+            format!("the vault {arn} does not exist, or its policy does not allow {} to {}", into.action, self.run.role)
         })
     }
 
     /// Why the copy is not stored. Nothing has checked that before the job's end (rules 46 and 52).
     fn rejection(&self, service: &mut Service, caller: &Caller) -> Option<Ending> {
         if !self.origin.is_advanced {
-            return Some(Ending::invalid(
-                "A recovery point without advanced DynamoDB backup cannot be copied",
-            ));
+            return Some(Ending::invalid("A recovery point without advanced DynamoDB backup cannot be copied"));
         }
         let Some(denial) = self.denial(&mut service.aws_backup, caller) else {
             let (owner, name) = &self.destination;
@@ -232,9 +182,7 @@ impl CopyJob {
             return lock.rejection("Copy", self.lifecycle, name);
         };
         service.aws_backup.remark(denial);
-        Some(Ending::denied(
-            "Access Denied trying to call AWS Backup service",
-        ))
+        Some(Ending::denied("Access Denied trying to call AWS Backup service"))
     }
 
     fn describe(&self, call: &Call<'_>) -> Value {
@@ -266,13 +214,7 @@ pub(super) fn end(service: &mut Service, call: &Call<'_>, id: &str) {
             job.run.fail(call.now_us, ending);
         } else {
             let (owner, name) = &job.destination;
-            point::store(
-                service,
-                (owner, name),
-                &mut job.run,
-                job.origin.clone(),
-                job.lifecycle,
-            );
+            point::store(service, (owner, name), &mut job.run, job.origin.clone(), job.lifecycle);
         }
     }
     job.run.finish(service, "copy");

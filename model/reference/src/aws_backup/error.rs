@@ -58,10 +58,7 @@ impl Error {
 
     /// The same error about a rule of a plan (rule 69).
     pub fn in_rule(self) -> Self {
-        Self::new(
-            self.name,
-            format!("Error in some rules due to : {}", self.message),
-        )
+        Self::new(self.name, format!("Error in some rules due to : {}", self.message))
     }
 
     pub fn limit_exceeded(message: String) -> Self {

@@ -37,13 +37,7 @@ pub(crate) struct Event {
 }
 
 /// Schedules a step of the job or point with this serial number and this id or ARN.
-pub(super) fn schedule(
-    service: &mut Service,
-    owner: &Caller,
-    subject: (u64, &str),
-    step: Step,
-    due_us: i64,
-) {
+pub(super) fn schedule(service: &mut Service, owner: &Caller, subject: (u64, &str), step: Step, due_us: i64) {
     service.schedule_status_change(due_us);
     schedule_silently(service, owner, subject, step, due_us);
 }
@@ -56,13 +50,7 @@ pub(super) fn schedule_silently(
     step: Step,
     due_us: i64,
 ) {
-    service.aws_backup.events.insert(Event {
-        due_us,
-        serial,
-        step,
-        owner: owner.clone(),
-        subject: subject.to_owned(),
-    });
+    service.aws_backup.events.insert(Event { due_us, serial, step, owner: owner.clone(), subject: subject.to_owned() });
 }
 
 /// Lets an automatic clock get through a wait of any length.
@@ -87,8 +75,7 @@ impl AwsBackup {
     }
 
     pub fn pop_due_event(&mut self, now_us: i64) -> Option<Event> {
-        self.has_due_event(now_us)
-            .then(|| self.events.pop_first())?
+        self.has_due_event(now_us).then(|| self.events.pop_first())?
     }
 }
 
@@ -96,10 +83,7 @@ impl Event {
     /// The service's clock has to show the event's time.
     pub fn run(&self, service: &mut Service) {
         service.apply_due_changes(&self.owner);
-        let call = Call {
-            now_us: service.commit_position().instant_us,
-            caller: &self.owner,
-        };
+        let call = Call { now_us: service.commit_position().instant_us, caller: &self.owner };
         let run = match self.step {
             Step::BeginBackup => backup_job::begin,
             Step::EndBackup => backup_job::end,

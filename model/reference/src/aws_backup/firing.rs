@@ -1,7 +1,7 @@
 //! What a plan does when its rules fire (rules 19, 47 and 48).
 //!
-//! A plan has one event, at the next firing of any of its rules, so time in which nothing fires costs nothing. An automatic
-//! clock does not jump to a firing: every poll would then start another round of jobs.
+//! A plan has one event, at the next firing of any of its rules, so time in which nothing fires costs nothing. An
+//! automatic clock does not jump to a firing: every poll would then start another round of jobs.
 
 use std::sync::Arc;
 
@@ -30,29 +30,14 @@ struct Selected<'a> {
     role: &'a str,
 }
 
-fn selected<'a>(
-    service: &'a Service,
-    owner: &Caller,
-    has_opted_in: bool,
-    plan: &'a Plan,
-) -> Vec<Selected<'a>> {
+fn selected<'a>(service: &'a Service, owner: &Caller, has_opted_in: bool, plan: &'a Plan) -> Vec<Selected<'a>> {
     let now_us = service.commit_position().instant_us;
-    let tables = service
-        .tenants
-        .get(owner)
-        .into_iter()
-        .flat_map(|it| it.tables.values());
-    let taken = tables
-        .filter(|it| it.deletion.is_none())
-        .filter_map(|table| {
-            let selections = plan.selections.values();
-            let taking = selections
-                .filter(|it| it.takes(&table.arn, table.tags.visible(now_us), has_opted_in));
-            Some(Selected {
-                table_arn: &table.arn,
-                role: &taking.min_by_key(|it| it.serial)?.role,
-            })
-        });
+    let tables = service.tenants.get(owner).into_iter().flat_map(|it| it.tables.values());
+    let taken = tables.filter(|it| it.deletion.is_none()).filter_map(|table| {
+        let selections = plan.selections.values();
+        let taking = selections.filter(|it| it.takes(&table.arn, table.tags.visible(now_us), has_opted_in));
+        Some(Selected { table_arn: &table.arn, role: &taking.min_by_key(|it| it.serial)?.role })
+    });
     taken.collect()
 }
 
@@ -77,28 +62,19 @@ pub(super) fn fire(service: &mut Service, call: &Call<'_>, id: &str) {
         if !has_opted_in && selected(service, call.caller, true, &plan).len() > tables.len() {
             service.aws_backup.remark_in(
                 call.caller,
-                format!(
-                    "the plan {name} left tables out, because {} has not opted in to DynamoDB",
-                    call.caller.region
-                ),
+                format!("the plan {name} left tables out, because {} has not opted in to DynamoDB", call.caller.region),
             );
         }
         if tables.is_empty() {
-            service.aws_backup.remark_in(
-                call.caller,
-                format!("the plan {name} fired, but its selections took no table"),
-            );
+            service
+                .aws_backup
+                .remark_in(call.caller, format!("the plan {name} fired, but its selections took no table"));
         }
         for (role, table_arn) in &tables {
             backup_job::accept(service, call, (role, table_arn), Arc::clone(&rule.terms));
         }
     }
-    for rule in plan
-        .current
-        .rules
-        .iter_mut()
-        .filter(|it| is_due(it.next_us))
-    {
+    for rule in plan.current.rules.iter_mut().filter(|it| is_due(it.next_us)) {
         (rule.last_us, rule.next_us) = (Some(now_us), rule.schedule.next_us(now_us));
         plan.last_fired_us = Some(now_us);
     }
@@ -109,7 +85,8 @@ pub(super) fn fire(service: &mut Service, call: &Call<'_>, id: &str) {
 }
 
 impl Service {
-    /// Whether a server may move its clock from `now_us` to `to_us` at once. The error tells its user what to do instead.
+    /// Whether a server may move its clock from `now_us` to `to_us` at once. The error tells its user what to do
+    /// instead.
     ///
     /// # Errors
     /// Plans would start too many jobs. A firing that takes no table counts as one.
@@ -120,11 +97,9 @@ impl Service {
             if let Some(holdings) = self.aws_backup.holdings.get(owner)
                 && let Some(plan) = holdings.plans.get(id)
             {
-                let table_count =
-                    selected(self, owner, holdings.settings.has_opted_in(), plan).len();
+                let table_count = selected(self, owner, holdings.settings.has_opted_in(), plan).len();
                 for rule in &plan.current.rules {
-                    let firings =
-                        std::iter::successors(rule.next_us, |it| rule.schedule.next_us(*it));
+                    let firings = std::iter::successors(rule.next_us, |it| rule.schedule.next_us(*it));
                     for _ in firings.take_while(|it| *it <= to_us) {
                         job_count += (table_count * (1 + rule.terms.copies.len())).max(1);
                         if job_count > JOBS_PER_STEP_MAX {

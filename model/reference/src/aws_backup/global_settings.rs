@@ -24,9 +24,7 @@ fn defaults() -> Value {
 impl AwsBackup {
     pub(super) fn forbids_other_accounts(&self, account: &str) -> bool {
         let settings = self.global_settings.get(account);
-        settings
-            .and_then(|it| it.given.get(CROSS_ACCOUNT))
-            .is_some_and(|it| it == "false")
+        settings.and_then(|it| it.given.get(CROSS_ACCOUNT)).is_some_and(|it| it == "false")
     }
 }
 
@@ -39,9 +37,7 @@ pub(super) fn describe(service: &mut Service, call: &Call<'_>, _: &Input) -> Rep
 }
 
 pub(super) fn update(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
-    let given = input.map("GlobalSettings", "a map of strings", |it| {
-        it.as_str().map(str::to_ascii_lowercase)
-    })?;
+    let given = input.map("GlobalSettings", "a map of strings", |it| it.as_str().map(str::to_ascii_lowercase))?;
     for (name, value) in &given {
         if defaults().get(name).is_none() || value.parse::<bool>().is_err() {
             return Err(Error::invalid_value(format!(

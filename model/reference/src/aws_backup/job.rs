@@ -71,7 +71,8 @@ pub(super) struct Run {
 }
 
 impl Run {
-    /// A job that is accepted now, and that starts and ends at these times. Under a fault, it fails as soon as it starts.
+    /// A job that is accepted now, and that starts and ends at these times. Under a fault, it fails as soon as it
+    /// starts.
     pub fn new(
         service: &Service,
         call: &Call<'_>,
@@ -99,10 +100,7 @@ impl Run {
     }
 
     pub fn fail_by_fault(&mut self) {
-        let message = format!(
-            "The role {} is not authorized to perform this job",
-            self.role
-        );
+        let message = format!("The role {} is not authorized to perform this job", self.role);
         self.fail(self.start_us, Ending::denied(message));
     }
 
@@ -149,11 +147,7 @@ impl Run {
     }
 
     pub fn percent_done(&self, now_us: i64) -> f64 {
-        if self.has_completed(now_us) {
-            100.0
-        } else {
-            0.0
-        }
+        if self.has_completed(now_us) { 100.0 } else { 0.0 }
     }
 
     pub fn message_category(&self, now_us: i64) -> Option<&'static str> {
@@ -192,17 +186,12 @@ impl Holdings {
     pub(super) fn note_job(&mut self, run: &Run) {
         if run.created_by.is_some() {
             let forgotten_us = (run.created_us + LISTED_US).max(run.end_us);
-            self.scheduled_jobs
-                .insert((forgotten_us, run.serial), run.id.clone());
+            self.scheduled_jobs.insert((forgotten_us, run.serial), run.id.clone());
         }
     }
 
     pub(super) fn forget_scheduled_jobs(&mut self, now_us: i64) {
-        while let Some(oldest) = self
-            .scheduled_jobs
-            .first_entry()
-            .filter(|it| it.key().0 < now_us)
-        {
+        while let Some(oldest) = self.scheduled_jobs.first_entry().filter(|it| it.key().0 < now_us) {
             let id = oldest.remove();
             self.backup_jobs.remove(&id);
             self.copy_jobs.remove(&id);
@@ -225,9 +214,7 @@ pub(super) fn start_once(
     if let Some((first, output)) = service.aws_backup.of(call.caller).tokens.get(&key).cloned() {
         let serial = service.next_serial();
         return match first != input && service.choices.rejects_at_once(serial) {
-            true => Err(Error::invalid_value(
-                "The IdempotencyToken was already used with other parameters",
-            )),
+            true => Err(Error::invalid_value("The IdempotencyToken was already used with other parameters")),
             false => Ok(output),
         };
     }

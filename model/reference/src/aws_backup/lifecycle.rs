@@ -36,20 +36,16 @@ impl Lifecycle {
             return Ok(None);
         };
         if given.optional_text("DeleteAfterEvent")?.is_some() {
-            return Err(Error::invalid_value(
-                "A request cannot have DeleteAfterEvent",
-            ));
+            return Err(Error::invalid_value("A request cannot have DeleteAfterEvent"));
         }
         let days = |member| match given.integer(member, NEVER, DAYS_MAX)? {
             Some(0) => Err(Error::invalid_value(format!("{member} cannot be 0"))),
             days => Ok(days.filter(|it| *it != NEVER)),
         };
         match (days(COLD)?, days(DELETE)?) {
-            (Some(cold), Some(delete)) if delete < cold + COLD_DAYS_MIN => {
-                Err(Error::invalid_value(format!(
-                    "Invalid lifecycle. {DELETE} cannot be less than {COLD_DAYS_MIN} days apart from {COLD}"
-                )))
-            }
+            (Some(cold), Some(delete)) if delete < cold + COLD_DAYS_MIN => Err(Error::invalid_value(format!(
+                "Invalid lifecycle. {DELETE} cannot be less than {COLD_DAYS_MIN} days apart from {COLD}"
+            ))),
             (cold_after_days, delete_after_days) => Ok(Some(Self {
                 cold_after_days,
                 delete_after_days,
@@ -64,9 +60,7 @@ impl Lifecycle {
         let message = match (self.cold_after_days, self.delete_after_days) {
             (None, Some(..=CONTINUOUS_DAYS_MAX)) => return Ok(()),
             (Some(_), _) => format!("Invalid lifecycle. {COLD} is unavailable"),
-            (None, None) => {
-                "Lifecycle must be specified for backup rule enabled continuous backup".to_owned()
-            }
+            (None, None) => "Lifecycle must be specified for backup rule enabled continuous backup".to_owned(),
             (None, Some(_)) => format!(
                 "Invalid lifecycle. {DELETE} of a continuous rule cannot be more than {CONTINUOUS_DAYS_MAX} days"
             ),
@@ -77,10 +71,7 @@ impl Lifecycle {
     /// The lifecycle of a copy. One that is asked never to expire does so with its source (rules 44 and 58).
     pub fn of_copy(self, requested: Option<Self>) -> Self {
         match requested {
-            Some(requested) if requested.is_endless => Self {
-                delete_after_days: self.delete_after_days,
-                ..requested
-            },
+            Some(requested) if requested.is_endless => Self { delete_after_days: self.delete_after_days, ..requested },
             requested => requested.unwrap_or(self),
         }
     }
@@ -95,8 +86,7 @@ impl Lifecycle {
     }
 
     pub fn expiry_us(self, created_us: i64) -> Option<i64> {
-        self.delete_after_days
-            .map(|days| created_us + days * DAY_US)
+        self.delete_after_days.map(|days| created_us + days * DAY_US)
     }
 
     pub fn describe(self) -> Value {

@@ -24,8 +24,7 @@ impl Lock {
     /// How a job ends whose point would be kept too briefly or too long. `kind` is `Backup` or `Copy`.
     pub fn rejection(self, kind: &str, lifecycle: Lifecycle, vault: &str) -> Option<Ending> {
         let days = lifecycle.retention_days().unwrap_or(i64::MAX);
-        let bounds =
-            self.retention_days_min.unwrap_or(0)..=self.retention_days_max.unwrap_or(i64::MAX);
+        let bounds = self.retention_days_min.unwrap_or(0)..=self.retention_days_max.unwrap_or(i64::MAX);
         (!bounds.contains(&days)).then(|| {
             Ending::invalid(format!(
                 "{kind} job failed because the lifecycle is outside the valid range for backup vault {vault}"
@@ -47,14 +46,8 @@ impl Lock {
 
 fn replace(service: &mut Service, call: &Call<'_>, input: &Input, lock: Option<Lock>) -> Reply {
     let vault = vault::named(service, call, input)?;
-    if vault
-        .lock
-        .and_then(|it| it.permanent_us)
-        .is_some_and(|it| it <= call.now_us)
-    {
-        return Err(Error::invalid_request(
-            "Backup vault Lock configuration is immutable and cannot be updated",
-        ));
+    if vault.lock.and_then(|it| it.permanent_us).is_some_and(|it| it <= call.now_us) {
+        return Err(Error::invalid_request("Backup vault Lock configuration is immutable and cannot be updated"));
     }
     vault.lock = lock;
     Ok(json!({}))
@@ -65,11 +58,7 @@ pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Repl
     let changeable_days = input.integer("ChangeableForDays", CHANGEABLE_DAYS_MIN, DAYS_MAX)?;
     let lock = Lock {
         retention_days_min,
-        retention_days_max: input.integer(
-            "MaxRetentionDays",
-            retention_days_min.unwrap_or(1),
-            DAYS_MAX,
-        )?,
+        retention_days_max: input.integer("MaxRetentionDays", retention_days_min.unwrap_or(1), DAYS_MAX)?,
         permanent_us: changeable_days.map(|days| call.now_us + days * DAY_US),
     };
     replace(service, call, input, Some(lock))

@@ -10,17 +10,9 @@ use crate::service::{Call, Service};
 
 pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = named(service, call, input)?;
-    let (topic, events) = (
-        input.text("SNSTopicArn")?,
-        input.texts("BackupVaultEvents")?,
-    );
-    if !matches!(
-        *Vec::from_iter(topic.split(':')),
-        ["arn", _, "sns", _, _, _]
-    ) {
-        return Err(Error::invalid_value(
-            "SNSTopicArn must be the ARN of a topic",
-        ));
+    let (topic, events) = (input.text("SNSTopicArn")?, input.texts("BackupVaultEvents")?);
+    if !matches!(*Vec::from_iter(topic.split(':')), ["arn", _, "sns", _, _, _]) {
+        return Err(Error::invalid_value("SNSTopicArn must be the ARN of a topic"));
     }
     vault.notifications = Some(json!({
         "BackupVaultName": vault.name,

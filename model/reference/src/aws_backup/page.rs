@@ -26,10 +26,7 @@ const TEXT_FILTERS: [(&str, &str); 14] = [
     ("ByParentRecoveryPointArn", "/ParentRecoveryPointArn"),
     ("ByResourceArn", "/ResourceArn"),
     ("ByResourceType", "/ResourceType"),
-    (
-        "ByRestoreTestingPlanArn",
-        "/CreatedBy/RestoreTestingPlanArn",
-    ),
+    ("ByRestoreTestingPlanArn", "/CreatedBy/RestoreTestingPlanArn"),
     ("BySourceRecoveryPointArn", "/SourceRecoveryPointArn"),
     ("ByState", "/State"),
     ("ByStatus", "/Status"),
@@ -37,17 +34,12 @@ const TEXT_FILTERS: [(&str, &str); 14] = [
 ];
 
 /// The parameters that bound a time from below and from above, and the member that has it.
-const TIME_FILTERS: [(&str, &str, &str); 2] = [
-    ("ByCreatedAfter", "ByCreatedBefore", "CreationDate"),
-    ("ByCompleteAfter", "ByCompleteBefore", "CompletionDate"),
-];
+const TIME_FILTERS: [(&str, &str, &str); 2] =
+    [("ByCreatedAfter", "ByCreatedBefore", "CreationDate"), ("ByCompleteAfter", "ByCompleteBefore", "CompletionDate")];
 
 /// The filters that take only some values.
 const ENUMS: [(&str, &str); 2] = [
-    (
-        "ByState",
-        "CREATED PENDING RUNNING ABORTING ABORTED COMPLETED FAILED EXPIRED PARTIAL",
-    ),
+    ("ByState", "CREATED PENDING RUNNING ABORTING ABORTED COMPLETED FAILED EXPIRED PARTIAL"),
     ("ByStatus", "PENDING RUNNING COMPLETED ABORTED FAILED"),
 ];
 
@@ -111,9 +103,7 @@ impl<'a> Page<'a> {
     }
 
     fn selects(&self, entry: &Value) -> bool {
-        let has_text = |(pointer, text): &(&str, &str)| {
-            entry.pointer(pointer).and_then(Value::as_str) == Some(*text)
-        };
+        let has_text = |(pointer, text): &(&str, &str)| entry.pointer(pointer).and_then(Value::as_str) == Some(*text);
         let is_within = |(member, from_us, to_us): &(&str, i64, i64)| {
             let seconds = entry.get(*member).and_then(Value::as_f64);
             let instant_us = seconds.map(|it| (it * 1e3).round() as i64 * 1_000);
@@ -125,20 +115,14 @@ impl<'a> Page<'a> {
     /// No entry that was created later can be on this page.
     pub fn start(&self) -> Bound<Creation> {
         match self.after.filter(|_| !self.choices.shuffles_listings()) {
-            Some([_, created_us, serial]) => {
-                Bound::Excluded((created_us.wrapping_neg(), serial.wrapping_neg() as u64))
-            }
+            Some([_, created_us, serial]) => Bound::Excluded((created_us.wrapping_neg(), serial.wrapping_neg() as u64)),
             None => Bound::Unbounded,
         }
     }
 
-    /// The response, for entries that come with the newest first. Unless listings are shuffled, it reads no further than
-    /// the first entry of the next page.
-    pub fn of<T>(
-        &self,
-        entries: impl Iterator<Item = (Creation, T)>,
-        describe: impl Fn(&T) -> Value,
-    ) -> Value {
+    /// The response, for entries that come with the newest first. Unless listings are shuffled, it reads no further
+    /// than the first entry of the next page.
+    pub fn of<T>(&self, entries: impl Iterator<Item = (Creation, T)>, describe: impl Fn(&T) -> Value) -> Value {
         let ranked = entries.map(|((created_us, serial), entry)| {
             let place = self.choices.listing_place(serial);
             ([place, -created_us, -(serial as i64)], serial, entry)
@@ -164,11 +148,7 @@ impl<'a> Page<'a> {
     }
 
     /// Each entry comes with its serial number.
-    fn of_ranked<T>(
-        &self,
-        rest: impl Iterator<Item = (Rank, u64, T)>,
-        describe: impl Fn(&T) -> Value,
-    ) -> Value {
+    fn of_ranked<T>(&self, rest: impl Iterator<Item = (Rank, u64, T)>, describe: impl Fn(&T) -> Value) -> Value {
         let mut rest = rest.peekable();
         let drawn = rest.peek().map(|it| self.choices.page_entries_max(it.1));
         let drawn = drawn.and_then(|it| usize::try_from(it).ok());

@@ -43,12 +43,7 @@ pub(super) struct Version {
 }
 
 impl Version {
-    fn parse(
-        service: &mut Service,
-        call: &Call<'_>,
-        input: &Input,
-        plan_id: &str,
-    ) -> Result<Self, Error> {
+    fn parse(service: &mut Service, call: &Call<'_>, input: &Input, plan_id: &str) -> Result<Self, Error> {
         let document = input.object("BackupPlan")?;
         let document = document.ok_or_else(|| Error::missing("BackupPlan"))?;
         let name = document.text("BackupPlanName")?.to_owned();
@@ -64,36 +59,22 @@ impl Version {
         for input in document.objects("Rules")? {
             let (rule, description) = Rule::parse(service, call, &input, &plan)?;
             if rules.iter().any(|it| it.name == rule.name) {
-                return Err(Error::invalid_value(format!(
-                    "Two rules have the name {}",
-                    rule.name
-                )));
+                return Err(Error::invalid_value(format!("Two rules have the name {}", rule.name)));
             }
             if rule.next_us.is_none() {
-                service.aws_backup.remark_in(call.caller, format!(
-                    "the rule {} of the plan {name} never fires: its schedule has no future date",
-                    rule.name
-                ));
+                service.aws_backup.remark_in(
+                    call.caller,
+                    format!("the rule {} of the plan {name} never fires: its schedule has no future date", rule.name),
+                );
             }
             rules.push(rule);
             descriptions.push(description);
         }
         if rules.is_empty() {
-            return Err(Error::new(
-                "MissingParameterValueException",
-                "No rules are set",
-            ));
+            return Err(Error::new("MissingParameterValueException", "No rules are set"));
         }
         let description = joined(document.to_value(), json!({ "Rules": descriptions }));
-        Ok(Self {
-            id,
-            serial,
-            deleted_us: None,
-            name,
-            rules,
-            document,
-            description,
-        })
+        Ok(Self { id, serial, deleted_us: None, name, rules, document, description })
     }
 }
 
@@ -110,10 +91,7 @@ impl Entry for Plan {
 impl Plan {
     /// The entry of a listing.
     pub fn summarize(&self, call: &Call<'_>, version: &Version) -> Value {
-        joined(
-            self.identify(call, version),
-            json!({ "BackupPlanName": version.name }),
-        )
+        joined(self.identify(call, version), json!({ "BackupPlanName": version.name }))
     }
 
     pub fn identify(&self, call: &Call<'_>, version: &Version) -> Value {
@@ -131,10 +109,7 @@ impl Plan {
 }
 
 pub(super) fn not_found() -> Error {
-    Error::new(
-        "ResourceNotFoundException",
-        "Failed reading Backup plan with provided version",
-    )
+    Error::new("ResourceNotFoundException", "Failed reading Backup plan with provided version")
 }
 
 /// The plan that a request names. Each operation has its own response to a missing one (rule 69).
@@ -163,20 +138,11 @@ pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> R
     };
     let plans = &service.aws_backup.of(call.caller).plans;
     let request_id = &plan.creator_request_id;
-    if let Some(first) = plans
-        .values()
-        .find(|it| request_id.is_some() && it.creator_request_id == *request_id)
-    {
+    if let Some(first) = plans.values().find(|it| request_id.is_some() && it.creator_request_id == *request_id) {
         return Ok(first.identify(call, &first.current));
     }
-    if plans
-        .values()
-        .any(|it| it.current.document == plan.current.document)
-    {
-        return Err(Error::new(
-            "AlreadyExistsException",
-            "Backup plan with the same plan document already exists",
-        ));
+    if plans.values().any(|it| it.current.document == plan.current.document) {
+        return Err(Error::new("AlreadyExistsException", "Backup plan with the same plan document already exists"));
     }
     let (output, id) = (plan.identify(call, &plan.current), plan.id.clone());
     service.aws_backup.of(call.caller).plans.insert(plan);
@@ -192,8 +158,7 @@ pub(super) fn update(service: &mut Service, call: &Call<'_>, input: &Input) -> R
     let version = Version::parse(service, call, input, &id)?;
     let plan = find(service, call, input)?.ok_or_else(missing)?;
     plan.current.deleted_us = Some(call.now_us);
-    plan.earlier
-        .push(std::mem::replace(&mut plan.current, version));
+    plan.earlier.push(std::mem::replace(&mut plan.current, version));
     let output = plan.identify(call, &plan.current);
     firing::schedule_next(service, call, &id);
     Ok(output)
@@ -202,9 +167,7 @@ pub(super) fn update(service: &mut Service, call: &Call<'_>, input: &Input) -> R
 pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let Some(plan) = find(service, call, input)? else {
         let arn = arn(call.caller, "backup-plan", input.text("BackupPlanId")?);
-        let message = format!(
-            "Failed reading latest version of backup plan {arn} - backup plan does not exist!"
-        );
+        let message = format!("Failed reading latest version of backup plan {arn} - backup plan does not exist!");
         return Err(Error::new("ResourceNotFoundException", message));
     };
     if !plan.selections.is_empty() {
@@ -223,10 +186,7 @@ pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> R
 
 pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let page = Page::new(service, input, "BackupPlansList")?;
-    let (holdings, includes_deleted) = (
-        service.aws_backup.of(call.caller),
-        input.flag("IncludeDeleted")?,
-    );
+    let (holdings, includes_deleted) = (service.aws_backup.of(call.caller), input.flag("IncludeDeleted")?);
     let deleted = holdings.deleted_plans.newest_first(page.start());
     let deleted = deleted.take_while(|_| includes_deleted);
     let entries = page::merge(holdings.plans.newest_first(page.start()), deleted);

@@ -115,13 +115,7 @@ pub(super) fn remove(service: &mut Service, call: &Call<'_>, arn: &str) {
     if let Some(((_, serial), content)) = service.aws_backup.of(call.caller).points.delete(arn) {
         Content::release(Some(content), &mut service.storage);
         let due_us = call.now_us + service.choices.point_listing_lag_us(serial);
-        event::schedule(
-            service,
-            call.caller,
-            (serial, arn),
-            Step::UnlistPoint,
-            due_us,
-        );
+        event::schedule(service, call.caller, (serial, arn), Step::UnlistPoint, due_us);
     }
 }
 
@@ -139,11 +133,7 @@ pub(super) fn existing<'s>(
     let vault = vault::existing(service, call, input, vault_member)?;
     let arn = input.text("RecoveryPointArn")?;
     // Rule 56.
-    if arn
-        .split(':')
-        .nth(4)
-        .is_some_and(|it| !it.is_empty() && it != call.caller.account)
-    {
+    if arn.split(':').nth(4).is_some_and(|it| !it.is_empty() && it != call.caller.account) {
         return Err(Error::access_denied());
     }
     let points = &service.aws_backup.of(call.caller).points;
@@ -208,19 +198,13 @@ impl Point {
 
 pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let point = existing(service, call, input, "BackupVaultName")?;
-    let class = if point.is_cold(call.now_us) {
-        "COLD"
-    } else {
-        "WARM"
-    };
+    let class = if point.is_cold(call.now_us) { "COLD" } else { "WARM" };
     let class = json!({ "StorageClass": class });
     Ok(joined(point.describe(call.caller), class))
 }
 
 pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
-    let arn = existing(service, call, input, "BackupVaultName")?
-        .arn
-        .clone();
+    let arn = existing(service, call, input, "BackupVaultName")?.arn.clone();
     if vault::named(service, call, input)?.lock.is_some() {
         return Err(Error::invalid_request(
             "RecoveryPoint cannot be deleted or updated (Backup vault configured with Lock)",
@@ -267,13 +251,10 @@ pub(super) fn list_by_resource(service: &mut Service, call: &Call<'_>, input: &I
         to: start.map(|(created_us, _)| BackupKey::first_at_ms(created_us / 1_000 + 1)),
     };
     let tenant = service.tenants.get(call.caller);
-    let backups = tenant
-        .filter(|_| includes_backups)
-        .into_iter()
-        .flat_map(|tenant| {
-            let keys = tenant.listing.keys_newest_first(&filter);
-            keys.filter_map(|key| tenant.backup(key, now_us))
-        });
+    let backups = tenant.filter(|_| includes_backups).into_iter().flat_map(|tenant| {
+        let keys = tenant.listing.keys_newest_first(&filter);
+        keys.filter_map(|key| tenant.backup(key, now_us))
+    });
     let backups = backups.filter(|it| it.source.arn == table_arn);
     let points = &service.aws_backup.of(call.caller).points;
     let points = points.listed((None, Some(table_arn)), start, now_us);
@@ -290,9 +271,7 @@ pub(super) fn restore_metadata(service: &mut Service, call: &Call<'_>, input: &I
     let seed = service.choices.seed;
     let point = existing(service, call, input, "BackupVaultName")?;
     let content = point.content.as_ref();
-    let definition = &content
-        .ok_or_else(|| Error::not_found("recovery point"))?
-        .definition;
+    let definition = &content.ok_or_else(|| Error::not_found("recovery point"))?.definition;
     let mut keys = definition.schema.attributes().map(|it| it.name.as_str());
     let indexes = definition.indexes().map(|it| it.name.as_str());
     let indexes = Value::from_iter(indexes.filter(|name| definition.index(name).is_some()));

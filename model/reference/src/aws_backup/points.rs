@@ -16,11 +16,7 @@ fn group(vault: Option<&str>, table_arn: Option<&str>) -> Group {
 
 fn groups_of(point: &Point) -> [Group; 3] {
     let (vault, table_arn) = (Some(&*point.vault), Some(&*point.origin.table_arn));
-    [
-        group(vault, None),
-        group(None, table_arn),
-        group(vault, table_arn),
-    ]
+    [group(vault, None), group(None, table_arn), group(vault, table_arn)]
 }
 
 #[derive(Debug, Default, PartialEq)]
@@ -55,8 +51,8 @@ impl Index {
     }
 }
 
-/// The order in which the tables of each vault, and of all, are listed. A table has the place of its first point for as long as
-/// it has any, so that no backup or deletion between two pages moves it.
+/// The order in which the tables of each vault, and of all, are listed. A table has the place of its first point for as
+/// long as it has any, so that no backup or deletion between two pages moves it.
 #[derive(Debug, Default)]
 struct Places {
     of_groups: BTreeMap<Group, Creation>,
@@ -134,7 +130,8 @@ impl Points {
         self.count_with_deleted(vault) - deleted.filter(|it| it.vault == vault).count()
     }
 
-    /// The points of a vault, of a table or of both that were created up to `end` and are listed by now, the newest first.
+    /// The points of a vault, of a table or of both that were created up to `end` and are listed by now, the newest
+    /// first.
     pub fn listed(
         &self,
         (vault, table_arn): (Option<&str>, Option<&str>),
@@ -148,12 +145,9 @@ impl Points {
         points.filter(move |(_, it)| it.listed_us <= now_us).rev()
     }
 
-    /// The places up to `end` and the ARNs of the tables that have a point in this vault, or in any. The newest comes first.
-    pub fn tables(
-        &self,
-        vault: Option<&str>,
-        end: Bound<Creation>,
-    ) -> impl Iterator<Item = (Creation, &str)> {
+    /// The places up to `end` and the ARNs of the tables that have a point in this vault, or in any. The newest comes
+    /// first.
+    pub fn tables(&self, vault: Option<&str>, end: Bound<Creation>) -> impl Iterator<Item = (Creation, &str)> {
         let key = |place| (vault.map(str::to_owned), place);
         let end = match end {
             Bound::Unbounded => Bound::Included((i64::MAX, u64::MAX)),

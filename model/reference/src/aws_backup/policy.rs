@@ -10,12 +10,7 @@ use crate::access_policy::{Access, AccessPolicy};
 use crate::service::{Call, Service};
 
 /// Rejects a call that names a vault or one of its points, if the vault's policy denies it.
-pub(super) fn authorize(
-    service: &mut Service,
-    call: &Call<'_>,
-    operation: &str,
-    input: &Input,
-) -> Result<(), Error> {
+pub(super) fn authorize(service: &mut Service, call: &Call<'_>, operation: &str, input: &Input) -> Result<(), Error> {
     // The operation itself rejects a member of another type.
     let text = |member| input.optional_text(member).ok().flatten();
     let holdings = &*service.aws_backup.of(call.caller);
@@ -25,9 +20,7 @@ pub(super) fn authorize(
         .map(|it| it.vault.as_str())
         .or(text("BackupVaultName"))
         .or_else(|| arn?.strip_prefix(&vault_arn(call.caller, "")));
-    let Some((name, policy)) =
-        name.and_then(|it| Some((it, holdings.vaults.get(it)?.policy.as_ref()?)))
-    else {
+    let Some((name, policy)) = name.and_then(|it| Some((it, holdings.vaults.get(it)?.policy.as_ref()?))) else {
         return Ok(());
     };
     let vault = vault_arn(call.caller, name);
@@ -39,39 +32,29 @@ pub(super) fn authorize(
         resources: &[&vault, resource],
     };
     match policy.denies(&access) {
-        true => Err(Error::denied_by_policy(
-            call.caller,
-            access.action,
-            resource,
-        )),
+        true => Err(Error::denied_by_policy(call.caller, access.action, resource)),
         false => Ok(()),
     }
 }
 
 pub(super) fn put(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = named(service, call, input)?;
-    let invalid =
-        "Provided Policy is not valid. Please input a valid policy and retry the request.";
-    let policy =
-        AccessPolicy::parse(input.text("Policy")?).ok_or_else(|| Error::invalid_value(invalid))?;
+    let invalid = "Provided Policy is not valid. Please input a valid policy and retry the request.";
+    let policy = AccessPolicy::parse(input.text("Policy")?).ok_or_else(|| Error::invalid_value(invalid))?;
     policy.check_denials().map_err(Error::invalid_value)?;
     let (name, reason) = (vault.name.clone(), policy.unenforced());
     vault.policy = Some(policy);
     if let Some(reason) = reason {
-        service.aws_backup.remark_in(
-            call.caller,
-            format!("the policy of the vault {name} is not enforced in full: {reason}"),
-        );
+        service
+            .aws_backup
+            .remark_in(call.caller, format!("the policy of the vault {name} is not enforced in full: {reason}"));
     }
     Ok(json!({}))
 }
 
 pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let vault = named(service, call, input)?;
-    let policy = vault
-        .policy
-        .as_ref()
-        .ok_or_else(|| Error::not_found("an access policy of this vault"))?;
+    let policy = vault.policy.as_ref().ok_or_else(|| Error::not_found("an access policy of this vault"))?;
     Ok(
         json!({ "BackupVaultName": vault.name, "BackupVaultArn": vault_arn(call.caller, &vault.name), "Policy": policy.text }),
     )

@@ -26,23 +26,17 @@ fn entry(latest: &Point, call: &Call<'_>) -> Value {
 pub(super) fn describe(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let arn = input.text("ResourceArn")?;
     let points = &service.aws_backup.of(call.caller).points;
-    let latest = points
-        .listed((None, Some(arn)), Unbounded, call.now_us)
-        .next();
-    latest
-        .map(|(_, point)| entry(point, call))
-        .ok_or_else(|| Error::not_found("protected resource"))
+    let latest = points.listed((None, Some(arn)), Unbounded, call.now_us).next();
+    latest.map(|(_, point)| entry(point, call)).ok_or_else(|| Error::not_found("protected resource"))
 }
 
 fn page(service: &mut Service, call: &Call<'_>, input: &Input, vault: Option<&str>) -> Reply {
     let page = Page::new(service, input, "Results")?;
     let points = &service.aws_backup.of(call.caller).points;
-    let tables = points
-        .tables(vault, page.start())
-        .filter_map(|(place, arn)| {
-            let mut listed = points.listed((vault, Some(arn)), Unbounded, call.now_us);
-            Some((place, listed.next()?.1))
-        });
+    let tables = points.tables(vault, page.start()).filter_map(|(place, arn)| {
+        let mut listed = points.listed((vault, Some(arn)), Unbounded, call.now_us);
+        Some((place, listed.next()?.1))
+    });
     Ok(page.of(tables, |it| entry(it, call)))
 }
 

@@ -20,16 +20,14 @@ pub(super) trait Entry {
 #[derive(Debug)]
 pub(super) struct Registry<T> {
     entries: BTreeMap<Creation, Box<T>>,
-    /// Years of a plan leave hundreds of thousands of points, which are looked up by random ids. Nothing iterates over this.
+    /// Years of a plan leave hundreds of thousands of points, which are looked up by random ids. Nothing iterates over
+    /// this.
     creations: IndexMap<String, Creation, FxBuildHasher>,
 }
 
 impl<T> Default for Registry<T> {
     fn default() -> Self {
-        Self {
-            entries: BTreeMap::new(),
-            creations: IndexMap::default(),
-        }
+        Self { entries: BTreeMap::new(), creations: IndexMap::default() }
     }
 }
 
@@ -81,7 +79,6 @@ impl<T: Entry> Registry<T> {
         let is_found = |(creation, entry): (Creation, &T)| {
             entry.creation() == creation && self.creations.get(entry.id()) == Some(&creation)
         };
-        self.entries.len() == self.creations.len()
-            && self.newest_first(Bound::Unbounded).all(is_found)
+        self.entries.len() == self.creations.len() && self.newest_first(Bound::Unbounded).all(is_found)
     }
 }

@@ -1,7 +1,8 @@
-//! What AWS Backup has done without an error response, and a caller may have overlooked: a failed job, a plan that takes nothing,
-//! a setting that is not enforced.
+//! What AWS Backup has done without an error response, and a caller may have overlooked: a failed job, a plan that
+//! takes nothing, a setting that is not enforced.
 //!
-//! DynamoDB's unenforced settings are only logged. They explain no failure, so they must not displace a remark from a report.
+//! DynamoDB's unenforced settings are only logged. They explain no failure, so they must not displace a remark from a
+//! report.
 
 use std::collections::BTreeSet;
 
@@ -62,9 +63,7 @@ impl AwsBackup {
     pub(super) fn remark_on_role(&mut self, role: &str, caller: &Caller) {
         let account = &caller.account;
         if !role.contains(&format!(":iam::{account}:role/")) {
-            self.remark(format!(
-                "{role:.200} is no role of {account}: AWS needs one, but roles are not enforced"
-            ));
+            self.remark(format!("{role:.200} is no role of {account}: AWS needs one, but roles are not enforced"));
         }
     }
 }
@@ -73,9 +72,7 @@ impl Service {
     /// The keys that AWS manages cannot be missing, disabled or denied, so they need no note.
     pub(crate) fn note_key(&mut self, user: &Caller, key: &str) {
         if !key.ends_with(MANAGED_KEY) && !key.contains("alias/aws/") {
-            let text = format!(
-                "the existence, the state and the policy of the KMS key {key:.200} are not enforced"
-            );
+            let text = format!("the existence, the state and the policy of the KMS key {key:.200} are not enforced");
             self.aws_backup.remarks.log_in(user, &text);
         }
     }

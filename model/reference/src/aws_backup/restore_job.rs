@@ -65,9 +65,7 @@ fn requested_encryption(metadata: &Input) -> Result<Option<SSESpecification>, Er
         Some(kind) if kind.eq_ignore_ascii_case("KMS") => true,
         Some(kind) if kind.eq_ignore_ascii_case("Default") => false,
         Some(_) => {
-            return Err(Error::invalid_value(
-                "Invalid restore metadata. encryptionType must be Default or KMS.",
-            ));
+            return Err(Error::invalid_value("Invalid restore metadata. encryptionType must be Default or KMS."));
         }
         None if key.is_some_and(|it| it != NO_KEY) => true,
         None => return Ok(None),
@@ -88,9 +86,7 @@ fn key_problem(requested: &SSESpecification, caller: &Caller) -> Option<String> 
     } else {
         return None;
     };
-    Some(format!(
-        "Invalid restore metadata. The key {key} cannot be used in another {place}."
-    ))
+    Some(format!("Invalid restore metadata. The key {key} cannot be used in another {place}."))
 }
 
 /// The name of the new table (rule 30). A program may add its own spelling of the key to the point's metadata, whose
@@ -99,9 +95,7 @@ fn target_name<'a>(metadata: &'a Input, original: &str, arn: &str) -> Result<&'a
     let names = metadata.texts_in_any_case("targetTableName")?;
     let problem = match names.into_iter().max_by_key(|it| *it != original) {
         Some(name) if is_resource_name(name) => return Ok(name),
-        Some(_) => {
-            "Target table name must have 3 to 255 letters, digits, underscores, hyphens or dots."
-        }
+        Some(_) => "Target table name must have 3 to 255 letters, digits, underscores, hyphens or dots.",
         None => "Target table name must be provided with restore metadata.",
     };
     Err(Error::invalid_value(format!(
@@ -120,18 +114,9 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
     let point = point.filter(|it| it.content.is_some());
     let point = point.ok_or_else(|| Error::invalid_value("Cannot find recovery point"))?;
     let target = target_name(&metadata, point.table_name(), arn)?;
-    let (origin, vault, is_cold) = (
-        point.origin.clone(),
-        point.vault.clone(),
-        point.is_cold(call.now_us),
-    );
-    if input
-        .optional_text("ResourceType")?
-        .is_some_and(|it| it != RESOURCE_TYPE)
-    {
-        return Err(Error::invalid_value(
-            "The ResourceType of this recovery point is DynamoDB",
-        ));
+    let (origin, vault, is_cold) = (point.origin.clone(), point.vault.clone(), point.is_cold(call.now_us));
+    if input.optional_text("ResourceType")?.is_some_and(|it| it != RESOURCE_TYPE) {
+        return Err(Error::invalid_value("The ResourceType of this recovery point is DynamoDB"));
     }
     let requested = requested_encryption(&metadata)?;
     if input.flag("CopySourceTagsToRestoredResource")? {
@@ -150,13 +135,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
         Ok(()) => requested.as_ref().and_then(|it| key_problem(it, call.caller)),
     };
     let start_us = call.now_us + service.choices.job_wait_us(serial, is_cold);
-    let mut run = Run::new(
-        service,
-        call,
-        serial,
-        (role, &origin.table_arn),
-        (start_us, i64::MAX),
-    );
+    let mut run = Run::new(service, call, serial, (role, &origin.table_arn), (start_us, i64::MAX));
     match problem {
         Some(problem) if service.choices.rejects_at_once(serial) => {
             return Err(Error::invalid_value(problem));
@@ -168,8 +147,7 @@ pub(super) fn start(service: &mut Service, call: &Call<'_>, input: &Input) -> Re
         run.hold(content);
     }
     run.schedule(service, call, Step::BeginRestore, start_us);
-    let keeps_key =
-        source.as_ref() == Some(call.caller) && service.choices.restore_keeps_key(serial);
+    let keeps_key = source.as_ref() == Some(call.caller) && service.choices.restore_keeps_key(serial);
     let output = json!({ "RestoreJobId": run.id });
     let job = RestoreJob {
         run,
@@ -205,32 +183,18 @@ pub(super) fn begin(service: &mut Service, call: &Call<'_>, id: &str) {
 impl RestoreJob {
     /// Returns the time at which the table becomes ACTIVE, or the message of DynamoDB's error.
     fn restore(&self, service: &mut Service, call: &Call<'_>) -> Result<i64, String> {
-        let content = self
-            .run
-            .content
-            .as_ref()
-            .ok_or("Cannot find recovery point")?;
-        let overrides = Overrides {
-            encryption: self.encryption.as_ref(),
-            ..Overrides::default()
-        };
-        let started = restored_definition(&content.definition, &overrides, call.caller).and_then(
-            |definition| {
-                let origin = RestoreOrigin {
-                    source_backup_arn: Some(self.point_arn.clone()),
-                    source_table_arn: self.run.table_arn.clone(),
-                    restored_to_us: self.point_created_us,
-                };
-                let plan = RestorePlan {
-                    definition,
-                    source: content.store,
-                    snapshot: content.snapshot,
-                    origin,
-                };
-                check_target_name_is_free(service, call, &self.target)?;
-                start_restore(service, call, &self.target, plan)
-            },
-        );
+        let content = self.run.content.as_ref().ok_or("Cannot find recovery point")?;
+        let overrides = Overrides { encryption: self.encryption.as_ref(), ..Overrides::default() };
+        let started = restored_definition(&content.definition, &overrides, call.caller).and_then(|definition| {
+            let origin = RestoreOrigin {
+                source_backup_arn: Some(self.point_arn.clone()),
+                source_table_arn: self.run.table_arn.clone(),
+                restored_to_us: self.point_created_us,
+            };
+            let plan = RestorePlan { definition, source: content.store, snapshot: content.snapshot, origin };
+            check_target_name_is_free(service, call, &self.target)?;
+            start_restore(service, call, &self.target, plan)
+        });
         let (_, active_us) = started.map_err(|error| error.message.unwrap_or_default())?;
         let points = &mut service.aws_backup.of(call.caller).points;
         if let Some(point) = points.get_mut(&self.point_arn) {
@@ -266,11 +230,7 @@ impl RestoreJob {
     }
 }
 
-fn existing<'s>(
-    service: &'s mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<&'s mut RestoreJob, Error> {
+fn existing<'s>(service: &'s mut Service, call: &Call<'_>, input: &Input) -> Result<&'s mut RestoreJob, Error> {
     let jobs = &mut service.aws_backup.of(call.caller).restore_jobs;
     let job = jobs.get_mut(input.text("RestoreJobId")?);
     job.ok_or_else(|| Error::not_found("restore job"))
@@ -290,11 +250,7 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Rep
 /// Of the values, only that the target's name is hidden is on record (rule 40).
 pub(super) fn metadata(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let job = existing(service, call, input)?;
-    let metadata = Value::from_iter(
-        job.metadata_keys
-            .iter()
-            .map(|key| (key, "VALUE_NOT_DISPLAYED")),
-    );
+    let metadata = Value::from_iter(job.metadata_keys.iter().map(|key| (key, "VALUE_NOT_DISPLAYED")));
     Ok(json!({ "RestoreJobId": job.run.id, "Metadata": metadata }))
 }
 
@@ -303,9 +259,7 @@ pub(super) fn put_validation(service: &mut Service, call: &Call<'_>, input: &Inp
     let status = input.text("ValidationStatus")?;
     if !VALIDATION_STATUSES.contains(&status) {
         let statuses = VALIDATION_STATUSES.join(", ");
-        return Err(Error::invalid_value(format!(
-            "ValidationStatus must be one of {statuses}"
-        )));
+        return Err(Error::invalid_value(format!("ValidationStatus must be one of {statuses}")));
     }
     let message = input.optional_text("ValidationStatusMessage")?;
     let serial = service.next_serial();

@@ -19,26 +19,10 @@ const EVERYTHING: &str = "*";
 const ARNS_MAX: [usize; 2] = [500, 30];
 /// The members of `Conditions`.
 const OPERATORS: [Operator; 4] = [
-    Operator {
-        name: "StringEquals",
-        has_wildcards: false,
-        is_negated: false,
-    },
-    Operator {
-        name: "StringNotEquals",
-        has_wildcards: false,
-        is_negated: true,
-    },
-    Operator {
-        name: "StringLike",
-        has_wildcards: true,
-        is_negated: false,
-    },
-    Operator {
-        name: "StringNotLike",
-        has_wildcards: true,
-        is_negated: true,
-    },
+    Operator { name: "StringEquals", has_wildcards: false, is_negated: false },
+    Operator { name: "StringNotEquals", has_wildcards: false, is_negated: true },
+    Operator { name: "StringLike", has_wildcards: true, is_negated: false },
+    Operator { name: "StringNotLike", has_wildcards: true, is_negated: true },
 ];
 
 /// Unlike a policy, a selection has only the wildcard `*`, and no ARN or tag has a question mark.
@@ -89,14 +73,9 @@ pub(super) struct Selection {
 /// A wildcard may end an ARN, or stand for its region or its account.
 fn patterns(document: &Input, member: &str) -> Result<Vec<String>, Error> {
     let is_valid = |pattern: &str| {
-        let mut fields = pattern
-            .strip_suffix('*')
-            .unwrap_or(pattern)
-            .splitn(6, ':')
-            .enumerate();
+        let mut fields = pattern.strip_suffix('*').unwrap_or(pattern).splitn(6, ':').enumerate();
         (pattern == EVERYTHING || pattern.starts_with("arn:"))
-            && fields
-                .all(|(place, it)| !it.contains('*') || (it == "*" && (3..=4).contains(&place)))
+            && fields.all(|(place, it)| !it.contains('*') || (it == "*" && (3..=4).contains(&place)))
     };
     let patterns = document.texts(member)?;
     match patterns.iter().find(|it| !is_valid(it)) {
@@ -117,10 +96,7 @@ fn any_of(document: &Input) -> Result<Vec<Condition>, Error> {
         Ok(Condition {
             operator,
             key: key.strip_prefix(TAG_PREFIX).unwrap_or(key).to_owned(),
-            value: it
-                .optional_text("ConditionValue")?
-                .unwrap_or_default()
-                .to_owned(),
+            value: it.optional_text("ConditionValue")?.unwrap_or_default().to_owned(),
         })
     };
     document.objects("ListOfTags")?.iter().map(parse).collect()
@@ -131,14 +107,12 @@ fn all_of(conditions: &Input) -> Result<Vec<Condition>, Error> {
     for operator in OPERATORS {
         for it in conditions.objects(operator.name)? {
             let key = it.text("ConditionKey")?.strip_prefix(TAG_PREFIX).ok_or_else(|| {
-                Error::invalid_value(format!("Invalid backup selection. A ConditionKey of Conditions begins with {TAG_PREFIX}"))
+                Error::invalid_value(format!(
+                    "Invalid backup selection. A ConditionKey of Conditions begins with {TAG_PREFIX}"
+                ))
             })?;
             let value = it.optional_text("ConditionValue")?.unwrap_or_default();
-            all.push(Condition {
-                operator,
-                key: key.to_owned(),
-                value: value.to_owned(),
-            });
+            all.push(Condition { operator, key: key.to_owned(), value: value.to_owned() });
         }
     }
     Ok(all)
@@ -167,10 +141,7 @@ impl Selection {
 }
 
 pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
-    let plan_id = plan::find(service, call, input)?
-        .ok_or_else(plan::not_found)?
-        .id
-        .clone();
+    let plan_id = plan::find(service, call, input)?.ok_or_else(plan::not_found)?.id.clone();
     let document = input.object("BackupSelection")?;
     let document = document.ok_or_else(|| Error::missing("BackupSelection"))?;
     let conditions = document.object("Conditions")?.unwrap_or_default();
@@ -210,19 +181,13 @@ pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> R
         selection.check_quota()?;
     }
     service.aws_backup.remark_on_role(role, call.caller);
-    let selections = &mut plan::find(service, call, input)?
-        .ok_or_else(plan::not_found)?
-        .selections;
-    let is_repeated = |it: &&Selection| {
-        request_id.is_some() && it.summary.get("CreatorRequestId") == Some(&json!(request_id))
-    };
+    let selections = &mut plan::find(service, call, input)?.ok_or_else(plan::not_found)?.selections;
+    let is_repeated =
+        |it: &&Selection| request_id.is_some() && it.summary.get("CreatorRequestId") == Some(&json!(request_id));
     if let Some(first) = selections.values().find(is_repeated) {
         return Ok(first.summary.clone());
     }
-    if selections
-        .values()
-        .any(|it| it.document == selection.document)
-    {
+    if selections.values().any(|it| it.document == selection.document) {
         return Err(Error::new(
             "AlreadyExistsException",
             "Backup selection with the same selection document already exists",
@@ -231,24 +196,15 @@ pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> R
     Ok(selections.entry(id).or_insert(selection).summary.clone())
 }
 
-fn plan_of<'s>(
-    service: &'s mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<&'s mut plan::Plan, Error> {
-    plan::find(service, call, input)?
-        .ok_or_else(|| Error::invalid_value("Cannot find Backup plan with ID"))
+fn plan_of<'s>(service: &'s mut Service, call: &Call<'_>, input: &Input) -> Result<&'s mut plan::Plan, Error> {
+    plan::find(service, call, input)?.ok_or_else(|| Error::invalid_value("Cannot find Backup plan with ID"))
 }
 
 pub(super) fn get(service: &mut Service, call: &Call<'_>, input: &Input) -> Reply {
     let selections = &plan_of(service, call, input)?.selections;
-    let it = selections
-        .get(input.id("SelectionId", "selection")?)
-        .ok_or_else(|| Error::not_found("Backup selection"))?;
-    Ok(joined(
-        it.summary.clone(),
-        json!({ "BackupSelection": it.document }),
-    ))
+    let it =
+        selections.get(input.id("SelectionId", "selection")?).ok_or_else(|| Error::not_found("Backup selection"))?;
+    Ok(joined(it.summary.clone(), json!({ "BackupSelection": it.document })))
 }
 
 /// An absent selection is no error, so the call can be repeated (rule 69).
@@ -262,8 +218,5 @@ pub(super) fn list(service: &mut Service, call: &Call<'_>, input: &Input) -> Rep
     let page = Page::new(service, input, "BackupSelectionsList")?;
     let plan = plan::find(service, call, input)?;
     let selections = plan.iter().flat_map(|it| it.selections.values());
-    Ok(page.of_unordered(
-        selections.map(|it| ((it.created_us, it.serial), it)),
-        |it| it.summary.clone(),
-    ))
+    Ok(page.of_unordered(selections.map(|it| ((it.created_us, it.serial), it)), |it| it.summary.clone()))
 }

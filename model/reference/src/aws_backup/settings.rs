@@ -11,11 +11,7 @@ use crate::service::{Call, Service};
 const OPT_IN: &str = "ResourceTypeOptInPreference";
 const MANAGEMENT: &str = "ResourceTypeManagementPreference";
 /// Each member is a map from resource types to flags. This is DynamoDB's at first.
-const MEMBERS: [(&str, bool); 3] = [
-    (OPT_IN, true),
-    (MANAGEMENT, true),
-    ("ResourceTypeOptInIncremental", false),
-];
+const MEMBERS: [(&str, bool); 3] = [(OPT_IN, true), (MANAGEMENT, true), ("ResourceTypeOptInIncremental", false)];
 
 #[derive(Debug)]
 pub(super) struct Settings(BTreeMap<&'static str, BTreeMap<String, bool>>);

@@ -40,9 +40,9 @@ pub(super) fn checked_name(name: &str) -> Result<&str, Error> {
     let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
     match (2..=50).contains(&name.len()) && name.bytes().all(is_legal) {
         true => Ok(name),
-        false => Err(Error::invalid_value(
-            "The name of a backup vault has 2 to 50 letters, digits, hyphens or underscores",
-        )),
+        false => {
+            Err(Error::invalid_value("The name of a backup vault has 2 to 50 letters, digits, hyphens or underscores"))
+        }
     }
 }
 
@@ -63,11 +63,7 @@ pub(super) fn existing<'a>(
 }
 
 /// The vault of `BackupVaultName`.
-pub(super) fn named<'s>(
-    service: &'s mut Service,
-    call: &Call<'_>,
-    input: &Input,
-) -> Result<&'s mut Vault, Error> {
+pub(super) fn named<'s>(service: &'s mut Service, call: &Call<'_>, input: &Input) -> Result<&'s mut Vault, Error> {
     let name = existing(service, call, input, "BackupVaultName")?;
     let vaults = &mut service.aws_backup.of(call.caller).vaults;
     vaults.get_mut(name).ok_or_else(Error::access_denied)
@@ -99,10 +95,7 @@ impl Vault {
             "CreatorRequestId": self.creator_request_id,
             "NumberOfRecoveryPoints": holdings.points.count(&self.name),
         });
-        joined(
-            joined(self.identify(owner), more),
-            Lock::describe(self.lock),
-        )
+        joined(joined(self.identify(owner), more), Lock::describe(self.lock))
     }
 }
 
@@ -115,13 +108,8 @@ pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> R
         format!("arn:{partition}:kms:{region}:{account}:key/aws-managed-backup")
     };
     let key_arn = input.optional_text("EncryptionKeyArn")?;
-    if key_arn
-        .and_then(|it| it.split(':').nth(3))
-        .is_some_and(|it| it != region)
-    {
-        return Err(Error::invalid_value(format!(
-            "EncryptionKeyArn must name a key in {region}"
-        )));
+    if key_arn.and_then(|it| it.split(':').nth(3)).is_some_and(|it| it != region) {
+        return Err(Error::invalid_value(format!("EncryptionKeyArn must name a key in {region}")));
     }
     let has_quota = service.throttling() == Throttling::Documented;
     let serial = service.next_serial();
@@ -130,10 +118,7 @@ pub(super) fn create(service: &mut Service, call: &Call<'_>, input: &Input) -> R
         // That id exists so that a request can be repeated.
         return match request_id.is_some() && request_id == vault.creator_request_id {
             true => Ok(vault.identify(call.caller)),
-            false => Err(Error::new(
-                "AlreadyExistsException",
-                "Backup vault with the same name already exists",
-            )),
+            false => Err(Error::new("AlreadyExistsException", "Backup vault with the same name already exists")),
         };
     }
     if has_quota && vaults.len() >= VAULTS_MAX {
@@ -174,9 +159,7 @@ pub(super) fn delete(service: &mut Service, call: &Call<'_>, input: &Input) -> R
     let holdings = service.aws_backup.of(call.caller);
     // A deleted point counts for as long as it is listed (rule 9).
     if holdings.points.count_with_deleted(name) > 0 {
-        return Err(Error::invalid_request(
-            "Backup vault cannot be deleted because it contains recovery points.",
-        ));
+        return Err(Error::invalid_request("Backup vault cannot be deleted because it contains recovery points."));
     }
     holdings.vaults.remove(name);
     Ok(json!({}))

@@ -21,8 +21,8 @@ pub(crate) struct ImportTimes {
 }
 
 impl Choices {
-    /// The time from CreateTable to ACTIVE: about 1 to 10 s on the live service (TABLE-001, record 21.5), and up to 22 s
-    /// with indexes (record 20.13).
+    /// The time from CreateTable to ACTIVE: about 1 to 10 s on the live service (TABLE-001, record 21.5), and up to 22
+    /// s with indexes (record 20.13).
     pub(crate) fn table_creation_us(&self, serial: u64, has_indexes: bool) -> i64 {
         let indexes_us = if has_indexes { 13 * SECOND_US } else { 0 };
         let longest_s = if self.takes_longest { 22 } else { 8 };
@@ -51,26 +51,14 @@ impl Choices {
     /// and once 43 s (record 21.24).
     pub(crate) fn restore_target_found_us(&self, serial: u64) -> i64 {
         let (exact_us, permitted_us) = (500 * MILLISECOND_US, (0, 22 * SECOND_US));
-        self.choose(
-            "found",
-            serial,
-            exact_us,
-            self.typical_target_found_us,
-            permitted_us,
-        )
+        self.choose("found", serial, exact_us, self.typical_target_found_us, permitted_us)
     }
 
     /// The time from UpdateTable to ACTIVE again (TABLE-009). A switch of the billing mode took 113 s (record 20.13),
     /// and once 289 s (record 22.26).
     pub(crate) fn table_update_us(&self, serial: u64) -> i64 {
         let longest_s = if self.takes_longest { 113 } else { 60 };
-        self.choose(
-            "update",
-            serial,
-            50 * MILLISECOND_US,
-            self.typical_update_us,
-            (0, longest_s * SECOND_US),
-        )
+        self.choose("update", serial, 50 * MILLISECOND_US, self.typical_update_us, (0, longest_s * SECOND_US))
     }
 
     /// How long the SSEDescription is UPDATING: 21 to 23 s, and 82 s beside a change of warm throughput (record 20.14).
@@ -82,25 +70,13 @@ impl Choices {
     /// How long a global index is UPDATING after a change of its capacity: 2 to 4 s (record 20.15).
     pub(crate) fn index_update_us(&self, serial: u64) -> i64 {
         let (exact_us, permitted_us) = (50 * MILLISECOND_US, (0, 4 * SECOND_US));
-        self.choose(
-            "index update",
-            serial,
-            exact_us,
-            2 * SECOND_US,
-            permitted_us,
-        )
+        self.choose("index update", serial, exact_us, 2 * SECOND_US, permitted_us)
     }
 
     /// The time from UpdateTable until a table has the warm throughput that was asked for: 2 to 608 s (record 10.24).
     pub(crate) fn warm_throughput_change_us(&self, serial: u64) -> i64 {
         let permitted_us = (0, 610 * SECOND_US);
-        self.choose(
-            "warm",
-            serial,
-            50 * MILLISECOND_US,
-            390 * SECOND_US,
-            permitted_us,
-        )
+        self.choose("warm", serial, 50 * MILLISECOND_US, 390 * SECOND_US, permitted_us)
     }
 
     /// The time from a change of a resource policy until readers see it: up to 2.73 s (record 18.7).
@@ -114,28 +90,17 @@ impl Choices {
         self.choose("enforcement", serial, 0, 236 * SECOND_US, permitted_us)
     }
 
-    /// How long a Kinesis destination or contributor insights are ENABLING or DISABLING: 1 to 16 s (records 18.11, 18.14).
+    /// How long a Kinesis destination or contributor insights are ENABLING or DISABLING: 1 to 16 s (records 18.11,
+    /// 18.14).
     pub(crate) fn integration_transition_us(&self, serial: u64) -> i64 {
         let permitted_us = (SECOND_US, 16 * SECOND_US);
-        self.choose(
-            "integration",
-            serial,
-            50 * MILLISECOND_US,
-            2 * SECOND_US,
-            permitted_us,
-        )
+        self.choose("integration", serial, 50 * MILLISECOND_US, 2 * SECOND_US, permitted_us)
     }
 
     /// How long a Kinesis destination is UPDATING: up to 152 s (record 18.11).
     pub(crate) fn kinesis_update_us(&self, serial: u64) -> i64 {
         let permitted_us = (SECOND_US, 152 * SECOND_US);
-        self.choose(
-            "kinesis",
-            serial,
-            50 * MILLISECOND_US,
-            130 * SECOND_US,
-            permitted_us,
-        )
+        self.choose("kinesis", serial, 50 * MILLISECOND_US, 130 * SECOND_US, permitted_us)
     }
 
     /// How long a table is UPDATING for a new global index: 24 to 57 s (TABLE-011, record 20.13).
@@ -158,25 +123,13 @@ impl Choices {
 
     /// The time from DeleteTable until the table is gone: 4 to 16 s (TABLE-012, record S20).
     pub(crate) fn table_deletion_us(&self, serial: u64) -> i64 {
-        self.choose(
-            "delete",
-            serial,
-            100 * MILLISECOND_US,
-            6 * SECOND_US,
-            (MILLISECOND_US, 16 * SECOND_US),
-        )
+        self.choose("delete", serial, 100 * MILLISECOND_US, 6 * SECOND_US, (MILLISECOND_US, 16 * SECOND_US))
     }
 
     /// How long backup operations still find a table after DeleteTable. 1.0 to 1.63 s were observed, and zero is
     /// permitted (BACKUP-CREATE-013, SURVIVAL-007, record 2.17).
     pub(crate) fn deletion_grace_us(&self, serial: u64) -> i64 {
-        self.choose(
-            "admission",
-            serial,
-            50 * MILLISECOND_US,
-            1_300 * MILLISECOND_US,
-            (0, 1_630 * MILLISECOND_US),
-        )
+        self.choose("admission", serial, 50 * MILLISECOND_US, 1_300 * MILLISECOND_US, (0, 1_630 * MILLISECOND_US))
     }
 
     /// The time from a restore request to ACTIVE: 81 to 721 s on the live service, up to 767 s across regions, with no
@@ -187,13 +140,7 @@ impl Choices {
     pub(crate) fn restore_us(&self, serial: u64, items: u64) -> i64 {
         let longest_s = if self.has_long_restores { 3_600 } else { 767 };
         let permitted_us = (SECOND_US, longest_s * SECOND_US);
-        let chosen_us = self.choose(
-            "restore",
-            serial,
-            self.exact_restore_us,
-            self.typical_restore_us,
-            permitted_us,
-        );
+        let chosen_us = self.choose("restore", serial, self.exact_restore_us, self.typical_restore_us, permitted_us);
         match chosen_us {
             ..SECOND_US => chosen_us,
             _ => chosen_us.max(items as i64),
@@ -213,22 +160,14 @@ impl Choices {
         // A backup may read items up to `BAND_US` (a minute) after the request.
         let permitted_us = (BAND_US, 1_800 * SECOND_US);
         let exact = self.exact_export_us;
-        self.choose("export", serial, exact, typical_s * SECOND_US, permitted_us)
-            .max(self.backup_read_tolerance_us())
+        self.choose("export", serial, exact, typical_s * SECOND_US, permitted_us).max(self.backup_read_tolerance_us())
     }
 
     /// The time from the first data file of an export to its end. In a published listing of a real export, the
     /// manifests came 71 s after that file.
     pub(crate) fn export_writing_us(&self, serial: u64) -> i64 {
-        let (exact_us, permitted_us) =
-            (self.exact_export_us / 2, (20 * SECOND_US, 600 * SECOND_US));
-        self.choose(
-            "export stages",
-            serial,
-            exact_us,
-            72 * SECOND_US,
-            permitted_us,
-        )
+        let (exact_us, permitted_us) = (self.exact_export_us / 2, (20 * SECOND_US, 600 * SECOND_US));
+        self.choose("export stages", serial, exact_us, 72 * SECOND_US, permitted_us)
     }
 
     /// The timing of an import. On the live service the table appears after about 30 s and is ACTIVE some minutes
@@ -242,22 +181,12 @@ impl Choices {
             30 * SECOND_US,
             (0, 60 * SECOND_US),
         );
-        let read_us = self.choose(
-            "import read",
-            serial,
-            900 * MILLISECOND_US,
-            120 * SECOND_US,
-            (SECOND_US, 900 * SECOND_US),
-        );
+        let read_us =
+            self.choose("import read", serial, 900 * MILLISECOND_US, 120 * SECOND_US, (SECOND_US, 900 * SECOND_US));
         // Not zero, because the counts are still zero when the table becomes ACTIVE (IMPORT-009, -011).
         let (exact_us, permitted_us) = (100 * MILLISECOND_US, (0, 10 * SECOND_US));
-        let after_active_us =
-            self.choose("import rest", serial, exact_us, 6 * SECOND_US, permitted_us);
-        ImportTimes {
-            appears_us,
-            active_us: appears_us + read_us,
-            ends_us: appears_us + read_us + after_active_us,
-        }
+        let after_active_us = self.choose("import rest", serial, exact_us, 6 * SECOND_US, permitted_us);
+        ImportTimes { appears_us, active_us: appears_us + read_us, ends_us: appears_us + read_us + after_active_us }
     }
 
     /// How long after DeleteTable the SYSTEM backup is dated: 2.2 to 3.3 s (record 21.17).

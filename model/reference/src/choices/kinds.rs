@@ -132,34 +132,16 @@ mod tests {
 
     /// The worst permitted behaviour for `kind`, and idealised behaviour for everything else.
     fn adversarial_only_for(kind: ChoiceKind) -> Choices {
-        Choices {
-            applies_to: [kind].into_iter().collect(),
-            ..Choices::adversarial(7)
-        }
+        Choices { applies_to: [kind].into_iter().collect(), ..Choices::adversarial(7) }
     }
 
     #[test]
     fn only_the_selected_kind_is_adversarial() {
-        let (choices, exact) = (
-            adversarial_only_for(ChoiceKind::RestoreTime),
-            Choices::exact(),
-        );
-        assert_eq!(
-            choices.restore_us(1, 0),
-            Choices::adversarial(7).restore_us(1, 0)
-        );
-        assert_eq!(
-            choices.table_creation_us(1, false),
-            exact.table_creation_us(1, false)
-        );
+        let (choices, exact) = (adversarial_only_for(ChoiceKind::RestoreTime), Choices::exact());
+        assert_eq!(choices.restore_us(1, 0), Choices::adversarial(7).restore_us(1, 0));
+        assert_eq!(choices.table_creation_us(1, false), exact.table_creation_us(1, false));
         assert_eq!(choices.expiry_lag(1).max_us, exact.expiry_lag(1).max_us);
-        assert_eq!(
-            (
-                choices.backup_read_tolerance_us(),
-                choices.global_index_lag(1).max_us
-            ),
-            (0, 0)
-        );
+        assert_eq!((choices.backup_read_tolerance_us(), choices.global_index_lag(1).max_us), (0, 0));
         assert!(choices.reports_undocumented_members());
     }
 

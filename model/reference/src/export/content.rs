@@ -138,10 +138,7 @@ impl Records {
     /// its images (EXPORT-FULL-016, EXPORT-INCR-022).
     pub fn export_totals(&self, export: &Export) -> ExportTotals {
         match self {
-            Self::Items(items) => ExportTotals {
-                items: items.len() as u64,
-                billed_bytes: export.table_bytes,
-            },
+            Self::Items(items) => ExportTotals { items: items.len() as u64, billed_bytes: export.table_bytes },
             Self::Changes(changed) => {
                 let bytes: usize = changed.iter().map(|change| change.image_bytes).sum();
                 ExportTotals {

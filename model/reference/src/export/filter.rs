@@ -35,11 +35,7 @@ pub(crate) fn read_filter_values(
         ));
     }
     let names = specification.expression_attribute_names.as_ref();
-    if names
-        .into_iter()
-        .flatten()
-        .any(|(_, name)| name.len() > NAME_BYTES_MAX)
-    {
+    if names.into_iter().flatten().any(|(_, name)| name.len() > NAME_BYTES_MAX) {
         return Err(ServiceError::validation(
             "Invalid Request: The expression attribute map contains a key that is too long",
         ));
@@ -47,12 +43,7 @@ pub(crate) fn read_filter_values(
     let wire_values = &specification.expression_attribute_values;
     let values = match values_from_wire(wire_values.clone()) {
         Ok(values) => values,
-        Err(error)
-            if wire_values
-                .iter()
-                .flat_map(|it| it.values())
-                .any(has_empty_name) =>
-        {
+        Err(error) if wire_values.iter().flat_map(|it| it.values()).any(has_empty_name) => {
             return Ok(Err(error));
         }
         Err(error) => return Err(error.prefixed("Invalid Request: ")),
@@ -63,9 +54,7 @@ pub(crate) fn read_filter_values(
 
 fn has_empty_name(value: &WireValue) -> bool {
     match value {
-        WireValue::M(map) => map
-            .iter()
-            .any(|(name, value)| name.is_empty() || has_empty_name(value)),
+        WireValue::M(map) => map.iter().any(|(name, value)| name.is_empty() || has_empty_name(value)),
         WireValue::L(list) => list.iter().any(has_empty_name),
         _ => false,
     }
@@ -102,41 +91,30 @@ impl<'a> Filter<'a> {
             .as_deref()
             .map(|text| Condition::parse(ExpressionKind::Filter, text, &mut placeholders))
             .transpose()?;
-        let projection = projection_expression
-            .as_deref()
-            .map(|text| Projection::parse(text, &mut placeholders))
-            .transpose()?;
+        let projection =
+            projection_expression.as_deref().map(|text| Projection::parse(text, &mut placeholders)).transpose()?;
         let keys = key_condition_expression
             .as_deref()
             .map(|text| KeyCondition::parse(text, &mut placeholders, schema))
             .transpose()?;
         placeholders.finish()?;
         if let (Some(_), Some(condition)) = (&keys, &condition)
-            && let Some(key) = schema
-                .attributes()
-                .find(|key| condition.mentions(&key.name))
+            && let Some(key) = schema.attributes().find(|key| condition.mentions(&key.name))
         {
             return Err(ServiceError::validation(format!(
                 "Filter Expression can only contain non-primary key attributes: Primary key attribute: {}",
                 key.name
             )));
         }
-        let keys = keys
-            .map(|keys| schema.key_range(&keys.hash, keys.range.as_ref()))
-            .transpose()?;
-        Ok(Self {
-            keys,
-            condition,
-            projection,
-        })
+        let keys = keys.map(|keys| schema.key_range(&keys.hash, keys.range.as_ref())).transpose()?;
+        Ok(Self { keys, condition, projection })
     }
 
     /// Parses the filter of an accepted export again.
     pub fn for_export(export: &'a Export) -> Self {
         let specification = export.request.filter_specification.as_ref();
         let values = export.filter_values.as_ref();
-        match specification.map(|specification| Self::parse(specification, values, &export.schema))
-        {
+        match specification.map(|specification| Self::parse(specification, values, &export.schema)) {
             None => Self::default(),
             Some(Ok(filter)) => filter,
             Some(Err(error)) => unreachable!("an accepted export filter no longer parses: {error}"),

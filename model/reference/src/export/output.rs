@@ -103,9 +103,7 @@ impl ExportRecords for DueExport {
                 let view = specification.and_then(|period| period.export_view_type.as_deref());
                 let includes_old_images = view != Some("NEW_IMAGE");
                 let changed = changed.get(range).unwrap_or_default().iter();
-                Box::new(
-                    changed.map(move |record| self.to_export_record(record, includes_old_images)),
-                )
+                Box::new(changed.map(move |record| self.to_export_record(record, includes_old_images)))
             }
         }
     }
@@ -137,10 +135,7 @@ impl Service {
     /// The first instant after `now_us` at which an export has a further stage.
     pub fn next_export_stage_us(&self, now_us: i64) -> Option<i64> {
         let queued = self.exports_running.iter().chain(&self.exports_paused);
-        queued
-            .map(|(due_us, _)| *due_us)
-            .filter(|it| *it > now_us)
-            .min()
+        queued.map(|(due_us, _)| *due_us).filter(|it| *it > now_us).min()
     }
 
     /// Keeps new exports from receiving these ids. Ids are derived from the seed and the clock, so a service that is
@@ -209,11 +204,7 @@ impl Service {
                 continue;
             }
             if let Some(export) = self.export_mut(&arn) {
-                return Some(PartialExport {
-                    records: Records::empty_for(export),
-                    last_key: None,
-                    arn,
-                });
+                return Some(PartialExport { records: Records::empty_for(export), last_key: None, arn });
             }
         }
     }
@@ -286,8 +277,7 @@ impl Service {
     /// Queues an export again for its end, if it is going to fail and that is still ahead. Returns whether it did.
     fn postpone_failure(&mut self, arn: &str) -> bool {
         let now_us = self.commit_position().instant_us;
-        let is_early =
-            |it: &&mut Export| it.pending_failure.is_some() && now_us < it.stages.ends_us;
+        let is_early = |it: &&mut Export| it.pending_failure.is_some() && now_us < it.stages.ends_us;
         let Some(export) = self.export_mut(arn).filter(is_early) else {
             return false;
         };

@@ -27,21 +27,10 @@ pub(crate) struct Exports {
 impl Exports {
     /// Generates an export id that is unique for this table. It begins with the start time (VALIDATION-007), and ends
     /// with a suffix derived from `seed` and the request's unique `serial` number.
-    pub fn next_id(
-        &mut self,
-        seed: u64,
-        serial: u64,
-        table_arn: &str,
-        started_us: i64,
-        incremental: bool,
-    ) -> String {
+    pub fn next_id(&mut self, seed: u64, serial: u64, table_arn: &str, started_us: i64, incremental: bool) -> String {
         // Incremental exports start on whole seconds, so they have their own id sequence. The loop avoids collisions
         // between the two sequences.
-        let ids = if incremental {
-            &mut self.incremental_ids
-        } else {
-            &mut self.full_ids
-        };
+        let ids = if incremental { &mut self.incremental_ids } else { &mut self.full_ids };
         loop {
             let id = ids.next(seed, serial, started_us);
             if !self.by_arn.contains_key(&export_arn(table_arn, &id)) {
@@ -51,8 +40,7 @@ impl Exports {
     }
 
     pub fn add(&mut self, export: Export) {
-        self.expiries
-            .insert((export.expires_us(), export.arn.clone()));
+        self.expiries.insert((export.expires_us(), export.arn.clone()));
         self.by_arn.insert(export.arn.clone(), Box::new(export));
     }
 
@@ -89,9 +77,7 @@ impl Exports {
             let prefix = prefix.as_deref();
             prefix.is_none_or(|prefix| arn.starts_with(prefix))
         };
-        descending
-            .take_while(move |(arn, _)| belongs_to_table(arn))
-            .map(|(_, export)| &**export)
+        descending.take_while(move |(arn, _)| belongs_to_table(arn)).map(|(_, export)| &**export)
     }
 
     /// Drops expired tokens, and removes and returns expired exports.

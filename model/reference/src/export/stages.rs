@@ -14,17 +14,12 @@ pub struct ExportStages {
 }
 
 impl ExportStages {
-    /// Divides the last `writing_us` of an export as in a published listing of a real one, whose data files arrived over
-    /// 48 s, and its manifests 23 s later. One more part is left for the status to follow.
+    /// Divides the last `writing_us` of an export as in a published listing of a real one, whose data files arrived
+    /// over 48 s, and its manifests 23 s later. One more part is left for the status to follow.
     pub(crate) fn ending_at(ends_us: i64, writing_us: i64) -> Self {
         let first_file_us = ends_us - writing_us;
         let after_us = |parts: i64| first_file_us + writing_us * parts / (48 + 23 + 1);
-        Self {
-            first_file_us,
-            last_file_us: after_us(48),
-            manifests_us: after_us(48 + 23),
-            ends_us,
-        }
+        Self { first_file_us, last_file_us: after_us(48), manifests_us: after_us(48 + 23), ends_us }
     }
 
     /// When the data file with this zero-based `number` appears, out of `count`.

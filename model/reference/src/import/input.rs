@@ -60,17 +60,11 @@ impl Service {
         let (definition, serial) = (import.definition.clone(), import.serial);
         let (appears_us, active_us) = (import.appears_us, import.active_us);
         if self.tenant(&caller).tables.contains_key(&name) {
-            let failure = Failure::new(
-                "TableAlreadyExists",
-                format!("Table already exists: {name}"),
-            );
+            let failure = Failure::new("TableAlreadyExists", format!("Table already exists: {name}"));
             self.end_import(arn, Counts::default(), Some(failure));
             return false;
         }
-        let call = Call {
-            now_us: appears_us,
-            caller: &caller,
-        };
+        let call = Call { now_us: appears_us, caller: &caller };
         let table = NewTable {
             name: name.clone(),
             serial,
@@ -108,9 +102,7 @@ impl Service {
             match item.and_then(|item| Ok((validate_item(&rules, &item)?, item))) {
                 Ok((key, item)) => {
                     let position = self.allocate_commit_position();
-                    self.storage
-                        .store_mut(store)
-                        .load(position, key, Arc::new(item));
+                    self.storage.store_mut(store).load(position, key, Arc::new(item));
                     counts.imported += 1;
                 }
                 Err(error) => {
@@ -174,10 +166,7 @@ impl Service {
     }
 
     /// The validation rules, store and counters of an import that is being read.
-    fn import_target(
-        &mut self,
-        arn: &str,
-    ) -> Option<(Arc<ItemRules>, crate::storage::StoreId, Counts)> {
+    fn import_target(&mut self, arn: &str) -> Option<(Arc<ItemRules>, crate::storage::StoreId, Counts)> {
         let import = self.import_mut(arn)?;
         let ImportStage::Reading(counts) = import.stage else {
             return None;

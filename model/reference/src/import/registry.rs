@@ -38,8 +38,7 @@ fn table_key(import: &Import) -> (String, ImportKey) {
 
 impl Imports {
     pub fn add(&mut self, import: Import) {
-        self.expiries
-            .insert((import.expires_us(), import.arn.clone()));
+        self.expiries.insert((import.expires_us(), import.arn.clone()));
         self.by_table.insert(table_key(&import));
         self.imports.insert(key(&import.arn), import);
     }
@@ -66,11 +65,7 @@ impl Imports {
     }
 
     /// The same for one table, including earlier tables with its name.
-    pub fn of_table_descending(
-        &self,
-        table_arn: String,
-        arn: Option<&str>,
-    ) -> impl Iterator<Item = &Import> {
+    pub fn of_table_descending(&self, table_arn: String, arn: Option<&str>) -> impl Iterator<Item = &Import> {
         // Ids begin with a digit, and a colon sorts after every digit.
         let end = (table_arn.clone(), key(arn.unwrap_or(":")));
         let keys = self.by_table.range((table_arn, key(""))..end).rev();

@@ -1,9 +1,7 @@
 //! DescribeLimits and DescribeEndpoints (TABLE-023, WIRE-016).
 
 use lookback_protocol::error::ServiceError;
-use lookback_protocol::wire::endpoint::{
-    DescribeEndpointsRequest, DescribeEndpointsResponse, Endpoint,
-};
+use lookback_protocol::wire::endpoint::{DescribeEndpointsRequest, DescribeEndpointsResponse, Endpoint};
 use lookback_protocol::wire::limits::{DescribeLimitsInput, DescribeLimitsOutput};
 
 use crate::service::{Call, Service};
@@ -30,10 +28,5 @@ pub(crate) fn describe_endpoints(
     _: DescribeEndpointsRequest,
 ) -> Result<DescribeEndpointsResponse, ServiceError> {
     let address = format!("dynamodb.{}.amazonaws.com", call.caller.region);
-    Ok(DescribeEndpointsResponse {
-        endpoints: vec![Endpoint {
-            address,
-            cache_period_in_minutes: 1_440,
-        }],
-    })
+    Ok(DescribeEndpointsResponse { endpoints: vec![Endpoint { address, cache_period_in_minutes: 1_440 }] })
 }

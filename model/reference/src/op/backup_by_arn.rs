@@ -37,10 +37,7 @@ impl From<BackupArnFault> for ServiceError {
 }
 
 /// Parses a backup ARN and checks that it belongs to the caller's account.
-pub(crate) fn parse_backup_arn<'a>(
-    text: &'a str,
-    caller: &Caller,
-) -> Result<ParsedBackupArn<'a>, BackupArnFault> {
+pub(crate) fn parse_backup_arn<'a>(text: &'a str, caller: &Caller) -> Result<ParsedBackupArn<'a>, BackupArnFault> {
     let text = text.strip_suffix('\n').unwrap_or(text);
     // The account of any ARN is checked first (VALIDATION-032).
     if let ["arn", _, _, _, account, resource] = *Vec::from_iter(text.splitn(6, ':'))
@@ -61,28 +58,15 @@ pub(crate) fn parse_backup_arn<'a>(
     }
     // Capitals are valid in the region and in the id, although such an id names no backup (record 21.36).
     let region = arn.region.to_ascii_lowercase();
-    let in_lower_case = Arn {
-        region: &region,
-        ..arn.clone()
-    };
+    let in_lower_case = Arn { region: &region, ..arn.clone() };
     let has_valid_parts = arn.is_valid_for(caller) || in_lower_case.is_valid_for(caller);
     if !has_valid_parts || !is_resource_id(&id.to_ascii_lowercase()) {
         return Err(BackupArnFault::Part);
     }
-    Ok(ParsedBackupArn {
-        text,
-        key: BackupKey {
-            id: id.to_owned(),
-            table: arn.table.to_owned(),
-        },
-        region: arn.region,
-    })
+    Ok(ParsedBackupArn { text, key: BackupKey { id: id.to_owned(), table: arn.table.to_owned() }, region: arn.region })
 }
 
 /// `Backup not found: <arn>` (ERRORS-003).
 pub(crate) fn backup_not_found(arn: &str) -> ServiceError {
-    ServiceError::new(
-        ErrorCode::BackupNotFoundException,
-        format!("Backup not found: {arn}"),
-    )
+    ServiceError::new(ErrorCode::BackupNotFoundException, format!("Backup not found: {arn}"))
 }

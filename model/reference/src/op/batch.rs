@@ -11,8 +11,7 @@ use lookback_protocol::item_op::{ItemRules, TOO_LARGE, delete, get, put};
 use lookback_protocol::key::Key;
 use lookback_protocol::value::{AttributeValue, ITEM_SIZE_BYTES_MAX, Item, item_size_bytes};
 use lookback_protocol::wire::batch::{
-    BatchGetItemInput, BatchGetItemOutput, BatchWriteItemInput, BatchWriteItemOutput,
-    KeysAndAttributes, WriteRequest,
+    BatchGetItemInput, BatchGetItemOutput, BatchWriteItemInput, BatchWriteItemOutput, KeysAndAttributes, WriteRequest,
 };
 use lookback_protocol::wire::item_from_wire;
 
@@ -80,39 +79,20 @@ pub(crate) fn batch_write_item(
             if !keys.insert(key.clone()) {
                 return Err(duplicate_keys_error());
             }
-            writes.push(Write {
-                table: table.clone(),
-                target,
-                key,
-                item_or_key,
-                is_put,
-            });
+            writes.push(Write { table: table.clone(), target, key, item_or_key, is_put });
         }
     }
     let capacity_detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumed = ConsumptionByTable::default();
-    let mut item_collections =
-        ItemCollections::from_request(input.return_item_collection_metrics.as_deref());
-    for Write {
-        table,
-        target,
-        key,
-        item_or_key,
-        is_put,
-    } in writes.into_iter().take(processed)
-    {
+    let mut item_collections = ItemCollections::from_request(input.return_item_collection_metrics.as_deref());
+    for Write { table, target, key, item_or_key, is_put } in writes.into_iter().take(processed) {
         let item_or_key = Arc::new(item_or_key);
         let item = is_put.then(|| Arc::clone(&item_or_key));
         let existing = target.get(service, &key);
         if capacity_detail.is_requested() {
             // The cost factor is 1.0 because a batch is not a transaction.
             let consumption = consumed.for_table(name_without_arn(&table));
-            consumption.write(
-                &target.definition,
-                existing.as_deref(),
-                item.as_deref(),
-                1.0,
-            );
+            consumption.write(&target.definition, existing.as_deref(), item.as_deref(), 1.0);
         }
         if item.is_some() || existing.is_some() {
             target.commit(service, &key, item);
@@ -132,10 +112,7 @@ pub(crate) fn batch_get_item(
     input: BatchGetItemInput,
 ) -> Result<BatchGetItemOutput, ServiceError> {
     let table_requests = input.request_items.values();
-    let request_count = table_requests
-        .clone()
-        .map(|table_request| table_request.keys.len())
-        .sum();
+    let request_count = table_requests.clone().map(|table_request| table_request.keys.len()).sum();
     if request_count > KEYS_MAX {
         return Err(too_many_items_error("BatchGetItem"));
     }
@@ -143,14 +120,8 @@ pub(crate) fn batch_get_item(
     // mixed, even across tables (record 15.14).
     let is_used = |used: fn(&KeysAndAttributes) -> bool| table_requests.clone().any(used);
     check_not_mixed(
-        &[(
-            "AttributesToGet",
-            is_used(|table_request| table_request.attributes_to_get.is_some()),
-        )],
-        &[(
-            "ProjectionExpression",
-            is_used(|table_request| table_request.projection_expression.is_some()),
-        )],
+        &[("AttributesToGet", is_used(|table_request| table_request.attributes_to_get.is_some()))],
+        &[("ProjectionExpression", is_used(|table_request| table_request.projection_expression.is_some()))],
     )?;
     let mut requested = Vec::with_capacity(input.request_items.len());
     for (table, table_request) in &input.request_items {
@@ -161,25 +132,12 @@ pub(crate) fn batch_get_item(
             table_request.attributes_to_get.as_deref(),
         )?;
         let keys = table_request.keys.iter().cloned().map(item_from_wire);
-        requested.push((
-            table,
-            table_request,
-            projection,
-            keys.collect::<Result<Vec<_>, _>>()?,
-        ));
+        requested.push((table, table_request, projection, keys.collect::<Result<Vec<_>, _>>()?));
     }
-    let targets = requested
-        .iter()
-        .map(|(table, ..)| TargetTable::find(service, call, table));
-    let targets = targets
-        .collect::<Result<Vec<_>, _>>()
-        .map_err(|lookup_error| {
-            if requested.iter().any(|(_, _, _, keys)| has_duplicates(keys)) {
-                duplicate_keys_error()
-            } else {
-                lookup_error
-            }
-        })?;
+    let targets = requested.iter().map(|(table, ..)| TargetTable::find(service, call, table));
+    let targets = targets.collect::<Result<Vec<_>, _>>().map_err(|lookup_error| {
+        if requested.iter().any(|(_, _, _, keys)| has_duplicates(keys)) { duplicate_keys_error() } else { lookup_error }
+    })?;
     // Each key that is read consumes one element of this range. Once it is empty, keys are left unprocessed.
     let mut read_budget = 0..processed_count(service, request_count);
     let capacity_detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
@@ -187,9 +145,7 @@ pub(crate) fn batch_get_item(
     let mut responses = BTreeMap::new();
     let mut unprocessed = BTreeMap::new();
     let mut bytes = 0;
-    for ((table, table_request, projection, parsed_keys), target) in
-        requested.into_iter().zip(targets)
-    {
+    for ((table, table_request, projection, parsed_keys), target) in requested.into_iter().zip(targets) {
         let mut keys = BTreeSet::new();
         target.check_projection(projection.as_ref())?;
         let mut found = Vec::new();
@@ -204,13 +160,7 @@ pub(crate) fn batch_get_item(
             if !keys.insert(key.clone()) {
                 // A key that is repeated exactly is rejected. Keys that differ only in the spelling of a number, such
                 // as 1 and 1.0, are accepted, and the item is returned once (record 17.7).
-                if table_request
-                    .keys
-                    .iter()
-                    .filter(|other| *other == wire_key)
-                    .count()
-                    > 1
-                {
+                if table_request.keys.iter().filter(|other| *other == wire_key).count() > 1 {
                     return Err(duplicate_keys_error());
                 }
                 continue;
@@ -222,8 +172,7 @@ pub(crate) fn batch_get_item(
                 leftover.push(wire_key.clone());
             } else {
                 if capacity_detail.is_requested() {
-                    let units = ReadMode::from_consistent_read(table_request.consistent_read)
-                        .units(size_bytes);
+                    let units = ReadMode::from_consistent_read(table_request.consistent_read).units(size_bytes);
                     consumed.for_table(name_without_arn(table)).read(units);
                 }
                 found.extend(existing.map(|item| apply_projection(item, projection.as_ref())));
@@ -231,10 +180,7 @@ pub(crate) fn batch_get_item(
         }
         responses.insert(table.clone(), found);
         if !leftover.is_empty() {
-            let rest = KeysAndAttributes {
-                keys: leftover,
-                ..table_request.clone()
-            };
+            let rest = KeysAndAttributes { keys: leftover, ..table_request.clone() };
             unprocessed.insert(table.clone(), rest);
         }
     }
@@ -251,9 +197,7 @@ fn processed_count(service: &mut Service, request_count: usize) -> usize {
         return request_count.div_ceil(2);
     }
     let call_serial = service.allocate_commit_position().sequence;
-    service
-        .choices
-        .batch_processed_count(call_serial, request_count)
+    service.choices.batch_processed_count(call_serial, request_count)
 }
 
 /// The requests after the first `processed` ones.

@@ -51,11 +51,7 @@ pub(super) enum ReadMode {
 impl ReadMode {
     /// Converts the ConsistentRead parameter.
     pub fn from_consistent_read(consistent: Option<bool>) -> Self {
-        if consistent == Some(true) {
-            Self::Strong
-        } else {
-            Self::Eventual
-        }
+        if consistent == Some(true) { Self::Strong } else { Self::Eventual }
     }
 
     fn units_per_block(self) -> f64 {
@@ -101,13 +97,7 @@ impl Consumption {
     }
 
     /// Adds a write that replaces `old` with `new`. `cost_factor` is 2 in a transaction, and otherwise 1.
-    pub fn write(
-        &mut self,
-        definition: &Definition,
-        old: Option<&Item>,
-        new: Option<&Item>,
-        cost_factor: f64,
-    ) {
+    pub fn write(&mut self, definition: &Definition, old: Option<&Item>, new: Option<&Item>, cost_factor: f64) {
         let bytes = |item: Option<&Item>| item.map_or(0, item_size_bytes);
         self.table_units += cost_factor * blocks(bytes(old).max(bytes(new)), WRITE_BLOCK_BYTES);
         for index in definition.indexes() {
@@ -120,21 +110,13 @@ impl Consumption {
     }
 
     fn add_index(&mut self, definition: &Definition, name: &str, units: f64) {
-        let indexes = if definition.is_global(name) {
-            &mut self.units_by_global_index
-        } else {
-            &mut self.units_by_local_index
-        };
+        let indexes =
+            if definition.is_global(name) { &mut self.units_by_global_index } else { &mut self.units_by_local_index };
         *indexes.entry(name.to_owned()).or_default() += units;
     }
 
     /// Converts to the response member, or `None` if it was not requested.
-    pub fn to_wire(
-        &self,
-        table: &str,
-        detail: CapacityDetail,
-        kind: RequestKind,
-    ) -> Option<ConsumedCapacity> {
+    pub fn to_wire(&self, table: &str, detail: CapacityDetail, kind: RequestKind) -> Option<ConsumedCapacity> {
         if !detail.is_requested() {
             return None;
         }
@@ -146,15 +128,10 @@ impl Consumption {
         let index_capacities = |indexes: &BTreeMap<String, f64>| {
             (detail == CapacityDetail::Indexes && !indexes.is_empty()).then(|| {
                 let indexes = indexes.iter();
-                indexes
-                    .map(|(name, units)| (name.clone(), to_capacity(*units)))
-                    .collect()
+                indexes.map(|(name, units)| (name.clone(), to_capacity(*units))).collect()
             })
         };
-        let indexes = self
-            .units_by_local_index
-            .values()
-            .chain(self.units_by_global_index.values());
+        let indexes = self.units_by_local_index.values().chain(self.units_by_global_index.values());
         let total = to_capacity(self.table_units + indexes.sum::<f64>());
         Some(ConsumedCapacity {
             table_name: Some(table.to_owned()),
@@ -180,16 +157,10 @@ impl ConsumptionByTable {
     }
 
     /// Converts to the response member, or `None` if it was not requested.
-    pub fn to_wire(
-        &self,
-        detail: CapacityDetail,
-        kind: RequestKind,
-    ) -> Option<Vec<ConsumedCapacity>> {
+    pub fn to_wire(&self, detail: CapacityDetail, kind: RequestKind) -> Option<Vec<ConsumedCapacity>> {
         detail.is_requested().then(|| {
             let tables = self.0.iter();
-            tables
-                .filter_map(|(table, consumption)| consumption.to_wire(table, detail, kind))
-                .collect()
+            tables.filter_map(|(table, consumption)| consumption.to_wire(table, detail, kind)).collect()
         })
     }
 }
@@ -197,10 +168,7 @@ impl ConsumptionByTable {
 /// The size of an item's entry in an index with the `projected` attributes. `None` means all attributes.
 pub(super) fn entry_size_bytes(projected: Option<&[&str]>, item: &Item) -> usize {
     let is_projected = |name: &str| projected.is_none_or(|projected| projected.contains(&name));
-    item.iter()
-        .filter(|(name, _)| is_projected(name))
-        .map(|(name, value)| name.len() + value.size_bytes())
-        .sum()
+    item.iter().filter(|(name, _)| is_projected(name)).map(|(name, value)| name.len() + value.size_bytes()).sum()
 }
 
 /// The number of blocks that `bytes` occupy, at least one.
@@ -211,12 +179,7 @@ fn blocks(bytes: usize, block_bytes: usize) -> f64 {
 }
 
 /// The cost of a write in one index: zero if the entry is unchanged, and two writes if its key changes.
-fn index_write_units(
-    definition: &Definition,
-    index: &Index,
-    old: Option<&Item>,
-    new: Option<&Item>,
-) -> f64 {
+fn index_write_units(definition: &Definition, index: &Index, old: Option<&Item>, new: Option<&Item>) -> f64 {
     let projected = definition.projected_names(index);
     let projected = projected.as_deref();
     let entry = |item: Option<&Item>| {
@@ -227,9 +190,7 @@ fn index_write_units(
     };
     let is_same = |old: &Item, new: &Item| match projected {
         None => old == new,
-        Some(projected) => projected
-            .iter()
-            .all(|name| old.get(*name) == new.get(*name)),
+        Some(projected) => projected.iter().all(|name| old.get(*name) == new.get(*name)),
     };
     match (entry(old), entry(new)) {
         (None, None) => 0.0,

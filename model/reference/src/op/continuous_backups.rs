@@ -19,9 +19,7 @@ pub(crate) fn describe_continuous_backups(
 ) -> Result<DescribeContinuousBackupsOutput, ServiceError> {
     let name = table_name(&input.table_name, call.caller)?;
     let reports_window_days = service.choices.reports_undocumented_members();
-    let table = service
-        .tenant(call.caller)
-        .table_for_backup(name, call.now_us)?;
+    let table = service.tenant(call.caller).table_for_backup(name, call.now_us)?;
     Ok(DescribeContinuousBackupsOutput {
         continuous_backups_description: Some(describe(table, call.now_us, reports_window_days)),
     })
@@ -45,17 +43,13 @@ pub(crate) fn update_continuous_backups(
     let lag_us = service.choices.latest_restorable_lag_us(serial);
     let position = service.commit_position();
     let history_us_max = service.history_us_max;
-    let table = service
-        .tenant(call.caller)
-        .table_for_backup(name, call.now_us)?;
+    let table = service.tenant(call.caller).table_for_backup(name, call.now_us)?;
     if !table.is_ready_for_backups(call.now_us) {
         return Err(backups_being_enabled_error(name));
     }
     let was_enabled = table.pitr.window().is_some();
     if specification.point_in_time_recovery_enabled {
-        table
-            .pitr
-            .enable(position, table.active_us, period_days, lag_us);
+        table.pitr.enable(position, table.active_us, period_days, lag_us);
         if let Some(max_us) = history_us_max {
             table.pitr.cap_window_length(max_us);
         }
@@ -68,14 +62,10 @@ pub(crate) fn update_continuous_backups(
     if let Some(window) = window.filter(|_| !was_enabled) {
         let opened_at = service.recall_items_at(store, window.earliest_us(call.now_us));
         let enabled_at = service.commit_position();
-        let table = service
-            .tenant(call.caller)
-            .table_for_backup(name, call.now_us)?;
+        let table = service.tenant(call.caller).table_for_backup(name, call.now_us)?;
         table.pitr.set_start(opened_at, enabled_at);
     }
-    Ok(UpdateContinuousBackupsOutput {
-        continuous_backups_description: Some(description),
-    })
+    Ok(UpdateContinuousBackupsOutput { continuous_backups_description: Some(description) })
 }
 
 /// Describes a table's continuous backups. ContinuousBackupsStatus becomes ENABLED automatically, independently of
@@ -88,8 +78,7 @@ fn describe(table: &Table, now_us: i64, reports_window_days: bool) -> Continuous
             recovery_period_in_days: Some(window.period_days as i32),
             earliest_restorable_date_time: Some(Timestamp(window.earliest_us(now_us))),
             latest_restorable_date_time: Some(Timestamp(window.latest_us(now_us))),
-            point_in_time_recovery_window_days: reports_window_days
-                .then_some(window.period_days as i32),
+            point_in_time_recovery_window_days: reports_window_days.then_some(window.period_days as i32),
         },
         None => PointInTimeRecoveryDescription {
             point_in_time_recovery_status: Some("DISABLED".to_owned()),
@@ -97,12 +86,7 @@ fn describe(table: &Table, now_us: i64, reports_window_days: bool) -> Continuous
         },
     };
     ContinuousBackupsDescription {
-        continuous_backups_status: if table.is_ready_for_backups(now_us) {
-            "ENABLED"
-        } else {
-            "DISABLED"
-        }
-        .to_owned(),
+        continuous_backups_status: if table.is_ready_for_backups(now_us) { "ENABLED" } else { "DISABLED" }.to_owned(),
         point_in_time_recovery_description: Some(recovery),
     }
 }

@@ -4,9 +4,9 @@ use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::MILLISECOND_US;
 use lookback_protocol::wire::Timestamp;
 use lookback_protocol::wire::insights::{
-    ContributorInsightsSummary, DescribeContributorInsightsInput,
-    DescribeContributorInsightsOutput, ListContributorInsightsInput, ListContributorInsightsOutput,
-    UpdateContributorInsightsInput, UpdateContributorInsightsOutput,
+    ContributorInsightsSummary, DescribeContributorInsightsInput, DescribeContributorInsightsOutput,
+    ListContributorInsightsInput, ListContributorInsightsOutput, UpdateContributorInsightsInput,
+    UpdateContributorInsightsOutput,
 };
 
 use super::next_token::NextTokens;
@@ -26,9 +26,7 @@ pub(crate) fn update(
     let name = table_name(&input.table_name, call.caller)?;
     let serial = service.next_serial();
     let ends_us = call.now_us + service.choices.integration_transition_us(serial);
-    let table = service
-        .tenant(call.caller)
-        .table_for_settings(name, call.now_us)?;
+    let table = service.tenant(call.caller).table_for_settings(name, call.now_us)?;
     let index = global_index(table, input.index_name.as_deref())?;
     if table.status(call.now_us) == Status::Creating {
         return Err(invalid_state("TableStatus must be ACTIVE."));
@@ -40,11 +38,7 @@ pub(crate) fn update(
     let current_mode = current.map(|insights| insights.mode.as_str());
     let status = status(current, call);
     let is_enable_request = input.contributor_insights_action == "ENABLE";
-    let mode = if is_enable_request {
-        input.contributor_insights_mode.as_deref()
-    } else {
-        current_mode
-    };
+    let mode = if is_enable_request { input.contributor_insights_mode.as_deref() } else { current_mode };
     let mode = mode.unwrap_or(DEFAULT_MODE).to_owned();
     // The transitional and the final status, or `None` if the request changes nothing.
     let change = match (is_enable_request, status) {
@@ -66,11 +60,7 @@ pub(crate) fn update(
     };
     if let Some((during, after)) = change {
         let insights = Insights {
-            status: Transition {
-                during,
-                ends_us,
-                after,
-            },
+            status: Transition { during, ends_us, after },
             mode,
             updated_us: truncate_to_milliseconds(call.now_us),
         };
@@ -88,9 +78,7 @@ pub(crate) fn describe(
     input: &DescribeContributorInsightsInput,
 ) -> Result<DescribeContributorInsightsOutput, ServiceError> {
     let name = table_name(&input.table_name, call.caller)?;
-    let table = service
-        .tenant(call.caller)
-        .table_for_settings(name, call.now_us)?;
+    let table = service.tenant(call.caller).table_for_settings(name, call.now_us)?;
     let index = global_index(table, input.index_name.as_deref())?;
     let insights = table.insights.get(&input.index_name);
     let status = status(insights, call);
@@ -111,31 +99,25 @@ pub(crate) fn list(
     call: &Call<'_>,
     input: &ListContributorInsightsInput,
 ) -> Result<ListContributorInsightsOutput, ServiceError> {
-    let name = input
-        .table_name
-        .as_deref()
-        .map(|name| table_name(name, call.caller))
-        .transpose()?;
+    let name = input.table_name.as_deref().map(|name| table_name(name, call.caller)).transpose()?;
     let page_tokens = NextTokens::new(service.choices.seed, "ListContributorInsights");
     let start = page_tokens.start(&input.next_token)?.unwrap_or_default();
     let limit = match input.max_results {
         None | Some(0) => DEFAULT_PAGE_SIZE,
-        Some(limit) => usize::try_from(limit)
-            .map_err(|_| ServiceError::validation("MaxResults must not be negative"))?,
+        Some(limit) => {
+            usize::try_from(limit).map_err(|_| ServiceError::validation("MaxResults must not be negative"))?
+        }
     };
     let limit = service.page_size(limit);
     let tenant = service.tenant(call.caller);
     let first_name = start.split(' ').next().unwrap_or_default().to_owned();
     let tables: &mut dyn Iterator<Item = &Table> = match name {
         Some(name) => &mut std::iter::once(&*tenant.table_for_settings(name, call.now_us)?),
-        None => &mut (tenant.tables_with_insights.range(first_name..))
-            .filter_map(|name| tenant.tables.get(name)),
+        None => &mut (tenant.tables_with_insights.range(first_name..)).filter_map(|name| tenant.tables.get(name)),
     };
     let mut summaries = Vec::new();
     let mut next_token = None;
-    for (table, (index, insights)) in
-        tables.flat_map(|table| std::iter::repeat(table).zip(&table.insights))
-    {
+    for (table, (index, insights)) in tables.flat_map(|table| std::iter::repeat(table).zip(&table.insights)) {
         // A space sorts before every character of a name, so positions have the order of this loop.
         let position = format!("{} {}", table.name, index.as_deref().unwrap_or_default());
         let status = insights.status.at(call.now_us);
@@ -153,10 +135,7 @@ pub(crate) fn list(
             contributor_insights_mode: Some(insights.mode.clone()),
         });
     }
-    Ok(ListContributorInsightsOutput {
-        contributor_insights_summaries: Some(summaries),
-        next_token,
-    })
+    Ok(ListContributorInsightsOutput { contributor_insights_summaries: Some(summaries), next_token })
 }
 
 fn status(insights: Option<&Insights>, call: &Call<'_>) -> &'static str {
@@ -164,25 +143,14 @@ fn status(insights: Option<&Insights>, call: &Call<'_>) -> &'static str {
 }
 
 /// Finds the index, if the request names one. Local indexes have no insights (INSIGHTS-002).
-fn global_index<'a>(
-    table: &'a Table,
-    name: Option<&str>,
-) -> Result<Option<&'a GlobalIndex>, ServiceError> {
+fn global_index<'a>(table: &'a Table, name: Option<&str>) -> Result<Option<&'a GlobalIndex>, ServiceError> {
     let Some(name) = name else {
         return Ok(None);
     };
-    match table
-        .definition
-        .global_indexes
-        .iter()
-        .find(|global| global.index.name == name)
-    {
+    match table.definition.global_indexes.iter().find(|global| global.index.name == name) {
         None => Err(ServiceError::new(
             ErrorCode::ResourceNotFoundException,
-            format!(
-                "Requested resource not found: Index: {name} not found for table: {}",
-                table.name
-            ),
+            format!("Requested resource not found: Index: {name} not found for table: {}", table.name),
         )),
         found => Ok(found),
     }
@@ -192,10 +160,7 @@ fn global_index<'a>(
 /// partition and sort key), followed by C for the most accessed keys or T for the most throttled keys.
 fn rule_names(table: &Table, index: Option<&GlobalIndex>, insights: &Insights) -> Vec<String> {
     let (resource, has_sort_key) = match index {
-        Some(GlobalIndex { index, .. }) => (
-            format!("{}-{}", table.name, index.name),
-            !index.schema.range.is_empty(),
-        ),
+        Some(GlobalIndex { index, .. }) => (format!("{}-{}", table.name, index.name), !index.schema.range.is_empty()),
         None => (table.name.clone(), table.definition.schema.range.is_some()),
     };
     let updated_ms = insights.updated_us / MILLISECOND_US;
@@ -208,7 +173,5 @@ fn rule_names(table: &Table, index: Option<&GlobalIndex>, insights: &Insights) -
 }
 
 fn invalid_state(detail: &str) -> ServiceError {
-    ServiceError::validation(format!(
-        "Table or Index is not in a valid state to update Key Access Insights: {detail}"
-    ))
+    ServiceError::validation(format!("Table or Index is not in a valid state to update Key Access Insights: {detail}"))
 }

@@ -20,24 +20,16 @@ pub(crate) fn create_backup(
     let snapshot = backup_snapshot(service, call, serial);
     let metadata_as_of_us = call.now_us - service.choices.backup_metadata_lag_us(serial);
     let available_us = call.now_us + service.choices.backup_creation_us(serial);
-    let table = service
-        .tenant(call.caller)
-        .table_for_backup(name, call.now_us)?;
+    let table = service.tenant(call.caller).table_for_backup(name, call.now_us)?;
     if table.deletion.is_none() && call.now_us < table.backups_ready_us {
         return Err(backups_being_enabled_error(name));
     }
     let store_id = table.store;
     let (tenant, storage) = service.tenant_and_storage(call.caller);
     let statistics = storage.store(store_id).statistics(call.now_us);
-    let next_statistics = storage
-        .store(store_id)
-        .statistics(call.now_us + crate::backup::SIZE_REFRESH_US);
+    let next_statistics = storage.store(store_id).statistics(call.now_us + crate::backup::SIZE_REFRESH_US);
     let table = tenant.table_in_any_state(name)?;
-    let source = SourceTable::capture(
-        table,
-        table.definition_with_on_demand_limits_at(metadata_as_of_us),
-        statistics,
-    );
+    let source = SourceTable::capture(table, table.definition_with_on_demand_limits_at(metadata_as_of_us), statistics);
     // The creation time is truncated to milliseconds.
     let created_us = call.now_us - call.now_us.rem_euclid(1_000);
     let backup = Backup {
@@ -58,9 +50,7 @@ pub(crate) fn create_backup(
     let details = backup.details(backup.arn(), "CREATING", call.now_us);
     survival::add_backup(tenant, storage, backup);
     service.schedule_status_change(available_us);
-    Ok(CreateBackupOutput {
-        backup_details: Some(details),
-    })
+    Ok(CreateBackupOutput { backup_details: Some(details) })
 }
 
 /// `Backups are being enabled for the table: <name>. Please retry later` (ERRORS-007).

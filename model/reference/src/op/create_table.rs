@@ -28,13 +28,8 @@ pub(crate) fn create_table(
     let definition = Definition::from_create(input, call.caller)?;
     check_throughput_limit(definition.throughput, &call.caller.region)?;
     let warm_throughput = WarmThroughputState::from_create(input, &definition)?;
-    let tags =
-        merge_and_validate_tags(&BTreeMap::new(), input.tags.as_deref().unwrap_or_default())?;
-    let policy = input
-        .resource_policy
-        .as_deref()
-        .map(|text| canonical_policy(text, call.caller))
-        .transpose()?;
+    let tags = merge_and_validate_tags(&BTreeMap::new(), input.tags.as_deref().unwrap_or_default())?;
+    let policy = input.resource_policy.as_deref().map(|text| canonical_policy(text, call.caller)).transpose()?;
     if let Some(existing) = service.tenant(call.caller).tables.get(&name) {
         return Err(name_in_use(existing, call.now_us));
     }
@@ -54,14 +49,11 @@ pub(crate) fn create_table(
     service.has_table_denials |= policy.as_ref().is_some_and(|it| it.has_denials());
     let table = service.tenant(call.caller).table_in_any_state(&name)?;
     table.warm = warm_throughput;
-    table.policy = Policy::new(policy.map(|document| PolicyRevision {
-        changed_ms: call.now_us / MILLISECOND_US,
-        document: Some(document),
-    }));
+    table.policy = Policy::new(
+        policy.map(|document| PolicyRevision { changed_ms: call.now_us / MILLISECOND_US, document: Some(document) }),
+    );
     table.has_explicit_table_class = input.table_class.is_some();
-    Ok(CreateTableOutput {
-        table_description: Some(description(service, call, &name)?),
-    })
+    Ok(CreateTableOutput { table_description: Some(description(service, call, &name)?) })
 }
 
 /// The error for a name that is taken. Its message depends on the existing table's state (TABLE-003, AWS record 16.65

@@ -37,28 +37,18 @@ impl Cursor {
         let item = read_values(start)?;
         let definition = source.definition;
         for keys in [definition.schema.as_attributes(), source.schema()] {
-            let type_name_if_empty =
-                |attribute: &KeyAttribute| empty_key_value(item.get(&attribute.name)?);
-            let mut empty_attributes = keys
-                .iter()
-                .filter_map(|attribute| Some((attribute, type_name_if_empty(attribute)?)));
-            if let (Some(index), Some((attribute, type_name))) =
-                (definition.indexes().next(), empty_attributes.next())
+            let type_name_if_empty = |attribute: &KeyAttribute| empty_key_value(item.get(&attribute.name)?);
+            let mut empty_attributes =
+                keys.iter().filter_map(|attribute| Some((attribute, type_name_if_empty(attribute)?)));
+            if let (Some(index), Some((attribute, type_name))) = (definition.indexes().next(), empty_attributes.next())
             {
                 return Err(empty_index_key(type_name, &index.name, &attribute.name));
             }
         }
         if let Some(index) = source.index {
-            let table_range = definition
-                .schema
-                .range
-                .iter()
-                .filter(|_| !definition.is_global(&index.name));
+            let table_range = definition.schema.range.iter().filter(|_| !definition.is_global(&index.name));
             for attribute in source.schema().iter().chain(table_range) {
-                if let Some(value) = item
-                    .get(&attribute.name)
-                    .filter(|it| !attribute.kind.accepts(it))
-                {
+                if let Some(value) = item.get(&attribute.name).filter(|it| !attribute.kind.accepts(it)) {
                     let error = index_type_mismatch(&index.name, attribute, value.descriptor());
                     return Err(error.citing("ITEM-055"));
                 }
@@ -77,15 +67,9 @@ impl Cursor {
         source.schema().refuse_empty(&item)?;
         let invalid = || ServiceError::validation(INVALID).citing("ITEM-055");
         let table_schema = &source.definition.schema;
-        let key = table_schema
-            .key_of_argument(&table_schema.key_attributes(&item))
-            .map_err(|_| invalid())?;
+        let key = table_schema.key_of_argument(&table_schema.key_attributes(&item)).map_err(|_| invalid())?;
         let position = if let Some(index) = source.index {
-            let index_key = index
-                .schema
-                .as_attributes()
-                .index_key_of_item(&item)
-                .ok_or_else(invalid)?;
+            let index_key = index.schema.as_attributes().index_key_of_item(&item).ok_or_else(invalid)?;
             CursorKey::Index((index_key, key))
         } else {
             CursorKey::Table(key)
@@ -107,9 +91,7 @@ impl Cursor {
 
     /// The values of these key attributes.
     pub fn values(&self, attributes: &[KeyAttribute]) -> Vec<AttributeValue> {
-        let values = attributes
-            .iter()
-            .map(|attribute| self.item.get(&attribute.name));
+        let values = attributes.iter().map(|attribute| self.item.get(&attribute.name));
         values.flatten().cloned().collect()
     }
 

@@ -15,9 +15,7 @@ pub(crate) fn delete_backup(
     let parsed_arn = parse_backup_arn(&input.backup_arn, call.caller)?;
     let arn = parsed_arn.text;
     let (tenant, storage) = service.tenant_and_storage(call.caller);
-    let backup = tenant
-        .backup(&parsed_arn.key, call.now_us)
-        .ok_or_else(|| backup_not_found(arn))?;
+    let backup = tenant.backup(&parsed_arn.key, call.now_us).ok_or_else(|| backup_not_found(arn))?;
     system_backup::check_deletable(backup, arn)?;
     let in_use = |text: String| Err(ServiceError::new(ErrorCode::BackupInUseException, text));
     if call.now_us < backup.restoring_until_us {
@@ -28,10 +26,7 @@ pub(crate) fn delete_backup(
         // (LIFECYCLE-009).
         return in_use(format!("Backup is being created: {arn}"));
     }
-    let backup = survival::remove_backup(tenant, storage, &parsed_arn.key)
-        .ok_or_else(|| backup_not_found(arn))?;
+    let backup = survival::remove_backup(tenant, storage, &parsed_arn.key).ok_or_else(|| backup_not_found(arn))?;
     let description = backup.describe(arn.to_owned(), "DELETED", call.now_us);
-    Ok(DeleteBackupOutput {
-        backup_description: Some(description),
-    })
+    Ok(DeleteBackupOutput { backup_description: Some(description) })
 }

@@ -26,9 +26,7 @@ pub(crate) fn delete_item(
     };
     let (key_attributes, options) =
         PutOrDeleteOptions::parse(input.key, parameters).map_err(ServiceError::with_error_count)?;
-    let condition = options
-        .condition(condition_text, names)
-        .map_err(ServiceError::with_error_count)?;
+    let condition = options.condition(condition_text, names).map_err(ServiceError::with_error_count)?;
 
     let requested_metrics = RequestedMetrics::from_request(
         input.return_consumed_capacity.as_deref(),
@@ -44,16 +42,7 @@ pub(crate) fn delete_item(
     let attributes = return_values.of_replaced(existing.as_deref());
     Ok(DeleteItemOutput {
         attributes: attributes.map(AnswerItem::from),
-        consumed_capacity: requested_metrics.consumed_capacity(
-            &target,
-            &input.table_name,
-            existing.as_deref(),
-            None,
-        ),
-        item_collection_metrics: requested_metrics.item_collection_metrics(
-            service,
-            &target,
-            &key_attributes,
-        )?,
+        consumed_capacity: requested_metrics.consumed_capacity(&target, &input.table_name, existing.as_deref(), None),
+        item_collection_metrics: requested_metrics.item_collection_metrics(service, &target, &key_attributes)?,
     })
 }

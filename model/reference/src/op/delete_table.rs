@@ -19,12 +19,10 @@ pub(crate) fn delete_table(
     let name = table_name(&input.table_name, call.caller)?;
     let serial = service.next_serial();
     let removed_us = call.now_us + service.choices.table_deletion_us(serial);
-    let backups_allowed_until_us =
-        removed_us.min(call.now_us + service.choices.deletion_grace_us(serial));
+    let backups_allowed_until_us = removed_us.min(call.now_us + service.choices.deletion_grace_us(serial));
     // Disabling point-in-time recovery prevents the SYSTEM backup, so the backup is listed only once that is no longer
     // possible (SYSTEM-BACKUP-010).
-    let system_backup_us =
-        backups_allowed_until_us.max(call.now_us + service.choices.system_backup_us(serial));
+    let system_backup_us = backups_allowed_until_us.max(call.now_us + service.choices.system_backup_us(serial));
     let system_backup_created_us = call.now_us + service.choices.system_backup_date_us(serial);
     // A quota error is returned below, after the errors about the table's state.
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
@@ -42,18 +40,13 @@ pub(crate) fn delete_table(
             if table.index_being_created_or_deleted(call.now_us).is_some()
                 || table.background.is_changing_any_index(call.now_us) =>
         {
-            return Err(in_use_error(
-                "Cannot delete table while indexes are being created, updated, or deleted.",
-            ));
+            return Err(in_use_error("Cannot delete table while indexes are being created, updated, or deleted."));
         }
         Status::Updating => Some("updated"),
         Status::Active
-            if table.background.is_changing_encryption(call.now_us)
-                || table.warm.is_changing(call.now_us) =>
+            if table.background.is_changing_encryption(call.now_us) || table.warm.is_changing(call.now_us) =>
         {
-            return Err(in_use_error(&format!(
-                "Table: {name} is in the process of being updated."
-            )));
+            return Err(in_use_error(&format!("Table: {name} is in the process of being updated.")));
         }
         Status::Deleting => Some("deleted"),
         Status::Active if call.now_us < table.backed_up_until_us => Some("backed up"),
@@ -66,7 +59,8 @@ pub(crate) fn delete_table(
         return Err(ServiceError::validation(
             "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection \
              first.",
-        ).citing("TABLE-014"));
+        )
+        .citing("TABLE-014"));
     }
     quota_check?;
     let deletion = Deletion {
@@ -82,18 +76,12 @@ pub(crate) fn delete_table(
     tenant.deletions.insert((removed_us, name.to_owned()));
     // The SYSTEM backup is taken while the table exists, even if it is listed only later.
     let backup_due_us = system_backup_us.min(removed_us);
-    tenant
-        .pending_system_backups
-        .insert((backup_due_us, name.to_owned()));
+    tenant.pending_system_backups.insert((backup_due_us, name.to_owned()));
     service.storage.disable_ttl(store);
     // The pin protects the items of the SYSTEM backup from garbage collection.
-    service
-        .storage
-        .pin(store, Pin::Snapshot(deletion.snapshot()));
+    service.storage.pin(store, Pin::Snapshot(deletion.snapshot()));
     service.schedule_status_change(backup_due_us);
     service.schedule_status_change(backups_allowed_until_us);
     service.schedule_status_change(removed_us);
-    Ok(DeleteTableOutput {
-        table_description: Some(description(service, call, name)?),
-    })
+    Ok(DeleteTableOutput { table_description: Some(description(service, call, name)?) })
 }

@@ -13,15 +13,7 @@ pub(crate) fn describe_backup(
 ) -> Result<DescribeBackupOutput, ServiceError> {
     let parsed_arn = parse_backup_arn(&input.backup_arn, call.caller)?;
     let tenant = service.tenant(call.caller);
-    let backup = tenant
-        .backup(&parsed_arn.key, call.now_us)
-        .ok_or_else(|| backup_not_found(parsed_arn.text))?;
-    let description = backup.describe(
-        parsed_arn.text.to_owned(),
-        backup.status(call.now_us),
-        call.now_us,
-    );
-    Ok(DescribeBackupOutput {
-        backup_description: Some(description),
-    })
+    let backup = tenant.backup(&parsed_arn.key, call.now_us).ok_or_else(|| backup_not_found(parsed_arn.text))?;
+    let description = backup.describe(parsed_arn.text.to_owned(), backup.status(call.now_us), call.now_us);
+    Ok(DescribeBackupOutput { backup_description: Some(description) })
 }

@@ -15,7 +15,5 @@ pub(crate) fn describe_export(
     check_resource_arn(&EXPORTS, arn, call.caller)?;
     let exports = &service.tenant(call.caller).exports;
     let export = exports.get(arn).ok_or_else(|| EXPORTS.not_found(arn))?;
-    Ok(DescribeExportOutput {
-        export_description: Some(export.describe()),
-    })
+    Ok(DescribeExportOutput { export_description: Some(export.describe()) })
 }

@@ -15,7 +15,5 @@ pub(crate) fn describe_import(
     check_resource_arn(&IMPORTS, arn, call.caller)?;
     let imports = &service.tenant(call.caller).imports;
     let import = imports.get(arn).ok_or_else(|| IMPORTS.not_found(arn))?;
-    Ok(DescribeImportOutput {
-        import_table_description: import.describe(call.now_us),
-    })
+    Ok(DescribeImportOutput { import_table_description: import.describe(call.now_us) })
 }

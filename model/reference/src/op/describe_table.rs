@@ -12,16 +12,11 @@ pub(crate) fn describe_table(
     input: &DescribeTableInput,
 ) -> Result<DescribeTableOutput, ServiceError> {
     let name = table_name(&input.table_name, call.caller)?;
-    let visible_us = service
-        .tenant(call.caller)
-        .table_in_any_state(name)?
-        .visible_us;
+    let visible_us = service.tenant(call.caller).table_in_any_state(name)?.visible_us;
     if call.now_us < visible_us {
         return Err(resource_not_found(name));
     }
-    Ok(DescribeTableOutput {
-        table: Some(description(service, call, name)?),
-    })
+    Ok(DescribeTableOutput { table: Some(description(service, call, name)?) })
 }
 
 /// The description of a table with the statistics of its store.
@@ -35,17 +30,12 @@ pub(crate) fn description(
     let store = table.store;
     service.storage.prepare_statistics(store, call.now_us);
     let tenant = service.tenants.get(call.caller);
-    let table = tenant
-        .and_then(|tenant| tenant.tables.get(name))
-        .ok_or_else(internal_error)?;
+    let table = tenant.and_then(|tenant| tenant.tables.get(name)).ok_or_else(internal_error)?;
     let store = service.storage.store(table.store);
     let totals = |index: Option<&str>| match index {
         None => store.statistics(call.now_us),
         // An index that is being deleted is still described, but has no entries.
-        Some(name) => store
-            .index(name)
-            .map(|index| index.statistics(call.now_us))
-            .unwrap_or_default(),
+        Some(name) => store.index(name).map(|index| index.statistics(call.now_us)).unwrap_or_default(),
     };
     Ok(table.describe(call.now_us, &totals))
 }

@@ -38,17 +38,13 @@ pub(super) struct ValidatedPeriod {
 }
 
 /// Checks that ExportType and the time parameters agree (EXPORT-INCR-001, -002, -010).
-pub(super) fn export_scope(
-    input: &ExportTableToPointInTimeInput,
-) -> Result<ExportScope, ServiceError> {
+pub(super) fn export_scope(input: &ExportTableToPointInTimeInput) -> Result<ExportScope, ServiceError> {
     let invalid = |text: &str| Err(ServiceError::validation(format!("Invalid Request: {text}")));
     let kind = input.export_type.as_deref();
     let specification = match (kind, &input.incremental_export_specification) {
         (Some("INCREMENTAL_EXPORT"), Some(specification)) => specification,
         (Some("INCREMENTAL_EXPORT"), None) => {
-            return invalid(
-                "Incremental Export Specification expected when export type is set as Incremental Export",
-            );
+            return invalid("Incremental Export Specification expected when export type is set as Incremental Export");
         }
         (None, Some(_)) => {
             return invalid(
@@ -75,9 +71,7 @@ pub(super) fn export_scope(
     }
     Ok(ExportScope::Changes(Period {
         from_us: truncate_to_milliseconds(from.0),
-        to_us: specification
-            .export_to_time
-            .map(|to| truncate_to_milliseconds(to.0)),
+        to_us: specification.export_to_time.map(|to| truncate_to_milliseconds(to.0)),
         includes_old_images: specification.export_view_type.as_deref() != Some("NEW_IMAGE"),
     }))
 }
@@ -85,11 +79,7 @@ pub(super) fn export_scope(
 impl Period {
     /// Checks that the period lies between the table's creation and the present, and is neither too short nor too long.
     /// The end defaults to the time of the request (EXPORT-INCR-004).
-    pub fn validate(
-        &self,
-        now_us: i64,
-        table_created_us: i64,
-    ) -> Result<ValidatedPeriod, ServiceError> {
+    pub fn validate(&self, now_us: i64, table_created_us: i64) -> Result<ValidatedPeriod, ServiceError> {
         let from_us = self.from_us;
         let to_us = self.to_us.unwrap_or(truncate_to_milliseconds(now_us));
         if from_us < truncate_to_milliseconds(table_created_us) {
@@ -120,23 +110,14 @@ impl Period {
                 "Difference between export period from time and export period to time is more than 24 hours",
             ));
         }
-        Ok(ValidatedPeriod {
-            from_us,
-            to_us,
-            includes_old_images: self.includes_old_images,
-        })
+        Ok(ValidatedPeriod { from_us, to_us, includes_old_images: self.includes_old_images })
     }
 }
 
 impl ValidatedPeriod {
     /// Converts the period to its two snapshots. It must start inside the recovery window (EXPORT-INCR-008).
     /// `includes_unchanged` says whether items that were rewritten with the same content are exported.
-    pub fn into_changes(
-        self,
-        window: &Window,
-        now_us: i64,
-        includes_unchanged: bool,
-    ) -> Result<Changes, ServiceError> {
+    pub fn into_changes(self, window: &Window, now_us: i64, includes_unchanged: bool) -> Result<Changes, ServiceError> {
         let earliest_us = window.earliest_us(now_us);
         if self.from_us < earliest_us {
             return Err(invalid_time(format!(

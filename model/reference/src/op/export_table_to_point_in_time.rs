@@ -4,9 +4,7 @@
 use std::ops::RangeInclusive;
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_protocol::wire::export::{
-    ExportTableToPointInTimeInput, ExportTableToPointInTimeOutput,
-};
+use lookback_protocol::wire::export::{ExportTableToPointInTimeInput, ExportTableToPointInTimeOutput};
 
 use super::export_period::{ExportScope, export_scope};
 use super::resource_by_arn::TableReference;
@@ -14,8 +12,7 @@ use super::restore_table_to_point_in_time::recovery_disabled_error;
 use crate::calendar::{truncate_to_milliseconds, truncate_to_seconds};
 use crate::client_tokens::TokenLookup;
 use crate::export::{
-    Export, ExportContent, ExportStage, ExportStages, Filter, export_arn, missing_kms_key_failure,
-    read_filter_values,
+    Export, ExportContent, ExportStage, ExportStages, Filter, export_arn, missing_kms_key_failure, read_filter_values,
 };
 use crate::promises::backup_band::backup_snapshot;
 use crate::quotas::check_export_quota;
@@ -42,14 +39,8 @@ pub(crate) fn export_table_to_point_in_time(
         return build_response(service, call, &arn);
     }
     let table = source_table.find(service, call)?;
-    if input
-        .s3_prefix
-        .as_ref()
-        .is_some_and(|prefix| prefix.len() > PREFIX_BYTES_MAX)
-    {
-        return Err(ServiceError::validation(
-            "Invalid Request: S3 Prefix is too long",
-        ));
+    if input.s3_prefix.as_ref().is_some_and(|prefix| prefix.len() > PREFIX_BYTES_MAX) {
+        return Err(ServiceError::validation("Invalid Request: S3 Prefix is too long"));
     }
     let (store, schema) = (table.store, table.definition.schema.clone());
     let (table_arn, table_id) = (table.arn.clone(), table.id.clone());
@@ -60,13 +51,9 @@ pub(crate) fn export_table_to_point_in_time(
         ExportScope::Now | ExportScope::Instant(_) => None,
     };
     // A time before the table is invalid even if recovery is off (record 23.11).
-    if window.is_none()
-        && matches!(scope, ExportScope::Instant(at_us) if at_us < truncate_to_milliseconds(created_us))
+    if window.is_none() && matches!(scope, ExportScope::Instant(at_us) if at_us < truncate_to_milliseconds(created_us))
     {
-        return Err(ServiceError::new(
-            ErrorCode::InvalidExportTimeException,
-            INVALID_TIME,
-        ));
+        return Err(ServiceError::new(ErrorCode::InvalidExportTimeException, INVALID_TIME));
     }
     let window = window.ok_or_else(|| recovery_disabled_error(source_table.name))?;
     let filter_values = filter_values.transpose()?.flatten();
@@ -79,8 +66,7 @@ pub(crate) fn export_table_to_point_in_time(
     let (content, export_time_us, started_us) = match (scope, validated_period) {
         (ExportScope::Changes(_), Some(validated_period)) => {
             let includes_unchanged = service.choices.exports_unchanged_items(serial);
-            let changes =
-                validated_period.into_changes(&window, call.now_us, includes_unchanged)?;
+            let changes = validated_period.into_changes(&window, call.now_us, includes_unchanged)?;
             let started_us = truncate_to_seconds(call.now_us);
             (ExportContent::Changes(changes), started_us, started_us)
         }
@@ -97,20 +83,16 @@ pub(crate) fn export_table_to_point_in_time(
             )?;
             let snapshot = match window.snapshot_at(instant_us) {
                 // On a clock that stands still, later writes have this instant too.
-                Snapshot::At { .. } if instant_us >= call.now_us => Snapshot::Before {
-                    first_excluded: service.allocate_commit_position(),
-                },
+                Snapshot::At { .. } if instant_us >= call.now_us => {
+                    Snapshot::Before { first_excluded: service.allocate_commit_position() }
+                }
                 snapshot => snapshot,
             };
             (ExportContent::Full(snapshot), instant_us, request_time_us)
         }
         (ExportScope::Now | ExportScope::Changes(_), _) => {
             let snapshot = backup_snapshot(service, call, serial);
-            (
-                ExportContent::Full(snapshot),
-                request_time_us,
-                request_time_us,
-            )
+            (ExportContent::Full(snapshot), request_time_us, request_time_us)
         }
     };
     check_export_quota(service, call)?;
@@ -130,8 +112,7 @@ pub(crate) fn export_table_to_point_in_time(
             break id;
         }
     };
-    let pending_failure =
-        missing_kms_key_failure(input, call.caller).or_else(|| service.forced_failure());
+    let pending_failure = missing_kms_key_failure(input, call.caller).or_else(|| service.forced_failure());
     if let (Some(key), None) = (&input.s3_sse_kms_key_id, &pending_failure) {
         service.note_key(call.caller, key);
     }
@@ -155,13 +136,9 @@ pub(crate) fn export_table_to_point_in_time(
         stage: ExportStage::Running,
     };
     let (arn, expires_us) = (export.arn.clone(), export.expires_us());
-    exports
-        .tokens
-        .remember(call.now_us, token, input.clone(), arn.clone());
+    exports.tokens.remember(call.now_us, token, input.clone(), arn.clone());
     exports.add(export);
-    service
-        .exports_running
-        .insert((stages.first_file_us, arn.clone()));
+    service.exports_running.insert((stages.first_file_us, arn.clone()));
     service.queue_start_marker(&arn);
     service.schedule_status_change(stages.ends_us);
     service.schedule_status_change(expires_us);
@@ -171,16 +148,14 @@ pub(crate) fn export_table_to_point_in_time(
 /// Returns the ClientToken. The API model has neither of these rules, and SDKs fill in the token (EXPORT-API-007,
 /// VALIDATION-019).
 fn check_token_and_prefix(input: &ExportTableToPointInTimeInput) -> Result<&str, ServiceError> {
-    let violation = |value, path, constraint| {
-        ServiceError::violation(value, path, constraint).prefixed("Invalid Request: ")
-    };
+    let violation =
+        |value, path, constraint| ServiceError::violation(value, path, constraint).prefixed("Invalid Request: ");
     let prefix = input.s3_prefix.as_deref();
     if prefix.is_some_and(|prefix| prefix.chars().count() < 3) {
         let constraint = "Member must have length greater than or equal to 3";
         return Err(violation(prefix, "s3Prefix", constraint).citing("VALIDATION-019"));
     }
-    let missing =
-        || violation(None, "clientToken", "Member must not be null").citing("EXPORT-API-007");
+    let missing = || violation(None, "clientToken", "Member must not be null").citing("EXPORT-API-007");
     input.client_token.as_deref().ok_or_else(missing)
 }
 
@@ -224,39 +199,28 @@ fn build_response(
 ) -> Result<ExportTableToPointInTimeOutput, ServiceError> {
     let exports = &service.tenant(call.caller).exports;
     let export = exports.get(arn).ok_or_else(internal_error)?;
-    Ok(ExportTableToPointInTimeOutput {
-        export_description: Some(export.describe()),
-    })
+    Ok(ExportTableToPointInTimeOutput { export_description: Some(export.describe()) })
 }
 
 /// Checks that S3SseKmsKeyId is used only with the KMS algorithm and looks like a key id, alias or ARN. A key that does
 /// not exist fails the export asynchronously (VALIDATION-021, EXPORT-FULL-013).
 fn check_encryption(input: &ExportTableToPointInTimeInput) -> Result<(), ServiceError> {
     let uses_kms = input.s3_sse_algorithm.as_deref() == Some("KMS");
-    let is_well_formed = |key: &str| {
-        key.bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b":/_-".contains(&byte))
-    };
-    if let Some(key) = input
-        .s3_sse_kms_key_id
-        .as_deref()
-        .filter(|key| !is_well_formed(key))
-    {
+    let is_well_formed = |key: &str| key.bytes().all(|byte| byte.is_ascii_alphanumeric() || b":/_-".contains(&byte));
+    if let Some(key) = input.s3_sse_kms_key_id.as_deref().filter(|key| !is_well_formed(key)) {
         return Err(ServiceError::validation(format!(
             "1 validation error detected: Value '{key}' at 's3SseKmsKeyId' failed to satisfy constraint: Member must \
              satisfy regular expression pattern: [a-zA-Z0-9:/_-]+"
         )));
     }
     if input.s3_sse_kms_key_id.is_some() && !uses_kms {
-        return Err(ServiceError::validation(
-            "Invalid Request: KMS Key Id is not supported for this encryption type",
-        ));
+        return Err(ServiceError::validation("Invalid Request: KMS Key Id is not supported for this encryption type"));
     }
     Ok(())
 }
 
-/// Rounds ExportTime to milliseconds (record 19.11) and checks that the table existed then, and that the time is `restorable`
-/// (EXPORT-FULL-007, -008).
+/// Rounds ExportTime to milliseconds (record 19.11) and checks that the table existed then, and that the time is
+/// `restorable` (EXPORT-FULL-007, -008).
 fn validate_export_time(
     requested_us: i64,
     table_lifetime: RangeInclusive<i64>,
@@ -275,8 +239,5 @@ fn validate_export_time(
     } else {
         INVALID_TIME
     };
-    Err(ServiceError::new(
-        ErrorCode::InvalidExportTimeException,
-        text,
-    ))
+    Err(ServiceError::new(ErrorCode::InvalidExportTimeException, text))
 }

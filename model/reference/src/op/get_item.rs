@@ -1,4 +1,5 @@
-//! GetItem (ITEM-011). Even an eventually consistent read returns the latest version, except through [`Service::answer_stale`].
+//! GetItem (ITEM-011). Even an eventually consistent read returns the latest version, except through
+//! [`Service::answer_stale`].
 
 use std::sync::Arc;
 
@@ -20,11 +21,8 @@ pub(crate) fn get_item(
 ) -> Result<GetItemOutput, ServiceError> {
     let key = item_from_wire(input.key)?;
     let names = input.expression_attribute_names.as_ref();
-    let projection = parse_projection(
-        input.projection_expression.as_deref(),
-        names,
-        input.attributes_to_get.as_deref(),
-    )?;
+    let projection =
+        parse_projection(input.projection_expression.as_deref(), names, input.attributes_to_get.as_deref())?;
 
     let target = TargetTable::find(service, call, &input.table_name)?;
     let key = get::admit(&target.rules, &key)?;
@@ -32,17 +30,11 @@ pub(crate) fn get_item(
     let item = target.read(service, call, &key, input.consistent_read);
     let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumption = Consumption::default();
-    consumption.read(
-        ReadMode::from_consistent_read(input.consistent_read)
-            .units(item.as_deref().map_or(0, item_size_bytes)),
-    );
+    consumption
+        .read(ReadMode::from_consistent_read(input.consistent_read).units(item.as_deref().map_or(0, item_size_bytes)));
     Ok(GetItemOutput {
         item: item.map(|item| apply_projection(item, projection.as_ref())),
-        consumed_capacity: consumption.to_wire(
-            name_without_arn(&input.table_name),
-            detail,
-            RequestKind::Plain,
-        ),
+        consumed_capacity: consumption.to_wire(name_without_arn(&input.table_name), detail, RequestKind::Plain),
     })
 }
 

@@ -56,17 +56,12 @@ pub(crate) fn import_table(
             let import = tenant.imports.get(&arn).ok_or_else(internal_error)?;
             // Repeating a finished import conflicts with the table that it created (IMPORT-037).
             if !name_is_taken || import.is_running(call.now_us) {
-                return Ok(ImportTableOutput {
-                    import_table_description: import.describe(call.now_us),
-                });
+                return Ok(ImportTableOutput { import_table_description: import.describe(call.now_us) });
             }
         }
     }
     if name_is_taken {
-        return Err(ServiceError::new(
-            ErrorCode::ResourceInUseException,
-            format!("Table already exists: {name}"),
-        ));
+        return Err(ServiceError::new(ErrorCode::ResourceInUseException, format!("Table already exists: {name}")));
     }
     let indexed = definition.indexes().next().is_some();
     check_table_quotas(service, call, TableOperation::Create { indexed })?;
@@ -79,12 +74,8 @@ pub(crate) fn import_table(
     let table_arn = table_arn(call.caller, &name);
     let mut request = input.clone();
     let source = &mut request.s3_bucket_source;
-    source
-        .s3_bucket_owner
-        .get_or_insert_with(|| call.caller.account.clone());
-    request
-        .input_compression_type
-        .get_or_insert_with(|| "NONE".to_owned());
+    source.s3_bucket_owner.get_or_insert_with(|| call.caller.account.clone());
+    request.input_compression_type.get_or_insert_with(|| "NONE".to_owned());
     let pending_failure = service.forced_failure();
     let imports = &mut service.tenant(call.caller).imports;
     let id = imports.ids.next(seed, serial, started_us);
@@ -105,16 +96,12 @@ pub(crate) fn import_table(
     };
     let arn = import.arn.clone();
     let description = import.describe(call.now_us);
-    imports
-        .tokens
-        .remember(call.now_us, token, name, arn.clone());
+    imports.tokens.remember(call.now_us, token, name, arn.clone());
     let status_changes_us = [import.appears_us, import.ends_us, import.expires_us()];
     service.imports_waiting.insert((import.appears_us, arn));
     service.tenant(call.caller).imports.add(import);
     for due_us in status_changes_us {
         service.schedule_status_change(due_us);
     }
-    Ok(ImportTableOutput {
-        import_table_description: description,
-    })
+    Ok(ImportTableOutput { import_table_description: description })
 }

@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lookback_protocol::error::ServiceError;
-use lookback_protocol::expression::legacy::{
-    LegacyWrite, WriteParameters, attributes_to_get, check_not_mixed,
-};
+use lookback_protocol::expression::legacy::{LegacyWrite, WriteParameters, attributes_to_get, check_not_mixed};
 use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Projection};
 use lookback_protocol::item_op::{ItemRules, ReturnValues, key_is_no_document};
 use lookback_protocol::key::Key;
@@ -36,14 +34,8 @@ impl TargetTable {
         let name = item_table_name(table, call.caller)?;
         // Avoids `Service::tenant`, which would clone the caller on this hot path.
         let tenant = service.tenants.get_mut(call.caller);
-        let table = tenant
-            .ok_or_else(item_table_not_found)?
-            .table_for_items(name, call.now_us)?;
-        Ok(Self {
-            rules: Arc::clone(&table.rules),
-            definition: Arc::clone(&table.definition),
-            store: table.store,
-        })
+        let table = tenant.ok_or_else(item_table_not_found)?.table_for_items(name, call.now_us)?;
+        Ok(Self { rules: Arc::clone(&table.rules), definition: Arc::clone(&table.definition), store: table.store })
     }
 
     /// Finds the table of a transaction action. An ARN of another region is rejected with the action's position and
@@ -67,13 +59,8 @@ impl TargetTable {
     }
 
     /// Rejects a projection that leads into a key attribute (AWS record 23.6 in `corpus/records`).
-    pub fn check_projection(
-        &self,
-        projection: Option<&Projection<'_>>,
-    ) -> Result<(), ServiceError> {
-        check_keys_are_read_whole(&self.definition, |name| {
-            projection.is_some_and(|it| it.looks_inside(name))
-        })
+    pub fn check_projection(&self, projection: Option<&Projection<'_>>) -> Result<(), ServiceError> {
+        check_keys_are_read_whole(&self.definition, |name| projection.is_some_and(|it| it.looks_inside(name)))
     }
 
     /// Reads the current item with this key.
@@ -98,17 +85,12 @@ impl TargetTable {
 
     /// The item size limit applies to an item plus its local index entries (AWS record 13.17). `message` is the
     /// error message.
-    pub fn check_size_with_local_indexes(
-        &self,
-        item: &Item,
-        message: &str,
-    ) -> Result<(), ServiceError> {
+    pub fn check_size_with_local_indexes(&self, item: &Item, message: &str) -> Result<(), ServiceError> {
         let definition = &self.definition;
         if definition.local_indexes.is_empty() {
             return Ok(());
         }
-        if item_size_bytes(item) + local_entries_size_bytes(definition, item) > ITEM_SIZE_BYTES_MAX
-        {
+        if item_size_bytes(item) + local_entries_size_bytes(definition, item) > ITEM_SIZE_BYTES_MAX {
             return Err(ServiceError::validation(message).citing("ITEM-006"));
         }
         Ok(())
@@ -176,11 +158,7 @@ impl RequestedMetrics {
         target: &TargetTable,
         item: &Item,
     ) -> Result<Option<ItemCollectionMetrics>, ServiceError> {
-        if self.wants_item_collection_metrics {
-            item_collection::metrics(service, target, item)
-        } else {
-            Ok(None)
-        }
+        if self.wants_item_collection_metrics { item_collection::metrics(service, target, item) } else { Ok(None) }
     }
 }
 
@@ -202,16 +180,10 @@ pub(super) fn validate_write_values(
 ) -> Result<Values, ServiceError> {
     Placeholders::new(names, None)?;
     let values = from_wire(values)?;
-    let total_bytes = |values: &BTreeMap<String, AttributeValue>| {
-        values
-            .values()
-            .map(AttributeValue::size_bytes)
-            .sum::<usize>()
-    };
+    let total_bytes =
+        |values: &BTreeMap<String, AttributeValue>| values.values().map(AttributeValue::size_bytes).sum::<usize>();
     if values.as_ref().map_or(0, total_bytes) > VALUES_BYTES_MAX {
-        return Err(ServiceError::validation(
-            "ExpressionAttributeValues exceeds max size",
-        ));
+        return Err(ServiceError::validation("ExpressionAttributeValues exceeds max size"));
     }
     Ok(values)
 }
@@ -231,8 +203,7 @@ pub(super) fn condition<'a>(
     text: Option<&'a str>,
     placeholders: &mut Placeholders<'a>,
 ) -> Result<Option<Condition<'a>>, ServiceError> {
-    text.map(|text| Condition::parse(ExpressionKind::Condition, text, placeholders))
-        .transpose()
+    text.map(|text| Condition::parse(ExpressionKind::Condition, text, placeholders)).transpose()
 }
 
 /// The validated options of PutItem and DeleteItem.
@@ -255,10 +226,7 @@ pub(super) struct PutOrDeleteParameters<'a> {
 impl PutOrDeleteOptions {
     /// Validates the options and `item_or_key`, the item to put or the key to delete. Placeholders without a
     /// ConditionExpression are reported first (record 10.32).
-    pub fn parse(
-        item_or_key: WireItem,
-        parameters: PutOrDeleteParameters<'_>,
-    ) -> Result<(Item, Self), ServiceError> {
+    pub fn parse(item_or_key: WireItem, parameters: PutOrDeleteParameters<'_>) -> Result<(Item, Self), ServiceError> {
         let names = parameters.names;
         if parameters.condition.is_none() {
             reject_unused_placeholders(names, parameters.values.as_ref())?;
@@ -296,10 +264,7 @@ pub(super) fn parse_projection<'a>(
     names: Option<&'a BTreeMap<String, String>>,
     attributes: Option<&'a [String]>,
 ) -> Result<Option<Projection<'a>>, ServiceError> {
-    check_not_mixed(
-        &[("AttributesToGet", attributes.is_some())],
-        &[("ProjectionExpression", text.is_some())],
-    )?;
+    check_not_mixed(&[("AttributesToGet", attributes.is_some())], &[("ProjectionExpression", text.is_some())])?;
     let Some(text) = text else {
         if names.is_some_and(BTreeMap::is_empty) {
             Placeholders::new(names, None)?;

@@ -40,9 +40,7 @@ pub(super) fn metrics(
     }
     // The reported estimate is a range, one gigabyte wide, that contains the size.
     let whole_gb = u32::try_from(bytes >> 30).map_or(f64::MAX, f64::from);
-    let key: Item = [(partition_key_name.clone(), value.clone())]
-        .into_iter()
-        .collect();
+    let key: Item = [(partition_key_name.clone(), value.clone())].into_iter().collect();
     Ok(Some(ItemCollectionMetrics {
         item_collection_key: Some(AnswerItem::from(key)),
         size_estimate_range_gb: Some(vec![whole_gb, whole_gb + 1.0]),
@@ -52,16 +50,8 @@ pub(super) fn metrics(
 /// The total size of an item's local index entries.
 pub(super) fn local_entries_size_bytes(definition: &Definition, item: &Item) -> usize {
     let indexes = definition.local_indexes.iter();
-    let indexes_with_entry = indexes.filter(|index| {
-        index
-            .schema
-            .as_attributes()
-            .index_key_of_item(item)
-            .is_some()
-    });
-    indexes_with_entry
-        .map(|index| entry_size_bytes(definition.projected_names(index).as_deref(), item))
-        .sum()
+    let indexes_with_entry = indexes.filter(|index| index.schema.as_attributes().index_key_of_item(item).is_some());
+    indexes_with_entry.map(|index| entry_size_bytes(definition.projected_names(index).as_deref(), item)).sum()
 }
 
 /// The distinct item collections that a batch or transaction wrote to.
@@ -77,10 +67,7 @@ pub(super) struct ItemCollections {
 impl ItemCollections {
     /// Reads ReturnItemCollectionMetrics.
     pub fn from_request(parameter: Option<&str>) -> Self {
-        Self {
-            is_requested: is_requested(parameter),
-            ..Self::default()
-        }
+        Self { is_requested: is_requested(parameter), ..Self::default() }
     }
 
     /// Records a write to `item`, which must contain the key.
@@ -95,17 +82,11 @@ impl ItemCollections {
         let Some(hash) = item.get(&schema.hash.name).filter(|_| self.is_requested) else {
             return Ok(());
         };
-        if !self
-            .recorded_collections
-            .insert((table.to_owned(), schema.hash_prefix(hash)?))
-        {
+        if !self.recorded_collections.insert((table.to_owned(), schema.hash_prefix(hash)?)) {
             return Ok(());
         }
         if let Some(metrics) = metrics(service, target, item)? {
-            self.metrics
-                .entry(table.to_owned())
-                .or_default()
-                .push(metrics);
+            self.metrics.entry(table.to_owned()).or_default().push(metrics);
         }
         Ok(())
     }

@@ -19,24 +19,14 @@ pub(crate) fn list_backups(
     call: &Call<'_>,
     input: &ListBackupsInput,
 ) -> Result<ListBackupsOutput, ServiceError> {
-    let table = input
-        .table_name
-        .as_deref()
-        .map(|text| table_name(text, call.caller))
-        .transpose()?;
+    let table = input.table_name.as_deref().map(|text| table_name(text, call.caller)).transpose()?;
     let start = parse_cursor(input, table, call)?;
-    let lower_us = input
-        .time_range_lower_bound
-        .map_or(i64::MIN, |bound| bound.0);
-    let upper_us = input
-        .time_range_upper_bound
-        .map_or(i64::MAX, |bound| bound.0);
+    let lower_us = input.time_range_lower_bound.map_or(i64::MIN, |bound| bound.0);
+    let upper_us = input.time_range_upper_bound.map_or(i64::MAX, |bound| bound.0);
     let mut bounds = [input.time_range_lower_bound, input.time_range_upper_bound].into_iter();
     if bounds.any(|bound| bound.is_some_and(|it| it.0 < 0)) {
         // LIST-BACKUPS-023. No record has the message.
-        return Err(ServiceError::invalid_parameter(
-            "Time range bounds must not precede the epoch",
-        ));
+        return Err(ServiceError::invalid_parameter("Time range bounds must not precede the epoch"));
     }
     if lower_us > upper_us {
         return Err(ServiceError::invalid_parameter(
@@ -51,21 +41,11 @@ pub(crate) fn list_backups(
     };
     let limit = service.page_limit(input.limit, PAGE_MAX);
     let tenant = service.tenant(call.caller);
-    let mut found = tenant
-        .listing
-        .keys(&backup_filter)
-        .filter_map(|key| tenant.backup(key, call.now_us));
-    let page: Vec<BackupSummary> = found
-        .by_ref()
-        .take(limit)
-        .map(|backup| backup.summary(call.now_us))
-        .collect();
+    let mut found = tenant.listing.keys(&backup_filter).filter_map(|key| tenant.backup(key, call.now_us));
+    let page: Vec<BackupSummary> = found.by_ref().take(limit).map(|backup| backup.summary(call.now_us)).collect();
     // A page that ends with the last match has no cursor (LIST-BACKUPS-014).
     let last = found.next().and_then(|_| page.last()?.backup_arn.clone());
-    Ok(ListBackupsOutput {
-        backup_summaries: Some(page),
-        last_evaluated_backup_arn: last,
-    })
+    Ok(ListBackupsOutput { backup_summaries: Some(page), last_evaluated_backup_arn: last })
 }
 
 /// Parses ExclusiveStartBackupArn. The backup need not exist (LIST-BACKUPS-015), but its region, account and table
@@ -79,9 +59,7 @@ fn parse_cursor(
         return Ok(None);
     };
     let invalid = |fault: &str| {
-        ServiceError::validation(format!(
-            "Invalid Request: The supplied ExclusiveStartBackupArn {fault}"
-        ))
+        ServiceError::validation(format!("Invalid Request: The supplied ExclusiveStartBackupArn {fault}"))
     };
     let parsed_arn = parse_backup_arn(arn, call.caller).map_err(|fault| match fault {
         BackupArnFault::Foreign => invalid("does not match the account"),

@@ -18,9 +18,7 @@ pub(crate) fn list_imports(
     input: &ListImportsInput,
 ) -> Result<ListImportsOutput, ServiceError> {
     let table = input.table_arn.as_deref();
-    let table = table
-        .map(|arn| TableReference::parse(arn, call.caller))
-        .transpose()?;
+    let table = table.map(|arn| TableReference::parse(arn, call.caller)).transpose()?;
     let tokens = NextTokens::new(service.choices.seed, "ListImports");
     let start_after_arn = tokens.start(&input.next_token)?;
     let limit = service.page_limit(input.page_size, PAGE_SIZE_DEFAULT);
@@ -36,8 +34,5 @@ pub(crate) fn list_imports(
     };
     let (page, next_token) = tokens.page(found, limit, |import| &import.arn);
     let summaries = page.iter().map(|it| it.summary(call.now_us, has_prefixes));
-    Ok(ListImportsOutput {
-        next_token,
-        import_summary_list: Some(summaries.collect()),
-    })
+    Ok(ListImportsOutput { next_token, import_summary_list: Some(summaries.collect()) })
 }

@@ -17,9 +17,7 @@ pub(crate) struct NextTokens {
 
 impl NextTokens {
     pub fn new(seed: u64, operation: &str) -> Self {
-        Self {
-            seed: seeded_hash(seed, operation.as_bytes()),
-        }
+        Self { seed: seeded_hash(seed, operation.as_bytes()) }
     }
 
     /// Encodes a checksum and the zero-padded `arn` in hexadecimal. `arn` marks where the listing resumes;
@@ -38,11 +36,8 @@ impl NextTokens {
     /// # Errors
     /// The token was not issued by this operation.
     pub fn decode(&self, token: &str) -> Result<String, ServiceError> {
-        self.try_decode(token).ok_or_else(|| {
-            ServiceError::validation(format!(
-                "Invalid Request: Provided nextToken is invalid: {token}"
-            ))
-        })
+        self.try_decode(token)
+            .ok_or_else(|| ServiceError::validation(format!("Invalid Request: Provided nextToken is invalid: {token}")))
     }
 
     /// Where a listing resumes, if its request has a token.
@@ -80,8 +75,7 @@ impl NextTokens {
 mod tests {
     use super::*;
 
-    const ARN: &str =
-        "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders/export/01801627506789-0a1b2c3d";
+    const ARN: &str = "arn:aws:dynamodb:eu-west-1:111122223333:table/Orders/export/01801627506789-0a1b2c3d";
 
     #[test]
     fn tokens_are_padded_and_round_trip() {
@@ -100,16 +94,7 @@ mod tests {
         let token = tokens.encode(ARN);
         let foreign = NextTokens::new(7, "ListImports").encode(ARN);
         let longer = format!("{token}0000000000000000");
-        for token in [
-            "",
-            "x",
-            "zz",
-            "é",
-            &"0".repeat(112),
-            &foreign,
-            &longer,
-            &token[2..],
-        ] {
+        for token in ["", "x", "zz", "é", &"0".repeat(112), &foreign, &longer, &token[2..]] {
             assert_eq!(tokens.try_decode(token), None, "{token}");
         }
     }

@@ -37,16 +37,11 @@ impl<'a> TableOrIndex<'a> {
         now_us: i64,
     ) -> Result<Self, ServiceError> {
         let Some(name) = index else {
-            return Ok(Self {
-                definition,
-                index: None,
-            });
+            return Ok(Self { definition, index: None });
         };
         let Some(index) = definition.index(name) else {
-            return Err(ServiceError::validation(format!(
-                "The table does not have the specified index: {name}"
-            ))
-            .citing("API-011"));
+            return Err(ServiceError::validation(format!("The table does not have the specified index: {name}"))
+                .citing("API-011"));
         };
         if definition.is_backfilling(name, now_us) {
             return Err(ServiceError::validation(format!(
@@ -55,23 +50,15 @@ impl<'a> TableOrIndex<'a> {
             .citing("TABLE-011"));
         }
         if consistent && definition.is_global(name) {
-            return Err(ServiceError::validation(
-                "Consistent reads are not supported on global secondary indexes",
-            )
-            .citing("ITEM-013"));
+            return Err(ServiceError::validation("Consistent reads are not supported on global secondary indexes")
+                .citing("ITEM-013"));
         }
-        Ok(Self {
-            definition,
-            index: Some(index),
-        })
+        Ok(Self { definition, index: Some(index) })
     }
 
     /// The key schema of the table or index.
     pub fn schema(&self) -> KeyAttributes<'a> {
-        self.index
-            .map_or(self.definition.schema.as_attributes(), |index| {
-                index.schema.as_attributes()
-            })
+        self.index.map_or(self.definition.schema.as_attributes(), |index| index.schema.as_attributes())
     }
 
     /// The attributes for LastEvaluatedKey: the table's key and the index's key.
@@ -115,29 +102,17 @@ impl<'a> Selection<'a> {
         select: Option<&str>,
         requested: RequestedAttributes<'a>,
     ) -> Result<Self, ServiceError> {
-        let RequestedAttributes {
-            projection,
-            parameter_name,
-        } = requested;
+        let RequestedAttributes { projection, parameter_name } = requested;
         let rejected = |text: String| {
-            Err(
-                ServiceError::validation(format!("1 validation error detected: {text}"))
-                    .citing("ITEM-053"),
-            )
+            Err(ServiceError::validation(format!("1 validation error detected: {text}")).citing("ITEM-053"))
         };
-        let global_index = source
-            .index
-            .filter(|index| source.definition.is_global(&index.name));
+        let global_index = source.index.filter(|index| source.definition.is_global(&index.name));
         match (select, &projection) {
             (Some("COUNT"), Some(_)) => {
-                return rejected(format!(
-                    "Cannot specify the {parameter_name} when choosing to get only the Count"
-                ));
+                return rejected(format!("Cannot specify the {parameter_name} when choosing to get only the Count"));
             }
             (Some(select @ ("ALL_ATTRIBUTES" | "ALL_PROJECTED_ATTRIBUTES")), Some(_)) => {
-                return rejected(format!(
-                    "Cannot specify the {parameter_name} when choosing to get {select}"
-                ));
+                return rejected(format!("Cannot specify the {parameter_name} when choosing to get {select}"));
             }
             (Some("SPECIFIC_ATTRIBUTES"), None) => {
                 return rejected(
@@ -147,8 +122,7 @@ impl<'a> Selection<'a> {
             }
             (Some("ALL_PROJECTED_ATTRIBUTES"), None) if source.index.is_none() => {
                 return rejected(
-                    "ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName"
-                        .to_owned(),
+                    "ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName".to_owned(),
                 );
             }
             _ => {}
@@ -163,7 +137,8 @@ impl<'a> Selection<'a> {
                     "Select type ALL_ATTRIBUTES is not supported for global secondary index {} because its projection \
                      type is not ALL",
                     index.name
-                )).citing("ITEM-053"));
+                ))
+                .citing("ITEM-053"));
             }
             let requested = projection.iter().flat_map(Projection::attributes);
             let missing: Vec<&str> = requested.filter(|name| !projected.contains(name)).collect();
@@ -186,11 +161,7 @@ impl<'a> Selection<'a> {
             (None, Some(projected)) if !selects_all => Some(Projection::of_attributes(projected)),
             (None, _) => None,
         };
-        Ok(Self {
-            count_only: select == Some("COUNT"),
-            projection,
-            fetches_from_table,
-        })
+        Ok(Self { count_only: select == Some("COUNT"), projection, fetches_from_table })
     }
 }
 
@@ -211,16 +182,9 @@ pub(super) struct FilteringInput<'a> {
 
 impl<'a> Filtering<'a> {
     /// Parses the parameters. The caller has already rejected a mix of legacy and expression parameters.
-    pub fn parse(
-        input: FilteringInput<'a>,
-        placeholders: &mut Placeholders<'a>,
-    ) -> Result<Self, ServiceError> {
+    pub fn parse(input: FilteringInput<'a>, placeholders: &mut Placeholders<'a>) -> Result<Self, ServiceError> {
         let filter = match input.filter_expression {
-            Some(text) => Some(Condition::parse(
-                ExpressionKind::Filter,
-                text,
-                placeholders,
-            )?),
+            Some(text) => Some(Condition::parse(ExpressionKind::Filter, text, placeholders)?),
             None => input.filter.condition(),
         };
         let requested = match input.projection_expression {
@@ -257,8 +221,8 @@ pub(super) struct CapacityOptions<'a> {
     pub partitions: Partitions,
 }
 
-/// The partitions that a page reads if it runs to the end. Each is charged by itself, and at least the minimum for a read
-/// (AWS record 23.7 in `corpus/records`).
+/// The partitions that a page reads if it runs to the end. Each is charged by itself, and at least the minimum for a
+/// read (AWS record 23.7 in `corpus/records`).
 pub(super) enum Partitions {
     One,
     /// These of `total` equal ranges of hashes, in their order.
@@ -272,9 +236,7 @@ impl Partitions {
     fn of_item(&self, item: &Item, source: TableOrIndex<'_>) -> u32 {
         match self {
             Self::One => 0,
-            Self::Several { total, .. } => {
-                Segment::of_item(item, source.schema().hash, *total).number
-            }
+            Self::Several { total, .. } => Segment::of_item(item, source.schema().hash, *total).number,
         }
     }
 
@@ -342,23 +304,17 @@ pub(super) fn read_page<'s>(
     }
     if capacity.detail.is_requested() {
         let visited = capacity.partitions.visited();
-        let last = match (
-            &page.last_evaluated_key,
-            bytes_by_partition.last_key_value(),
-        ) {
+        let last = match (&page.last_evaluated_key, bytes_by_partition.last_key_value()) {
             (Some(_), Some((last, _))) => *last,
             _ => *visited.end(),
         };
         let bytes_of = |partition| bytes_by_partition.get(&partition).copied().unwrap_or(0);
-        let units = (*visited.start()..=last)
-            .map(|it| capacity.read_mode.units(bytes_of(it)))
-            .sum();
+        let units = (*visited.start()..=last).map(|it| capacity.read_mode.units(bytes_of(it))).sum();
         match source.index {
             Some(index) => consumption.read_index(source.definition, index, units),
             None => consumption.read(units),
         }
-        page.consumed_capacity =
-            consumption.to_wire(capacity.table, capacity.detail, RequestKind::Plain);
+        page.consumed_capacity = consumption.to_wire(capacity.table, capacity.detail, RequestKind::Plain);
     }
     page.scanned_count = i32::try_from(scanned).unwrap_or(i32::MAX);
     page.items = (!selection.count_only).then_some(found);

@@ -26,11 +26,8 @@ pub(crate) fn put_item(
         conditional_operator: input.conditional_operator,
         return_values,
     };
-    let (item, options) = PutOrDeleteOptions::parse(input.item, parameters)
-        .map_err(ServiceError::with_error_count)?;
-    let condition = options
-        .condition(condition_text, names)
-        .map_err(ServiceError::with_error_count)?;
+    let (item, options) = PutOrDeleteOptions::parse(input.item, parameters).map_err(ServiceError::with_error_count)?;
+    let condition = options.condition(condition_text, names).map_err(ServiceError::with_error_count)?;
 
     let requested_metrics = RequestedMetrics::from_request(
         input.return_consumed_capacity.as_deref(),
@@ -40,14 +37,12 @@ pub(crate) fn put_item(
     let key = put::admit(&target.rules, &item)?;
     target.check_size_with_local_indexes(&item, TOO_LARGE)?;
     // Skip the lookup when nothing depends on the previous item.
-    let existing = if condition.is_some()
-        || return_values != ReturnValues::None
-        || requested_metrics.needs_previous_item()
-    {
-        target.get(service, &key)
-    } else {
-        None
-    };
+    let existing =
+        if condition.is_some() || return_values != ReturnValues::None || requested_metrics.needs_previous_item() {
+            target.get(service, &key)
+        } else {
+            None
+        };
     let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
     let item = Arc::new(put::apply(existing.as_deref(), item, guard)?);
     target.commit(service, &key, Some(Arc::clone(&item)));
@@ -60,7 +55,6 @@ pub(crate) fn put_item(
             existing.as_deref(),
             Some(&item),
         ),
-        item_collection_metrics: requested_metrics
-            .item_collection_metrics(service, &target, &item)?,
+        item_collection_metrics: requested_metrics.item_collection_metrics(service, &target, &item)?,
     })
 }

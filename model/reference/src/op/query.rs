@@ -11,19 +11,13 @@ use lookback_protocol::wire::values_from_wire;
 use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::reject_unused_placeholders;
-use super::page::{
-    CapacityOptions, Filtering, FilteringInput, Partitions, Selection, TableOrIndex, read_page,
-};
+use super::page::{CapacityOptions, Filtering, FilteringInput, Partitions, Selection, TableOrIndex, read_page};
 use super::query_range::QueryRange;
 use crate::service::{Call, Service, internal_error};
 use crate::storage::Store;
 use crate::tenant::item_table_name;
 
-pub(crate) fn query(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: QueryInput,
-) -> Result<QueryOutput, ServiceError> {
+pub(crate) fn query(service: &mut Service, call: &Call<'_>, input: QueryInput) -> Result<QueryOutput, ServiceError> {
     let name = item_table_name(&input.table_name, call.caller)?;
     let operator = input.conditional_operator.as_deref();
     let key_expression = input.key_condition_expression.as_deref();
@@ -33,25 +27,16 @@ pub(crate) fn query(
             ("QueryFilter", input.query_filter.is_some()),
             ("ConditionalOperator", operator.is_some()),
             // The legacy KeyConditions conflicts only with KeyConditionExpression, not with the other expressions.
-            (
-                "KeyConditions",
-                input.key_conditions.is_some() && key_expression.is_some(),
-            ),
+            ("KeyConditions", input.key_conditions.is_some() && key_expression.is_some()),
         ],
         &[
-            (
-                "ProjectionExpression",
-                input.projection_expression.is_some(),
-            ),
+            ("ProjectionExpression", input.projection_expression.is_some()),
             ("FilterExpression", input.filter_expression.is_some()),
             ("KeyConditionExpression", key_expression.is_some()),
         ],
     )?;
     let names = input.expression_attribute_names.as_ref();
-    if key_expression.is_none()
-        && input.filter_expression.is_none()
-        && input.projection_expression.is_none()
-    {
+    if key_expression.is_none() && input.filter_expression.is_none() && input.projection_expression.is_none() {
         reject_unused_placeholders(names, input.expression_attribute_values.as_ref())?;
     }
     let query_filter = Conditions::of_filter(input.query_filter, operator)?;
@@ -61,7 +46,8 @@ pub(crate) fn query(
     if key_expression.is_none() && key_conditions.is_none() {
         return Err(ServiceError::validation(
             "Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.",
-        ).citing("ITEM-054"));
+        )
+        .citing("ITEM-054"));
     }
     let filtering = FilteringInput {
         filter_expression: input.filter_expression.as_deref(),
@@ -77,9 +63,7 @@ pub(crate) fn query(
     };
     placeholders.finish()?;
 
-    let table = service
-        .tenant(call.caller)
-        .table_for_items(name, call.now_us)?;
+    let table = service.tenant(call.caller).table_for_items(name, call.now_us)?;
     let (definition, store) = (std::sync::Arc::clone(&table.definition), table.store);
     let source = TableOrIndex::find(
         &definition,
@@ -98,15 +82,12 @@ pub(crate) fn query(
     let mut attributes = source.schema().iter();
     let is_in_filter = |name: &str| filter.as_ref().is_some_and(|filter| filter.mentions(name));
     if let Some(attribute) = attributes.find(|attribute| is_in_filter(&attribute.name)) {
-        let parameter_name = if input.filter_expression.is_some() {
-            "Filter Expression"
-        } else {
-            "QueryFilter"
-        };
+        let parameter_name = if input.filter_expression.is_some() { "Filter Expression" } else { "QueryFilter" };
         return Err(ServiceError::validation(format!(
             "{parameter_name} can only contain non-primary key attributes: Primary key attribute: {}",
             attribute.name
-        )).citing("ITEM-059"));
+        ))
+        .citing("ITEM-059"));
     }
     if let (Some(index), Some(filter)) = (source.index, &filter) {
         check_filter_is_projected(source, &index.name, filter)?;
@@ -171,10 +152,7 @@ pub(super) fn items_in_range<'s>(
     range: KeyRange,
     cursor: Option<&Cursor>,
     forward: bool,
-) -> Result<
-    Box<dyn Iterator<Item = &'s std::sync::Arc<lookback_protocol::value::Item>> + 's>,
-    ServiceError,
-> {
+) -> Result<Box<dyn Iterator<Item = &'s std::sync::Arc<lookback_protocol::value::Item>> + 's>, ServiceError> {
     if let Some(index) = source.index {
         let entries = store.index(&index.name).ok_or_else(internal_error)?;
         let after = cursor.and_then(Cursor::index_entry_key);
@@ -186,9 +164,5 @@ pub(super) fn items_in_range<'s>(
         (None, _) => range,
     };
     let items = store.range(&range).map(|(_, item)| item);
-    Ok(if forward {
-        Box::new(items)
-    } else {
-        Box::new(items.rev())
-    })
+    Ok(if forward { Box::new(items) } else { Box::new(items.rev()) })
 }

@@ -22,34 +22,22 @@ impl<'a> TableReference<'a> {
     pub fn parse(text: &'a str, caller: &Caller) -> Result<Self, ServiceError> {
         let has_long_name = Arn::parse(text).is_some_and(|arn| arn.table.len() > NAME_CHARS_MAX);
         if has_long_name || !(1..=1024).contains(&text.chars().count()) {
-            return Err(ServiceError::validation(
-                "Invalid TableArn: Invalid Table ARN",
-            ));
+            return Err(ServiceError::validation("Invalid TableArn: Invalid Table ARN"));
         }
         let arn = Arn::parse(text)
             .filter(|arn| arn.service == "dynamodb" && is_resource_name(arn.table))
             .ok_or_else(|| ServiceError::invalid_parameter("tableArn is not a valid ARN"))?;
         if arn.child.is_some() {
-            return Err(ServiceError::validation(
-                "Invalid Request: Table ARN is invalid.",
-            ));
+            return Err(ServiceError::validation("Invalid Request: Table ARN is invalid."));
         }
         if arn.account != caller.account {
             return Err(access_denied());
         }
-        Ok(Self {
-            arn: text,
-            name: arn.table,
-            in_caller_region: arn.region == caller.region,
-        })
+        Ok(Self { arn: text, name: arn.table, in_caller_region: arn.region == caller.region })
     }
 
     /// Looks the table up as backup operations do. An ARN of another region is not found (VALIDATION-011).
-    pub fn find<'s>(
-        &self,
-        service: &'s mut Service,
-        call: &Call<'_>,
-    ) -> Result<&'s mut Table, ServiceError> {
+    pub fn find<'s>(&self, service: &'s mut Service, call: &Call<'_>) -> Result<&'s mut Table, ServiceError> {
         if !self.in_caller_region {
             return Err(table_not_found(self.arn));
         }
@@ -91,10 +79,7 @@ impl ResourceKind {
     pub fn not_found(&self, arn: &str) -> ServiceError {
         let title = self.title;
         let (before, after) = self.message_affixes;
-        ServiceError::new(
-            self.code,
-            format!("{title} not found: {before}{arn}{after}"),
-        )
+        ServiceError::new(self.code, format!("{title} not found: {before}{arn}{after}"))
     }
 }
 
@@ -109,18 +94,14 @@ pub(super) fn check_resource_arn(
     let arn = Arn::parse(text)
         .filter(|arn| {
             let id = arn.child.filter(|(child, _)| child == kind);
-            is_resource_name(arn.table)
-                && id.is_some_and(|(_, id)| is_resource_id(&id.to_ascii_lowercase()))
+            is_resource_name(arn.table) && id.is_some_and(|(_, id)| is_resource_id(&id.to_ascii_lowercase()))
         })
         .ok_or_else(|| ServiceError::validation(format!("Invalid {title} ARN")))?;
     if arn.account != caller.account || !arn.is_valid_for(caller) {
         return Err(access_denied());
     }
     if arn.region != caller.region {
-        return Err(ServiceError::new(
-            resource_kind.code,
-            format!("{title} not found: Invalid {kind} arn"),
-        ));
+        return Err(ServiceError::new(resource_kind.code, format!("{title} not found: Invalid {kind} arn")));
     }
     Ok(())
 }

@@ -5,8 +5,8 @@ use std::fmt::Display;
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_protocol::time::MILLISECOND_US;
 use lookback_protocol::wire::policy::{
-    DeleteResourcePolicyInput, DeleteResourcePolicyOutput, GetResourcePolicyInput,
-    GetResourcePolicyOutput, PutResourcePolicyInput, PutResourcePolicyOutput,
+    DeleteResourcePolicyInput, DeleteResourcePolicyOutput, GetResourcePolicyInput, GetResourcePolicyOutput,
+    PutResourcePolicyInput, PutResourcePolicyOutput,
 };
 
 use super::tag::{arn_not_found, check_arn_prefix, invalid_resource_arn};
@@ -34,20 +34,11 @@ pub(crate) fn put_resource_policy(
     }
     let has_denials = document.has_denials();
     let changed_ms = match resource.policy.revisions.latest() {
-        Some(latest)
-            if latest
-                .document
-                .as_ref()
-                .is_some_and(|it| it.text == document.text) =>
-        {
-            latest.changed_ms
-        }
+        Some(latest) if latest.document.as_ref().is_some_and(|it| it.text == document.text) => latest.changed_ms,
         _ => store_revision(service, call, &input.resource_arn, Some(document))?,
     };
     service.has_table_denials |= has_denials;
-    Ok(PutResourcePolicyOutput {
-        revision_id: Some(changed_ms.to_string()),
-    })
+    Ok(PutResourcePolicyOutput { revision_id: Some(changed_ms.to_string()) })
 }
 
 pub(crate) fn get_resource_policy(
@@ -55,11 +46,7 @@ pub(crate) fn get_resource_policy(
     call: &Call<'_>,
     input: &GetResourcePolicyInput,
 ) -> Result<GetResourcePolicyOutput, ServiceError> {
-    match find_resource(service, call, &input.resource_arn)?
-        .policy
-        .revisions
-        .visible(call.now_us)
-    {
+    match find_resource(service, call, &input.resource_arn)?.policy.revisions.visible(call.now_us) {
         Some(revision) if revision.document.is_some() => Ok(GetResourcePolicyOutput {
             policy: revision.document.as_ref().map(|it| it.text.clone()),
             revision_id: Some(revision.changed_ms.to_string()),
@@ -93,17 +80,13 @@ impl Resource<'_> {
     /// The id of the attached policy's latest revision, which GetResourcePolicy may not show yet.
     fn revision_id(&self) -> Option<String> {
         let latest = self.policy.revisions.latest().as_ref()?;
-        latest
-            .document
-            .is_some()
-            .then(|| latest.changed_ms.to_string())
+        latest.document.is_some().then(|| latest.changed_ms.to_string())
     }
 
     /// Checks ExpectedRevisionId (POLICY-002).
     fn check_revision(&self, expected: Option<&str>) -> Result<(), ServiceError> {
         let current = self.revision_id();
-        let Some(expected) = expected.filter(|id| *id != current.as_deref().unwrap_or("NO_POLICY"))
-        else {
+        let Some(expected) = expected.filter(|id| *id != current.as_deref().unwrap_or("NO_POLICY")) else {
             return Ok(());
         };
         let name = self.table_name;
@@ -119,9 +102,7 @@ impl Resource<'_> {
             }
             None => format!("table {name} has no associated policy"),
         };
-        Err(policy_not_found(format_args!(
-            "Requested update for policy with revision id {expected}, but {found}."
-        )))
+        Err(policy_not_found(format_args!("Requested update for policy with revision id {expected}, but {found}.")))
     }
 }
 
@@ -138,12 +119,8 @@ fn find_resource<'a>(
             && arn.account == call.caller.account
             && arn.region == call.caller.region
     };
-    let arn = Arn::parse(resource_arn)
-        .filter(is_valid)
-        .ok_or_else(|| invalid_resource_arn(resource_arn))?;
-    let table = service
-        .tenant(call.caller)
-        .table_for_settings(arn.table, call.now_us)?;
+    let arn = Arn::parse(resource_arn).filter(is_valid).ok_or_else(|| invalid_resource_arn(resource_arn))?;
+    let table = service.tenant(call.caller).table_for_settings(arn.table, call.now_us)?;
     let policy = if arn.child.is_none() {
         &mut table.policy
     } else if table.stream_arn().as_deref() == Some(resource_arn) {
@@ -151,11 +128,7 @@ fn find_resource<'a>(
     } else {
         return Err(arn_not_found(resource_arn));
     };
-    Ok(Resource {
-        table_name: &table.name,
-        is_deleting: table.deletion.is_some(),
-        policy,
-    })
+    Ok(Resource { table_name: &table.name, is_deleting: table.deletion.is_some(), policy })
 }
 
 /// Stores a new revision and returns its time in milliseconds, which is also its id. A `document` of `None` deletes the
@@ -191,18 +164,9 @@ fn store_revision(
         // Revisions must differ even if the clock stands still.
         changed_ms = changed_ms.max(previous.changed_ms + 1);
     }
-    resource
-        .policy
-        .enforced
-        .change(call.now_us, enforced_us, document.clone());
-    let revision = PolicyRevision {
-        changed_ms,
-        document,
-    };
-    resource
-        .policy
-        .revisions
-        .change(call.now_us, visible_us, Some(revision));
+    resource.policy.enforced.change(call.now_us, enforced_us, document.clone());
+    let revision = PolicyRevision { changed_ms, document };
+    resource.policy.revisions.change(call.now_us, visible_us, Some(revision));
     service.schedule_status_change(visible_us);
     Ok(changed_ms)
 }

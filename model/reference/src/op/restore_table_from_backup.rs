@@ -42,10 +42,7 @@ pub(crate) fn restore_table_from_backup(
         .and_then(|tenant| tenant.backup(&parsed_arn.key, call.now_us))
         .ok_or_else(|| backup_not_found(arn))?;
     let overrides = Overrides {
-        billing: input
-            .billing_mode_override
-            .as_deref()
-            .map(Billing::from_name),
+        billing: input.billing_mode_override.as_deref().map(Billing::from_name),
         throughput: input.provisioned_throughput_override.as_ref(),
         on_demand: input.on_demand_throughput_override.as_ref(),
         global_indexes: input.global_secondary_index_override.as_deref(),
@@ -65,12 +62,7 @@ pub(crate) fn restore_table_from_backup(
     };
     let (available_us, restoring_until_us) = (backup.available_us, backup.restoring_until_us);
     check_target_name_is_free(service, call, target)?;
-    let in_use = |text: &str| {
-        Err(ServiceError::new(
-            ErrorCode::BackupInUseException,
-            format!("{text}: {arn}"),
-        ))
-    };
+    let in_use = |text: &str| Err(ServiceError::new(ErrorCode::BackupInUseException, format!("{text}: {arn}")));
     if call.now_us < available_us {
         return in_use("Backup is being created");
     }
@@ -81,7 +73,5 @@ pub(crate) fn restore_table_from_backup(
     if let Some(backup) = service.tenant(&owner).backups.get_mut(&parsed_arn.key) {
         backup.restoring_until_us = active_us;
     }
-    Ok(RestoreTableFromBackupOutput {
-        table_description: Some(description),
-    })
+    Ok(RestoreTableFromBackupOutput { table_description: Some(description) })
 }

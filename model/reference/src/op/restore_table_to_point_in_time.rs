@@ -2,9 +2,7 @@
 //! table's current settings (AWS record S6 in `corpus/records`).
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
-use lookback_protocol::wire::restore::{
-    RestoreTableToPointInTimeInput, RestoreTableToPointInTimeOutput,
-};
+use lookback_protocol::wire::restore::{RestoreTableToPointInTimeInput, RestoreTableToPointInTimeOutput};
 
 use super::start_restore::{RestorePlan, check_target_name_is_free, start_restore};
 use crate::arn::{Arn, NAME_CHARS_MAX, is_resource_name};
@@ -44,11 +42,7 @@ pub(crate) fn restore_table_to_point_in_time(
         ));
     }
     let indexes = input.global_secondary_index_override.as_deref();
-    if let Some(index) = indexes
-        .unwrap_or_default()
-        .iter()
-        .find(|index| index.warm_throughput.is_some())
-    {
+    if let Some(index) = indexes.unwrap_or_default().iter().find(|index| index.warm_throughput.is_some()) {
         return Err(ServiceError::invalid_parameter(format_args!(
             "WarmThroughput cannot be specified for index: {}",
             index.index_name
@@ -63,41 +57,24 @@ pub(crate) fn restore_table_to_point_in_time(
         .and_then(|tenant| tenant.table_for_backup(&source.name, call.now_us))
         .map_err(|error| {
             // A table of another region is not named (conflict C9).
-            if source.owner != *call.caller {
-                ServiceError::new(error.code, "Table not found")
-            } else {
-                error
-            }
+            if source.owner != *call.caller { ServiceError::new(error.code, "Table not found") } else { error }
         })?;
     if !uses_latest && requested_us.is_none() {
         return Err(ServiceError::validation(
             "Invalid Request: Either one of RestoreDateTime or UseLatestRestorableTime must be specified, but not both",
         ));
     }
-    let window = table
-        .pitr
-        .window()
-        .copied()
-        .ok_or_else(|| recovery_disabled_error(&source.name))?;
+    let window = table.pitr.window().copied().ok_or_else(|| recovery_disabled_error(&source.name))?;
     let restored_to_us = match requested_us {
         Some(requested_us) => {
             // The model's clock has no nanoseconds, so `choices` invents them for the error message.
             let nanosecond_digits = |age_us| service.choices.nanosecond_digits(age_us);
-            validate_restore_time(
-                &window,
-                requested_us,
-                call.now_us,
-                &source.name,
-                nanosecond_digits,
-            )?
+            validate_restore_time(&window, requested_us, call.now_us, &source.name, nanosecond_digits)?
         }
         None => window.latest_us(call.now_us),
     };
     let overrides = Overrides {
-        billing: input
-            .billing_mode_override
-            .as_deref()
-            .map(Billing::from_name),
+        billing: input.billing_mode_override.as_deref().map(Billing::from_name),
         throughput: input.provisioned_throughput_override.as_ref(),
         on_demand: input.on_demand_throughput_override.as_ref(),
         global_indexes: indexes,
@@ -111,17 +88,11 @@ pub(crate) fn restore_table_to_point_in_time(
             Some(_) => window.snapshot_at(restored_to_us),
             None => window.snapshot_since_enabling(restored_to_us),
         },
-        origin: RestoreOrigin {
-            source_backup_arn: None,
-            source_table_arn: table.arn.clone(),
-            restored_to_us,
-        },
+        origin: RestoreOrigin { source_backup_arn: None, source_table_arn: table.arn.clone(), restored_to_us },
     };
     check_target_name_is_free(service, call, target)?;
     let (description, _) = start_restore(service, call, target, plan)?;
-    Ok(RestoreTableToPointInTimeOutput {
-        table_description: Some(description),
-    })
+    Ok(RestoreTableToPointInTimeOutput { table_description: Some(description) })
 }
 
 /// Resolves the source table. Exactly one of SourceTableName and SourceTableArn is required (PITR-RESTORE-001, -016,
@@ -131,26 +102,19 @@ fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Sou
         (Some(_), Some(_)) => Err(ServiceError::validation(
             "Invalid Request: Must provide exactly one of: sourceTableArn, sourceTableName",
         )),
-        (None, None) => Err(ServiceError::validation(
-            "The parameter 'TableName' is required but was not present in the request",
-        )),
-        (Some(name), None) => Ok(Source {
-            owner: caller.clone(),
-            name: name.clone(),
-        }),
+        (None, None) => {
+            Err(ServiceError::validation("The parameter 'TableName' is required but was not present in the request"))
+        }
+        (Some(name), None) => Ok(Source { owner: caller.clone(), name: name.clone() }),
         (None, Some(text)) => {
             if Arn::parse(text).is_some_and(|arn| arn.table.len() > NAME_CHARS_MAX) {
-                return Err(ServiceError::validation(
-                    "Invalid Request: Invalid TableArn: Invalid Table ARN",
-                ));
+                return Err(ServiceError::validation("Invalid Request: Invalid TableArn: Invalid Table ARN"));
             }
             let arn = Arn::parse(text)
                 .filter(|arn| arn.is_valid_for(caller) && is_resource_name(arn.table))
                 .ok_or_else(|| ServiceError::validation("sourceTableArn is not a valid ARN"))?;
             if arn.child.is_some() {
-                return Err(ServiceError::validation(
-                    "Invalid Request: Table ARN is invalid.",
-                ));
+                return Err(ServiceError::validation("Invalid Request: Table ARN is invalid."));
             }
             if arn.account != caller.account {
                 return Err(ServiceError::validation(
@@ -158,10 +122,7 @@ fn source(input: &RestoreTableToPointInTimeInput, caller: &Caller) -> Result<Sou
                 ));
             }
             let owner = Caller::new(arn.account, arn.region);
-            Ok(Source {
-                owner,
-                name: arn.table.to_owned(),
-            })
+            Ok(Source { owner, name: arn.table.to_owned() })
         }
     }
 }
@@ -176,10 +137,7 @@ fn validate_restore_time(
     table: &str,
     nanosecond_digits: impl Fn(i64) -> i64,
 ) -> Result<i64, ServiceError> {
-    let rounded_us = requested_us
-        .saturating_add(500)
-        .div_euclid(1_000)
-        .saturating_mul(1_000);
+    let rounded_us = requested_us.saturating_add(500).div_euclid(1_000).saturating_mul(1_000);
     let earliest_us = window.earliest_us(now_us);
     if (earliest_us..=now_us).contains(&rounded_us) {
         return Ok(rounded_us);

@@ -13,9 +13,7 @@ use lookback_protocol::wire::values_from_wire;
 use super::capacity::{CapacityDetail, ReadMode};
 use super::cursor::Cursor;
 use super::item_call::{check_keys_are_read_whole, reject_unused_placeholders};
-use super::page::{
-    CapacityOptions, Filtering, FilteringInput, Partitions, Selection, TableOrIndex, read_page,
-};
+use super::page::{CapacityOptions, Filtering, FilteringInput, Partitions, Selection, TableOrIndex, read_page};
 use super::query::items_in_range;
 use crate::service::{Call, Service, internal_error};
 use crate::storage::{Segment, Store};
@@ -26,11 +24,7 @@ use crate::tenant::item_table_name;
 /// consumes (AWS record 17.8 in `corpus/records`).
 const ON_DEMAND_PARTITIONS: u32 = 4;
 
-pub(crate) fn scan(
-    service: &mut Service,
-    call: &Call<'_>,
-    input: ScanInput,
-) -> Result<ScanOutput, ServiceError> {
+pub(crate) fn scan(service: &mut Service, call: &Call<'_>, input: ScanInput) -> Result<ScanOutput, ServiceError> {
     let name = item_table_name(&input.table_name, call.caller)?;
     let operator = input.conditional_operator.as_deref();
     check_not_mixed(
@@ -40,10 +34,7 @@ pub(crate) fn scan(
             ("ConditionalOperator", operator.is_some()),
         ],
         &[
-            (
-                "ProjectionExpression",
-                input.projection_expression.is_some(),
-            ),
+            ("ProjectionExpression", input.projection_expression.is_some()),
             ("FilterExpression", input.filter_expression.is_some()),
         ],
     )?;
@@ -66,9 +57,7 @@ pub(crate) fn scan(
     let Filtering { filter, requested } = Filtering::parse(filtering, &mut placeholders)?;
     placeholders.finish()?;
 
-    let table = service
-        .tenant(call.caller)
-        .table_for_items(name, call.now_us)?;
+    let table = service.tenant(call.caller).table_for_items(name, call.now_us)?;
     let (definition, store) = (Arc::clone(&table.definition), table.store);
     let source = TableOrIndex::find(
         &definition,
@@ -77,9 +66,7 @@ pub(crate) fn scan(
         call.now_us,
     )?;
     let selection = Selection::new(source, input.select.as_deref(), requested)?;
-    check_keys_are_read_whole(&definition, |name| {
-        filter.as_ref().is_some_and(|it| it.looks_inside(name))
-    })?;
+    check_keys_are_read_whole(&definition, |name| filter.as_ref().is_some_and(|it| it.looks_inside(name)))?;
     let start = input.exclusive_start_key;
     let cursor = start.map(|it| Cursor::of_scan(it, source)).transpose()?;
     if let (Some(segment), Some(cursor)) = (segment, &cursor) {
@@ -99,10 +86,7 @@ pub(crate) fn scan(
     let (items, partitions) = if is_in_hash_order || segment.total > 1 {
         let items = items_in_segment(store, source, segment, cursor.as_ref())?;
         let start = cursor.as_ref().map(Cursor::item);
-        (
-            items,
-            segment.partitions(ON_DEMAND_PARTITIONS, start, hash_attributes),
-        )
+        (items, segment.partitions(ON_DEMAND_PARTITIONS, start, hash_attributes))
     } else {
         let items = items_in_range(store, source, KeyRange::all(), cursor.as_ref(), true)?;
         (items, 0..=0)
@@ -113,10 +97,7 @@ pub(crate) fn scan(
         read_mode: ReadMode::from_consistent_read(input.consistent_read),
         partitions: match definition.billing {
             Billing::PayPerRequest if partitions.start() < partitions.end() => {
-                Partitions::Several {
-                    visited: partitions,
-                    total: ON_DEMAND_PARTITIONS,
-                }
+                Partitions::Several { visited: partitions, total: ON_DEMAND_PARTITIONS }
             }
             _ => Partitions::One,
         },
@@ -141,11 +122,7 @@ fn items_in_segment<'s>(
 ) -> Result<Items<'s>, ServiceError> {
     let Some(index) = source.index else {
         let after = cursor.map(|it| (it.encoded_key(), it.item()));
-        return Ok(Box::new(store.segment(
-            segment,
-            source.schema().hash,
-            after,
-        )));
+        return Ok(Box::new(store.segment(segment, source.schema().hash, after)));
     };
     let entries = store.index_mut(&index.name).ok_or_else(internal_error)?;
     let after = cursor.and_then(|it| Some((it.index_entry_key()?, it.item())));
@@ -153,11 +130,7 @@ fn items_in_segment<'s>(
 }
 
 /// The start key must belong to the segment (record 10.26).
-fn validate_start_key(
-    segment: Segment,
-    cursor: &Cursor,
-    hash_attributes: &[KeyAttribute],
-) -> Result<(), ServiceError> {
+fn validate_start_key(segment: Segment, cursor: &Cursor, hash_attributes: &[KeyAttribute]) -> Result<(), ServiceError> {
     if segment.contains(cursor.item(), hash_attributes) {
         return Ok(());
     }
@@ -165,7 +138,8 @@ fn validate_start_key(
         "The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with \
          correct Segment. TotalSegments: {} Segment: {}",
         segment.total, segment.number
-    )).citing("ITEM-055"))
+    ))
+    .citing("ITEM-055"))
 }
 
 /// Segment and TotalSegments must be given together, and Segment must be the smaller (ITEM-021).
@@ -179,14 +153,17 @@ fn parse_segment(number: Option<i32>, total: Option<i32>) -> Result<Option<Segme
         // DynamoDB's current message omits the two numbers (record 15.24).
         (Some(_), Some(_)) => Err(ServiceError::validation(
             "The Segment parameter is zero-based and must be less than parameter TotalSegments",
-        ).citing("ITEM-063")),
+        )
+        .citing("ITEM-063")),
         (Some(_), None) => Err(ServiceError::validation(
             "The TotalSegments parameter is required but was not present in the request when Segment parameter is \
              present",
-        ).citing("ITEM-063")),
+        )
+        .citing("ITEM-063")),
         (None, Some(_)) => Err(ServiceError::validation(
             "The Segment parameter is required but was not present in the request when parameter TotalSegments is \
              present",
-        ).citing("ITEM-063")),
+        )
+        .citing("ITEM-063")),
     }
 }

@@ -30,26 +30,18 @@ pub(crate) fn check_target_name_is_free(
     let Some(table) = service.tenant(call.caller).tables.get(target) else {
         return Ok(());
     };
-    let origin = table
-        .restored
-        .as_ref()
-        .filter(|_| table.is_restoring(call.now_us));
-    Err(
-        match origin.map(|origin| origin.source_backup_arn.as_ref()) {
-            Some(Some(arn)) => ServiceError::new(
-                ErrorCode::TableInUseException,
-                format!("Table: {target} is already being restored from backup: {arn}"),
-            ),
-            Some(None) => ServiceError::new(
-                ErrorCode::TableInUseException,
-                format!("Table is in the process of being created: {target}"),
-            ),
-            None => ServiceError::new(
-                ErrorCode::TableAlreadyExistsException,
-                format!("Table already exists: {target}"),
-            ),
-        },
-    )
+    let origin = table.restored.as_ref().filter(|_| table.is_restoring(call.now_us));
+    Err(match origin.map(|origin| origin.source_backup_arn.as_ref()) {
+        Some(Some(arn)) => ServiceError::new(
+            ErrorCode::TableInUseException,
+            format!("Table: {target} is already being restored from backup: {arn}"),
+        ),
+        Some(None) => ServiceError::new(
+            ErrorCode::TableInUseException,
+            format!("Table is in the process of being created: {target}"),
+        ),
+        None => ServiceError::new(ErrorCode::TableAlreadyExistsException, format!("Table already exists: {target}")),
+    })
 }
 
 /// Creates the table and starts copying items. Returns its description and the time at which it becomes ACTIVE.
@@ -66,12 +58,7 @@ pub(crate) fn start_restore(
         ));
     }
     check_table_quotas(service, call, TableOperation::Restore)?;
-    let RestorePlan {
-        definition,
-        source,
-        snapshot,
-        origin,
-    } = plan;
+    let RestorePlan { definition, source, snapshot, origin } = plan;
     let serial = service.next_serial();
     let request_position = service.allocate_commit_position();
     let item_count = service.storage.store(source).item_count();
@@ -100,24 +87,16 @@ pub(crate) fn start_restore(
         record_capacity_of_restore(table, active_us);
     }
     let target = table.store;
-    service.storage.restore(Restore {
-        target,
-        source,
-        snapshot,
-        request_position,
-        active_us,
-        last_copied_key: None,
-    });
+    service.storage.restore(Restore { target, source, snapshot, request_position, active_us, last_copied_key: None });
     Ok((description, active_us))
 }
 
-/// Records the changes of capacity with which a restore ends. An on-demand table reports none, but its global indexes do
-/// (AWS records S5, 21.27 and 21.28 in `corpus/records`).
+/// Records the changes of capacity with which a restore ends. An on-demand table reports none, but its global indexes
+/// do (AWS records S5, 21.27 and 21.28 in `corpus/records`).
 fn record_capacity_of_restore(table: &mut Table, active_us: i64) {
     let definition = &table.definition;
     if definition.billing == Billing::Provisioned {
-        table.throughput_changes =
-            ThroughputChanges::after_restore(definition.throughput, active_us);
+        table.throughput_changes = ThroughputChanges::after_restore(definition.throughput, active_us);
     }
     for global in &definition.global_indexes {
         let changes = ThroughputChanges::after_restore(global.throughput, active_us);

@@ -67,11 +67,7 @@ pub(crate) fn untag_resource(
 }
 
 /// The tags of a resource, unless an earlier change is still under way (AWS record 16.68 in `corpus/records`).
-fn changeable_tags<'s>(
-    service: &'s mut Service,
-    call: &Call<'_>,
-    arn: &str,
-) -> Result<&'s mut Tags, ServiceError> {
+fn changeable_tags<'s>(service: &'s mut Service, call: &Call<'_>, arn: &str) -> Result<&'s mut Tags, ServiceError> {
     let is_limited = service.throttling() == Throttling::Observed;
     let tags = tags_of(service, call, arn, Access::Change)?;
     if is_limited && tags.is_pending(call.now_us) {
@@ -94,10 +90,7 @@ pub(crate) fn list_tags_of_resource(
     let resource_tags = tags_of(service, call, &input.resource_arn, Access::Read)?;
     let visible = resource_tags.visible(call.now_us);
     let mut rest = visible.range(start.unwrap_or_default()..);
-    let tags = rest.by_ref().take(limit).map(|(key, value)| Tag {
-        key: key.clone(),
-        value: value.clone(),
-    });
+    let tags = rest.by_ref().take(limit).map(|(key, value)| Tag { key: key.clone(), value: value.clone() });
     Ok(ListTagsOfResourceOutput {
         tags: Some(tags.collect()),
         next_token: rest.next().map(|(key, _)| tokens.encode(key)),
@@ -105,12 +98,9 @@ pub(crate) fn list_tags_of_resource(
 }
 
 impl Service {
-    /// The visible tags of each of the caller's tables that has or had some, by its ARN. The tagging service lists these.
-    pub fn tagged_tables(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-    ) -> BTreeMap<String, BTreeMap<String, String>> {
+    /// The visible tags of each of the caller's tables that has or had some, by its ARN. The tagging service lists
+    /// these.
+    pub fn tagged_tables(&mut self, now_us: i64, caller: &Caller) -> BTreeMap<String, BTreeMap<String, String>> {
         let now_us = self.advance_to(now_us);
         self.apply_due_changes(caller);
         let tables = self.tenant(caller).tables.values();
@@ -135,38 +125,26 @@ pub(crate) fn merge_and_validate_tags(
                 tag.key
             )));
         }
-        for (field, text, length) in [
-            ("Key", &tag.key, KEY_CHARS),
-            ("Value", &tag.value, VALUE_CHARS),
-        ] {
+        for (field, text, length) in [("Key", &tag.key, KEY_CHARS), ("Value", &tag.value, VALUE_CHARS)] {
             check_tag_length(field, text, length)?;
             if !text.chars().all(is_tag_character) {
                 return Err(invalid_tag(field, text).citing("TAG-004"));
             }
         }
         if tag.key.to_ascii_lowercase().starts_with("aws:") {
-            return Err(ServiceError::validation(format!(
-                "Tag Key cannot be prefixed with aws:, Key: {}",
-                tag.key
-            ))
-            .citing("TAG-002"));
+            return Err(ServiceError::validation(format!("Tag Key cannot be prefixed with aws:, Key: {}", tag.key))
+                .citing("TAG-002"));
         }
         tags.insert(tag.key.clone(), tag.value.clone());
     }
     if tags.len() > TAGS_MAX {
-        return Err(ServiceError::validation(
-            "Number of Tags exceed the current limit for the provided ResourceArn",
-        )
-        .citing("TAG-002"));
+        return Err(ServiceError::validation("Number of Tags exceed the current limit for the provided ResourceArn")
+            .citing("TAG-002"));
     }
     Ok(tags)
 }
 
-fn check_tag_length(
-    field: &str,
-    text: &str,
-    length: RangeInclusive<usize>,
-) -> Result<(), ServiceError> {
+fn check_tag_length(field: &str, text: &str, length: RangeInclusive<usize>) -> Result<(), ServiceError> {
     match length.contains(&text.encode_utf16().count()) {
         true => Ok(()),
         false => Err(invalid_tag(field, text).citing("TAG-002")),
@@ -174,9 +152,7 @@ fn check_tag_length(
 }
 
 fn invalid_tag(field: &str, text: &str) -> ServiceError {
-    ServiceError::validation(format!(
-        "The Tag {field} provided is invalid, {field}: {text}"
-    ))
+    ServiceError::validation(format!("The Tag {field} provided is invalid, {field}: {text}"))
 }
 
 /// Unicode letters, digits and spaces, and some punctuation (TAG-004).
@@ -198,9 +174,7 @@ fn tags_of<'a>(
     access: Access,
 ) -> Result<&'a mut Tags, ServiceError> {
     check_arn_prefix(resource)?;
-    let taggable = |arn: &Arn<'_>| {
-        matches!(arn.child, None | Some(("stream", _))) && arn.service == "dynamodb"
-    };
+    let taggable = |arn: &Arn<'_>| matches!(arn.child, None | Some(("stream", _))) && arn.service == "dynamodb";
     let arn = Arn::parse(resource).filter(taggable);
     let Some(arn) = arn else {
         return Err(ServiceError::invalid_parameter(format_args!(
@@ -223,10 +197,7 @@ fn tags_of<'a>(
     if arn.child.is_none() {
         // The tags of the stream can still be changed then (TAG-005).
         if access == Access::Change && table.deletion.is_some() {
-            return Err(in_use_error(&format!(
-                "Table is being deleted: {}",
-                arn.table
-            )));
+            return Err(in_use_error(&format!("Table is being deleted: {}", arn.table)));
         }
         table.was_tagged |= access == Access::Change && !table.tags.latest().is_empty();
         Ok(&mut table.tags)
@@ -239,9 +210,7 @@ fn tags_of<'a>(
 
 pub(super) fn check_arn_prefix(resource: &str) -> Result<(), ServiceError> {
     if !resource.starts_with("arn:") {
-        return Err(ServiceError::invalid_parameter(format_args!(
-            "ARNs must start with 'arn:': {resource}"
-        )));
+        return Err(ServiceError::invalid_parameter(format_args!("ARNs must start with 'arn:': {resource}")));
     }
     Ok(())
 }

@@ -5,16 +5,12 @@ use std::collections::BTreeSet;
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::item_op::get;
 use lookback_protocol::value::item_size_bytes;
-use lookback_protocol::wire::transaction::{
-    ItemResponse, TransactGetItemsInput, TransactGetItemsOutput,
-};
+use lookback_protocol::wire::transaction::{ItemResponse, TransactGetItemsInput, TransactGetItemsOutput};
 use lookback_protocol::wire::{AnswerItem, item_from_wire};
 
 use super::capacity::{CapacityDetail, ConsumptionByTable, ReadMode, RequestKind};
 use super::item_call::{TargetTable, name_without_arn, parse_projection};
-use super::transact_write_items::{
-    TRANSACTION_BYTES_MAX, cancellation_for_action_error, duplicate_item_error,
-};
+use super::transact_write_items::{TRANSACTION_BYTES_MAX, cancellation_for_action_error, duplicate_item_error};
 use crate::service::{Call, Service};
 
 pub(crate) fn transact_get_items(
@@ -29,7 +25,8 @@ pub(crate) fn transact_get_items(
         let key = item_from_wire(member.get.key.clone())?;
         members.push((member.get, key));
     }
-    // Errors in the request itself take precedence over table lookups (VALIDATION-029, AWS record 10.9 in `corpus/records`).
+    // Errors in the request itself take precedence over table lookups (VALIDATION-029, AWS record 10.9 in
+    // `corpus/records`).
     let projections = members
         .iter()
         .map(|(get_request, _)| {
@@ -44,13 +41,7 @@ pub(crate) fn transact_get_items(
         .iter()
         .enumerate()
         .map(|(position, (get_request, _))| {
-            TargetTable::find_for_transaction_action(
-                service,
-                call,
-                &get_request.table_name,
-                position,
-                "get",
-            )
+            TargetTable::find_for_transaction_action(service, call, &get_request.table_name, position, "get")
         })
         .collect::<Result<Vec<_>, _>>()?;
     let mut keys = Vec::with_capacity(members.len());
@@ -67,28 +58,22 @@ pub(crate) fn transact_get_items(
     let mut consumed = ConsumptionByTable::default();
     let mut bytes = 0;
     let mut responses = Vec::with_capacity(members.len());
-    for ((((get_request, _), projection), target), key) in
-        members.iter().zip(&projections).zip(targets).zip(keys)
-    {
+    for ((((get_request, _), projection), target), key) in members.iter().zip(&projections).zip(targets).zip(keys) {
         let item = target.get(service, &key);
         let size_bytes = item.as_deref().map_or(0, item_size_bytes);
         if detail.is_requested() {
             let units = ReadMode::Transactional.units(size_bytes);
-            consumed
-                .for_table(name_without_arn(&get_request.table_name))
-                .read(units);
+            consumed.for_table(name_without_arn(&get_request.table_name)).read(units);
         }
         bytes += size_bytes;
         if bytes > TRANSACTION_BYTES_MAX {
-            return Err(ServiceError::validation(
-                "Payload in response is too large.",
-            ));
+            return Err(ServiceError::validation("Payload in response is too large."));
         }
         let item = item.and_then(|item| match projection {
             // Unlike in GetItem, an empty projection result omits Item (record 15.23).
-            Some(projection) => Some(projection.project(&item))
-                .filter(|projected| !projected.is_empty())
-                .map(AnswerItem::from),
+            Some(projection) => {
+                Some(projection.project(&item)).filter(|projected| !projected.is_empty()).map(AnswerItem::from)
+            }
             None => Some(AnswerItem::from(item)),
         });
         responses.push(ItemResponse { item });

@@ -61,17 +61,12 @@ pub(crate) fn transact_write_items(
     let parameters = Parameters {
         members,
         capacity: CapacityDetail::parse(input.return_consumed_capacity.as_deref()),
-        reports_collections: item_collection::is_requested(
-            input.return_item_collection_metrics.as_deref(),
-        ),
+        reports_collections: item_collection::is_requested(input.return_item_collection_metrics.as_deref()),
     };
     let members = &parameters.members;
     // Each action is validated in turn before any table, token or item is looked up (VALIDATION-029, AWS record 10.9 in
     // `corpus/records`).
-    let expressions = members
-        .iter()
-        .map(Expressions::parse)
-        .collect::<Result<Vec<_>, _>>()?;
+    let expressions = members.iter().map(Expressions::parse).collect::<Result<Vec<_>, _>>()?;
     if let Some(error) = parse_error {
         return Err(error);
     }
@@ -99,8 +94,7 @@ pub(crate) fn transact_write_items(
     }
     let outcome = execute(service, call, &input, members, &expressions);
     drop(expressions);
-    let is_cancelled =
-        matches!(&outcome, Err(error) if error.code == ErrorCode::TransactionCanceledException);
+    let is_cancelled = matches!(&outcome, Err(error) if error.code == ErrorCode::TransactionCanceledException);
     if let Some(token) = input.client_request_token
         && (outcome.is_ok() || is_cancelled)
     {
@@ -124,13 +118,7 @@ fn execute(
         .iter()
         .enumerate()
         .map(|(position, member)| {
-            TargetTable::find_for_transaction_action(
-                service,
-                call,
-                &member.table,
-                position,
-                member.action.name(),
-            )
+            TargetTable::find_for_transaction_action(service, call, &member.table, position, member.action.name())
         })
         .collect::<Result<Vec<_>, _>>()?;
     let mut keys = Vec::with_capacity(members.len());
@@ -152,16 +140,12 @@ fn execute(
         keys.push(key);
     }
     let mut outcomes = Vec::with_capacity(members.len());
-    for (((member, expressions), target), key) in
-        members.iter().zip(expressions).zip(&targets).zip(&keys)
-    {
+    for (((member, expressions), target), key) in members.iter().zip(expressions).zip(&targets).zip(&keys) {
         let existing = target.get(service, key);
         outcomes.push(expressions.apply(&target.rules, member, existing.as_deref()));
     }
     if outcomes.iter().any(Result::is_err) {
-        return Err(cancellation_error(
-            outcomes.into_iter().map(Result::err).collect(),
-        ));
+        return Err(cancellation_error(outcomes.into_iter().map(Result::err).collect()));
     }
     let detail = CapacityDetail::parse(input.return_consumed_capacity.as_deref());
     let mut consumed = ConsumptionByTable::default();
@@ -175,12 +159,7 @@ fn execute(
             // A condition check costs as much as writing the item.
             let new = write.as_ref().map_or(old.as_deref(), Option::as_deref);
             let consumption = consumed.for_table(table);
-            consumption.write(
-                &target.definition,
-                old.as_deref(),
-                new,
-                TRANSACTION_COST_FACTOR,
-            );
+            consumption.write(&target.definition, old.as_deref(), new, TRANSACTION_COST_FACTOR);
             let sizes_bytes = old.as_deref().into_iter().chain(new).map(item_size_bytes);
             let units = ReadMode::Transactional.units(sizes_bytes.max().unwrap_or(0));
             consumed_again.for_table(table).read(units);
@@ -190,8 +169,7 @@ fn execute(
             written_items.push((table, target, &member.item));
         }
     }
-    let mut collections =
-        ItemCollections::from_request(input.return_item_collection_metrics.as_deref());
+    let mut collections = ItemCollections::from_request(input.return_item_collection_metrics.as_deref());
     for (table, target, item) in written_items {
         collections.record_write(service, table, &target, item)?;
     }
@@ -209,16 +187,11 @@ fn execute(
 
 /// The error for two actions on the same item.
 pub(super) fn duplicate_item_error() -> ServiceError {
-    ServiceError::validation("Transaction request cannot include multiple operations on one item")
-        .citing("ITEM-061")
+    ServiceError::validation("Transaction request cannot include multiple operations on one item").citing("ITEM-061")
 }
 
 /// Cancels the transaction because of one action, without evaluating the others (record 15.5).
-pub(super) fn cancellation_for_action_error(
-    position: usize,
-    error: ServiceError,
-    action_count: usize,
-) -> ServiceError {
+pub(super) fn cancellation_for_action_error(position: usize, error: ServiceError, action_count: usize) -> ServiceError {
     let mut errors = vec![None; action_count];
     if let Some(slot) = errors.get_mut(position) {
         *slot = Some(error);
@@ -231,11 +204,7 @@ fn cancellation_error(errors: Vec<Option<ServiceError>>) -> ServiceError {
     let reasons: Vec<CancellationReason> = errors
         .into_iter()
         .map(|error| match error {
-            None => CancellationReason {
-                code: "None".to_owned(),
-                message: None,
-                item: None,
-            },
+            None => CancellationReason { code: "None".to_owned(), message: None, item: None },
             Some(error) => CancellationReason {
                 code: match error.code {
                     ErrorCode::ConditionalCheckFailedException => "ConditionalCheckFailed",
@@ -248,12 +217,7 @@ fn cancellation_error(errors: Vec<Option<ServiceError>>) -> ServiceError {
         })
         .collect();
     let codes: Vec<&str> = reasons.iter().map(|reason| reason.code.as_str()).collect();
-    let text = format!(
-        "Transaction cancelled, please refer cancellation reasons for specific reasons [{}]",
-        codes.join(", ")
-    );
-    ServiceError {
-        cancellation_reasons: reasons,
-        ..ServiceError::new(ErrorCode::TransactionCanceledException, text)
-    }
+    let text =
+        format!("Transaction cancelled, please refer cancellation reasons for specific reasons [{}]", codes.join(", "));
+    ServiceError { cancellation_reasons: reasons, ..ServiceError::new(ErrorCode::TransactionCanceledException, text) }
 }

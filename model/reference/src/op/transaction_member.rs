@@ -64,57 +64,38 @@ pub(super) fn parse_member(wire: TransactWriteItem) -> Result<Member, ServiceErr
                     values_from_wire,
                 )?,
                 names: $wire.expression_attribute_names,
-                item_on_failure: $wire.return_values_on_condition_check_failure.as_deref()
-                    == Some("ALL_OLD"),
+                item_on_failure: $wire.return_values_on_condition_check_failure.as_deref() == Some("ALL_OLD"),
             }
         };
     }
-    Ok(
-        match (wire.condition_check, wire.put, wire.delete, wire.update) {
-            (Some(check), None, None, None) => {
-                member!(
-                    check,
-                    check.key,
-                    Action::Check,
-                    Some(check.condition_expression)
-                )
+    Ok(match (wire.condition_check, wire.put, wire.delete, wire.update) {
+        (Some(check), None, None, None) => {
+            member!(check, check.key, Action::Check, Some(check.condition_expression))
+        }
+        (None, Some(put), None, None) => {
+            let member = member!(put, put.item, Action::Put, put.condition_expression);
+            if item_size_bytes(&member.item) > ITEM_SIZE_BYTES_MAX {
+                return Err(ServiceError::validation(TOO_LARGE).citing("ITEM-006"));
             }
-            (None, Some(put), None, None) => {
-                let member = member!(put, put.item, Action::Put, put.condition_expression);
-                if item_size_bytes(&member.item) > ITEM_SIZE_BYTES_MAX {
-                    return Err(ServiceError::validation(TOO_LARGE).citing("ITEM-006"));
-                }
-                member
-            }
-            (None, None, Some(delete), None) => {
-                member!(
-                    delete,
-                    delete.key,
-                    Action::Delete,
-                    delete.condition_expression
-                )
-            }
-            (None, None, None, Some(update)) => {
-                member!(
-                    update,
-                    update.key,
-                    Action::Update(update.update_expression),
-                    update.condition_expression
-                )
-            }
-            (None, None, None, None) => {
-                return Err(ServiceError::validation(
-                    "Invalid Request: TransactWriteRequest should contain Delete or Put or Update request",
-                ).citing("ITEM-018"));
-            }
-            _ => {
-                return Err(ServiceError::validation(
-                    "TransactItems can only contain one of Check, Put, Update or Delete",
-                )
+            member
+        }
+        (None, None, Some(delete), None) => {
+            member!(delete, delete.key, Action::Delete, delete.condition_expression)
+        }
+        (None, None, None, Some(update)) => {
+            member!(update, update.key, Action::Update(update.update_expression), update.condition_expression)
+        }
+        (None, None, None, None) => {
+            return Err(ServiceError::validation(
+                "Invalid Request: TransactWriteRequest should contain Delete or Put or Update request",
+            )
+            .citing("ITEM-018"));
+        }
+        _ => {
+            return Err(ServiceError::validation("TransactItems can only contain one of Check, Put, Update or Delete")
                 .citing("ITEM-018"));
-            }
-        },
-    )
+        }
+    })
 }
 
 /// The parsed expressions of an action.
@@ -140,11 +121,7 @@ impl<'a> Expressions<'a> {
     }
 
     /// Rejects the whole request for an empty key, of the table or of an index (records 10.7, 15.6).
-    pub fn reject_empty_keys(
-        &self,
-        rules: &ItemRules,
-        member: &Member,
-    ) -> Result<(), ServiceError> {
+    pub fn reject_empty_keys(&self, rules: &ItemRules, member: &Member) -> Result<(), ServiceError> {
         rules.refuse_empty(&member.item)?;
         let update = self.update.as_ref();
         update.map_or(Ok(()), |update| rules.refuse_emptying(update))
@@ -163,19 +140,11 @@ impl<'a> Expressions<'a> {
 
     /// Computes the action's effect on the existing item.
     pub fn apply(&self, rules: &ItemRules, member: &Member, existing: Option<&Item>) -> Outcome {
-        let guard = Guard {
-            condition: self.condition.as_ref(),
-            item_on_failure: member.item_on_failure,
-        };
+        let guard = Guard { condition: self.condition.as_ref(), item_on_failure: member.item_on_failure };
         match (&member.action, &self.update) {
-            (Action::Put, _) => {
-                put::apply(existing, member.item.clone(), guard).map(|item| Some(Some(item)))
-            }
-            (Action::Delete, _) => {
-                delete::apply(existing, guard).map(|is_deleted| is_deleted.then_some(None))
-            }
-            (_, Some(update)) => update::apply(rules, existing, &member.item, update, guard)
-                .map(|item| item.map(Some)),
+            (Action::Put, _) => put::apply(existing, member.item.clone(), guard).map(|item| Some(Some(item))),
+            (Action::Delete, _) => delete::apply(existing, guard).map(|is_deleted| is_deleted.then_some(None)),
+            (_, Some(update)) => update::apply(rules, existing, &member.item, update, guard).map(|item| item.map(Some)),
             (_, None) => guard.check(existing).map(|()| None),
         }
     }

@@ -3,16 +3,14 @@
 use std::sync::Arc;
 
 use lookback_protocol::error::ServiceError;
-use lookback_protocol::wire::index::{
-    GlobalSecondaryIndexUpdate, UpdateGlobalSecondaryIndexAction,
-};
+use lookback_protocol::wire::index::{GlobalSecondaryIndexUpdate, UpdateGlobalSecondaryIndexAction};
 use lookback_protocol::wire::table::UpdateTableInput;
 
 use super::update_table::index_changes;
 use crate::quotas::{check_decrease_quota, check_on_demand_switch_quota};
 use crate::table::{
-    Billing, Definition, IndexChange, Status, Table, Throughput, changed_on_demand_limits,
-    check_throughput_limit, index_throughput, table_throughput,
+    Billing, Definition, IndexChange, Status, Table, Throughput, changed_on_demand_limits, check_throughput_limit,
+    index_throughput, table_throughput,
 };
 
 /// Changes the billing mode and the capacity of the table, and of its global indexes if the mode changes.
@@ -21,24 +19,14 @@ pub(super) fn change_billing(
     input: &UpdateTableInput,
     region: &str,
 ) -> Result<(), ServiceError> {
-    let billing = input
-        .billing_mode
-        .as_deref()
-        .map_or(definition.billing, Billing::from_name);
+    let billing = input.billing_mode.as_deref().map_or(definition.billing, Billing::from_name);
     let switches_billing_mode = billing != definition.billing;
     let requested_throughput = input.provisioned_throughput.as_ref();
     if switches_billing_mode || requested_throughput.is_some() {
         if let (Some(_), None, Billing::Provisioned) | (Some(_), Some(_), Billing::PayPerRequest) =
             (&input.billing_mode, requested_throughput, billing)
         {
-            let (verb, mode) = (
-                if requested_throughput.is_some() {
-                    "cannot"
-                } else {
-                    "must"
-                },
-                billing.name(),
-            );
+            let (verb, mode) = (if requested_throughput.is_some() { "cannot" } else { "must" }, billing.name());
             return Err(ServiceError::invalid_parameter(format_args!(
                 "ProvisionedThroughput {verb} be specified when BillingMode is {mode}"
             ))
@@ -51,10 +39,7 @@ pub(super) fn change_billing(
                  value. Current ReadCapacityUnits provisioned for the table: {}. Requested ReadCapacityUnits: {}. \
                  Current WriteCapacityUnits provisioned for the table: {}. Requested WriteCapacityUnits: {}. Refer to \
                  the Amazon DynamoDB Developer Guide for current limits and how to request higher limits.",
-                definition.throughput.read,
-                throughput.read,
-                definition.throughput.write,
-                throughput.write
+                definition.throughput.read, throughput.read, definition.throughput.write, throughput.write
             )));
         }
         check_throughput_limit(throughput, region)?;
@@ -70,9 +55,7 @@ pub(super) fn change_billing(
                 .and_then(|update| update.provisioned_throughput.as_ref());
             global.throughput = match billing {
                 Billing::PayPerRequest => Throughput::default(),
-                Billing::Provisioned => {
-                    index_throughput(&global.index.name, billing, requested_throughput)?
-                }
+                Billing::Provisioned => index_throughput(&global.index.name, billing, requested_throughput)?,
             };
         }
     }
@@ -128,11 +111,7 @@ fn changed_indexes<'a>(
 
 /// Enforces the quotas on switches to on-demand and on decreases, which the table and each index have for themselves
 /// (TABLE-022; records 22.21, 22.24).
-pub(super) fn check_capacity_quotas(
-    table: &Table,
-    after: &Definition,
-    now_us: i64,
-) -> Result<(), ServiceError> {
+pub(super) fn check_capacity_quotas(table: &Table, after: &Definition, now_us: i64) -> Result<(), ServiceError> {
     let before = &table.definition;
     if before.billing != after.billing {
         return match after.billing {
@@ -153,12 +132,7 @@ pub(super) fn check_capacity_quotas(
 
 /// Records a change of the billing mode or of capacity, for DescribeTable and for the quotas. The table's change is
 /// dated now, and that of an index at `index_end_us`, when it ends (records 21.9, 22.22).
-pub(super) fn record_capacity_changes(
-    table: &mut Table,
-    after: &Definition,
-    now_us: i64,
-    index_end_us: i64,
-) {
+pub(super) fn record_capacity_changes(table: &mut Table, after: &Definition, now_us: i64, index_end_us: i64) {
     let before = Arc::clone(&table.definition);
     // A change beside a running one must not reveal the new capacity early.
     if table.status(now_us) != Status::Updating {
@@ -171,9 +145,7 @@ pub(super) fn record_capacity_changes(
         }
         return;
     }
-    table
-        .throughput_changes
-        .record(before.throughput, after.throughput, now_us);
+    table.throughput_changes.record(before.throughput, after.throughput, now_us);
     for (name, old, new) in changed_indexes(&before, after) {
         let changes = table.index_throughput_changes.entry(name.to_owned());
         changes.or_default().record(old, new, index_end_us);
@@ -190,19 +162,12 @@ pub(super) fn begin_index_changes(
     end_us: i64,
 ) {
     let before = Arc::clone(&table.definition);
-    let reported = if before.billing == after.billing {
-        &*before
-    } else {
-        after
-    };
+    let reported = if before.billing == after.billing { &*before } else { after };
     for global in &reported.global_indexes {
         let name = &global.index.name;
         if indexes_with_new_capacity(input).any(|it| it == name) {
-            let change = IndexChange {
-                end_us,
-                throughput: global.throughput,
-                changes: table.throughput_changes_of(name),
-            };
+            let change =
+                IndexChange { end_us, throughput: global.throughput, changes: table.throughput_changes_of(name) };
             table.background.change_index(name, now_us, change);
         }
     }

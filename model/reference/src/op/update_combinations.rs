@@ -20,50 +20,20 @@ pub(super) fn check_combination(
     let billing = capacity || mode.is_some();
     let new_index = updates.iter().any(|it| it.create.is_some());
     let removal = updates.iter().any(|it| it.delete.is_some());
-    let changes = [
-        encryption,
-        class,
-        protection,
-        warm,
-        limits,
-        stream,
-        billing,
-        !updates.is_empty(),
-    ];
+    let changes = [encryption, class, protection, warm, limits, stream, billing, !updates.is_empty()];
     let several = changes.into_iter().filter(|it| *it).count() > 1;
     let rules = [
-        (
-            encryption && several,
-            "Server-Side Encryption modification must be the only operation in the request",
-        ),
-        (
-            class && several,
-            "TableClass modification must be the only operation in the request",
-        ),
-        (
-            protection && several,
-            "DeletionProtection modification must be the only operation in the request",
-        ),
+        (encryption && several, "Server-Side Encryption modification must be the only operation in the request"),
+        (class && several, "TableClass modification must be the only operation in the request"),
+        (protection && several, "DeletionProtection modification must be the only operation in the request"),
         (
             limits && (stream || warm),
             "OnDemandThroughput can only be combined with BillingMode in an UpdateTable request",
         ),
-        (
-            (new_index || removal) && stream,
-            "You cannot create or delete index while changing stream status",
-        ),
-        (
-            warm && new_index,
-            "Create global secondary index cannot be specified when updating WarmThroughput",
-        ),
-        (
-            warm && removal,
-            "Delete global secondary index cannot be specified when updating WarmThroughput",
-        ),
-        (
-            warm && (stream || billing),
-            "WarmThroughput must be the only operation in the request",
-        ),
+        ((new_index || removal) && stream, "You cannot create or delete index while changing stream status"),
+        (warm && new_index, "Create global secondary index cannot be specified when updating WarmThroughput"),
+        (warm && removal, "Delete global secondary index cannot be specified when updating WarmThroughput"),
+        (warm && (stream || billing), "WarmThroughput must be the only operation in the request"),
         (
             (new_index || removal) && capacity && mode.is_none(),
             "You cannot create or delete index while updating table IOPS",

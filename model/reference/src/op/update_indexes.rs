@@ -8,15 +8,12 @@ use lookback_protocol::wire::table::{AttributeDefinition, UpdateTableInput};
 
 use crate::storage::IndexStore;
 use crate::table::{
-    Billing, Definition, GLOBAL_INDEXES_MAX, GlobalIndex, Table, attribute_types,
-    changed_on_demand_limits, check_definition_count, global_key_schema, index, index_throughput,
-    new_index_on_demand_limits,
+    Billing, Definition, GLOBAL_INDEXES_MAX, GlobalIndex, Table, attribute_types, changed_on_demand_limits,
+    check_definition_count, global_key_schema, index, index_throughput, new_index_on_demand_limits,
 };
 
 /// Each entry must have exactly one action, and each index at most one entry.
-pub(super) fn check_one_action_per_index(
-    updates: &[GlobalSecondaryIndexUpdate],
-) -> Result<(), ServiceError> {
+pub(super) fn check_one_action_per_index(updates: &[GlobalSecondaryIndexUpdate]) -> Result<(), ServiceError> {
     let mut names = BTreeSet::new();
     for update in updates {
         let updated = update.update.as_ref().map(|action| &action.index_name);
@@ -33,12 +30,14 @@ pub(super) fn check_one_action_per_index(
         if requested.next().is_some() {
             return Err(ServiceError::invalid_parameter(
                 "Only one global secondary index action is allowed per GlobalSecondaryIndexUpdate object",
-            ).citing("API-022"));
+            )
+            .citing("API-022"));
         }
         if !names.insert(name) {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Only one global secondary index update per index is allowed simultaneously. Index: {name}"
-            )).citing("API-022"));
+            ))
+            .citing("API-022"));
         }
     }
     Ok(())
@@ -62,19 +61,17 @@ pub(super) fn check_new_indexes_are_defined(input: &UpdateTableInput) -> Result<
 }
 
 /// One call may create or delete at most one index, which DynamoDB calls an online index operation (TABLE-010).
-pub(super) fn check_single_online_change(
-    updates: &[GlobalSecondaryIndexUpdate],
-) -> Result<(), ServiceError> {
-    let is_online_change =
-        |update: &&GlobalSecondaryIndexUpdate| update.create.is_some() || update.delete.is_some();
+pub(super) fn check_single_online_change(updates: &[GlobalSecondaryIndexUpdate]) -> Result<(), ServiceError> {
+    let is_online_change = |update: &&GlobalSecondaryIndexUpdate| update.create.is_some() || update.delete.is_some();
     match updates.iter().filter(is_online_change).count() {
         0 | 1 => Ok(()),
         _ => Err(too_many_online_changes_error()),
     }
 }
 
-/// Whether the updates delete the index that is being created, which even an UPDATING table allows (TABLE-010). Any other
-/// creation or deletion of an index while one is in progress fails with LimitExceededException, also on an ACTIVE table.
+/// Whether the updates delete the index that is being created, which even an UPDATING table allows (TABLE-010). Any
+/// other creation or deletion of an index while one is in progress fails with LimitExceededException, also on an ACTIVE
+/// table.
 pub(super) fn cancels_index_in_progress(
     table: &Table,
     updates: &[GlobalSecondaryIndexUpdate],
@@ -90,8 +87,7 @@ pub(super) fn cancels_index_in_progress(
     if updates.iter().any(deletes_index_being_created) {
         return Ok(true);
     }
-    let is_online_change =
-        |update: &GlobalSecondaryIndexUpdate| update.create.is_some() || update.delete.is_some();
+    let is_online_change = |update: &GlobalSecondaryIndexUpdate| update.create.is_some() || update.delete.is_some();
     match updates.iter().any(is_online_change) {
         true => Err(too_many_online_changes_error()),
         false => Ok(false),
@@ -122,9 +118,7 @@ pub(super) fn change_indexes(
             let types_by_attribute = attribute_types(requested_attributes)?;
             let redefines = |existing: &AttributeDefinition| {
                 let mut attributes = requested_attributes.iter();
-                attributes.any(|attribute| {
-                    attribute.attribute_name == existing.attribute_name && attribute != existing
-                })
+                attributes.any(|attribute| attribute.attribute_name == existing.attribute_name && attribute != existing)
             };
             if definition.attribute_definitions().iter().any(redefines) {
                 return Err(ServiceError::invalid_parameter(
@@ -134,13 +128,8 @@ pub(super) fn change_indexes(
             }
             let schema = global_key_schema(&create.key_schema, &types_by_attribute)?;
             let index = index(&create.index_name, schema, &create.projection)?;
-            if definition
-                .indexes()
-                .any(|existing| existing.name == index.name)
-            {
-                return Err(ServiceError::validation(
-                    "Attempting to create an index which already exists",
-                ));
+            if definition.indexes().any(|existing| existing.name == index.name) {
+                return Err(ServiceError::validation("Attempting to create an index which already exists"));
             }
             if definition.global_indexes_not_being_deleted().count() >= GLOBAL_INDEXES_MAX {
                 return Err(ServiceError::new(
@@ -161,11 +150,7 @@ pub(super) fn change_indexes(
             }
             added.push(definition.index_store(&index));
             definition.global_indexes.push(GlobalIndex {
-                throughput: index_throughput(
-                    &index.name,
-                    definition.billing,
-                    requested_throughput,
-                )?,
+                throughput: index_throughput(&index.name, definition.billing, requested_throughput)?,
                 on_demand: new_index_on_demand_limits(
                     &index.name,
                     definition.billing,
@@ -179,11 +164,7 @@ pub(super) fn change_indexes(
         }
         if let Some(delete) = &update.delete {
             let name = &delete.index_name;
-            if definition
-                .local_indexes
-                .iter()
-                .any(|local| local.name == *name)
-            {
+            if definition.local_indexes.iter().any(|local| local.name == *name) {
                 return Err(ServiceError::validation(format!(
                     "Cannot delete an index that is not a GlobalSecondaryIndex: {name}"
                 )));
@@ -198,17 +179,11 @@ pub(super) fn change_indexes(
             let billing = definition.billing;
             let global = index_mut(definition, &change.index_name, &input.table_name)?;
             if change.provisioned_throughput.is_some() {
-                global.throughput = index_throughput(
-                    &change.index_name,
-                    billing,
-                    change.provisioned_throughput.as_ref(),
-                )?;
+                global.throughput =
+                    index_throughput(&change.index_name, billing, change.provisioned_throughput.as_ref())?;
             }
             if let Some(given) = &change.on_demand_throughput {
-                let (resource, current) = (
-                    format!("index {}", change.index_name),
-                    global.on_demand.as_ref(),
-                );
+                let (resource, current) = (format!("index {}", change.index_name), global.on_demand.as_ref());
                 global.on_demand = changed_on_demand_limits(&resource, billing, current, given)?;
             }
         }
@@ -223,11 +198,7 @@ fn too_many_online_changes_error() -> ServiceError {
     )
 }
 
-fn index_mut<'a>(
-    definition: &'a mut Definition,
-    name: &str,
-    table: &str,
-) -> Result<&'a mut GlobalIndex, ServiceError> {
+fn index_mut<'a>(definition: &'a mut Definition, name: &str, table: &str) -> Result<&'a mut GlobalIndex, ServiceError> {
     definition
         .global_indexes
         .iter_mut()

@@ -11,9 +11,7 @@ use lookback_protocol::value::{AttributeValue, Item};
 use lookback_protocol::wire::item::{UpdateItemInput, UpdateItemOutput};
 use lookback_protocol::wire::{AnswerItem, WireItem, item_from_wire, update_values_from_wire};
 
-use super::item_call::{
-    RequestedMetrics, TargetTable, condition, reject_unused_placeholders, validate_write_values,
-};
+use super::item_call::{RequestedMetrics, TargetTable, condition, reject_unused_placeholders, validate_write_values};
 use crate::service::{Call, Service};
 
 /// UpdateExpression and ConditionExpression.
@@ -54,8 +52,7 @@ impl ValidatedUpdate {
             Some(text) => Update::parse(text, &mut placeholders)?,
             None => self.legacy.update(),
         };
-        let condition =
-            condition(condition_text, &mut placeholders)?.or_else(|| self.legacy.condition());
+        let condition = condition(condition_text, &mut placeholders)?.or_else(|| self.legacy.condition());
         placeholders.finish()?;
         Ok((update, condition))
     }
@@ -77,9 +74,7 @@ pub(crate) fn update_item(
     };
     let validated = ValidatedUpdate::parse(texts, names.as_ref(), values, legacy, input.key)
         .map_err(ServiceError::with_error_count)?;
-    let (update, condition) = validated
-        .expressions(texts, names.as_ref())
-        .map_err(ServiceError::with_error_count)?;
+    let (update, condition) = validated.expressions(texts, names.as_ref()).map_err(ServiceError::with_error_count)?;
     let requested_return_values = ReturnValues::of_request(&input.return_values);
 
     let requested_metrics = RequestedMetrics::from_request(
@@ -90,13 +85,7 @@ pub(crate) fn update_item(
     let key = update::admit(&target.rules, &validated.key, &update)?;
     let existing = target.get(service, &key);
     let guard = Guard::new(&condition, &input.return_values_on_condition_check_failure);
-    let item = update::apply(
-        &target.rules,
-        existing.as_deref(),
-        &validated.key,
-        &update,
-        guard,
-    )?;
+    let item = update::apply(&target.rules, existing.as_deref(), &validated.key, &update, guard)?;
     if let Some(item) = &item {
         target.check_size_with_local_indexes(item, UPDATED_TOO_LARGE)?;
     }
@@ -104,9 +93,8 @@ pub(crate) fn update_item(
     if let Some(item) = &item {
         target.commit(service, &key, Some(Arc::clone(item)));
     }
-    let attributes = requested_return_values
-        .of_updated(existing.as_deref(), item.as_deref(), &update)
-        .map(AnswerItem::from);
+    let attributes =
+        requested_return_values.of_updated(existing.as_deref(), item.as_deref(), &update).map(AnswerItem::from);
     Ok(UpdateItemOutput {
         attributes,
         consumed_capacity: requested_metrics.consumed_capacity(
@@ -115,10 +103,6 @@ pub(crate) fn update_item(
             existing.as_deref(),
             item.as_deref(),
         ),
-        item_collection_metrics: requested_metrics.item_collection_metrics(
-            service,
-            &target,
-            &validated.key,
-        )?,
+        item_collection_metrics: requested_metrics.item_collection_metrics(service, &target, &validated.key)?,
     })
 }

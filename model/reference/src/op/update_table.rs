@@ -7,22 +7,20 @@ use lookback_protocol::wire::throughput::OnDemandThroughput;
 
 use super::describe_table::description;
 use super::update_capacity::{
-    begin_index_changes, change_billing, check_capacity_quotas, indexes_with_new_capacity,
-    record_capacity_changes, reject_unchanged_index_capacity,
+    begin_index_changes, change_billing, check_capacity_quotas, indexes_with_new_capacity, record_capacity_changes,
+    reject_unchanged_index_capacity,
 };
 use super::update_combinations::check_combination;
 use super::update_indexes::{
-    IndexTimes, cancels_index_in_progress, change_indexes, check_new_indexes_are_defined,
-    check_one_action_per_index, check_single_online_change,
+    IndexTimes, cancels_index_in_progress, change_indexes, check_new_indexes_are_defined, check_one_action_per_index,
+    check_single_online_change,
 };
 use crate::promises::rate_limits::Throttling;
-use crate::quotas::{
-    TableOperation, check_class_change_quota, check_protection_change_interval, check_table_quotas,
-};
+use crate::quotas::{TableOperation, check_class_change_quota, check_protection_change_interval, check_table_quotas};
 use crate::service::{Call, Service};
 use crate::table::{
-    Definition, Policy, Status, Table, Tags, WarmThroughputTimes, check_throughput_bounds,
-    encryption, reject_replica_updates, reject_unsupported_update_parameters, stream,
+    Definition, Policy, Status, Table, Tags, WarmThroughputTimes, check_throughput_bounds, encryption,
+    reject_replica_updates, reject_unsupported_update_parameters, stream,
 };
 use crate::tenant::table_name;
 
@@ -45,10 +43,7 @@ pub(crate) fn update_table(
     }
     check_throughput_bounds(input.provisioned_throughput.as_ref())?;
     reject_unsupported_update_parameters(input)?;
-    let updates = input
-        .global_secondary_index_updates
-        .as_deref()
-        .unwrap_or_default();
+    let updates = input.global_secondary_index_updates.as_deref().unwrap_or_default();
     check_one_action_per_index(updates)?;
     check_single_online_change(updates)?;
     check_combination(input, updates)?;
@@ -65,11 +60,7 @@ pub(crate) fn update_table(
     let index_lag = service.choices.global_index_lag(serial);
     let index_updated_us = call.now_us + service.choices.index_update_us(serial);
     // An index that changes together with its table is UPDATING for as long as the table (record 21.9).
-    let index_end_us = if keeps_table_status(input) {
-        index_updated_us
-    } else {
-        updated_us
-    };
+    let index_end_us = if keeps_table_status(input) { index_updated_us } else { updated_us };
     let warm_times = WarmThroughputTimes {
         now_us: call.now_us,
         updated_us,
@@ -79,20 +70,14 @@ pub(crate) fn update_table(
     let encrypted_us = call.now_us + service.choices.encryption_change_us(serial);
     let throttling = service.throttling();
     let quota_check = check_table_quotas(service, call, TableOperation::Change);
-    let table = service
-        .tenant(call.caller)
-        .table_for_settings(name, call.now_us)?;
+    let table = service.tenant(call.caller).table_for_settings(name, call.now_us)?;
     let in_use_reason = match table.status(call.now_us) {
-        Status::Active | Status::Updating
-            if cancels_index_in_progress(table, updates, call.now_us)? =>
-        {
-            None
-        }
+        Status::Active | Status::Updating if cancels_index_in_progress(table, updates, call.now_us)? => None,
         Status::Active => None,
         Status::Updating if is_accepted_while_updating(input) => None,
-        Status::Updating if input.provisioned_throughput.is_some() => Some(format!(
-            "Table IOPS are currently being updated. Table: {name}"
-        )),
+        Status::Updating if input.provisioned_throughput.is_some() => {
+            Some(format!("Table IOPS are currently being updated. Table: {name}"))
+        }
         Status::Updating => Some(format!("Table is being updated: {name}")),
         Status::Creating => Some(format!("Table is being created: {name}")),
         Status::Deleting => Some(format!("Table is being deleted: {name}")),
@@ -102,9 +87,7 @@ pub(crate) fn update_table(
     }
     let is_busy = |index: &&str| table.background.is_changing_index(index, call.now_us);
     if let Some(index) = indexes_with_new_capacity(input).find(is_busy) {
-        return Err(in_use_error(&format!(
-            "Index is being updated. Table: {name} Index: {index}"
-        )));
+        return Err(in_use_error(&format!("Index is being updated. Table: {name} Index: {index}")));
     }
     quota_check?;
     reject_replica_updates(input.replica_updates.as_deref(), &call.caller.region)?;
@@ -115,12 +98,9 @@ pub(crate) fn update_table(
     change_stream(&mut definition, input, name)?;
     if input.sse_specification.is_some() {
         definition.encryption = encryption(input.sse_specification.as_ref(), call.caller)?;
-        if definition.encryption != table.definition.encryption
-            && table.background.is_changing_encryption(call.now_us)
+        if definition.encryption != table.definition.encryption && table.background.is_changing_encryption(call.now_us)
         {
-            return Err(in_use_error(
-                "Server-Side Encryption is still being updated",
-            ));
+            return Err(in_use_error("Server-Side Encryption is still being updated"));
         }
     }
     if let Some(protection) = input.deletion_protection_enabled {
@@ -143,29 +123,18 @@ pub(crate) fn update_table(
         .filter(|global| global.removed_us == Some(index_times.removed_us))
         .map(|global| global.index.name.clone())
         .collect();
-    table.insights.retain(|index, _| {
-        index
-            .as_ref()
-            .is_none_or(|name| !removed_indexes.contains(name))
-    });
-    table
-        .index_throughput_changes
-        .retain(|index, _| !removed_indexes.contains(index));
+    table.insights.retain(|index, _| index.as_ref().is_none_or(|name| !removed_indexes.contains(name)));
+    table.index_throughput_changes.retain(|index, _| !removed_indexes.contains(index));
     let mut due_times_us = Vec::new();
     if indexes_with_new_capacity(input).next().is_some() {
         due_times_us.push(index_end_us);
     }
     if input.sse_specification.is_some() {
         let before = table.definition.encryption.clone();
-        table
-            .background
-            .change_encryption(before, call.now_us, encrypted_us);
+        table.background.change_encryption(before, call.now_us, encrypted_us);
         due_times_us.push(encrypted_us);
     }
-    let new_encryption = input
-        .sse_specification
-        .as_ref()
-        .and(definition.encryption.clone());
+    let new_encryption = input.sse_specification.as_ref().and(definition.encryption.clone());
     table.set_definition(definition);
     table.warm = warm_throughput;
     if !keeps_table_status(input) {
@@ -181,9 +150,7 @@ pub(crate) fn update_table(
     if !added_indexes.is_empty() {
         due_times_us.push(index_times.active_us);
     }
-    if input.warm_throughput.is_some()
-        || index_changes(input).any(|it| it.warm_throughput.is_some())
-    {
+    if input.warm_throughput.is_some() || index_changes(input).any(|it| it.warm_throughput.is_some()) {
         due_times_us.push(warm_times.warm_us);
     }
     for due_us in due_times_us {
@@ -201,9 +168,7 @@ pub(crate) fn update_table(
     }
     let mut description = description(service, call, name)?;
     show_removed_limits(&mut description, input);
-    Ok(UpdateTableOutput {
-        table_description: Some(description),
-    })
+    Ok(UpdateTableOutput { table_description: Some(description) })
 }
 
 /// The response repeats the -1 by which the request has removed an on-demand maximum (record 23.9).
@@ -211,26 +176,14 @@ fn show_removed_limits(description: &mut TableDescription, input: &UpdateTableIn
     let show = |shown: &mut Option<OnDemandThroughput>, given: &Option<OnDemandThroughput>| {
         let Some(given) = given else { return };
         let shown = shown.get_or_insert_default();
-        shown.max_read_request_units = shown
-            .max_read_request_units
-            .or(given.max_read_request_units);
-        shown.max_write_request_units = shown
-            .max_write_request_units
-            .or(given.max_write_request_units);
+        shown.max_read_request_units = shown.max_read_request_units.or(given.max_read_request_units);
+        shown.max_write_request_units = shown.max_write_request_units.or(given.max_write_request_units);
     };
-    show(
-        &mut description.on_demand_throughput,
-        &input.on_demand_throughput,
-    );
+    show(&mut description.on_demand_throughput, &input.on_demand_throughput);
     for index in description.global_secondary_indexes.iter_mut().flatten() {
-        let is_its = |change: &&UpdateGlobalSecondaryIndexAction| {
-            index.index_name.as_ref() == Some(&change.index_name)
-        };
+        let is_its = |change: &&UpdateGlobalSecondaryIndexAction| index.index_name.as_ref() == Some(&change.index_name);
         if let Some(change) = index_changes(input).find(is_its) {
-            show(
-                &mut index.on_demand_throughput,
-                &change.on_demand_throughput,
-            );
+            show(&mut index.on_demand_throughput, &change.on_demand_throughput);
         }
     }
 }
@@ -241,10 +194,7 @@ fn changes_nothing(input: &UpdateTableInput) -> bool {
         table_name: input.table_name.clone(),
         attribute_definitions: input.attribute_definitions.clone(),
         // An empty list is not a change.
-        global_secondary_index_updates: input
-            .global_secondary_index_updates
-            .clone()
-            .filter(Vec::is_empty),
+        global_secondary_index_updates: input.global_secondary_index_updates.clone().filter(Vec::is_empty),
         ..UpdateTableInput::default()
     };
     *input == unchanged
@@ -276,9 +226,7 @@ fn is_accepted_while_updating(input: &UpdateTableInput) -> bool {
 }
 
 /// The changes of existing global indexes, without creations and deletions.
-pub(super) fn index_changes(
-    input: &UpdateTableInput,
-) -> impl Iterator<Item = &UpdateGlobalSecondaryIndexAction> {
+pub(super) fn index_changes(input: &UpdateTableInput) -> impl Iterator<Item = &UpdateGlobalSecondaryIndexAction> {
     let updates = input.global_secondary_index_updates.iter().flatten();
     updates.filter_map(|it| it.update.as_ref())
 }
@@ -291,25 +239,17 @@ pub(super) fn in_use_error(reason: &str) -> ServiceError {
     )
 }
 
-fn change_stream(
-    definition: &mut Definition,
-    input: &UpdateTableInput,
-    name: &str,
-) -> Result<(), ServiceError> {
+fn change_stream(definition: &mut Definition, input: &UpdateTableInput, name: &str) -> Result<(), ServiceError> {
     if input.stream_specification.is_none() {
         return Ok(());
     }
     let wanted = stream(input.stream_specification.as_ref())?;
     match (&definition.stream, &wanted) {
         (Some(_), Some(_)) => {
-            return Err(ServiceError::validation(format!(
-                "Table already has an enabled stream: TableName: {name}"
-            )));
+            return Err(ServiceError::validation(format!("Table already has an enabled stream: TableName: {name}")));
         }
         (None, None) => {
-            return Err(ServiceError::validation(format!(
-                "Table has no stream to disable: TableName: {name}"
-            )));
+            return Err(ServiceError::validation(format!("Table has no stream to disable: TableName: {name}")));
         }
         _ => definition.stream = wanted,
     }

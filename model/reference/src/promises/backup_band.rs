@@ -22,9 +22,7 @@ pub const BAND_US: i64 = MINUTE_US;
 /// Selects the item versions for a backup that is requested now. `serial` identifies the backup.
 pub(crate) fn backup_snapshot(service: &Service, call: &Call<'_>, serial: u64) -> Snapshot {
     match service.choices.backup_read_tolerance_us() {
-        0 => Snapshot::Before {
-            first_excluded: service.commit_position(),
-        },
+        0 => Snapshot::Before { first_excluded: service.commit_position() },
         tolerance_us => Snapshot::Fuzzy {
             requested_us: call.now_us,
             tolerance_us,
@@ -46,13 +44,7 @@ impl Choices {
     /// band, so every item has been read by then and the contents of an AVAILABLE backup never change.
     pub(crate) fn backup_creation_us(&self, serial: u64) -> i64 {
         let permitted_us = (BAND_US, 5 * BAND_US);
-        self.choose(
-            "backup",
-            serial,
-            self.exact_backup_us,
-            50 * MILLISECOND_US,
-            permitted_us,
-        )
-        .max(self.backup_read_tolerance_us())
+        self.choose("backup", serial, self.exact_backup_us, 50 * MILLISECOND_US, permitted_us)
+            .max(self.backup_read_tolerance_us())
     }
 }

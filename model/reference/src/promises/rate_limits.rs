@@ -43,10 +43,7 @@ struct Rate {
 impl Rate {
     /// A rate whose burst equals one second of calls.
     const fn per_second(calls: i64) -> Self {
-        Self {
-            burst: calls,
-            per_minute: 60 * calls,
-        }
+        Self { burst: calls, per_minute: 60 * calls }
     }
 
     /// Overrides the burst size.
@@ -69,10 +66,7 @@ const TOKENS_PER_CALL: i64 = 60 * SECOND_US;
 
 impl Throttle {
     pub fn new(throttling: Throttling) -> Self {
-        Self {
-            throttling,
-            buckets: BTreeMap::new(),
-        }
+        Self { throttling, buckets: BTreeMap::new() }
     }
 
     /// Which rates and quotas are enforced.
@@ -81,30 +75,17 @@ impl Throttle {
     }
 
     /// Takes the tokens for one call from its bucket, or rejects the call (ERRORS-015).
-    pub fn try_acquire(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        operation: &'static str,
-    ) -> Result<(), ServiceError> {
+    pub fn try_acquire(&mut self, now_us: i64, caller: &Caller, operation: &'static str) -> Result<(), ServiceError> {
         let Some(rate) = rate(self.throttling, operation) else {
             return Ok(());
         };
         let capacity = rate.burst * TOKENS_PER_CALL;
-        let (tokens, refilled_us) = self
-            .buckets
-            .entry((caller.clone(), operation))
-            .or_insert((capacity, now_us));
-        let tokens_added = (now_us - *refilled_us)
-            .min(capacity)
-            .saturating_mul(rate.per_minute);
+        let (tokens, refilled_us) = self.buckets.entry((caller.clone(), operation)).or_insert((capacity, now_us));
+        let tokens_added = (now_us - *refilled_us).min(capacity).saturating_mul(rate.per_minute);
         *tokens = tokens.saturating_add(tokens_added).min(capacity);
         *refilled_us = now_us;
         if *tokens < TOKENS_PER_CALL {
-            return Err(ServiceError::new(
-                ErrorCode::ThrottlingException,
-                "Rate exceeded",
-            ));
+            return Err(ServiceError::new(ErrorCode::ThrottlingException, "Rate exceeded"));
         }
         *tokens -= TOKENS_PER_CALL;
         Ok(())
@@ -133,10 +114,7 @@ fn documented_rate(operation: &str) -> Option<Rate> {
         | "UpdateContinuousBackups"
         | "ListTagsOfResource" => Some(Rate::per_second(10)),
         "ListBackups" | "TagResource" | "UntagResource" => Some(Rate::per_second(5)),
-        "DescribeLimits" => Some(Rate {
-            burst: 1,
-            per_minute: 1,
-        }),
+        "DescribeLimits" => Some(Rate { burst: 1, per_minute: 1 }),
         _ => None,
     }
 }
@@ -150,10 +128,7 @@ fn observed_rate(operation: &str) -> Option<Rate> {
         "DescribeBackup" => Some(Rate::per_second(10)),
         "ListBackups" => Some(Rate::per_second(5)),
         "DescribeTimeToLive" => Some(Rate::per_second(4)),
-        "ExportTableToPointInTime" => Some(Rate {
-            burst: 20,
-            per_minute: 40,
-        }),
+        "ExportTableToPointInTime" => Some(Rate { burst: 20, per_minute: 40 }),
         _ => None,
     }
 }
@@ -167,13 +142,7 @@ mod tests {
     }
 
     fn accepted_count(throttle: &mut Throttle, now_us: i64, calls: usize) -> usize {
-        (0..calls)
-            .filter(|_| {
-                throttle
-                    .try_acquire(now_us, &caller(), "ListBackups")
-                    .is_ok()
-            })
-            .count()
+        (0..calls).filter(|_| throttle.try_acquire(now_us, &caller(), "ListBackups").is_ok()).count()
     }
 
     #[test]

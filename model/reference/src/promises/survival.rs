@@ -15,10 +15,7 @@ use crate::tenant::Tenant;
 /// Registers a backup and pins its items.
 pub(crate) fn add_backup(tenant: &mut Tenant, storage: &mut Storage, backup: Backup) {
     storage.pin(backup.store, Pin::Snapshot(backup.snapshot));
-    let key = BackupKey {
-        id: backup.id.clone(),
-        table: backup.source.name.clone(),
-    };
+    let key = BackupKey { id: backup.id.clone(), table: backup.source.name.clone() };
     if let Some(expires_us) = backup.expires_us {
         tenant.backup_expiries.insert((expires_us, key.clone()));
     }
@@ -28,19 +25,13 @@ pub(crate) fn add_backup(tenant: &mut Tenant, storage: &mut Storage, backup: Bac
 
 /// Removes a table whose deletion has finished. Its backups and exports are not touched.
 pub(crate) fn remove_table(tenant: &mut Tenant, storage: &mut Storage, name: &str, now: Position) {
-    let Some(table) = tenant.tables.remove(name) else {
-        unreachable!("table {name} was deleted twice")
-    };
+    let Some(table) = tenant.tables.remove(name) else { unreachable!("table {name} was deleted twice") };
     tenant.tables_with_insights.remove(name);
     storage.drop_table(table.store, now);
 }
 
 /// Removes a backup and releases its items. Returns `None` if there is no such backup.
-pub(crate) fn remove_backup(
-    tenant: &mut Tenant,
-    storage: &mut Storage,
-    key: &BackupKey,
-) -> Option<Backup> {
+pub(crate) fn remove_backup(tenant: &mut Tenant, storage: &mut Storage, key: &BackupKey) -> Option<Backup> {
     let backup = tenant.backups.remove(key)?;
     tenant.listing.remove(backup.kind, key);
     storage.unpin(backup.store, Pin::Snapshot(backup.snapshot));

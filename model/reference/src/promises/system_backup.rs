@@ -42,20 +42,15 @@ pub(crate) fn take_due_system_backups(
         let Some(table) = tenant.tables.get_mut(&name) else {
             unreachable!("table {name} was removed before its SYSTEM backup")
         };
-        let Some(deletion) = &mut table.deletion else {
-            unreachable!("table {name} is not being deleted")
-        };
+        let Some(deletion) = &mut table.deletion else { unreachable!("table {name} is not being deleted") };
         deletion.system_backup_handled = true;
         let (deletion, store) = (*deletion, table.store);
         // The period counts as it is now, and not as it was at DeleteTable (record 6.2.7).
         if let Some(window) = table.pitr.window() {
-            let lifetime_days = if choices.keeps_system_backups_35_days {
-                LIFETIME_DAYS_MAX
-            } else {
-                window.period_days
-            };
-            let totals = [now_us, now_us + crate::backup::SIZE_REFRESH_US]
-                .map(|at_us| storage.store(store).statistics(at_us));
+            let lifetime_days =
+                if choices.keeps_system_backups_35_days { LIFETIME_DAYS_MAX } else { window.period_days };
+            let totals =
+                [now_us, now_us + crate::backup::SIZE_REFRESH_US].map(|at_us| storage.store(store).statistics(at_us));
             let backup = system_backup(table, deletion, lifetime_days, totals);
             schedule.insert(backup.visible_us);
             schedule.extend(backup.expires_us);

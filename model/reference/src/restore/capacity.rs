@@ -29,20 +29,13 @@ impl CapacityOverride<'_> {
             Err(ServiceError::validation(text))
         };
         let is_provisioned = billing == Billing::Provisioned;
-        let throughput = self
-            .throughput
-            .map(Throughput::from)
-            .or(inherited_throughput);
+        let throughput = self.throughput.map(Throughput::from).or(inherited_throughput);
         if is_provisioned && is_billing_overridden && throughput.is_none() {
-            return reject(
-                "Must override ProvisionedThroughput if BillingMode is overridden to PROVISIONED",
-            );
+            return reject("Must override ProvisionedThroughput if BillingMode is overridden to PROVISIONED");
         }
         let limit_name = self.on_demand.and_then(|limits| {
             let read = limits.max_read_request_units.map(|_| "MaxReadRequestUnits");
-            read.or(limits
-                .max_write_request_units
-                .map(|_| "MaxWriteRequestUnits"))
+            read.or(limits.max_write_request_units.map(|_| "MaxWriteRequestUnits"))
         });
         if let Some(name) = limit_name.filter(|_| is_provisioned || self.throughput.is_some()) {
             let reason = if is_provisioned && is_billing_overridden {
@@ -52,17 +45,13 @@ impl CapacityOverride<'_> {
             } else {
                 "unless BillingModeOverride is PAY_PER_REQUEST"
             };
-            return reject(&format!(
-                "Cannot override {name} for OnDemandThroughput {reason}"
-            ));
+            return reject(&format!("Cannot override {name} for OnDemandThroughput {reason}"));
         }
         match (is_provisioned, throughput) {
             (true, Some(throughput)) => Ok((throughput, None)),
             (true, None) => reject("Must specify provisioned throughput"),
             _ if self.throughput.is_some() => reject(match is_billing_overridden {
-                true => {
-                    "Cannot override ProvisionedThroughput if BillingMode is overridden to PAY_PER_REQUEST"
-                }
+                true => "Cannot override ProvisionedThroughput if BillingMode is overridden to PAY_PER_REQUEST",
                 false => "Cannot override ProvisionedThroughput unless BillingMode is PROVISIONED",
             }),
             _ => {

@@ -21,14 +21,12 @@ pub(super) fn restored_local_indexes(
     requested_indexes
         .iter()
         .map(|requested| {
-            let matching = source.local_indexes.iter().find(|index| {
-                matches_override(index, &requested.key_schema, &requested.projection)
-            });
+            let matching = source
+                .local_indexes
+                .iter()
+                .find(|index| matches_override(index, &requested.key_schema, &requested.projection));
             let index = matching.ok_or_else(|| no_such_index(&requested.index_name))?;
-            Ok(Index {
-                name: requested.index_name.clone(),
-                ..index.clone()
-            })
+            Ok(Index { name: requested.index_name.clone(), ..index.clone() })
         })
         .collect()
 }
@@ -53,10 +51,7 @@ pub(super) fn restored_global_indexes(
             global.on_demand.as_ref(),
         )?;
         Ok(GlobalIndex {
-            index: Index {
-                name: name.to_owned(),
-                ..global.index.clone()
-            },
+            index: Index { name: name.to_owned(), ..global.index.clone() },
             throughput,
             on_demand,
             backfill_us: i64::MIN,
@@ -66,40 +61,24 @@ pub(super) fn restored_global_indexes(
     };
     let Some(requested_indexes) = overrides.global_indexes else {
         let all = source.global_indexes_not_being_deleted();
-        return all
-            .map(|global| restore(global, &global.index.name, None))
-            .collect();
+        return all.map(|global| restore(global, &global.index.name, None)).collect();
     };
     requested_indexes
         .iter()
         .map(|requested| {
             let mut all = source.global_indexes_not_being_deleted();
-            let matching = all.find(|global| {
-                matches_override(&global.index, &requested.key_schema, &requested.projection)
-            });
+            let matching =
+                all.find(|global| matches_override(&global.index, &requested.key_schema, &requested.projection));
             let name = &requested.index_name;
-            restore(
-                matching.ok_or_else(|| no_such_index(name))?,
-                name,
-                Some(requested),
-            )
+            restore(matching.ok_or_else(|| no_such_index(name))?, name, Some(requested))
         })
         .collect()
 }
 
 /// Overrides are matched by key schema and projection, not by name (RESTORE-021).
-fn matches_override(
-    index: &Index,
-    key_schema: &[KeySchemaElement],
-    projection: &Projection,
-) -> bool {
+fn matches_override(index: &Index, key_schema: &[KeySchemaElement], projection: &Projection) -> bool {
     fn non_key_attributes(projection: &Projection) -> BTreeSet<&str> {
-        projection
-            .non_key_attributes
-            .iter()
-            .flatten()
-            .map(String::as_str)
-            .collect()
+        projection.non_key_attributes.iter().flatten().map(String::as_str).collect()
     }
     key_schema_to_wire(index.schema.as_attributes()) == key_schema
         && index.projection.projection_type == projection.projection_type

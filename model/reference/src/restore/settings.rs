@@ -32,18 +32,10 @@ pub(crate) fn restored_definition(
     caller: &Caller,
 ) -> Result<Definition, ServiceError> {
     let billing = overrides.billing.unwrap_or(source.billing);
-    let table = CapacityOverride {
-        index: None,
-        throughput: overrides.throughput,
-        on_demand: overrides.on_demand,
-    };
+    let table = CapacityOverride { index: None, throughput: overrides.throughput, on_demand: overrides.on_demand };
     let inherited = (source.billing == Billing::Provisioned).then_some(source.throughput);
-    let (throughput, on_demand) = table.apply(
-        billing,
-        overrides.billing.is_some(),
-        inherited,
-        source.on_demand.as_ref(),
-    )?;
+    let (throughput, on_demand) =
+        table.apply(billing, overrides.billing.is_some(), inherited, source.on_demand.as_ref())?;
     let definition = Definition {
         schema: source.schema.clone(),
         local_indexes: restored_local_indexes(source, overrides)?,

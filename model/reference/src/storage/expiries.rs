@@ -1,4 +1,5 @@
-//! Time to live across all stores (TTL-005). One queue has the next deletion of each, so a request visits only those that are due.
+//! Time to live across all stores (TTL-005). One queue has the next deletion of each, so a request visits only those
+//! that are due.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,23 +17,12 @@ fn next_expiry_us(store: &Store) -> Option<i64> {
 impl Storage {
     /// Writes an item, or deletes it if `item` is `None`. `at` is the position of this commit. If an index is updated
     /// with a delay, returns the time at which all indexes will show the write.
-    pub fn commit(
-        &mut self,
-        id: StoreId,
-        at: Position,
-        key: &Key,
-        item: Option<Arc<Item>>,
-    ) -> Option<i64> {
+    pub fn commit(&mut self, id: StoreId, at: Position, key: &Key, item: Option<Arc<Item>>) -> Option<i64> {
         self.change(id, |store| store.commit(at, key, item))
     }
 
     /// See [`Store::repeat_writes_after`].
-    pub fn repeat_writes_after(
-        &mut self,
-        id: StoreId,
-        instant_us: i64,
-        next: &mut Position,
-    ) -> Position {
+    pub fn repeat_writes_after(&mut self, id: StoreId, instant_us: i64, next: &mut Position) -> Position {
         self.change(id, |store| store.repeat_writes_after(instant_us, next))
     }
 
@@ -52,10 +42,7 @@ impl Storage {
             && instant_us <= now_us
             && let Some((_, key)) = self.store(id).next_expiry().cloned()
         {
-            let at = Position {
-                instant_us,
-                sequence: *sequence,
-            };
+            let at = Position { instant_us, sequence: *sequence };
             *sequence += 1;
             self.commit(id, at, &key, None);
         }

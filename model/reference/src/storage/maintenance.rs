@@ -14,8 +14,8 @@ const SWEPT_STORES_PER_CALL: usize = 2;
 const SWEPT_VERSIONS_PER_STORE: usize = 4;
 
 impl Service {
-    /// Sets how many items each step of a restore, a backfill or a search handles, which changes no response. With a small
-    /// number, small tables need several steps. Call this before the first request.
+    /// Sets how many items each step of a restore, a backfill or a search handles, which changes no response. With a
+    /// small number, small tables need several steps. Call this before the first request.
     #[must_use]
     pub fn with_items_per_step(mut self, items: std::num::NonZeroUsize) -> Self {
         self.storage.step_size = StepSize(items.get());
@@ -43,9 +43,7 @@ impl Storage {
 
     /// Does one short step of pending work. Returns whether more remains.
     pub fn background_step(&mut self) -> bool {
-        self.restore_step()
-            || self.stores.values_mut().any(|store| store.backfill_step())
-            || self.free_garbage()
+        self.restore_step() || self.stores.values_mut().any(|store| store.backfill_step()) || self.free_garbage()
     }
 
     /// Does one step towards making a store readable: copies a batch of its restore, if the table is already ACTIVE,

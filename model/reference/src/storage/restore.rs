@@ -36,22 +36,13 @@ impl Storage {
         if restore.snapshot.cutoff_range().0 > restore.request_position {
             // Even the earliest cutoff follows the request, so this is a restore to the present instant. Excluding
             // later commits allows it to be copied in batches.
-            restore.snapshot = Snapshot::Before {
-                first_excluded: restore.request_position,
-            };
+            restore.snapshot = Snapshot::Before { first_excluded: restore.request_position };
         }
         let is_in_past = restore.snapshot.cutoff_range().1 <= restore.request_position;
         self.pin(restore.source, Pin::Snapshot(restore.snapshot));
         self.restoring.push(restore);
         let newest = self.restoring.len() - 1;
-        self.advance_restore(
-            newest,
-            if is_in_past {
-                self.step_size.items_copied()
-            } else {
-                usize::MAX
-            },
-        );
+        self.advance_restore(newest, if is_in_past { self.step_size.items_copied() } else { usize::MAX });
     }
 
     /// Advances one restore by a step. Returns whether more remains.
@@ -74,9 +65,7 @@ impl Storage {
 
     /// Whether a table is ACTIVE at `now_us` but still lacks items.
     pub fn has_due_restores(&self, now_us: i64) -> bool {
-        self.restoring
-            .iter()
-            .any(|restore| restore.active_us <= now_us)
+        self.restoring.iter().any(|restore| restore.active_us <= now_us)
     }
 
     /// Copies one batch into `target` if it is ACTIVE and incomplete. Returns whether it did.
@@ -108,11 +97,7 @@ impl Storage {
     /// Copies the next page of items. Returns whether more remain.
     fn copy_items(&mut self, restore: &mut Restore, items_max: usize) -> bool {
         let source = self.store(restore.source);
-        let (items, last) = source.page_at(
-            &restore.snapshot,
-            restore.last_copied_key.as_ref(),
-            items_max,
-        );
+        let (items, last) = source.page_at(&restore.snapshot, restore.last_copied_key.as_ref(), items_max);
         // The copies share their keys and items with the source store.
         let items = items.map(|(key, item)| (key.clone(), Arc::clone(item)));
         let items: Vec<_> = items.collect();

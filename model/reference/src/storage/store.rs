@@ -135,9 +135,7 @@ impl Store {
         hash_attributes: &[KeyAttribute],
         after: Option<(&Key, &Item)>,
     ) -> impl Iterator<Item = &'s Arc<Item>> + use<'s> {
-        let order = self
-            .hash_order
-            .get_or_insert_with(|| HashOrder::new(hash_attributes, latest(&self.live_items)));
+        let order = self.hash_order.get_or_insert_with(|| HashOrder::new(hash_attributes, latest(&self.live_items)));
         order.segment(segment, after)
     }
 
@@ -148,10 +146,7 @@ impl Store {
         snapshot: &'a Snapshot,
         after: Option<&'a Key>,
         keys_max: usize,
-    ) -> (
-        impl Iterator<Item = (&'a Key, &'a Arc<Item>)>,
-        Option<&'a Key>,
-    ) {
+    ) -> (impl Iterator<Item = (&'a Key, &'a Arc<Item>)>, Option<&'a Key>) {
         let deleted = self.deleted.at(snapshot);
         let (keys, last) = self.next_page_key_range(after, keys_max, deleted.len());
         (self.items_in_range(snapshot, deleted, keys), last)
@@ -167,9 +162,7 @@ impl Store {
     ) -> ((Bound<&'a Key>, Bound<&'a Key>), Option<&'a Key>) {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
         let rest = self.live_items.range::<Key, _>((from, Bound::Unbounded));
-        let last = rest
-            .map(|(key, _)| key)
-            .nth(keys_max.max(deleted_count).saturating_sub(1));
+        let last = rest.map(|(key, _)| key).nth(keys_max.max(deleted_count).saturating_sub(1));
         let to = last.map_or(Bound::Unbounded, Bound::Included);
         ((from, to), last)
     }
@@ -191,16 +184,10 @@ impl Store {
 
     /// Writes an item, or deletes it if `item` is `None`. `at` is the position of this commit. If an index is updated
     /// with a delay, returns the time at which all indexes will show the write.
-    pub(super) fn commit(
-        &mut self,
-        at: Position,
-        key: &Key,
-        item: Option<Arc<Item>>,
-    ) -> Option<i64> {
+    pub(super) fn commit(&mut self, at: Position, key: &Key, item: Option<Arc<Item>>) -> Option<i64> {
         assert!(self.table_deletion.is_none(), "write to a deleted table");
         self.finish_backfills_before_refresh(at.instant_us);
-        self.statistics
-            .before_write(at.instant_us, self.live_totals);
+        self.statistics.before_write(at.instant_us, self.live_totals);
         let chain = self.live_items.get_mut(key);
         let before = chain.as_deref().and_then(VersionChain::latest).cloned();
         if let Some(expiry) = &mut self.expiry {
@@ -241,8 +228,7 @@ impl Store {
                 }
             }
             (None, Some(item)) => {
-                self.live_items
-                    .insert(key.clone(), VersionChain::new(at, item));
+                self.live_items.insert(key.clone(), VersionChain::new(at, item));
             }
             (Some(_), None) => {
                 let horizon_us = self.retention.horizon_us(at.instant_us);
@@ -275,10 +261,7 @@ impl Store {
     /// The item counts as having always existed. Otherwise a backup taken just afterwards could read from before the
     /// load and miss it (CONSISTENCY-001).
     pub fn load(&mut self, at: Position, key: Key, item: Arc<Item>) {
-        let before_all_commits = Position {
-            instant_us: i64::MIN,
-            ..at
-        };
+        let before_all_commits = Position { instant_us: i64::MIN, ..at };
         let entry = self.live_items.entry(key);
         let before = match &entry {
             Entry::Occupied(chain) => chain.get().latest().cloned(),
@@ -326,8 +309,7 @@ impl Store {
 
     /// Disables TTL.
     pub(super) fn disable_ttl(&mut self) {
-        self.discarded
-            .extend(self.expiry.take().map(Discarded::Expiry));
+        self.discarded.extend(self.expiry.take().map(Discarded::Expiry));
     }
 
     /// Whether TTL is enabled.
@@ -379,19 +361,13 @@ impl Store {
     /// The number of stored versions, for garbage collection tests.
     #[cfg(test)]
     pub fn version_count(&self) -> usize {
-        self.live_items
-            .values()
-            .map(VersionChain::len)
-            .sum::<usize>()
-            + self.deleted.version_count()
+        self.live_items.values().map(VersionChain::len).sum::<usize>() + self.deleted.version_count()
     }
 }
 
 /// The current version of each item.
 fn latest(items: &BTreeMap<Key, VersionChain>) -> impl Iterator<Item = (&Key, &Arc<Item>)> {
-    items
-        .iter()
-        .filter_map(|(key, chain)| Some((key, chain.latest()?)))
+    items.iter().filter_map(|(key, chain)| Some((key, chain.latest()?)))
 }
 
 #[cfg(test)]

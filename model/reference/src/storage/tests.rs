@@ -24,11 +24,8 @@ struct Aws {
 
 impl Aws {
     fn new() -> Self {
-        let mut aws = Self {
-            service: Service::default(),
-            now_us: START_US,
-            caller: Caller::new("111122223333", "us-east-1"),
-        };
+        let mut aws =
+            Self { service: Service::default(), now_us: START_US, caller: Caller::new("111122223333", "us-east-1") };
         aws.create_table();
         aws
     }
@@ -49,9 +46,7 @@ impl Aws {
     fn call(&mut self, operation: &str, input: Value) -> Value {
         let target = format!("DynamoDB_20120810.{operation}");
         let body = input.to_string();
-        let answer = self
-            .service
-            .answer(self.now_us, &self.caller, Some(&target), body.as_bytes());
+        let answer = self.service.answer(self.now_us, &self.caller, Some(&target), body.as_bytes());
         let text = String::from_utf8(answer.body).unwrap();
         assert_eq!(answer.status, 200, "{operation} {input}: {text}");
         serde_json::from_str(&text).unwrap_or_default()
@@ -84,10 +79,7 @@ impl Aws {
         let input = json!({"TableName": "music", "BackupName": "nightly"});
         let body = self.call("CreateBackup", input);
         self.now_us += SECOND_US;
-        body["BackupDetails"]["BackupArn"]
-            .as_str()
-            .unwrap()
-            .to_owned()
+        body["BackupDetails"]["BackupArn"].as_str().unwrap().to_owned()
     }
 
     fn drop_table(&mut self) {
@@ -98,12 +90,7 @@ impl Aws {
     /// The number of item versions still in memory.
     fn version_count(&self) -> usize {
         let storage = &self.service.storage;
-        storage
-            .stores
-            .values()
-            .chain(&storage.garbage)
-            .map(Store::version_count)
-            .sum()
+        storage.stores.values().chain(&storage.garbage).map(Store::version_count).sum()
     }
 
     /// Makes unrelated calls, and checks that each frees only a bounded amount.
@@ -112,10 +99,7 @@ impl Aws {
             let before = self.version_count();
             self.call("ListTables", json!({}));
             let freed = before - self.version_count();
-            assert!(
-                freed <= FREED_BY_ONE_CALL_MAX,
-                "one call freed {freed} versions"
-            );
+            assert!(freed <= FREED_BY_ONE_CALL_MAX, "one call freed {freed} versions");
         }
         self.service.check_invariants().unwrap();
     }
@@ -138,10 +122,7 @@ fn a_one_day_window_retains_one_day_of_updates() {
         }
     }
     let versions_at_end = aws.version_count();
-    assert!(
-        versions_at_end * 10 <= versions_on_day_2 * 12,
-        "{versions_on_day_2}, then {versions_at_end}"
-    );
+    assert!(versions_at_end * 10 <= versions_on_day_2 * 12, "{versions_on_day_2}, then {versions_at_end}");
     assert!(versions_at_end >= 1_440, "{versions_at_end}");
 }
 
@@ -279,17 +260,13 @@ fn a_restored_table_shares_its_items_with_the_source() {
     aws.call("RestoreTableFromBackup", restore);
     aws.now_us += 2 * SECOND_US;
     aws.call("ListTables", json!({}));
-    let latest = Snapshot::At {
-        instant_us: i64::MAX,
-    };
+    let latest = Snapshot::At { instant_us: i64::MAX };
     let items = |store: &Store| {
         let (items, _) = store.page_at(&latest, None, usize::MAX);
         items.map(|(_, item)| Arc::as_ptr(item)).collect::<Vec<_>>()
     };
     let stores: Vec<_> = aws.service.storage.stores.values().map(items).collect();
-    let [source, copy] = &*stores else {
-        panic!("{} tables", stores.len())
-    };
+    let [source, copy] = &*stores else { panic!("{} tables", stores.len()) };
     assert!(source.len() == 1 && source == copy);
 }
 
@@ -354,9 +331,7 @@ fn naming_an_unused_region_creates_no_tenant() {
             "SSESpecificationOverride": {"Enabled": true},
         });
         let body = body.to_string();
-        let answer = aws
-            .service
-            .answer(aws.now_us, &aws.caller, Some(target), body.as_bytes());
+        let answer = aws.service.answer(aws.now_us, &aws.caller, Some(target), body.as_bytes());
         let text = String::from_utf8(answer.body).unwrap();
         assert!(text.contains("TableNotFoundException"), "{text}");
     }
@@ -422,16 +397,14 @@ fn a_deferred_restore_to_the_current_instant_excludes_later_writes() {
     for key in 0..5 {
         aws.put(key, 0);
     }
-    let restore = json!({"SourceTableName": "music", "TargetTableName": "again", "RestoreDateTime": aws.now_us / SECOND_US});
+    let restore =
+        json!({"SourceTableName": "music", "TargetTableName": "again", "RestoreDateTime": aws.now_us / SECOND_US});
     aws.call("RestoreTableToPointInTime", restore);
     aws.put(9, 0);
     aws.now_us += 2 * SECOND_US;
     aws.make_idle_calls(1);
     assert!(aws.service.has_due_restores(aws.now_us));
-    while aws
-        .service
-        .prepare_tables(aws.now_us, &aws.caller.account, &["again"])
-    {
+    while aws.service.prepare_tables(aws.now_us, &aws.caller.account, &["again"]) {
         aws.make_idle_calls(1);
     }
     assert_eq!(aws.item_count("again"), 5);
@@ -445,7 +418,8 @@ fn a_deferred_restore_stays_due_when_the_clock_goes_back() {
     for key in 0..5 {
         aws.put(key, 0);
     }
-    let restore = json!({"SourceTableName": "music", "TargetTableName": "again", "RestoreDateTime": aws.now_us / SECOND_US});
+    let restore =
+        json!({"SourceTableName": "music", "TargetTableName": "again", "RestoreDateTime": aws.now_us / SECOND_US});
     aws.call("RestoreTableToPointInTime", restore);
     aws.now_us += 2 * SECOND_US;
     aws.make_idle_calls(1);

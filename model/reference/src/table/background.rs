@@ -1,5 +1,5 @@
-//! The changes that go on while their table is ACTIVE, and have a status of their own (TABLE-009; AWS records 20.14 and 20.15 in
-//! `corpus/records`). That of warm throughput is in [`super::warm`].
+//! The changes that go on while their table is ACTIVE, and have a status of their own (TABLE-009; AWS records 20.14 and
+//! 20.15 in `corpus/records`). That of warm throughput is in [`super::warm`].
 
 use std::collections::BTreeMap;
 
@@ -28,7 +28,8 @@ pub(crate) struct BackgroundChanges {
 }
 
 impl BackgroundChanges {
-    /// Begins a change of encryption. One that is running goes on as it is, because only its own repetition is accepted.
+    /// Begins a change of encryption. One that is running goes on as it is, because only its own repetition is
+    /// accepted.
     pub fn change_encryption(&mut self, before: Option<Encryption>, now_us: i64, end_us: i64) {
         if !self.is_changing_encryption(now_us) {
             self.encryption = Some((before, end_us));
@@ -39,15 +40,13 @@ impl BackgroundChanges {
         self.describe_encryption(now_us).is_some()
     }
 
-    /// The SSEDescription during a change, with the earlier key. The live service shows the new one after about half the time.
+    /// The SSEDescription during a change, with the earlier key. The live service shows the new one after about half
+    /// the time.
     pub fn describe_encryption(&self, now_us: i64) -> Option<SSEDescription> {
         let (before, end_us) = self.encryption.as_ref()?;
         (now_us < *end_us).then(|| SSEDescription {
             status: Some("UPDATING".to_owned()),
-            ..before
-                .as_ref()
-                .map(Encryption::describe)
-                .unwrap_or_default()
+            ..before.as_ref().map(Encryption::describe).unwrap_or_default()
         })
     }
 

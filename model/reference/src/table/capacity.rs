@@ -12,14 +12,11 @@ pub(crate) const TABLE_UNITS_MAX: i64 = 40_000;
 const REQUEST_UNITS_MAX: i64 = 1_000_000_000_000;
 
 /// Rejects a capacity that no table can have (AWS record 23.9 in `corpus/records`).
-pub(crate) fn check_throughput_bounds(
-    given: Option<&ProvisionedThroughput>,
-) -> Result<(), ServiceError> {
+pub(crate) fn check_throughput_bounds(given: Option<&ProvisionedThroughput>) -> Result<(), ServiceError> {
     let Some(given) = given else { return Ok(()) };
-    for (name, units) in [
-        ("ReadCapacityUnits", given.read_capacity_units),
-        ("WriteCapacityUnits", given.write_capacity_units),
-    ] {
+    for (name, units) in
+        [("ReadCapacityUnits", given.read_capacity_units), ("WriteCapacityUnits", given.write_capacity_units)]
+    {
         if units > REQUEST_UNITS_MAX {
             let text = format!("Given value {units} for {name} is out of bounds");
             return Err(ServiceError::validation(text).citing("TABLE-023"));
@@ -33,18 +30,9 @@ pub(crate) fn check_throughput_bounds(
 /// # Errors
 /// LimitExceededException that names the read capacity if it is too high, and otherwise the write capacity (AWS record
 /// 16.12 in `corpus/records`).
-pub(crate) fn check_throughput_limit(
-    throughput: Throughput,
-    region: &str,
-) -> Result<(), ServiceError> {
-    let units = [
-        ("ReadCapacityUnits", throughput.read),
-        ("WriteCapacityUnits", throughput.write),
-    ];
-    match units
-        .into_iter()
-        .find(|(_, units)| *units > TABLE_UNITS_MAX)
-    {
+pub(crate) fn check_throughput_limit(throughput: Throughput, region: &str) -> Result<(), ServiceError> {
+    let units = [("ReadCapacityUnits", throughput.read), ("WriteCapacityUnits", throughput.write)];
+    match units.into_iter().find(|(_, units)| *units > TABLE_UNITS_MAX) {
         Some((name, units)) => Err(ServiceError::new(
             ErrorCode::LimitExceededException,
             format!(
@@ -66,11 +54,13 @@ pub(crate) fn table_throughput(
         (Billing::Provisioned, Some(throughput)) => Ok(throughput.into()),
         (Billing::Provisioned, None) => Err(ServiceError::invalid_parameter(
             "ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED",
-        ).citing("TABLE-005")),
+        )
+        .citing("TABLE-005")),
         (Billing::PayPerRequest, None) => Ok(Throughput::default()),
         (Billing::PayPerRequest, Some(_)) => Err(ServiceError::invalid_parameter(
             "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST",
-        ).citing("TABLE-005")),
+        )
+        .citing("TABLE-005")),
     }
 }
 
@@ -91,7 +81,8 @@ pub(crate) fn on_demand_limits(
         if billing == Billing::Provisioned {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "{name} for OnDemandThroughput cannot be specified when the table BillingMode is PROVISIONED"
-            )).citing("API-016"));
+            ))
+            .citing("API-016"));
         }
         if units != -1 && units < 1 {
             return Err(match resource {
@@ -109,8 +100,7 @@ pub(crate) fn on_demand_limits(
         max_read_request_units: keep_positive(limits.max_read_request_units),
         max_write_request_units: keep_positive(limits.max_write_request_units),
     };
-    let has_limit =
-        limits.max_read_request_units.is_some() || limits.max_write_request_units.is_some();
+    let has_limit = limits.max_read_request_units.is_some() || limits.max_write_request_units.is_some();
     Ok(has_limit.then_some(limits))
 }
 
@@ -123,12 +113,8 @@ pub(crate) fn changed_on_demand_limits(
 ) -> Result<Option<OnDemandThroughput>, ServiceError> {
     let current = current.cloned().unwrap_or_default();
     let merged = OnDemandThroughput {
-        max_read_request_units: given
-            .max_read_request_units
-            .or(current.max_read_request_units),
-        max_write_request_units: given
-            .max_write_request_units
-            .or(current.max_write_request_units),
+        max_read_request_units: given.max_read_request_units.or(current.max_read_request_units),
+        max_write_request_units: given.max_write_request_units.or(current.max_write_request_units),
     };
     on_demand_limits(Some(resource), billing, Some(&merged))
 }
@@ -159,10 +145,12 @@ pub(crate) fn index_throughput(
         (Billing::Provisioned, Some(throughput)) => Ok(throughput.into()),
         (Billing::Provisioned, None) => Err(ServiceError::invalid_parameter(format_args!(
             "ProvisionedThroughput is not specified for index: {name}"
-        )).citing("TABLE-005")),
+        ))
+        .citing("TABLE-005")),
         (Billing::PayPerRequest, None) => Ok(Throughput::default()),
         (Billing::PayPerRequest, Some(_)) => Err(ServiceError::invalid_parameter(format_args!(
             "ProvisionedThroughput should not be specified for index: {name} when BillingMode is PAY_PER_REQUEST"
-        )).citing("TABLE-005")),
+        ))
+        .citing("TABLE-005")),
     }
 }

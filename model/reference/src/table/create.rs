@@ -7,14 +7,11 @@ use lookback_protocol::error::ServiceError;
 use lookback_protocol::java;
 use lookback_protocol::key::{IndexKeySchema, KeySchema, KeyType};
 use lookback_protocol::wire::index::{GlobalSecondaryIndex, LocalSecondaryIndex, Projection};
-use lookback_protocol::wire::table::{
-    AttributeDefinition, CreateTableInput, KeySchemaElement, StreamSpecification,
-};
+use lookback_protocol::wire::table::{AttributeDefinition, CreateTableInput, KeySchemaElement, StreamSpecification};
 use rustc_hash::FxBuildHasher;
 
 use super::capacity::{
-    check_throughput_bounds, index_throughput, new_index_on_demand_limits, on_demand_limits,
-    table_throughput,
+    check_throughput_bounds, index_throughput, new_index_on_demand_limits, on_demand_limits, table_throughput,
 };
 use super::definition::{Billing, Definition, GlobalIndex, Index};
 use super::encryption::encryption;
@@ -35,24 +32,15 @@ impl Definition {
     /// Reads the settings out of a CreateTable request.
     pub fn from_create(input: &CreateTableInput, caller: &Caller) -> Result<Self, ServiceError> {
         // The API model lets a replica leave out both.
-        let missing = |path| {
-            ServiceError::violation(None, path, "Member must not be null").citing("VALIDATION-026")
-        };
-        let elements = input
-            .key_schema
-            .as_deref()
-            .ok_or_else(|| missing("keySchema"))?;
+        let missing = |path| ServiceError::violation(None, path, "Member must not be null").citing("VALIDATION-026");
+        let elements = input.key_schema.as_deref().ok_or_else(|| missing("keySchema"))?;
         let definitions = input.attribute_definitions.as_deref();
         let definitions = definitions.ok_or_else(|| missing("attributeDefinitions"))?;
-        let billing = input
-            .billing_mode
-            .as_ref()
-            .or(input.table_throughput_mode.as_ref());
+        let billing = input.billing_mode.as_ref().or(input.table_throughput_mode.as_ref());
         let billing = billing.map_or(Billing::Provisioned, |it| Billing::from_name(it));
         check_throughput_bounds(input.provisioned_throughput.as_ref())?;
         let throughput = table_throughput(billing, input.provisioned_throughput.as_ref())?;
-        let on_demand =
-            on_demand_limits(Some("table"), billing, input.on_demand_throughput.as_ref())?;
+        let on_demand = on_demand_limits(Some("table"), billing, input.on_demand_throughput.as_ref())?;
         check_definition_count(elements, definitions)?;
         check_distinct_names(elements)?;
         let types = attribute_types(definitions)?;
@@ -60,14 +48,10 @@ impl Definition {
         let local = input.local_secondary_indexes.as_deref();
         let global = input.global_secondary_indexes.as_deref();
         if local.is_some_and(<[_]>::is_empty) {
-            return Err(ServiceError::invalid_parameter(
-                "List of LocalSecondaryIndexes is empty",
-            ));
+            return Err(ServiceError::invalid_parameter("List of LocalSecondaryIndexes is empty"));
         }
         if global.is_some_and(<[_]>::is_empty) {
-            return Err(ServiceError::invalid_parameter(
-                "List of GlobalSecondaryIndexes is empty",
-            ));
+            return Err(ServiceError::invalid_parameter("List of GlobalSecondaryIndexes is empty"));
         }
         let local_indexes = local_indexes(local.unwrap_or_default(), &schema, &types)?;
         let global_indexes = global_indexes(global.unwrap_or_default(), billing, &types)?;
@@ -94,23 +78,17 @@ impl Definition {
         let mut included = 0;
         for index in self.indexes() {
             if !names.insert(&index.name) {
-                return Err(ServiceError::invalid_parameter(format_args!(
-                    "Duplicate index name: {}",
-                    index.name
-                ))
-                .citing("VALIDATION-027"));
+                return Err(ServiceError::invalid_parameter(format_args!("Duplicate index name: {}", index.name))
+                    .citing("VALIDATION-027"));
             }
-            included += index
-                .projection
-                .non_key_attributes
-                .as_ref()
-                .map_or(0, Vec::len);
+            included += index.projection.non_key_attributes.as_ref().map_or(0, Vec::len);
         }
         if included > NON_KEY_ATTRIBUTES_MAX {
             return Err(ServiceError::invalid_parameter(format_args!(
                 "Number of projected attributes in all indexes exceeds limit of {NON_KEY_ATTRIBUTES_MAX}, number of \
                  projected attributes:{included}"
-            )).citing("VALIDATION-028"));
+            ))
+            .citing("VALIDATION-028"));
         }
         Ok(())
     }
@@ -125,11 +103,10 @@ impl Definition {
             return Err(ServiceError::invalid_parameter(
                 "Number of attributes in KeySchema does not exactly match number of attributes defined in \
                  AttributeDefinitions",
-            ).citing("VALIDATION-026"));
+            )
+            .citing("VALIDATION-026"));
         }
-        let used = used
-            .iter()
-            .map(|definition| definition.attribute_name.as_str());
+        let used = used.iter().map(|definition| definition.attribute_name.as_str());
         Err(ServiceError::invalid_parameter(format_args!(
             "Some AttributeDefinitions are not used. AttributeDefinitions: {}, keys used: {}",
             format_definitions(types),
@@ -157,18 +134,13 @@ pub(super) fn format_definitions(types: &AttributeTypes) -> String {
 }
 
 /// Maps each name in AttributeDefinitions to its type, and rejects duplicates.
-pub(crate) fn attribute_types(
-    definitions: &[AttributeDefinition],
-) -> Result<AttributeTypes, ServiceError> {
+pub(crate) fn attribute_types(definitions: &[AttributeDefinition]) -> Result<AttributeTypes, ServiceError> {
     let mut types = AttributeTypes::default();
     for definition in definitions {
         let Some(kind) = KeyType::from_name(&definition.attribute_type) else {
             continue;
         };
-        if types
-            .insert(definition.attribute_name.clone(), kind)
-            .is_some()
-        {
+        if types.insert(definition.attribute_name.clone(), kind).is_some() {
             return Err(ServiceError::validation(format!(
                 "Attribute Name is duplicated: {}",
                 definition.attribute_name
@@ -180,18 +152,12 @@ pub(crate) fn attribute_types(
 }
 
 /// Validates an index's projection and builds the index (VALIDATION-027, -028).
-pub(crate) fn index(
-    name: &str,
-    schema: IndexKeySchema,
-    projection: &Projection,
-) -> Result<Index, ServiceError> {
+pub(crate) fn index(name: &str, schema: IndexKeySchema, projection: &Projection) -> Result<Index, ServiceError> {
     let kind = projection.projection_type.as_deref();
     let included = projection.non_key_attributes.as_deref();
     match (kind, included) {
         (None, _) => {
-            return Err(ServiceError::invalid_parameter(
-                "Unknown ProjectionType: null",
-            ));
+            return Err(ServiceError::invalid_parameter("Unknown ProjectionType: null"));
         }
         (Some("INCLUDE"), None) => {
             return Err(ServiceError::invalid_parameter(
@@ -214,11 +180,7 @@ pub(crate) fn index(
             "Duplicate attribute name in NonKeyAttributes: {name}"
         )));
     }
-    Ok(Index {
-        name: name.to_owned(),
-        schema,
-        projection: projection.clone(),
-    })
+    Ok(Index { name: name.to_owned(), schema, projection: projection.clone() })
 }
 
 fn local_indexes(
@@ -227,15 +189,14 @@ fn local_indexes(
     types: &AttributeTypes,
 ) -> Result<Vec<Index>, ServiceError> {
     if given.len() > LOCAL_INDEXES_MAX {
-        return Err(ServiceError::invalid_parameter(
-            "Number of LocalSecondaryIndexes exceeds per-table limit of 5",
-        )
-        .citing("TABLE-007"));
+        return Err(ServiceError::invalid_parameter("Number of LocalSecondaryIndexes exceeds per-table limit of 5")
+            .citing("TABLE-007"));
     }
     if !given.is_empty() && table.range.is_none() {
         return Err(ServiceError::invalid_parameter(
             "Table KeySchema does not have a range key, which is required when specifying a LocalSecondaryIndex",
-        ).citing("TABLE-008"));
+        )
+        .citing("TABLE-008"));
     }
     let mut indexes = Vec::with_capacity(given.len());
     for wire in given {
@@ -252,7 +213,8 @@ fn local_indexes(
                 "Index KeySchema does not have the same leading hash key as table KeySchema for index: {name}. index \
                  hash key: {}, table hash key: {}",
                 schema.hash.name, table.hash.name
-            )).citing("TABLE-008"));
+            ))
+            .citing("TABLE-008"));
         }
         indexes.push(index(name, schema.into(), &wire.projection)?);
     }
@@ -271,21 +233,9 @@ fn global_indexes(
         .iter()
         .map(|wire| {
             Ok(GlobalIndex {
-                index: index(
-                    &wire.index_name,
-                    global_key_schema(&wire.key_schema, types)?,
-                    &wire.projection,
-                )?,
-                throughput: index_throughput(
-                    &wire.index_name,
-                    billing,
-                    wire.provisioned_throughput.as_ref(),
-                )?,
-                on_demand: new_index_on_demand_limits(
-                    &wire.index_name,
-                    billing,
-                    wire.on_demand_throughput.as_ref(),
-                )?,
+                index: index(&wire.index_name, global_key_schema(&wire.key_schema, types)?, &wire.projection)?,
+                throughput: index_throughput(&wire.index_name, billing, wire.provisioned_throughput.as_ref())?,
+                on_demand: new_index_on_demand_limits(&wire.index_name, billing, wire.on_demand_throughput.as_ref())?,
                 backfill_us: i64::MIN,
                 active_us: i64::MIN,
                 removed_us: None,
@@ -296,15 +246,12 @@ fn global_indexes(
 
 /// The error for exceeding the limit on global indexes (TABLE-007).
 pub(crate) fn too_many_global_indexes() -> ServiceError {
-    ServiceError::invalid_parameter("GlobalSecondaryIndex count exceeds the per-table limit of 20")
-        .citing("TABLE-007")
+    ServiceError::invalid_parameter("GlobalSecondaryIndex count exceeds the per-table limit of 20").citing("TABLE-007")
 }
 
 /// Validates the stream of a new table, which must have a view type exactly if it is enabled (AWS record 16.10 in
 /// `corpus/records`).
-fn initial_stream(
-    given: Option<&StreamSpecification>,
-) -> Result<Option<StreamSpecification>, ServiceError> {
+fn initial_stream(given: Option<&StreamSpecification>) -> Result<Option<StreamSpecification>, ServiceError> {
     let text = match given {
         Some(stream) if stream.stream_enabled == stream.stream_view_type.is_some() => None,
         Some(stream) if stream.stream_enabled => Some("enabled, UpdateViewType is required"),
@@ -312,27 +259,19 @@ fn initial_stream(
         None => None,
     };
     match text {
-        Some(text) => Err(ServiceError::invalid_parameter(format_args!(
-            "Table is being created with a stream {text}"
-        ))),
+        Some(text) => Err(ServiceError::invalid_parameter(format_args!("Table is being created with a stream {text}"))),
         None => stream(given),
     }
 }
 
 /// Validates a StreamSpecification and returns it if it is enabled, which requires a view type (TABLE-024).
-pub(crate) fn stream(
-    given: Option<&StreamSpecification>,
-) -> Result<Option<StreamSpecification>, ServiceError> {
+pub(crate) fn stream(given: Option<&StreamSpecification>) -> Result<Option<StreamSpecification>, ServiceError> {
     match given {
         Some(stream) if stream.stream_enabled && stream.stream_view_type.is_none() => {
-            Err(ServiceError::invalid_parameter(
-                "StreamViewType must be specified when StreamEnabled is true",
-            ))
+            Err(ServiceError::invalid_parameter("StreamViewType must be specified when StreamEnabled is true"))
         }
         Some(stream) if !stream.stream_enabled && stream.stream_view_type.is_some() => {
-            Err(ServiceError::invalid_parameter(
-                "StreamViewType cannot be specified when StreamEnabled is false",
-            ))
+            Err(ServiceError::invalid_parameter("StreamViewType cannot be specified when StreamEnabled is false"))
         }
         Some(stream) if stream.stream_enabled => Ok(Some(stream.clone())),
         _ => Ok(None),

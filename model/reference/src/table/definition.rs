@@ -28,11 +28,7 @@ impl Billing {
 
     /// Parses BillingMode. Other values were already rejected when the request was validated against the API model.
     pub fn from_name(name: &str) -> Self {
-        if name == "PAY_PER_REQUEST" {
-            Self::PayPerRequest
-        } else {
-            Self::Provisioned
-        }
+        if name == "PAY_PER_REQUEST" { Self::PayPerRequest } else { Self::Provisioned }
     }
 }
 
@@ -50,19 +46,13 @@ impl Throughput {
     }
 
     pub fn to_wire(self) -> ProvisionedThroughput {
-        ProvisionedThroughput {
-            read_capacity_units: self.read,
-            write_capacity_units: self.write,
-        }
+        ProvisionedThroughput { read_capacity_units: self.read, write_capacity_units: self.write }
     }
 }
 
 impl From<&ProvisionedThroughput> for Throughput {
     fn from(wire: &ProvisionedThroughput) -> Self {
-        Self {
-            read: wire.read_capacity_units,
-            write: wire.write_capacity_units,
-        }
+        Self { read: wire.read_capacity_units, write: wire.write_capacity_units }
     }
 }
 
@@ -116,16 +106,9 @@ impl Definition {
         if index.projection.projection_type.as_deref() == Some("ALL") {
             return None;
         }
-        let keys = self
-            .schema
-            .attributes()
-            .chain(index.schema.as_attributes().iter());
+        let keys = self.schema.attributes().chain(index.schema.as_attributes().iter());
         let others = index.projection.non_key_attributes.iter().flatten();
-        Some(
-            keys.map(|attribute| attribute.name.as_str())
-                .chain(others.map(String::as_str))
-                .collect(),
-        )
+        Some(keys.map(|attribute| attribute.name.as_str()).chain(others.map(String::as_str)).collect())
     }
 
     /// An empty store for an index of this table.
@@ -141,10 +124,7 @@ impl Definition {
         let global = self.global_indexes_not_being_deleted();
         let indexes = self.local_indexes.iter().chain(global.map(|it| &it.index));
         let indexes = indexes.map(|index| index.schema.as_attributes());
-        for attribute in std::iter::once(self.schema.as_attributes())
-            .chain(indexes)
-            .flat_map(KeyAttributes::iter)
-        {
+        for attribute in std::iter::once(self.schema.as_attributes()).chain(indexes).flat_map(KeyAttributes::iter) {
             kinds.insert(&attribute.name, attribute.kind);
         }
         kinds
@@ -162,52 +142,36 @@ impl Definition {
         let global = self.global_indexes.iter().map(|global| &global.index);
         let indexes = global.chain(&self.local_indexes).flat_map(|index| {
             let keys = index.schema.to_simple_schemas().into_iter();
-            keys.map(|schema| IndexKey {
-                name: index.name.clone(),
-                schema,
-            })
+            keys.map(|schema| IndexKey { name: index.name.clone(), schema })
         });
-        ItemRules {
-            key: self.schema.clone(),
-            indexes: indexes.collect(),
-        }
+        ItemRules { key: self.schema.clone(), indexes: indexes.collect() }
     }
 
     /// All indexes, local ones first.
     pub fn indexes(&self) -> impl Iterator<Item = &Index> {
-        self.local_indexes
-            .iter()
-            .chain(self.global_indexes.iter().map(|global| &global.index))
+        self.local_indexes.iter().chain(self.global_indexes.iter().map(|global| &global.index))
     }
 
     /// The index of this name, unless it is being removed.
     pub fn index(&self, name: &str) -> Option<&Index> {
         self.local_indexes
             .iter()
-            .chain(
-                self.global_indexes_not_being_deleted()
-                    .map(|global| &global.index),
-            )
+            .chain(self.global_indexes_not_being_deleted().map(|global| &global.index))
             .find(|index| index.name == name)
     }
 
     /// The global indexes that are not being removed (TABLE-011).
     pub fn global_indexes_not_being_deleted(&self) -> impl Iterator<Item = &GlobalIndex> {
-        self.global_indexes
-            .iter()
-            .filter(|global| global.removed_us.is_none())
+        self.global_indexes.iter().filter(|global| global.removed_us.is_none())
     }
 
     /// Whether the index of this name was added by UpdateTable and is not filled yet (TABLE-011).
     pub fn is_backfilling(&self, name: &str, now_us: i64) -> bool {
-        self.global_indexes_not_being_deleted()
-            .any(|global| global.index.name == name && now_us < global.active_us)
+        self.global_indexes_not_being_deleted().any(|global| global.index.name == name && now_us < global.active_us)
     }
 
     /// Whether the index of this name is a global one.
     pub fn is_global(&self, name: &str) -> bool {
-        self.global_indexes
-            .iter()
-            .any(|global| global.index.name == name)
+        self.global_indexes.iter().any(|global| global.index.name == name)
     }
 }

@@ -1,6 +1,7 @@
 //! Enforces the `Deny` statements in the policies of tables and streams.
 //!
-//! An `Allow` changes nothing here: an account may do everything to its own tables, and no call reaches those of another.
+//! An `Allow` changes nothing here: an account may do everything to its own tables, and no call reaches those of
+//! another.
 
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use serde_json::Value;
@@ -26,13 +27,7 @@ const ACTIONS: &[&str] = &[
 ];
 
 /// The members by which a request names its one table or stream.
-const TABLE_MEMBERS: [&str; 5] = [
-    "TableName",
-    "TableArn",
-    "ResourceArn",
-    "SourceTableName",
-    "SourceTableArn",
-];
+const TABLE_MEMBERS: [&str; 5] = ["TableName", "TableArn", "ResourceArn", "SourceTableName", "SourceTableArn"];
 
 /// Refuses a policy with a `Deny` that [`authorize`] would not enforce.
 pub(super) fn check_enforceable(policy: &AccessPolicy) -> Result<(), ServiceError> {
@@ -68,18 +63,11 @@ pub(crate) fn check_author_keeps_access(
 }
 
 /// Rejects a request if the policy of any table that it names denies it. The API model has already accepted `body`.
-pub(crate) fn authorize(
-    service: &Service,
-    call: &Call<'_>,
-    operation: &str,
-    body: &[u8],
-) -> Result<(), ServiceError> {
+pub(crate) fn authorize(service: &Service, call: &Call<'_>, operation: &str, body: &[u8]) -> Result<(), ServiceError> {
     let request: Value = serde_json::from_slice(body).unwrap_or_default();
     let check = |action: &str, request: &Value| {
         let index = request.get("IndexName").and_then(Value::as_str);
-        let mut tables = TABLE_MEMBERS
-            .iter()
-            .filter_map(|it| request.get(it)?.as_str());
+        let mut tables = TABLE_MEMBERS.iter().filter_map(|it| request.get(it)?.as_str());
         tables.try_for_each(|table| authorize_action(service, call, action, table, index))
     };
     match operation {
@@ -91,11 +79,7 @@ pub(crate) fn authorize(
         // A transaction is no action of its own. Its member `Put` needs PutItem, and so on.
         "TransactGetItems" | "TransactWriteItems" => {
             let items = request.get("TransactItems").and_then(Value::as_array);
-            let mut members = items
-                .into_iter()
-                .flatten()
-                .filter_map(Value::as_object)
-                .flatten();
+            let mut members = items.into_iter().flatten().filter_map(Value::as_object).flatten();
             members.try_for_each(|(kind, member)| check(&format!("{kind}Item"), member))
         }
         _ if ACTIONS.contains(&operation) => check(operation, &request),
@@ -103,7 +87,8 @@ pub(crate) fn authorize(
     }
 }
 
-/// Rejects one of the [`ACTIONS`] if a policy denies it. `resource` is a table's name, or the ARN of a table or a stream.
+/// Rejects one of the [`ACTIONS`] if a policy denies it. `resource` is a table's name, or the ARN of a table or a
+/// stream.
 pub(crate) fn authorize_action(
     service: &Service,
     call: &Call<'_>,
@@ -113,12 +98,8 @@ pub(crate) fn authorize_action(
 ) -> Result<(), ServiceError> {
     let arn = Arn::parse(resource);
     // A restore may name a table of another region.
-    let region = arn
-        .as_ref()
-        .map_or(call.caller.region.as_str(), |it| it.region);
-    let tenant = service
-        .tenants
-        .get(&Caller::new(&call.caller.account, region));
+    let region = arn.as_ref().map_or(call.caller.region.as_str(), |it| it.region);
+    let tenant = service.tenants.get(&Caller::new(&call.caller.account, region));
     let name = arn.as_ref().map_or(resource, |it| it.table);
     let Some(table) = tenant.and_then(|it| it.tables.get(name)) else {
         return Ok(());

@@ -1,13 +1,10 @@
 //! Builds the TableDescription for DescribeTable and the other table operations.
 
 use lookback_protocol::wire::Timestamp;
-use lookback_protocol::wire::index::{
-    GlobalSecondaryIndexDescription, LocalSecondaryIndexDescription,
-};
+use lookback_protocol::wire::index::{GlobalSecondaryIndexDescription, LocalSecondaryIndexDescription};
 use lookback_protocol::wire::restore::RestoreSummary;
 use lookback_protocol::wire::table::{
-    BillingModeSummary, SSEDescription, TableClassSummary, TableDescription,
-    TableThroughputModeSummary,
+    BillingModeSummary, SSEDescription, TableClassSummary, TableDescription, TableThroughputModeSummary,
 };
 use lookback_protocol::wire::throughput::ProvisionedThroughputDescription;
 
@@ -75,8 +72,7 @@ impl Table {
                 .collect(),
         );
         let changing = self.background.describe_encryption(now_us);
-        description.sse_description =
-            changing.or_else(|| definition.encryption.as_ref().map(Encryption::describe));
+        description.sse_description = changing.or_else(|| definition.encryption.as_ref().map(Encryption::describe));
         description.warm_throughput = self.warm.describe(status != Status::Creating, now_us);
         description
     }
@@ -101,11 +97,7 @@ impl Table {
 
     /// The capacity of a CREATING table or of one of its indexes. During an on-demand restore it has no count of
     /// decreases (RESTORE-041, record 21.25).
-    fn initial_throughput_description(
-        &self,
-        throughput: Throughput,
-        now_us: i64,
-    ) -> ProvisionedThroughputDescription {
+    fn initial_throughput_description(&self, throughput: Throughput, now_us: i64) -> ProvisionedThroughputDescription {
         let mut description = ThroughputChanges::default().describe(throughput, now_us);
         if self.restored.is_some() && self.definition.billing == Billing::PayPerRequest {
             description.number_of_decreases_today = None;
@@ -113,8 +105,9 @@ impl Table {
         description
     }
 
-    /// A change of capacity is dated at once, but shows and counts only when it ends (records 16.52, 22.22). A switch of
-    /// the billing mode shows at once, and is dated as an increase or a decrease only while it lasts (records 22.25, 23.9).
+    /// A change of capacity is dated at once, but shows and counts only when it ends (records 16.52, 22.22). A switch
+    /// of the billing mode shows at once, and is dated as an increase or a decrease only while it lasts (records 22.25,
+    /// 23.9).
     fn updating_throughput_description(&self, now_us: i64) -> ProvisionedThroughputDescription {
         let (changes, throughput) = (&self.throughput_changes, self.definition.throughput);
         let Some(before) = self.throughput_before else {
@@ -134,20 +127,14 @@ impl Table {
         description
     }
 
-    fn index_throughput_description(
-        &self,
-        global: &GlobalIndex,
-        now_us: i64,
-    ) -> ProvisionedThroughputDescription {
+    fn index_throughput_description(&self, global: &GlobalIndex, now_us: i64) -> ProvisionedThroughputDescription {
         if self.status(now_us) == Status::Creating {
             return self.initial_throughput_description(global.throughput, now_us);
         }
         let name = &global.index.name;
         match self.background.index_change(name, now_us) {
             Some(running) => running.changes.describe(running.throughput, now_us),
-            None => self
-                .throughput_changes_of(name)
-                .describe(global.throughput, now_us),
+            None => self.throughput_changes_of(name).describe(global.throughput, now_us),
         }
     }
 
@@ -173,24 +160,15 @@ impl Table {
         let summary = self.billing_mode_summary(now_us)?;
         Some(TableThroughputModeSummary {
             table_throughput_mode: summary.billing_mode,
-            last_update_to_pay_per_request_date_time: summary
-                .last_update_to_pay_per_request_date_time,
+            last_update_to_pay_per_request_date_time: summary.last_update_to_pay_per_request_date_time,
         })
     }
 
     fn table_class_summary(&self) -> Option<TableClassSummary> {
         let infrequent = self.definition.infrequent_access;
-        let is_reported =
-            infrequent || self.has_explicit_table_class || !self.class_changes_us.is_empty();
+        let is_reported = infrequent || self.has_explicit_table_class || !self.class_changes_us.is_empty();
         is_reported.then(|| TableClassSummary {
-            table_class: Some(
-                if infrequent {
-                    "STANDARD_INFREQUENT_ACCESS"
-                } else {
-                    "STANDARD"
-                }
-                .to_owned(),
-            ),
+            table_class: Some(if infrequent { "STANDARD_INFREQUENT_ACCESS" } else { "STANDARD" }.to_owned()),
             last_update_date_time: self.class_changes_us.last().copied().map(Timestamp),
         })
     }
@@ -234,20 +212,14 @@ impl Table {
             key_schema: is_defined.then(|| key_schema_to_wire(index.schema.as_attributes())),
             projection: is_defined.then(|| index.projection.clone()),
             // A restoring table lists its global indexes without a status (RESTORE-032).
-            index_status: (!self.is_restoring(now_us))
-                .then(|| self.index_status(global, now_us).to_owned()),
+            index_status: (!self.is_restoring(now_us)).then(|| self.index_status(global, now_us).to_owned()),
             backfilling,
             provisioned_throughput: Some(self.index_throughput_description(global, now_us)),
             index_size_bytes: Some(totals.bytes as i64),
             item_count: Some(totals.items as i64),
             index_arn: Some(format!("{}/index/{}", self.arn, index.name)),
             on_demand_throughput: global.on_demand.clone(),
-            warm_throughput: self.warm.describe_index(
-                &index.name,
-                !creating,
-                is_backfilling,
-                now_us,
-            ),
+            warm_throughput: self.warm.describe_index(&index.name, !creating, is_backfilling, now_us),
         }
     }
 
@@ -256,10 +228,7 @@ impl Table {
             "DELETING"
         } else if now_us < global.active_us.max(self.active_us) {
             "CREATING"
-        } else if self
-            .background
-            .is_changing_index(&global.index.name, now_us)
-        {
+        } else if self.background.is_changing_index(&global.index.name, now_us) {
             "UPDATING"
         } else {
             "ACTIVE"

@@ -20,9 +20,7 @@ pub(crate) fn encryption(
 ) -> Result<Option<Encryption>, ServiceError> {
     let Some(given) = given else { return Ok(None) };
     if given.sse_type.as_deref() == Some("AES256") {
-        return Err(ServiceError::invalid_parameter(
-            "SSEType AES256 is not supported",
-        ));
+        return Err(ServiceError::invalid_parameter("SSEType AES256 is not supported"));
     }
     if !given.enabled.unwrap_or(false) {
         return match given.kms_master_key_id {

@@ -11,11 +11,7 @@ pub(crate) struct Transition {
 impl Transition {
     /// The status at this time.
     pub fn at(&self, now_us: i64) -> &'static str {
-        if now_us < self.ends_us {
-            self.during
-        } else {
-            self.after
-        }
+        if now_us < self.ends_us { self.during } else { self.after }
     }
 }
 

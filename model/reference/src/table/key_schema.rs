@@ -4,22 +4,15 @@ use std::collections::BTreeSet;
 
 use lookback_protocol::error::ServiceError;
 use lookback_protocol::java;
-use lookback_protocol::key::{
-    INDEX_KEY_ATTRIBUTES_MAX, IndexKeySchema, KeyAttribute, KeyAttributes, KeySchema,
-};
+use lookback_protocol::key::{INDEX_KEY_ATTRIBUTES_MAX, IndexKeySchema, KeyAttribute, KeyAttributes, KeySchema};
 use lookback_protocol::wire::table::KeySchemaElement;
 
 use super::create::{AttributeTypes, format_definitions};
 
 /// Validates the key schema of a table or a local index: one HASH element, then at most one RANGE element, each with an
 /// entry in AttributeDefinitions.
-pub(super) fn key_schema(
-    elements: &[KeySchemaElement],
-    types: &AttributeTypes,
-) -> Result<KeySchema, ServiceError> {
-    let invalid = |text: &str| {
-        ServiceError::validation(format!("Invalid KeySchema: {text}")).citing("VALIDATION-026")
-    };
+pub(super) fn key_schema(elements: &[KeySchemaElement], types: &AttributeTypes) -> Result<KeySchema, ServiceError> {
+    let invalid = |text: &str| ServiceError::validation(format!("Invalid KeySchema: {text}")).citing("VALIDATION-026");
     let (hash, range) = match elements {
         [hash] => (hash, None),
         [hash, range] => (hash, Some(range)),
@@ -32,9 +25,7 @@ pub(super) fn key_schema(
         return Err(first_key_not_hash_error());
     }
     if range.is_some_and(|range| range.key_type != "RANGE") {
-        return Err(invalid(
-            "The second KeySchemaElement is not a RANGE key type",
-        ));
+        return Err(invalid("The second KeySchemaElement is not a RANGE key type"));
     }
     let hash = attributes.next().ok_or_else(first_key_not_hash_error)?;
     let range = attributes.next();
@@ -54,10 +45,7 @@ pub(crate) fn global_key_schema(
     if !elements.first().is_some_and(is_hash) {
         return Err(first_key_not_hash_error());
     }
-    let hash_key_count = elements
-        .iter()
-        .take_while(|element| is_hash(element))
-        .count();
+    let hash_key_count = elements.iter().take_while(|element| is_hash(element)).count();
     let (hash, range) = elements.split_at(hash_key_count);
     if range.iter().any(is_hash) {
         return Err(ServiceError::invalid_parameter(
@@ -75,10 +63,7 @@ pub(crate) fn global_key_schema(
     }
     check_distinct_names(elements)?;
     let range = attributes.split_off(hash_key_count);
-    Ok(IndexKeySchema {
-        hash: attributes,
-        range,
-    })
+    Ok(IndexKeySchema { hash: attributes, range })
 }
 
 /// Converts a key schema to its wire format.
@@ -90,11 +75,7 @@ pub(crate) fn key_schema_to_wire(schema: KeyAttributes<'_>) -> Vec<KeySchemaElem
         };
         attributes.iter().map(element).collect::<Vec<_>>()
     };
-    [
-        elements_with_role("HASH", schema.hash),
-        elements_with_role("RANGE", schema.range),
-    ]
-    .concat()
+    [elements_with_role("HASH", schema.hash), elements_with_role("RANGE", schema.range)].concat()
 }
 
 /// The attributes with the types that AttributeDefinitions give them.
@@ -103,10 +84,9 @@ fn resolve_attributes(
     types: &AttributeTypes,
 ) -> Result<Vec<KeyAttribute>, ServiceError> {
     let attribute = |element: &KeySchemaElement| {
-        types.get(&element.attribute_name).map(|kind| KeyAttribute {
-            name: element.attribute_name.clone(),
-            kind: *kind,
-        })
+        types
+            .get(&element.attribute_name)
+            .map(|kind| KeyAttribute { name: element.attribute_name.clone(), kind: *kind })
     };
     let attributes: Option<Vec<_>> = elements.iter().map(attribute).collect();
     attributes.ok_or_else(|| {
@@ -115,7 +95,8 @@ fn resolve_attributes(
             "Some index key attributes are not defined in AttributeDefinitions. Keys: {}, AttributeDefinitions: {}",
             java::format_set(names, java::BUCKETS_DEFAULT),
             format_definitions(types)
-        )).citing("VALIDATION-026")
+        ))
+        .citing("VALIDATION-026")
     })
 }
 
@@ -141,15 +122,13 @@ fn too_long_error(elements: &[KeySchemaElement], length_max: usize) -> ServiceEr
     let formatted: Vec<String> = elements
         .iter()
         .map(|element| {
-            format!(
-                "KeySchemaElement(attributeName={}, keyType={})",
-                element.attribute_name, element.key_type
-            )
+            format!("KeySchemaElement(attributeName={}, keyType={})", element.attribute_name, element.key_type)
         })
         .collect();
     ServiceError::validation(format!(
         "1 validation error detected: Value '[{}]' at 'keySchema' failed to satisfy constraint: Member must have \
          length less than or equal to {length_max}",
         formatted.join(", ")
-    )).citing("VALIDATION-026")
+    ))
+    .citing("VALIDATION-026")
 }

@@ -37,15 +37,9 @@ impl PointInTimeRecovery {
     }
 
     /// Switches recovery on, or changes its period. A new window starts at the whole second of the request
-    /// (record 3.4), but not before `table_ready_us` (record 24.5). If `period_days` is `None`, an existing window keeps
-    /// its period.
-    pub fn enable(
-        &mut self,
-        now: Position,
-        table_ready_us: i64,
-        period_days: Option<i64>,
-        lag_us: i64,
-    ) {
+    /// (record 3.4), but not before `table_ready_us` (record 24.5). If `period_days` is `None`, an existing window
+    /// keeps its period.
+    pub fn enable(&mut self, now: Position, table_ready_us: i64, period_days: Option<i64>, lag_us: i64) {
         let now_us = now.instant_us;
         match &mut self.window {
             Some(window) => {
@@ -95,12 +89,11 @@ impl Window {
     /// PITR-RESTORE-024).
     pub fn earliest_us(&self, now_us: i64) -> i64 {
         let kept_us = self.length_us_max.min(self.period_days * DAY_US);
-        self.since_us
-            .max(truncate_to_milliseconds(now_us - kept_us))
+        self.since_us.max(truncate_to_milliseconds(now_us - kept_us))
     }
 
-    /// The snapshot that a restore or a full export of this instant reads. The start of the window lacks the writes of its
-    /// second, even those before the enabling (record 24.8).
+    /// The snapshot that a restore or a full export of this instant reads. The start of the window lacks the writes of
+    /// its second, even those before the enabling (record 24.8).
     pub fn snapshot_at(&self, instant_us: i64) -> Snapshot {
         if instant_us <= self.since_us && instant_us < self.enabled_at.instant_us {
             let first_excluded = self.opened_at;
@@ -109,13 +102,11 @@ impl Window {
         self.snapshot_since_enabling(instant_us)
     }
 
-    /// The snapshot with the writes of this very instant, and all before the enabling (record 12.16). An earlier instant
-    /// lacks any write that followed the enabling within the same microsecond.
+    /// The snapshot with the writes of this very instant, and all before the enabling (record 12.16). An earlier
+    /// instant lacks any write that followed the enabling within the same microsecond.
     pub fn snapshot_since_enabling(&self, instant_us: i64) -> Snapshot {
         if instant_us < self.enabled_at.instant_us {
-            Snapshot::Before {
-                first_excluded: self.enabled_at,
-            }
+            Snapshot::Before { first_excluded: self.enabled_at }
         } else {
             Snapshot::At { instant_us }
         }
@@ -144,11 +135,7 @@ impl Window {
     pub fn latest_for_error_ns(&self, now_us: i64, nanosecond_digits: impl Fn(i64) -> i64) -> i128 {
         let latest_us = self.latest_untruncated_us(now_us);
         let is_at_window_start = latest_us == self.earliest_us(now_us);
-        let fraction_ns = if is_at_window_start {
-            0
-        } else {
-            nanosecond_digits(now_us - self.enabled_at.instant_us)
-        };
+        let fraction_ns = if is_at_window_start { 0 } else { nanosecond_digits(now_us - self.enabled_at.instant_us) };
         i128::from(latest_us) * 1_000 + i128::from(fraction_ns)
     }
 }
@@ -160,10 +147,7 @@ mod tests {
     const LAG_US: i64 = 300 * SECOND_US;
 
     fn at(instant_us: i64) -> Position {
-        Position {
-            instant_us,
-            sequence: 5,
-        }
+        Position { instant_us, sequence: 5 }
     }
 
     fn enabled(now_us: i64) -> PointInTimeRecovery {
@@ -177,10 +161,7 @@ mod tests {
         let window = *enabled(1_000_700_000).window().unwrap();
         assert_eq!(window.earliest_us(1_000_700_000), 1_000_000_000);
         assert_eq!(window.latest_us(1_000_000_000 + LAG_US), 1_000_000_000);
-        assert_eq!(
-            window.latest_us(1_000_000_000 + LAG_US + 15_115_900),
-            1_015_115_000
-        );
+        assert_eq!(window.latest_us(1_000_000_000 + LAG_US + 15_115_900), 1_015_115_000);
     }
 
     #[test]
@@ -208,14 +189,10 @@ mod tests {
     #[test]
     fn snapshots_never_precede_enabling_recovery() {
         let window = *enabled(1_000_700_000).window().unwrap();
-        let at_enabling = Snapshot::Before {
-            first_excluded: at(1_000_700_000),
-        };
+        let at_enabling = Snapshot::Before { first_excluded: at(1_000_700_000) };
         assert_eq!(window.snapshot_before(1_000_000_000), at_enabling);
         assert_eq!(window.snapshot_before(1_000_700_000), at_enabling);
-        let later = Snapshot::At {
-            instant_us: 1_000_700_000,
-        };
+        let later = Snapshot::At { instant_us: 1_000_700_000 };
         assert_eq!(window.snapshot_before(1_000_700_001), later);
         assert_eq!(window.snapshot_at(1_000_699_999), at_enabling);
         assert_eq!(window.snapshot_at(1_000_700_000), later);
@@ -237,9 +214,6 @@ mod tests {
         pitr.disable();
         pitr.enable(at(50 * DAY_US), 0, None, LAG_US);
         let window = pitr.window().unwrap();
-        assert_eq!(
-            (window.period_days, window.earliest_us(50 * DAY_US)),
-            (35, 50 * DAY_US)
-        );
+        assert_eq!((window.period_days, window.earliest_us(50 * DAY_US)), (35, 50 * DAY_US));
     }
 }

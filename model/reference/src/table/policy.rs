@@ -52,8 +52,7 @@ pub(crate) fn canonical_policy(text: &str, caller: &Caller) -> Result<AccessPoli
             "Maximum policy size of {POLICY_BYTES_MAX} bytes exceeded"
         )));
     }
-    let parsed = serde_json::from_str(text)
-        .map_err(|error| invalid(format_args!("it is not JSON: {error}")))?;
+    let parsed = serde_json::from_str(text).map_err(|error| invalid(format_args!("it is not JSON: {error}")))?;
     let mut policy = object_with_allowed_members(parsed, &POLICY_MEMBERS).map_err(invalid)?;
     let version = policy.entry("Version").or_insert("2008-10-17".into());
     if !matches!(version.as_str(), Some("2008-10-17" | "2012-10-17")) {
@@ -61,56 +60,36 @@ pub(crate) fn canonical_policy(text: &str, caller: &Caller) -> Result<AccessPoli
     }
     let mut sids = BTreeSet::new();
     let mut statements = Vec::new();
-    for (statement, number) in policy
-        .remove("Statement")
-        .into_iter()
-        .flat_map(into_list)
-        .zip(1..)
-    {
+    for (statement, number) in policy.remove("Statement").into_iter().flat_map(into_list).zip(1..) {
         // AWS record 23.10 in `corpus/records`.
         if statement.get("NotPrincipal").is_some() {
             return Err(invalid("Has prohibited field NotPrincipal"));
         }
         let canonical = canonical_statement(statement, &mut sids, caller);
-        statements
-            .push(canonical.map_err(|error| invalid(format_args!("statement {number}: {error}")))?);
+        statements.push(canonical.map_err(|error| invalid(format_args!("statement {number}: {error}")))?);
     }
     let head = members_in_order(&policy, &POLICY_MEMBERS);
     let text = format!("{{{head},\"Statement\":[{}]}}", statements.join(","));
-    let policy =
-        AccessPolicy::parse(&text).ok_or_else(|| invalid("it needs at least one Statement"))?;
+    let policy = AccessPolicy::parse(&text).ok_or_else(|| invalid("it needs at least one Statement"))?;
     check_enforceable(&policy)?;
     Ok(policy)
 }
 
 /// Validates one statement and returns its canonical JSON. `sids` collects the statement ids (Sid) used so far.
-fn canonical_statement(
-    statement: Value,
-    sids: &mut BTreeSet<String>,
-    caller: &Caller,
-) -> Result<String, String> {
+fn canonical_statement(statement: Value, sids: &mut BTreeSet<String>, caller: &Caller) -> Result<String, String> {
     let mut statement = object_with_allowed_members(statement, &STATEMENT_MEMBERS)?;
     if let Some(sid) = statement.get("Sid") {
-        let sid = sid
-            .as_str()
-            .filter(|sid| sid.chars().all(|letter| letter.is_ascii_alphanumeric()));
+        let sid = sid.as_str().filter(|sid| sid.chars().all(|letter| letter.is_ascii_alphanumeric()));
         if !sid.is_some_and(|sid| sid.is_empty() || sids.insert(sid.to_owned())) {
             return Err("Sid must be alphanumeric and unique".to_owned());
         }
     }
-    let given = statement
-        .get("Effect")
-        .and_then(Value::as_str)
-        .unwrap_or_default();
-    let effect = ["Allow", "Deny"]
-        .into_iter()
-        .find(|effect| effect.eq_ignore_ascii_case(given));
+    let given = statement.get("Effect").and_then(Value::as_str).unwrap_or_default();
+    let effect = ["Allow", "Deny"].into_iter().find(|effect| effect.eq_ignore_ascii_case(given));
     let effect = effect.ok_or("Effect must be Allow or Deny")?;
     statement.insert("Effect".to_owned(), effect.into());
     for name in ["Principal", "Action", "Resource"] {
-        let mut found = statement
-            .iter_mut()
-            .filter(|(key, _)| key.trim_start_matches("Not") == name);
+        let mut found = statement.iter_mut().filter(|(key, _)| key.trim_start_matches("Not") == name);
         let (Some((_, value)), None) = (found.next(), found.next()) else {
             return Err(format!("it needs either {name} or Not{name}"));
         };
@@ -120,18 +99,14 @@ fn canonical_statement(
             *value = string_or_list(non_empty_strings(value.take(), name)?);
         }
     }
-    let is_public = statement
-        .get("Principal")
-        .is_some_and(|principal| principal.get("AWS").unwrap_or(principal) == "*");
+    let is_public =
+        statement.get("Principal").is_some_and(|principal| principal.get("AWS").unwrap_or(principal) == "*");
     match statement.get("Condition") {
         None if is_public && effect == "Allow" => {
             Err("it grants unbounded access; name a Principal or add a Condition".to_owned())
         }
         Some(condition) if !condition.is_object() => Err("Condition must be an object".to_owned()),
-        _ => Ok(format!(
-            "{{{}}}",
-            members_in_order(&statement, &STATEMENT_MEMBERS)
-        )),
+        _ => Ok(format!("{{{}}}", members_in_order(&statement, &STATEMENT_MEMBERS))),
     }
 }
 
@@ -141,10 +116,7 @@ fn canonicalize_principal(principal: &mut Value, caller: &Caller) -> Result<(), 
         return Ok(());
     }
     let kinds = principal.as_object_mut().filter(|kinds| !kinds.is_empty());
-    for value in kinds
-        .ok_or(r#"Principal must be "*" or an object such as {"AWS": ARN}"#)?
-        .values_mut()
-    {
+    for value in kinds.ok_or(r#"Principal must be "*" or an object such as {"AWS": ARN}"#)?.values_mut() {
         let mut names = non_empty_strings(value.take(), "Principal")?;
         for name in &mut names {
             if name.len() == 12 && name.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -159,17 +131,11 @@ fn canonicalize_principal(principal: &mut Value, caller: &Caller) -> Result<(), 
 }
 
 /// The members of a JSON object, which may have only the `allowed` names.
-fn object_with_allowed_members(
-    value: Value,
-    allowed: &[&str],
-) -> Result<Map<String, Value>, String> {
+fn object_with_allowed_members(value: Value, allowed: &[&str]) -> Result<Map<String, Value>, String> {
     let Value::Object(members) = value else {
         return Err("it must be a JSON object".to_owned());
     };
-    match members
-        .keys()
-        .find(|name| !allowed.contains(&name.as_str()))
-    {
+    match members.keys().find(|name| !allowed.contains(&name.as_str())) {
         Some(name) => Err(format!("{name:?} is not one of {}", allowed.join(", "))),
         None => Ok(members),
     }
@@ -184,13 +150,8 @@ fn into_list(value: Value) -> Vec<Value> {
 }
 
 fn non_empty_strings(value: Value, name: &str) -> Result<Vec<String>, String> {
-    let strings: Option<Vec<_>> = into_list(value)
-        .iter()
-        .map(|value| value.as_str().map(str::to_owned))
-        .collect();
-    strings
-        .filter(|strings| !strings.is_empty())
-        .ok_or_else(|| format!("{name} needs one or more strings"))
+    let strings: Option<Vec<_>> = into_list(value).iter().map(|value| value.as_str().map(str::to_owned)).collect();
+    strings.filter(|strings| !strings.is_empty()).ok_or_else(|| format!("{name} needs one or more strings"))
 }
 
 /// A single string as itself, and several as an array.
@@ -203,9 +164,7 @@ fn string_or_list(strings: Vec<String>) -> Value {
 
 /// Writes the members of an object without its braces. `serde_json` would sort them by name.
 fn members_in_order(members: &Map<String, Value>, order: &[&str]) -> String {
-    let written = order
-        .iter()
-        .filter_map(|name| Some(format!("\"{name}\":{}", members.get(*name)?)));
+    let written = order.iter().filter_map(|name| Some(format!("\"{name}\":{}", members.get(*name)?)));
     written.collect::<Vec<_>>().join(",")
 }
 

@@ -17,10 +17,7 @@ pub(crate) struct Propagated<T> {
 impl<T: Clone> Propagated<T> {
     /// A value that is visible from the start.
     pub fn new(previous: T) -> Self {
-        Self {
-            previous,
-            pending: None,
-        }
+        Self { previous, pending: None }
     }
 
     /// What readers see now.
@@ -33,16 +30,12 @@ impl<T: Clone> Propagated<T> {
 
     /// The latest value, even if readers cannot see it yet. Further changes are based on it.
     pub fn latest(&self) -> &T {
-        self.pending
-            .as_ref()
-            .map_or(&self.previous, |(_, value)| value)
+        self.pending.as_ref().map_or(&self.previous, |(_, value)| value)
     }
 
     /// Whether readers cannot see the latest change yet.
     pub fn is_pending(&self, now_us: i64) -> bool {
-        self.pending
-            .as_ref()
-            .is_some_and(|(visible_us, _)| now_us < *visible_us)
+        self.pending.as_ref().is_some_and(|(visible_us, _)| now_us < *visible_us)
     }
 
     /// Replaces the value; readers see it from `visible_us` on.

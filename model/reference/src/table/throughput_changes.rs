@@ -6,7 +6,8 @@ use lookback_protocol::wire::throughput::ProvisionedThroughputDescription;
 
 use super::definition::Throughput;
 
-/// A restored table or index with at least so many read units reports an increase (AWS record 21.27 in `corpus/records`).
+/// A restored table or index with at least so many read units reports an increase (AWS record 21.27 in
+/// `corpus/records`).
 const RESTORE_INCREASE_READ_UNITS_MIN: i64 = 4;
 
 /// The history of one table or index, as DescribeTable reports it.
@@ -22,11 +23,7 @@ impl ThroughputChanges {
     /// The history that a restore leaves, which works with capacity of its own until `active_us` (records S5, 21.27).
     pub fn after_restore(throughput: Throughput, active_us: i64) -> Self {
         let is_raised = throughput.read >= RESTORE_INCREASE_READ_UNITS_MIN;
-        Self {
-            increased_us: is_raised.then_some(active_us),
-            decreased_us: Some(active_us),
-            decreases: 1,
-        }
+        Self { increased_us: is_raised.then_some(active_us), decreased_us: Some(active_us), decreases: 1 }
     }
 
     /// Records a change of provisioned capacity, which may be an increase and a decrease at once (record 22.22).
@@ -49,11 +46,7 @@ impl ThroughputChanges {
     }
 
     /// The ProvisionedThroughput of a table or index with this history.
-    pub fn describe(
-        &self,
-        throughput: Throughput,
-        now_us: i64,
-    ) -> ProvisionedThroughputDescription {
+    pub fn describe(&self, throughput: Throughput, now_us: i64) -> ProvisionedThroughputDescription {
         ProvisionedThroughputDescription {
             last_increase_date_time: self.increased_us.map(Timestamp),
             last_decrease_date_time: self.decreased_us.map(Timestamp),

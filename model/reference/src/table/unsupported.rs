@@ -8,23 +8,15 @@ use lookback_protocol::wire::table::{CreateTableInput, UpdateTableInput};
 ///
 /// # Errors
 /// A ValidationException that names the first one.
-pub(crate) fn reject_unsupported_create_parameters(
-    input: &CreateTableInput,
-) -> Result<(), ServiceError> {
+pub(crate) fn reject_unsupported_create_parameters(input: &CreateTableInput) -> Result<(), ServiceError> {
     // AWS record 23.9 in `corpus/records`.
     if input.global_table_source_arn.is_some() && input.resource_policy.is_none() {
         let text = "ResourcePolicy parameter is required for global table creation.";
         return Err(ServiceError::invalid_parameter(text));
     }
     reject_if_present(&[
-        (
-            "GlobalTableSourceArn",
-            input.global_table_source_arn.is_some(),
-        ),
-        (
-            "GlobalTableSettingsReplicationMode",
-            input.global_table_settings_replication_mode.is_some(),
-        ),
+        ("GlobalTableSourceArn", input.global_table_source_arn.is_some()),
+        ("GlobalTableSettingsReplicationMode", input.global_table_settings_replication_mode.is_some()),
         ("VectorIndexes", input.vector_indexes.is_some()),
     ])
 }
@@ -33,26 +25,12 @@ pub(crate) fn reject_unsupported_create_parameters(
 ///
 /// # Errors
 /// A ValidationException that names the first one.
-pub(crate) fn reject_unsupported_update_parameters(
-    input: &UpdateTableInput,
-) -> Result<(), ServiceError> {
+pub(crate) fn reject_unsupported_update_parameters(input: &UpdateTableInput) -> Result<(), ServiceError> {
     reject_if_present(&[
-        (
-            "MultiRegionConsistency",
-            input.multi_region_consistency.is_some(),
-        ),
-        (
-            "GlobalTableWitnessUpdates",
-            input.global_table_witness_updates.is_some(),
-        ),
-        (
-            "GlobalTableSettingsReplicationMode",
-            input.global_table_settings_replication_mode.is_some(),
-        ),
-        (
-            "DisassociationProtectionEnabled",
-            input.disassociation_protection_enabled.is_some(),
-        ),
+        ("MultiRegionConsistency", input.multi_region_consistency.is_some()),
+        ("GlobalTableWitnessUpdates", input.global_table_witness_updates.is_some()),
+        ("GlobalTableSettingsReplicationMode", input.global_table_settings_replication_mode.is_some()),
+        ("DisassociationProtectionEnabled", input.disassociation_protection_enabled.is_some()),
         ("VectorIndexUpdates", input.vector_index_updates.is_some()),
     ])
 }
@@ -68,10 +46,7 @@ pub(crate) fn reject_replica_updates(
     for update in updates.unwrap_or_default() {
         let created = update.create.as_ref().map(|create| &create.region_name);
         let deleted = update.delete.as_ref().map(|delete| &delete.region_name);
-        if created
-            .or(deleted)
-            .is_some_and(|region| region == own_region)
-        {
+        if created.or(deleted).is_some_and(|region| region == own_region) {
             return Err(ServiceError::validation(
                 "Cannot add or delete the local region through ReplicaUpdates. Use CreateTable, DeleteTable, or \
                  UpdateTable as required.",

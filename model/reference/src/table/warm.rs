@@ -16,10 +16,7 @@ use lookback_protocol::wire::throughput::{
 use super::definition::{Billing, Definition, Throughput};
 
 /// The warm throughput of a new on-demand table (record 10.21).
-const ON_DEMAND_BASELINE: Throughput = Throughput {
-    read: 12_000,
-    write: 4_000,
-};
+const ON_DEMAND_BASELINE: Throughput = Throughput { read: 12_000, write: 4_000 };
 
 /// The warm throughput of a table and of its global indexes.
 #[derive(Clone, Debug)]
@@ -70,24 +67,16 @@ impl WarmThroughputState {
     }
 
     /// Applies the WarmThroughput parameters of CreateTable.
-    pub fn from_create(
-        input: &CreateTableInput,
-        definition: &Definition,
-    ) -> Result<Self, ServiceError> {
+    pub fn from_create(input: &CreateTableInput, definition: &Definition) -> Result<Self, ServiceError> {
         let mut warm = Self::defaults_for(definition);
-        warm.table
-            .set_initial("table", definition.billing, input.warm_throughput.as_ref())?;
+        warm.table.set_initial("table", definition.billing, input.warm_throughput.as_ref())?;
         for index in input.global_secondary_indexes.iter().flatten() {
             warm.set_initial_for_index(index, definition.billing)?;
         }
         Ok(warm)
     }
 
-    fn set_initial_for_index(
-        &mut self,
-        index: &GlobalSecondaryIndex,
-        billing: Billing,
-    ) -> Result<(), ServiceError> {
+    fn set_initial_for_index(&mut self, index: &GlobalSecondaryIndex, billing: Billing) -> Result<(), ServiceError> {
         let Some(setting) = self.indexes.get_mut(&index.index_name) else {
             return Ok(());
         };
@@ -103,18 +92,13 @@ impl WarmThroughputState {
         times: WarmThroughputTimes,
     ) -> Result<Self, ServiceError> {
         let mut warm = self.clone();
-        warm.table
-            .track_capacity(definition.billing, definition.throughput, times);
-        warm.table
-            .request("table", input.warm_throughput.as_ref(), times)?;
+        warm.table.track_capacity(definition.billing, definition.throughput, times);
+        warm.table.request("table", input.warm_throughput.as_ref(), times)?;
         warm.indexes.retain(|name, _| {
             let mut kept = definition.global_indexes_not_being_deleted();
             kept.any(|global| global.index.name == *name)
         });
-        let index_times = WarmThroughputTimes {
-            updated_us: times.index_updated_us,
-            ..times
-        };
+        let index_times = WarmThroughputTimes { updated_us: times.index_updated_us, ..times };
         for global in definition.global_indexes_not_being_deleted() {
             warm.indexes
                 .entry(global.index.name.clone())
@@ -123,12 +107,8 @@ impl WarmThroughputState {
         }
         for update in input.global_secondary_index_updates.iter().flatten() {
             let GlobalSecondaryIndexUpdate { update, create, .. } = update;
-            let requested = update
-                .iter()
-                .map(|update| (&update.index_name, &update.warm_throughput));
-            let created = create
-                .iter()
-                .map(|create| (&create.index_name, &create.warm_throughput));
+            let requested = update.iter().map(|update| (&update.index_name, &update.warm_throughput));
+            let created = create.iter().map(|create| (&create.index_name, &create.warm_throughput));
             for (name, given) in requested.chain(created) {
                 if let Some(setting) = warm.indexes.get_mut(name) {
                     setting.request(&format!("index {name}"), given.as_ref(), times)?;
@@ -178,12 +158,7 @@ impl WarmThroughputState {
 
 impl WarmSetting {
     fn new(billing: Billing, throughput: Throughput) -> Self {
-        Self {
-            units: baseline(billing, throughput),
-            is_explicit: false,
-            implied_by_capacity: None,
-            requested: None,
-        }
+        Self { units: baseline(billing, throughput), is_explicit: false, implied_by_capacity: None, requested: None }
     }
 
     /// Applies a CreateTable value, which must not be below the default (record 10.23).
@@ -200,9 +175,7 @@ impl WarmSetting {
                     "initial throughput for OnDemand. See: https://docs.aws.amazon.com/amazondynamodb/latest/\
                      developerguide/on-demand-capacity-mode.html#on-demand-capacity-mode-initial"
                 }
-                (Billing::Provisioned, READ_PARAMETER) => {
-                    "ReadCapacityUnits of ProvisionedThroughput"
-                }
+                (Billing::Provisioned, READ_PARAMETER) => "ReadCapacityUnits of ProvisionedThroughput",
                 (Billing::Provisioned, _) => "WriteCapacityUnits of ProvisionedThroughput",
             };
             return Err(ServiceError::invalid_parameter(format_args!(
@@ -215,20 +188,13 @@ impl WarmSetting {
     }
 
     /// Schedules the warm throughput that a capacity or billing change implies. It can only rise (record 10.21).
-    fn track_capacity(
-        &mut self,
-        billing: Billing,
-        throughput: Throughput,
-        times: WarmThroughputTimes,
-    ) {
+    fn track_capacity(&mut self, billing: Billing, throughput: Throughput, times: WarmThroughputTimes) {
         self.units = self.units_at(times.now_us);
         let is_pending = |(_, due_us): &(Throughput, i64)| *due_us > times.now_us;
         self.requested = self.requested.filter(is_pending);
         // A change of another setting does not delay the rise that an earlier change has scheduled.
         let implied = baseline(billing, throughput);
-        let earlier = self
-            .implied_by_capacity
-            .filter(|(units, _)| *units == implied);
+        let earlier = self.implied_by_capacity.filter(|(units, _)| *units == implied);
         self.implied_by_capacity = earlier.or(Some((implied, times.updated_us)));
     }
 
@@ -257,9 +223,7 @@ impl WarmSetting {
             .into_iter()
             .flatten()
             .filter(is_due)
-            .fold(self.units, |units, (raised, _)| {
-                fieldwise_max(units, raised)
-            })
+            .fold(self.units, |units, (raised, _)| fieldwise_max(units, raised))
     }
 
     fn is_changing(&self, now_us: i64) -> bool {
@@ -306,8 +270,5 @@ fn with_overrides(before: Throughput, given: &WarmThroughput) -> Throughput {
 }
 
 fn fieldwise_max(left: Throughput, right: Throughput) -> Throughput {
-    Throughput {
-        read: left.read.max(right.read),
-        write: left.write.max(right.write),
-    }
+    Throughput { read: left.read.max(right.read), write: left.write.max(right.write) }
 }

@@ -36,11 +36,7 @@ fn start_backup(aws: &mut TestService) -> String {
 }
 
 /// Restores a backup to `target`. Returns how many items have version 0, have version 1, and are absent.
-fn restore_and_count_versions(
-    aws: &mut TestService,
-    arn: &str,
-    target: &str,
-) -> (usize, usize, usize) {
+fn restore_and_count_versions(aws: &mut TestService, arn: &str, target: &str) -> (usize, usize, usize) {
     aws.wait_for_pending_changes();
     aws.restore(arn, target);
     let items = aws.items(target);
@@ -55,11 +51,7 @@ fn a_write_a_minute_before_the_request_is_included() {
         write_all_items(&mut aws, 1);
         aws.advance_us(MINUTE_US);
         let arn = start_backup(&mut aws);
-        assert_eq!(
-            restore_and_count_versions(&mut aws, &arn, "again"),
-            (0, KEYS, 0),
-            "{seed}"
-        );
+        assert_eq!(restore_and_count_versions(&mut aws, &arn, "again"), (0, KEYS, 0), "{seed}");
     }
 }
 
@@ -70,11 +62,7 @@ fn a_write_more_than_a_minute_after_the_request_is_excluded() {
         let arn = start_backup(&mut aws);
         aws.advance_us(MINUTE_US + 1);
         write_all_items(&mut aws, 1);
-        assert_eq!(
-            restore_and_count_versions(&mut aws, &arn, "again"),
-            (KEYS, 0, 0),
-            "{seed}"
-        );
+        assert_eq!(restore_and_count_versions(&mut aws, &arn, "again"), (KEYS, 0, 0), "{seed}");
     }
 }
 
@@ -87,16 +75,8 @@ fn a_deletion_is_included_a_minute_before_and_excluded_over_a_minute_after() {
         delete_all_items(&mut aws);
         aws.advance_us(MINUTE_US);
         let after = start_backup(&mut aws);
-        assert_eq!(
-            restore_and_count_versions(&mut aws, &before, "one"),
-            (KEYS, 0, 0),
-            "{seed}"
-        );
-        assert_eq!(
-            restore_and_count_versions(&mut aws, &after, "two"),
-            (0, 0, KEYS),
-            "{seed}"
-        );
+        assert_eq!(restore_and_count_versions(&mut aws, &before, "one"), (KEYS, 0, 0), "{seed}");
+        assert_eq!(restore_and_count_versions(&mut aws, &after, "two"), (0, 0, KEYS), "{seed}");
     }
 }
 
@@ -121,13 +101,8 @@ fn a_later_write_can_be_included_without_an_earlier_one() {
     aws.wait_for_pending_changes();
     aws.restore(&arn, "again");
     let items = aws.items("again");
-    let versions: Vec<i64> = (0..KEYS)
-        .map(|key| items[&key.to_string()]["v"].as_i64().unwrap())
-        .collect();
-    assert!(
-        !versions.is_sorted_by(|earlier, later| earlier >= later),
-        "{versions:?}"
-    );
+    let versions: Vec<i64> = (0..KEYS).map(|key| items[&key.to_string()]["v"].as_i64().unwrap()).collect();
+    assert!(!versions.is_sorted_by(|earlier, later| earlier >= later), "{versions:?}");
 }
 
 #[test]
@@ -142,10 +117,7 @@ fn a_backup_may_or_may_not_contain_items_created_or_deleted_within_a_minute() {
     let after_deletion = start_backup(&mut aws);
     for (arn, target) in [(after_creation, "one"), (after_deletion, "two")] {
         let (_, present, absent) = restore_and_count_versions(&mut aws, &arn, target);
-        assert!(
-            present > 20 && absent > 20,
-            "{target}: {present} present, {absent} absent"
-        );
+        assert!(present > 20 && absent > 20, "{target}: {present} present, {absent} absent");
     }
 }
 

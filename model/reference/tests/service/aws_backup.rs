@@ -27,10 +27,7 @@ const DAY_S: i64 = 86_400;
 
 /// A rule for the vault `main`.
 fn rule(name: &str, more: Value) -> Value {
-    merged(
-        json!({"RuleName": name, "TargetBackupVaultName": "main"}),
-        more,
-    )
+    merged(json!({"RuleName": name, "TargetBackupVaultName": "main"}), more)
 }
 
 fn plan_input(rules: &[Value]) -> Value {
@@ -43,10 +40,7 @@ fn selection_input(plan: &Value, more: Value) -> Value {
 }
 
 fn forbidden() -> ErrorResponse {
-    error_response(
-        "AccessDeniedException",
-        "Insufficient privileges to perform this action.",
-    )
+    error_response("AccessDeniedException", "Insufficient privileges to perform this action.")
 }
 
 fn no_such_point() -> ErrorResponse {
@@ -59,10 +53,7 @@ fn in_main(point: &str) -> Value {
 }
 
 fn backup_input(more: Value) -> Value {
-    merged(
-        json!({"BackupVaultName": "main", "ResourceArn": MUSIC, "IamRoleArn": ROLE}),
-        more,
-    )
+    merged(json!({"BackupVaultName": "main", "ResourceArn": MUSIC, "IamRoleArn": ROLE}), more)
 }
 
 fn restore_input(point: &str, metadata: Value) -> Value {
@@ -87,9 +78,7 @@ impl TestService {
 
     fn call_backup(&mut self, operation: &str, input: Value) -> Result<Value, ErrorResponse> {
         let (target, body) = (format!("AWSBackup.{operation}"), input.to_string());
-        let answer = self
-            .service
-            .answer(self.now_us, &self.caller, Some(&target), body.as_bytes());
+        let answer = self.service.answer(self.now_us, &self.caller, Some(&target), body.as_bytes());
         self.service.check_invariants().unwrap();
         let body: Value = serde_json::from_slice(&answer.body).unwrap();
         if answer.status == 200 {
@@ -155,12 +144,7 @@ impl TestService {
         let mut pages = Vec::new();
         loop {
             let page = self.backup_ok(operation, input.clone());
-            let entries = page
-                .as_object()
-                .unwrap()
-                .values()
-                .find_map(Value::as_array)
-                .unwrap();
+            let entries = page.as_object().unwrap().values().find_map(Value::as_array).unwrap();
             pages.push(entries.iter().map(|it| text(&it[member])).collect());
             if page["NextToken"].is_null() {
                 return pages;
@@ -170,19 +154,13 @@ impl TestService {
     }
 
     fn has_remarked(&self, words: &str) -> bool {
-        self.service
-            .aws_backup_remarks()
-            .iter()
-            .any(|it| it.contains(words))
+        self.service.aws_backup_remarks().iter().any(|it| it.contains(words))
     }
 
     /// Declares a plan that takes `Music`.
     fn plan(&mut self, rules: &[Value]) -> Value {
         let plan = self.backup_ok("CreateBackupPlan", plan_input(rules));
-        self.backup_ok(
-            "CreateBackupSelection",
-            selection_input(&plan, json!({"Resources": [MUSIC]})),
-        );
+        self.backup_ok("CreateBackupSelection", selection_input(&plan, json!({"Resources": [MUSIC]})));
         plan
     }
 

@@ -33,14 +33,9 @@ fn batches_report_capacity_per_table() {
         ])
     );
     let keys = json!([{"pk": {"S": "a"}}, {"pk": {"S": "b"}}, {"pk": {"S": "none"}}]);
-    let read = aws.ok(
-        "BatchGetItem",
-        json!({"RequestItems": {"music": {"Keys": keys}}, "ReturnConsumedCapacity": "TOTAL"}),
-    );
-    assert_eq!(
-        read["ConsumedCapacity"],
-        json!([{"TableName": "music", "CapacityUnits": 1.5}])
-    );
+    let read =
+        aws.ok("BatchGetItem", json!({"RequestItems": {"music": {"Keys": keys}}, "ReturnConsumedCapacity": "TOTAL"}));
+    assert_eq!(read["ConsumedCapacity"], json!([{"TableName": "music", "CapacityUnits": 1.5}]));
 }
 
 #[test]
@@ -50,8 +45,7 @@ fn only_tables_with_local_indexes_report_collection_metrics() {
     let put = json!({"TableName": "music", "Item": item("a", 100), "ReturnItemCollectionMetrics": "SIZE"});
     assert_eq!(aws.ok("PutItem", put), json!({}));
     aws.create_indexed_table("films");
-    let metrics =
-        json!({"ItemCollectionKey": {"pk": {"S": "a"}}, "SizeEstimateRangeGB": [0.0, 1.0]});
+    let metrics = json!({"ItemCollectionKey": {"pk": {"S": "a"}}, "SizeEstimateRangeGB": [0.0, 1.0]});
     let item = wire_item(&json!({"pk": "a", "sk": 1}));
     let put = json!({"TableName": "films", "Item": item, "ReturnItemCollectionMetrics": "SIZE"});
     assert_eq!(aws.ok("PutItem", put)["ItemCollectionMetrics"], metrics);
@@ -62,18 +56,12 @@ fn only_tables_with_local_indexes_report_collection_metrics() {
         ]},
         "ReturnItemCollectionMetrics": "SIZE",
     });
-    assert_eq!(
-        aws.ok("BatchWriteItem", batch)["ItemCollectionMetrics"],
-        json!({"films": [metrics]})
-    );
+    assert_eq!(aws.ok("BatchWriteItem", batch)["ItemCollectionMetrics"], json!({"films": [metrics]}));
     let update = json!({
         "TransactItems": [{"Update": {
             "TableName": "films", "Key": wire_item(&json!({"pk": "a", "sk": 1})), "UpdateExpression": "SET x = sk",
         }}],
         "ReturnItemCollectionMetrics": "SIZE",
     });
-    assert_eq!(
-        aws.ok("TransactWriteItems", update)["ItemCollectionMetrics"],
-        json!({"films": [metrics]})
-    );
+    assert_eq!(aws.ok("TransactWriteItems", update)["ItemCollectionMetrics"], json!({"films": [metrics]}));
 }

@@ -10,10 +10,7 @@ use crate::program::{ProgramRunner, Step, program};
 
 /// Runs the steps and returns every response body.
 fn transcript(choices: Choices, start_us: i64, program: &[Step]) -> Vec<Vec<u8>> {
-    let settings = Settings {
-        choices,
-        ..Settings::default()
-    };
+    let settings = Settings { choices, ..Settings::default() };
     let mut run = ProgramRunner::new(settings, start_us);
     run.aws.transcript = Some(Vec::new());
     run.run(program).aws.transcript.unwrap()
@@ -25,10 +22,7 @@ fn rebased(transcript: Vec<Vec<u8>>, start_us: i64) -> Vec<Value> {
         true => Value::Null,
         false => serde_json::from_slice(&body).unwrap(),
     };
-    transcript
-        .into_iter()
-        .map(|body| rebase(parse(body), start_us / 1_000))
-        .collect()
+    transcript.into_iter().map(|body| rebase(parse(body), start_us / 1_000)).collect()
 }
 
 /// Makes every time in a JSON value relative to the start of the run.
@@ -41,17 +35,12 @@ fn rebase(value: Value, start_ms: i64) -> Value {
         }
         Value::Object(members) => members
             .into_iter()
-            .map(
-                |(name, value)| match value.as_f64().filter(|_| name.ends_with("DateTime")) {
-                    Some(seconds) => (name, json!((seconds * 1e3).round() as i64 - start_ms)),
-                    None => (name, rebase(value, start_ms)),
-                },
-            )
+            .map(|(name, value)| match value.as_f64().filter(|_| name.ends_with("DateTime")) {
+                Some(seconds) => (name, json!((seconds * 1e3).round() as i64 - start_ms)),
+                None => (name, rebase(value, start_ms)),
+            })
             .collect(),
-        Value::Array(list) => list
-            .into_iter()
-            .map(|value| rebase(value, start_ms))
-            .collect(),
+        Value::Array(list) => list.into_iter().map(|value| rebase(value, start_ms)).collect(),
         Value::String(text) => {
             let text = rebase_backup_ids(&text, start_ms);
             Value::String(rebase_quoted_times(&text, start_ms))
@@ -66,7 +55,8 @@ fn is_unix_timestamp(number: &Value) -> bool {
     number.is_some_and(|number| number > 10_000_000)
 }
 
-/// Removes sizes, which depend on the digits of the timestamps in the items, and the count that starts again at midnight.
+/// Removes sizes, which depend on the digits of the timestamps in the items, and the count that starts again at
+/// midnight.
 fn without_sizes(value: Value) -> Value {
     match value {
         Value::Object(members) => members
@@ -104,11 +94,7 @@ fn rebase_backup_ids(text: &str, start_ms: i64) -> String {
 
 /// Any of the model's three modes: idealised, as recorded from AWS, or the worst permitted behaviour.
 fn any_choices() -> impl Strategy<Value = Choices> {
-    prop_oneof![
-        Just(Choices::exact()),
-        Just(Choices::typical()),
-        any::<u64>().prop_map(Choices::adversarial),
-    ]
+    prop_oneof![Just(Choices::exact()), Just(Choices::typical()), any::<u64>().prop_map(Choices::adversarial),]
 }
 
 proptest! {
@@ -136,10 +122,7 @@ proptest! {
 #[test]
 fn adversarial_responses_depend_only_on_the_seed_and_the_requests() {
     let responses = |seed: u64, start_us: i64| {
-        let settings = Settings {
-            choices: Choices::adversarial(seed),
-            ..Settings::default()
-        };
+        let settings = Settings { choices: Choices::adversarial(seed), ..Settings::default() };
         let mut aws = TestService::new(settings, start_us);
         aws.transcript = Some(Vec::new());
         aws.create_table_with_pitr("music");
@@ -184,8 +167,5 @@ fn time_does_not_go_backwards_when_the_clock_does() {
     let latest = aws.now_s();
     aws.start_backup("music");
     aws.advance_s(-50);
-    assert_eq!(
-        aws.start_backup("music")["BackupCreationDateTime"],
-        json!(latest)
-    );
+    assert_eq!(aws.start_backup("music")["BackupCreationDateTime"], json!(latest));
 }

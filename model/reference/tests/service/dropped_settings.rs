@@ -15,20 +15,14 @@ fn policy(sid: &str) -> String {
 fn a_table_and_each_of_its_streams_have_separate_policies() {
     let mut aws = TestService::with_aws_delays();
     let stream_enabled = json!({"StreamEnabled": true, "StreamViewType": "KEYS_ONLY"});
-    aws.create_table_with(
-        "music",
-        json!({"ResourcePolicy": policy("OfTable"), "StreamSpecification": stream_enabled}),
-    );
+    aws.create_table_with("music", json!({"ResourcePolicy": policy("OfTable"), "StreamSpecification": stream_enabled}));
     let get_policy = |aws: &mut TestService, arn_field: &str| {
         let arn = aws.describe("music")[arn_field].take();
         aws.call("GetResourcePolicy", json!({"ResourceArn": arn}))
             .map_or_else(|error| error.code, |body| body.to_string())
     };
     let stream = aws.describe("music")["LatestStreamArn"].take();
-    aws.ok(
-        "PutResourcePolicy",
-        json!({"ResourceArn": stream, "Policy": policy("OfStream")}),
-    );
+    aws.ok("PutResourcePolicy", json!({"ResourceArn": stream, "Policy": policy("OfStream")}));
     assert_eq!(
         get_policy(&mut aws, "LatestStreamArn"),
         "PolicyNotFoundException",
@@ -37,16 +31,10 @@ fn a_table_and_each_of_its_streams_have_separate_policies() {
     aws.wait_for_pending_changes();
     assert!(get_policy(&mut aws, "LatestStreamArn").contains("OfStream"));
     for stream in [json!({"StreamEnabled": false}), stream_enabled] {
-        aws.ok(
-            "UpdateTable",
-            json!({"TableName": "music", "StreamSpecification": stream}),
-        );
+        aws.ok("UpdateTable", json!({"TableName": "music", "StreamSpecification": stream}));
         aws.wait_for_pending_changes();
     }
-    assert_eq!(
-        get_policy(&mut aws, "LatestStreamArn"),
-        "PolicyNotFoundException"
-    );
+    assert_eq!(get_policy(&mut aws, "LatestStreamArn"), "PolicyNotFoundException");
     assert!(get_policy(&mut aws, "TableArn").contains("OfTable"));
 }
 
@@ -60,10 +48,7 @@ fn a_second_policy_at_the_same_instant_is_a_new_revision_or_throttled() {
         let first = aws.ok("PutResourcePolicy", put("A"));
         assert_eq!(aws.ok("PutResourcePolicy", put("A")), first);
         if throttling == Throttling::Observed {
-            assert_eq!(
-                aws.expect_error("PutResourcePolicy", put("B")).code,
-                "ThrottlingException"
-            );
+            assert_eq!(aws.expect_error("PutResourcePolicy", put("B")).code, "ThrottlingException");
             aws.advance_s(15);
         }
         assert_ne!(aws.ok("PutResourcePolicy", put("B")), first);
@@ -83,15 +68,9 @@ fn the_error_for_a_malformed_policy_names_the_fault() {
         (policy("A").replace("Deny", "Maybe"), "Effect"),
         (policy("A").replace("Deny", "Allow"), "unbounded access"),
         (policy("A").replace("Action", "Actions"), "\"Actions\""),
-        (
-            policy("A").replace("Sid", "NotAction"),
-            "either Action or NotAction",
-        ),
+        (policy("A").replace("Sid", "NotAction"), "either Action or NotAction"),
     ] {
-        let error = aws.expect_error(
-            "PutResourcePolicy",
-            json!({"ResourceArn": arn, "Policy": document}),
-        );
+        let error = aws.expect_error("PutResourcePolicy", json!({"ResourceArn": arn, "Policy": document}));
         assert!(error.message.contains(fault), "{error:?}");
     }
 }
@@ -101,11 +80,7 @@ fn the_lifecycle_of_a_kinesis_destination() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_table("music");
     let table = aws.describe("music")["TableArn"].take();
-    let same_account_stream = table
-        .as_str()
-        .unwrap()
-        .replace("dynamodb", "kinesis")
-        .replace("table/", "stream/");
+    let same_account_stream = table.as_str().unwrap().replace("dynamodb", "kinesis").replace("table/", "stream/");
     let same_account_stream = same_account_stream.as_str();
     let other_account_stream = "arn:aws:kinesis:us-east-1:999999999999:stream/music";
     let precision = "ApproximateCreationDateTimePrecision";
@@ -114,12 +89,7 @@ fn the_lifecycle_of_a_kinesis_destination() {
         ("Enable", other_account_stream, "ENABLING", "ENABLE_FAILED"),
         ("Enable", same_account_stream, "ENABLING", "ACTIVE"),
         ("Enable", same_account_stream, "must be DISABLED", "ACTIVE"),
-        (
-            "Enable",
-            other_account_stream,
-            "must be DISABLED",
-            "ENABLE_FAILED",
-        ),
+        ("Enable", other_account_stream, "must be DISABLED", "ENABLE_FAILED"),
         ("Disable", same_account_stream, "DISABLING", "DISABLED"),
         ("Update", same_account_stream, "must be ACTIVE", "DISABLED"),
         ("Enable", same_account_stream, "ENABLING", "ACTIVE"),
@@ -130,21 +100,11 @@ fn the_lifecycle_of_a_kinesis_destination() {
         let result = aws.call(&format!("{action}KinesisStreamingDestination"), input);
         let text = result.map_or_else(|error| error.message, |body| body.to_string());
         assert!(text.contains(response), "{action}: {text}");
-        assert_eq!(
-            text.contains("EnableKinesisStreamingConfiguration"),
-            response == "ENABLING"
-        );
+        assert_eq!(text.contains("EnableKinesisStreamingConfiguration"), response == "ENABLING");
         aws.wait_for_pending_changes();
-        let body = aws.ok(
-            "DescribeKinesisStreamingDestination",
-            json!({"TableName": "music"}),
-        );
+        let body = aws.ok("DescribeKinesisStreamingDestination", json!({"TableName": "music"}));
         let all = body["KinesisDataStreamDestinations"].as_array().unwrap();
-        listed = all
-            .iter()
-            .find(|destination| destination["StreamArn"] == stream)
-            .unwrap()
-            .clone();
+        listed = all.iter().find(|destination| destination["StreamArn"] == stream).unwrap().clone();
         assert_eq!(listed["DestinationStatus"], final_status, "{action}");
     }
     assert_eq!(listed[precision], "MICROSECOND");
@@ -156,11 +116,7 @@ fn insights_are_paginated_and_removed_with_their_index() {
     aws.create_indexed_table("music");
     aws.create_table("music-2");
     let index = aws.describe("music")["GlobalSecondaryIndexes"][0]["IndexName"].take();
-    let mut expected = vec![
-        json!(["music", null]),
-        json!(["music", index]),
-        json!(["music-2", null]),
-    ];
+    let mut expected = vec![json!(["music", null]), json!(["music", index]), json!(["music-2", null])];
     for names in &expected {
         let input = |action| json!({"TableName": names[0], "IndexName": names[1], "ContributorInsightsAction": action});
         aws.ok("UpdateContributorInsights", input("ENABLE"));
@@ -171,10 +127,7 @@ fn insights_are_paginated_and_removed_with_their_index() {
         aws.wait_for_pending_changes();
         let (mut listed, mut token) = (Vec::new(), Value::Null);
         while listed.is_empty() || !token.is_null() {
-            let page = aws.ok(
-                "ListContributorInsights",
-                json!({"MaxResults": 1, "NextToken": token}),
-            );
+            let page = aws.ok("ListContributorInsights", json!({"MaxResults": 1, "NextToken": token}));
             let summary = &page["ContributorInsightsSummaries"][0];
             listed.push(json!([summary["TableName"], summary["IndexName"]]));
             token = page["NextToken"].clone();
@@ -182,7 +135,10 @@ fn insights_are_paginated_and_removed_with_their_index() {
         listed
     };
     assert_eq!(list(&mut aws), expected);
-    aws.ok("UpdateTable", json!({"TableName": "music", "GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": index}}]}));
+    aws.ok(
+        "UpdateTable",
+        json!({"TableName": "music", "GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": index}}]}),
+    );
     expected.remove(1);
     assert_eq!(list(&mut aws), expected);
 }

@@ -7,8 +7,7 @@ use lookback_reference::Choices;
 use serde_json::json;
 
 use crate::fixture::{
-    HOUR_US, SECOND_US, START_US, TestService, export_period, export_time, merged, records,
-    table_arn,
+    HOUR_US, SECOND_US, START_US, TestService, export_period, export_time, merged, records, table_arn,
 };
 
 /// The start of the incremental export periods in these tests.
@@ -49,16 +48,10 @@ fn an_adversarial_export_reads_within_a_minute_of_the_request() {
         }
         let due = aws.wait_for_due_export();
         let exported_version = records(&due)[0]["v"].as_i64().unwrap();
-        assert!(
-            (40..=160).contains(&exported_version),
-            "seed {seed}: {exported_version}"
-        );
+        assert!((40..=160).contains(&exported_version), "seed {seed}: {exported_version}");
         skewed_count += usize::from(!(98..=100).contains(&exported_version));
     }
-    assert!(
-        skewed_count > 20,
-        "{skewed_count} of 30 exports read the item at a time other than their request"
-    );
+    assert!(skewed_count > 20, "{skewed_count} of 30 exports read the item at a time other than their request");
 }
 
 /// Recovery needs to be enabled only when the export is requested.
@@ -82,12 +75,7 @@ fn a_running_export_is_unaffected_by_disabling_recovery() {
 fn the_period_includes_its_start_and_excludes_its_end() {
     let mut aws = TestService::with_buckets(Choices::exact());
     aws.create_table_with_pitr("music");
-    for (pk, us) in [
-        ("before", FROM_US - 1),
-        ("first", FROM_US),
-        ("last", TO_US - 1),
-        ("behind", TO_US),
-    ] {
+    for (pk, us) in [("before", FROM_US - 1), ("first", FROM_US), ("last", TO_US - 1), ("behind", TO_US)] {
         aws.now_us = us;
         aws.put("music", json!({"pk": pk}));
     }
@@ -110,9 +98,7 @@ fn a_period_may_begin_when_recovery_was_enabled() {
     aws.put("music", json!({"pk": "old", "v": 3}));
     aws.put("music", json!({"pk": "new", "v": 4}));
     aws.now_us = TO_US;
-    let changes = aws
-        .run_export("music", export_period(FROM_US, TO_US))
-        .changes();
+    let changes = aws.run_export("music", export_period(FROM_US, TO_US)).changes();
     assert_eq!(changes["old"]["old"]["v"], 2);
     assert_eq!(changes["old"]["new"]["v"], 3);
     assert_eq!(changes["new"].get("old"), None);
@@ -133,10 +119,7 @@ fn an_incremental_export_survives_disabling_recovery_and_deleting_the_table() {
     aws.delete("music", json!({"pk": "b"}));
     let deleted_us = aws.now_us;
     aws.now_us = TO_US + 200 * SECOND_US;
-    aws.start_export(
-        "music",
-        export_period(FROM_US + 150 * SECOND_US, TO_US + 150 * SECOND_US),
-    );
+    aws.start_export("music", export_period(FROM_US + 150 * SECOND_US, TO_US + 150 * SECOND_US));
     aws.set_recovery("music", false, None);
     for v in 4..100 {
         aws.put("music", json!({"pk": "a", "v": v}));
@@ -172,14 +155,10 @@ fn an_unchanged_rewrite_may_or_may_not_be_exported() {
         aws.put("music", json!({"pk": "a"}));
         aws.advance_s(1_000);
         let to_us = aws.now_us;
-        aws.run_export("music", export_period(from_us, to_us))
-            .records
-            .len()
+        aws.run_export("music", export_period(from_us, to_us)).records.len()
     };
     assert_eq!(count(Choices::exact()), 1);
-    let counts: Vec<usize> = (0..20)
-        .map(|seed| count(Choices::adversarial(seed)))
-        .collect();
+    let counts: Vec<usize> = (0..20).map(|seed| count(Choices::adversarial(seed))).collect();
     assert!(counts.contains(&0) && counts.contains(&1), "{counts:?}");
 }
 
@@ -193,8 +172,7 @@ fn an_export_time_in_the_last_five_minutes_may_be_accepted() {
         aws.advance_us(2 * HOUR_US);
         let time = export_time(aws.now_us - SECOND_US);
         let input = json!({"TableArn": table_arn("music"), "S3Bucket": "demo-bucket"});
-        aws.call("ExportTableToPointInTime", merged(input, time))
-            .is_ok()
+        aws.call("ExportTableToPointInTime", merged(input, time)).is_ok()
     };
     let accepted = (0..20).filter(is_accepted).count();
     assert!((2..19).contains(&accepted), "{accepted} of 20");
@@ -211,8 +189,7 @@ fn a_period_must_begin_in_the_recovery_window() {
     aws.advance_us(HOUR_US);
     let before = export_period(enabled_us - SECOND_US, aws.now_us);
     let error = aws.expect_export_error("music", before);
-    let text =
-        "Incremental export period from time cannot be less than the earliest restorable time : ";
+    let text = "Incremental export period from time cannot be less than the earliest restorable time : ";
     assert!(error.message.starts_with(text), "{error:?}");
     let now_us = aws.now_us;
     aws.start_export("music", export_period(enabled_us, now_us));

@@ -17,13 +17,8 @@ fn filter(specification: Value) -> Value {
 
 #[test]
 fn an_empty_filter_is_rejected() {
-    let expected = validation_error(
-        "Invalid Request: Invalid FilterSpecification: The specification can not be empty",
-    );
-    assert_eq!(
-        fixture_with_recovery().expect_export_error("music", filter(json!({}))),
-        expected
-    );
+    let expected = validation_error("Invalid Request: Invalid FilterSpecification: The specification can not be empty");
+    assert_eq!(fixture_with_recovery().expect_export_error("music", filter(json!({}))), expected);
 }
 
 #[test]
@@ -61,10 +56,7 @@ fn a_filter_limits_what_is_exported() {
     let exported = aws.run_export("music", filter(filter_and_projection.clone()));
     let expected = [json!({"pk": "b", "v": 2}), json!({"pk": "c", "v": 3})];
     assert_eq!(exported.records, expected);
-    assert_eq!(
-        exported.description["FilterSpecification"],
-        filter_and_projection
-    );
+    assert_eq!(exported.description["FilterSpecification"], filter_and_projection);
     assert_eq!(exported.description["ItemCount"], 2);
     let key_condition = json!({
         "KeyConditionExpression": "pk = :a",

@@ -5,9 +5,7 @@
 //! Each property runs with idealised behaviour (`exact`) and with the worst that the documentation permits
 //! (`adversarial`).
 
-use lookback_formats::laws::{
-    Changes, ImageChange, check_replay, composed, composed_effect, quiet_backup, restored,
-};
+use lookback_formats::laws::{Changes, ImageChange, check_replay, composed, composed_effect, quiet_backup, restored};
 use lookback_formats::manifest::View;
 use lookback_reference::Choices;
 use proptest::prelude::*;
@@ -65,17 +63,11 @@ fn build_fixture(choices: Choices, steps: &[Step], start_fractions: (u16, u16)) 
     let period_us_min = 900 * SECOND_US;
     let first_us = pick_instant(start_us, end_us - 2 * period_us_min, start_fractions.0);
     let second_us_max = (end_us - period_us_min).min(first_us + 40_000 * SECOND_US);
-    let second_us = pick_instant(
-        first_us + period_us_min,
-        second_us_max.max(first_us + period_us_min),
-        start_fractions.1,
-    );
+    let second_us =
+        pick_instant(first_us + period_us_min, second_us_max.max(first_us + period_us_min), start_fractions.1);
     let third_us = pick_instant(second_us + period_us_min, second_us + period_us_min, 0);
     aws.now_us = end_us.max(third_us) + 2_000 * SECOND_US;
-    Fixture {
-        aws,
-        instants_us: [first_us, second_us, third_us],
-    }
+    Fixture { aws, instants_us: [first_us, second_us, third_us] }
 }
 
 /// The change of each key in an incremental export.
@@ -83,16 +75,10 @@ fn changes(exported: &CompletedExport, view: View) -> Changes<String, Value> {
     let records = exported.changes().into_iter();
     let records = records.map(|(pk, change)| {
         let image = |name: &str| change.get(name).cloned();
-        let images = ImageChange {
-            old: image("old"),
-            new: image("new"),
-        };
+        let images = ImageChange { old: image("old"), new: image("new") };
         (pk, images)
     });
-    Changes {
-        view,
-        records: records.collect(),
-    }
+    Changes { view, records: records.collect() }
 }
 
 /// The request parameters for an incremental export with the view type NEW_IMAGE.
@@ -103,10 +89,7 @@ fn new_image_export_period(from_us: i64, to_us: i64) -> Value {
 }
 
 fn check_replay_equals_later_export(fixture: Fixture) {
-    let Fixture {
-        mut aws,
-        instants_us: [first_us, second_us, _],
-    } = fixture;
+    let Fixture { mut aws, instants_us: [first_us, second_us, _] } = fixture;
     let earlier = aws.run_export(TABLE, export_time(first_us)).items();
     let later = aws.run_export(TABLE, export_time(second_us)).items();
     for (parameters, view) in [
@@ -125,10 +108,7 @@ fn check_replay_equals_later_export(fixture: Fixture) {
 }
 
 fn check_restore_equals_full_export(fixture: Fixture) {
-    let Fixture {
-        mut aws,
-        instants_us,
-    } = fixture;
+    let Fixture { mut aws, instants_us } = fixture;
     for (number, us) in instants_us.into_iter().enumerate() {
         let exported = aws.run_export(TABLE, export_time(us)).items();
         let target = format!("restored-{number}");
@@ -138,15 +118,8 @@ fn check_restore_equals_full_export(fixture: Fixture) {
 }
 
 fn check_incremental_exports_compose(fixture: Fixture) {
-    let Fixture {
-        mut aws,
-        instants_us: [first_us, second_us, third_us],
-    } = fixture;
-    let periods = [
-        (first_us, second_us),
-        (second_us, third_us),
-        (first_us, third_us),
-    ];
+    let Fixture { mut aws, instants_us: [first_us, second_us, third_us] } = fixture;
+    let periods = [(first_us, second_us), (second_us, third_us), (first_us, third_us)];
     let [first, second, whole] = periods.map(|(from_us, to_us)| {
         let exported = aws.run_export(TABLE, export_period(from_us, to_us));
         changes(&exported, View::NewAndOldImages)
@@ -232,19 +205,11 @@ proptest! {
 #[test]
 fn the_generated_periods_contain_changes() {
     let steps: Vec<Step> = (0..40).map(|n| (n % 6, n % 5, 100)).collect();
-    let Fixture {
-        mut aws,
-        instants_us: [first_us, second_us, third_us],
-    } = build_fixture(Choices::exact(), &steps, (20_000, 20_000));
-    assert!(
-        !aws.run_export(TABLE, export_time(first_us))
-            .records
-            .is_empty()
-    );
+    let Fixture { mut aws, instants_us: [first_us, second_us, third_us] } =
+        build_fixture(Choices::exact(), &steps, (20_000, 20_000));
+    assert!(!aws.run_export(TABLE, export_time(first_us)).records.is_empty());
     for (from_us, to_us) in [(first_us, second_us), (second_us, third_us)] {
-        let changes = aws
-            .run_export(TABLE, export_period(from_us, to_us))
-            .changes();
+        let changes = aws.run_export(TABLE, export_period(from_us, to_us)).changes();
         assert!(changes.len() > 3, "{changes:?}");
         assert!(changes.values().any(|change| change.get("new").is_none()));
     }
@@ -254,10 +219,7 @@ fn the_generated_periods_contain_changes() {
 #[test]
 fn a_write_in_the_microsecond_of_the_enabling_is_later_than_the_start_of_the_window() {
     let fixture = || build_fixture(Choices::exact(), &[(0, 2, 0)], (0, 0));
-    let Fixture {
-        mut aws,
-        instants_us: [first_us, ..],
-    } = fixture();
+    let Fixture { mut aws, instants_us: [first_us, ..] } = fixture();
     let exported = aws.run_export(TABLE, export_time(first_us));
     assert!(exported.records.is_empty());
     check_replay_equals_later_export(fixture());

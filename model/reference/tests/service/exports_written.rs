@@ -1,18 +1,13 @@
 //! The interface through which a server that embeds the model writes exports (EXPORT-FULL-013, -014, EXPORT-API-017,
 //! LIFECYCLE-007).
 
-use lookback_reference::{
-    BegunExport, Buckets, Choices, ExportProgress, Failure, Service, Settings,
-};
+use lookback_reference::{BegunExport, Buckets, Choices, ExportProgress, Failure, Service, Settings};
 use serde_json::json;
 
 use crate::fixture::{TestService, merged, records, text};
 
 fn failure() -> Failure {
-    Failure {
-        code: "S3NoSuchBucket".to_owned(),
-        message: "The specified bucket does not exist".to_owned(),
-    }
+    Failure { code: "S3NoSuchBucket".to_owned(), message: "The specified bucket does not exist".to_owned() }
 }
 
 /// A test fixture with an export that is due to be written, and the export's ARN.
@@ -56,10 +51,7 @@ fn an_export_that_cannot_be_written_fails_and_says_why() {
     let description = aws.describe_export(&arn);
     assert_eq!(description["ExportStatus"], "FAILED");
     assert_eq!(description["FailureCode"], "S3NoSuchBucket");
-    assert_eq!(
-        description["FailureMessage"],
-        "The specified bucket does not exist"
-    );
+    assert_eq!(description["FailureMessage"], "The specified bucket does not exist");
     for absent in ["EndTime", "ItemCount", "BilledSizeBytes", "ExportManifest"] {
         assert_eq!(description.get(absent), None, "{absent}");
     }
@@ -85,11 +77,7 @@ fn next_due_export_returns_each_export_once_and_never_early() {
     let second = aws.wait_for_due_export().description;
     assert_eq!(first.s3_prefix, None);
     assert_eq!(second.s3_prefix.as_deref(), Some("second"));
-    assert!(
-        aws.service
-            .next_due_export(aws.now_us + 1_000_000)
-            .is_none()
-    );
+    assert!(aws.service.next_due_export(aws.now_us + 1_000_000).is_none());
 }
 
 #[test]
@@ -187,17 +175,11 @@ fn an_unwritable_start_marker_fails_the_export_when_due() {
 fn an_unknown_key_alias_fails_the_export() {
     for (key, code) in [
         ("alias/exports", Some("KmsNotFoundException")),
-        (
-            "arn:aws:kms:us-east-1:111122223333:alias/exports",
-            Some("KmsNotFoundException"),
-        ),
+        ("arn:aws:kms:us-east-1:111122223333:alias/exports", Some("KmsNotFoundException")),
         ("alias/aws/s3", None),
         ("arn:aws:kms:us-east-1:111122223333:key/1234abcd", None),
     ] {
-        for mut aws in [
-            TestService::with_buckets(Choices::exact()),
-            TestService::with_fixed_delays(),
-        ] {
+        for mut aws in [TestService::with_buckets(Choices::exact()), TestService::with_fixed_delays()] {
             aws.create_table_with_pitr("music");
             let parameters = json!({"S3SseAlgorithm": "KMS", "S3SseKmsKeyId": key});
             let arn = text(&aws.start_export("music", parameters)["ExportArn"]);
@@ -209,12 +191,7 @@ fn an_unknown_key_alias_fails_the_export() {
                 aws.service.export_written(&arn, Ok(()));
             }
             let description = aws.describe_export(&arn);
-            assert_eq!(
-                description
-                    .get("FailureCode")
-                    .and_then(|code| code.as_str()),
-                code
-            );
+            assert_eq!(description.get("FailureCode").and_then(|code| code.as_str()), code);
         }
     }
 }
@@ -231,8 +208,5 @@ fn the_client_token_of_a_failed_export_stays_in_use() {
     assert_eq!(repeated["ExportArn"], arn.as_str());
     assert_eq!(repeated["ExportStatus"], "FAILED");
     let with_other_bucket = merged(json!({"S3Bucket": "another-bucket"}), token);
-    assert_eq!(
-        aws.expect_export_error("music", with_other_bucket).code,
-        "ExportConflictException"
-    );
+    assert_eq!(aws.expect_export_error("music", with_other_bucket).code, "ExportConflictException");
 }

@@ -17,8 +17,8 @@ pub use imports::{invalid_line_error, source_item, table_creation_parameters};
 pub use lookback_protocol::time::{DAY_US, HOUR_US, SECOND_US};
 pub use recovery::{restore_time, table_not_found, timestamp_to_us};
 pub use shapes::{
-    capacity, create_table_with_all_features, global_index, indexed_table_parameters, key_schema,
-    merged, restore_input, table_input, text,
+    capacity, create_table_with_all_features, global_index, indexed_table_parameters, key_schema, merged,
+    restore_input, table_input, text,
 };
 pub use transcript::Transcript;
 pub use value::{to_plain_json, wire_item};
@@ -40,10 +40,7 @@ pub struct ErrorResponse {
 
 /// Builds an expected error.
 pub fn error_response(code: &str, message: impl Into<String>) -> ErrorResponse {
-    ErrorResponse {
-        code: code.to_owned(),
-        message: message.into(),
-    }
+    ErrorResponse { code: code.to_owned(), message: message.into() }
 }
 
 /// A ValidationException.
@@ -74,10 +71,7 @@ impl TestService {
     }
 
     fn with_choices(choices: Choices) -> Self {
-        let settings = Settings {
-            choices,
-            ..Settings::default()
-        };
+        let settings = Settings { choices, ..Settings::default() };
         Self::new(settings, START_US)
     }
 
@@ -100,10 +94,7 @@ impl TestService {
 
     /// Like [`TestService::with_fixed_delays`], with these rate limits and quotas enforced.
     pub fn throttled(throttling: Throttling) -> Self {
-        let settings = Settings {
-            throttling,
-            ..Settings::default()
-        };
+        let settings = Settings { throttling, ..Settings::default() };
         Self::new(settings, START_US)
     }
 
@@ -112,9 +103,7 @@ impl TestService {
     /// Sends a request and returns the HTTP status and the unparsed body.
     pub fn call_raw(&mut self, operation: &str, body: &[u8]) -> (u16, Vec<u8>) {
         let target = format!("DynamoDB_20120810.{operation}");
-        let answer = self
-            .service
-            .answer(self.now_us, &self.caller, Some(&target), body);
+        let answer = self.service.answer(self.now_us, &self.caller, Some(&target), body);
         // `check_invariants` reads all data, so long tests run it only periodically.
         self.calls += 1;
         if self.calls <= 64 || self.calls.is_multiple_of(32) {
@@ -137,24 +126,14 @@ impl TestService {
     /// Sends a request and returns the parsed response or the client error.
     pub fn call(&mut self, operation: &str, input: Value) -> Result<Value, ErrorResponse> {
         let (status, body) = self.send(operation, input.clone());
-        let body: Value = if body.is_empty() {
-            Value::Null
-        } else {
-            str::from_utf8(&body).unwrap().parse().unwrap()
-        };
+        let body: Value = if body.is_empty() { Value::Null } else { str::from_utf8(&body).unwrap().parse().unwrap() };
         if status == 200 {
             return Ok(body);
         }
-        assert!(
-            (400..500).contains(&status),
-            "{operation} {input}: {status} {body}"
-        );
+        assert!((400..500).contains(&status), "{operation} {input}: {status} {body}");
         let error_type = body["__type"].as_str().unwrap();
         let message = body.get("message").or(body.get("Message"));
-        Err(error_response(
-            error_type.split_once('#').unwrap().1,
-            message.and_then(Value::as_str).unwrap_or_default(),
-        ))
+        Err(error_response(error_type.split_once('#').unwrap().1, message.and_then(Value::as_str).unwrap_or_default()))
     }
 
     /// Makes a call that must succeed, and returns its response.
@@ -197,11 +176,7 @@ impl TestService {
     /// The current time in wire format. Whole seconds have no fraction.
     pub fn now_s(&self) -> Value {
         let ms = self.now_us / 1_000;
-        if ms % 1_000 == 0 {
-            json!(ms / 1_000)
-        } else {
-            json!(ms as f64 / 1_000.0)
-        }
+        if ms % 1_000 == 0 { json!(ms / 1_000) } else { json!(ms as f64 / 1_000.0) }
     }
 
     // --- tables
@@ -268,10 +243,7 @@ impl TestService {
 
     /// Calls PutItem with an item in plain JSON.
     pub fn put(&mut self, table: &str, item: Value) {
-        self.ok(
-            "PutItem",
-            json!({"TableName": table, "Item": wire_item(&item)}),
-        );
+        self.ok("PutItem", json!({"TableName": table, "Item": wire_item(&item)}));
     }
 
     /// Reads an item consistently, as plain JSON.
@@ -282,10 +254,7 @@ impl TestService {
 
     /// Calls DeleteItem with a key in plain JSON.
     pub fn delete(&mut self, table: &str, key: Value) {
-        self.ok(
-            "DeleteItem",
-            json!({"TableName": table, "Key": wire_item(&key)}),
-        );
+        self.ok("DeleteItem", json!({"TableName": table, "Key": wire_item(&key)}));
     }
 
     /// All items of a table, from a consistent Scan of every page.
@@ -312,11 +281,7 @@ impl TestService {
             for item in page["Items"].as_array().unwrap() {
                 let item = to_plain_json(item);
                 let key: Vec<String> = keys.iter().map(|key| text(&item[key])).collect();
-                assert_eq!(
-                    items.insert(key.join("/"), item),
-                    None,
-                    "the scan returned an item twice"
-                );
+                assert_eq!(items.insert(key.join("/"), item), None, "the scan returned an item twice");
             }
             match page.get("LastEvaluatedKey") {
                 Some(key) => scan["ExclusiveStartKey"] = key.clone(),
@@ -360,19 +325,12 @@ impl TestService {
     pub fn list_backup_arns(&mut self, input: Value) -> Vec<String> {
         let body = self.ok("ListBackups", input);
         let summaries = body["BackupSummaries"].as_array().unwrap();
-        summaries
-            .iter()
-            .map(|summary| text(&summary["BackupArn"]))
-            .collect()
+        summaries.iter().map(|summary| text(&summary["BackupArn"])).collect()
     }
 
     /// Calls RestoreTableFromBackup and returns the TableDescription.
     pub fn start_restore(&mut self, arn: &str, target: &str, overrides: Value) -> Value {
-        self.ok(
-            "RestoreTableFromBackup",
-            restore_input(arn, target, overrides),
-        )["TableDescription"]
-            .take()
+        self.ok("RestoreTableFromBackup", restore_input(arn, target, overrides))["TableDescription"].take()
     }
 
     /// Restores and waits until the table is ACTIVE.

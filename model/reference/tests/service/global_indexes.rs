@@ -9,11 +9,14 @@ fn an_index_cannot_be_read_before_it_is_filled() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_table("music");
     aws.put("music", json!({"pk": "a", "mood": "blue"}));
-    aws.ok("UpdateTable", json!({
-        "TableName": "music",
-        "AttributeDefinitions": [{"AttributeName": "mood", "AttributeType": "S"}],
-        "GlobalSecondaryIndexUpdates": [{"Create": global_index("by-mood", "mood", "ALL", None)}],
-    }));
+    aws.ok(
+        "UpdateTable",
+        json!({
+            "TableName": "music",
+            "AttributeDefinitions": [{"AttributeName": "mood", "AttributeType": "S"}],
+            "GlobalSecondaryIndexUpdates": [{"Create": global_index("by-mood", "mood", "ALL", None)}],
+        }),
+    );
     for operation in ["Scan", "Query"] {
         let input = json!({
             "TableName": "music", "IndexName": "by-mood",
@@ -40,10 +43,7 @@ fn only_global_indexes_may_lag_behind_their_table() {
     let mut stale_reads = 0;
     for seed in 0..20 {
         let mut aws = fixture_with_lagging_index(seed);
-        aws.put(
-            "music",
-            json!({"pk": "a", "sk": 1, "genre": "jazz", "year": 1959}),
-        );
+        aws.put("music", json!({"pk": "a", "sk": 1, "genre": "jazz", "year": 1959}));
         assert_eq!(aws.scan_index("music", "by-year").len(), 1);
         stale_reads += usize::from(aws.scan_index("music", "by-genre").is_empty());
         aws.advance_s(10);
@@ -61,21 +61,12 @@ fn only_global_indexes_may_lag_behind_their_table() {
 fn items_reach_a_global_index_out_of_order_and_none_is_lost() {
     let mut aws = fixture_with_lagging_index(3);
     for sk in 0..40 {
-        aws.put(
-            "music",
-            json!({"pk": "a", "sk": sk, "genre": "jazz", "round": 1}),
-        );
-        aws.put(
-            "music",
-            json!({"pk": "a", "sk": sk, "genre": "soul", "round": 2}),
-        );
+        aws.put("music", json!({"pk": "a", "sk": sk, "genre": "jazz", "round": 1}));
+        aws.put("music", json!({"pk": "a", "sk": sk, "genre": "soul", "round": 2}));
         aws.advance_ms(200);
     }
     let visible = aws.scan_index("music", "by-genre");
-    let numbers: Vec<i64> = visible
-        .values()
-        .map(|item| item["sk"].as_i64().unwrap())
-        .collect();
+    let numbers: Vec<i64> = visible.values().map(|item| item["sk"].as_i64().unwrap()).collect();
     let in_order: Vec<i64> = (0..i64::try_from(numbers.len()).unwrap()).collect();
     let mut sorted = numbers.clone();
     sorted.sort_unstable();
@@ -83,11 +74,7 @@ fn items_reach_a_global_index_out_of_order_and_none_is_lost() {
     aws.advance_s(10);
     let propagated = aws.scan_index("music", "by-genre");
     assert_eq!(propagated.len(), 40);
-    assert!(
-        propagated
-            .values()
-            .all(|item| item["round"] == 2 && item["genre"] == "soul")
-    );
+    assert!(propagated.values().all(|item| item["round"] == 2 && item["genre"] == "soul"));
 }
 
 #[test]
@@ -142,10 +129,7 @@ fn a_deleted_index_frees_its_name_and_no_longer_constrains_items() {
     };
     aws.put("music", json!({"pk": "a", "genre": "jazz"}));
     update_index(&mut aws, json!({"Delete": {"IndexName": "by-genre"}}));
-    update_index(
-        &mut aws,
-        json!({"Create": global_index("by-genre", "label", "ALL", None)}),
-    );
+    update_index(&mut aws, json!({"Create": global_index("by-genre", "label", "ALL", None)}));
     aws.put("music", json!({"pk": "b", "genre": 5, "label": "Impulse"}));
     let entries = aws.scan_index("music", "by-genre");
     assert_eq!(entries.into_keys().collect::<Vec<_>>(), ["b"]);
@@ -164,30 +148,16 @@ fn a_table_is_active_long_before_its_new_index() {
     let adversarial = (0..20).map(TestService::adversarial);
     for mut aws in adversarial.chain([TestService::with_aws_delays()]) {
         aws.create_table("music");
-        let index =
-            |aws: &mut TestService| aws.describe("music")["GlobalSecondaryIndexes"][0].clone();
+        let index = |aws: &mut TestService| aws.describe("music")["GlobalSecondaryIndexes"][0].clone();
         let accepted = aws.ok("UpdateTable", new_index("mood"));
-        assert_eq!(
-            accepted["TableDescription"]["GlobalSecondaryIndexes"][0]["Backfilling"],
-            false
-        );
+        assert_eq!(accepted["TableDescription"]["GlobalSecondaryIndexes"][0]["Backfilling"], false);
         aws.advance_s(58);
         assert_eq!(aws.table_status("music"), "ACTIVE");
         assert_eq!(index(&mut aws)["IndexStatus"], "CREATING");
         assert_eq!(index(&mut aws)["Backfilling"], true);
-        assert_eq!(
-            aws.expect_error("UpdateTable", new_index("label")).code,
-            "LimitExceededException"
-        );
-        assert_eq!(
-            aws.expect_error("DeleteTable", json!({"TableName": "music"}))
-                .code,
-            "ResourceInUseException"
-        );
-        aws.ok(
-            "UpdateTable",
-            json!({"TableName": "music", "DeletionProtectionEnabled": true}),
-        );
+        assert_eq!(aws.expect_error("UpdateTable", new_index("label")).code, "LimitExceededException");
+        assert_eq!(aws.expect_error("DeleteTable", json!({"TableName": "music"})).code, "ResourceInUseException");
+        aws.ok("UpdateTable", json!({"TableName": "music", "DeletionProtectionEnabled": true}));
         aws.advance_s(1_000);
         assert_eq!(index(&mut aws)["IndexStatus"], "ACTIVE");
         aws.ok("UpdateTable", new_index("label"));
@@ -213,14 +183,8 @@ fn most_changes_cannot_share_a_request() {
     };
     for (names, rejection) in [
         ("class stream", Some("TableClass modification")),
-        (
-            "class encryption protection",
-            Some("Server-Side Encryption modification"),
-        ),
-        (
-            "protection on-demand",
-            Some("DeletionProtection modification"),
-        ),
+        ("class encryption protection", Some("Server-Side Encryption modification")),
+        ("protection on-demand", Some("DeletionProtection modification")),
         ("warm stream", Some("WarmThroughput must be")),
         ("warm index", Some("Create global secondary index")),
         ("limits stream", Some("OnDemandThroughput can only")),
@@ -233,9 +197,7 @@ fn most_changes_cannot_share_a_request() {
     ] {
         let mut aws = TestService::with_fixed_delays();
         aws.create_table("music");
-        let members = names
-            .split(' ')
-            .flat_map(|it| change(it).as_object().unwrap().clone());
+        let members = names.split(' ').flat_map(|it| change(it).as_object().unwrap().clone());
         let mut input = Value::from_iter(members);
         input["TableName"] = json!("music");
         match (aws.call("UpdateTable", input), rejection) {

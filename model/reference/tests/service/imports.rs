@@ -7,25 +7,20 @@ use lookback_protocol::value::AttributeValue;
 use lookback_reference::{Choices, Failure};
 use serde_json::{Value, json};
 
-use crate::fixture::{
-    SECOND_US, TestService, invalid_line_error, merged, source_item, table_arn, text, wire_item,
-};
+use crate::fixture::{SECOND_US, TestService, invalid_line_error, merged, source_item, table_arn, text, wire_item};
 
 fn fixture_with_buckets() -> TestService {
     TestService::with_buckets(Choices::exact())
 }
 
 /// A successfully parsed source item, from plain JSON.
-fn item(
-    item: Value,
-) -> Result<lookback_protocol::value::Item, lookback_protocol::error::ServiceError> {
+fn item(item: Value) -> Result<lookback_protocol::value::Item, lookback_protocol::error::ServiceError> {
     Ok(source_item(item))
 }
 
 /// The numbers of processed, imported and rejected items.
 fn counts(description: &Value) -> [i64; 3] {
-    ["ProcessedItemCount", "ImportedItemCount", "ErrorCount"]
-        .map(|name| description[name].as_i64().unwrap())
+    ["ProcessedItemCount", "ImportedItemCount", "ErrorCount"].map(|name| description[name].as_i64().unwrap())
 }
 
 /// IMPORT-011. The table stays CREATING for as long as the source is being read.
@@ -115,17 +110,10 @@ fn a_truncated_source_keeps_the_items_already_read() {
 fn an_import_fails_if_its_table_name_is_taken_meanwhile() {
     let mut aws = TestService::with_buckets(Choices::typical());
     let arn = text(&aws.start_import("music", json!({}))["ImportArn"]);
-    aws.ok(
-        "CreateTable",
-        crate::fixture::table_input("music", json!({})),
-    );
+    aws.ok("CreateTable", crate::fixture::table_input("music", json!({})));
     aws.wait_for_due_import();
     assert!(!aws.service.open_import(&arn));
-    assert!(
-        aws.service
-            .import_items(&arn, [item(json!({"pk": "a"}))])
-            .is_empty()
-    );
+    assert!(aws.service.import_items(&arn, [item(json!({"pk": "a"}))]).is_empty());
     let description = aws.wait_for_import(&arn);
     assert_eq!(description["FailureCode"], "TableAlreadyExists");
     assert!(aws.items("music").is_empty());
@@ -151,13 +139,7 @@ fn a_backup_right_after_an_import_contains_every_item() {
         let mut aws = TestService::with_buckets(Choices::adversarial(seed));
         let items = (0..20).map(|number| item(json!({"pk": format!("k{number}")})));
         aws.run_import("music", json!({}), items.collect());
-        while aws
-            .call(
-                "CreateBackup",
-                json!({"TableName": "music", "BackupName": "nightly"}),
-            )
-            .is_err()
-        {
+        while aws.call("CreateBackup", json!({"TableName": "music", "BackupName": "nightly"})).is_err() {
             aws.advance_ms(100);
         }
         let arns = aws.list_backup_arns(json!({}));
@@ -179,41 +161,21 @@ fn a_table_rejects_most_operations_during_its_import() {
     let recovery = json!({"PointInTimeRecoveryEnabled": true});
     let on_music_table = |parameters: Value| merged(json!({"TableName": "music"}), parameters);
     for (operation, input, code) in [
-        (
-            "PutItem",
-            on_music_table(json!({"Item": wire_item(&json!({"pk": "a"}))})),
-            "ResourceNotFoundException",
-        ),
-        (
-            "UpdateTable",
-            on_music_table(json!({"DeletionProtectionEnabled": true})),
-            "ResourceInUseException",
-        ),
-        (
-            "UpdateTimeToLive",
-            on_music_table(json!({"TimeToLiveSpecification": ttl})),
-            "ResourceInUseException",
-        ),
+        ("PutItem", on_music_table(json!({"Item": wire_item(&json!({"pk": "a"}))})), "ResourceNotFoundException"),
+        ("UpdateTable", on_music_table(json!({"DeletionProtectionEnabled": true})), "ResourceInUseException"),
+        ("UpdateTimeToLive", on_music_table(json!({"TimeToLiveSpecification": ttl})), "ResourceInUseException"),
         (
             "TagResource",
             json!({"ResourceArn": table_arn("music"), "Tags": [{"Key": "a", "Value": "b"}]}),
             "ResourceNotFoundException",
         ),
-        (
-            "CreateBackup",
-            on_music_table(json!({"BackupName": "nightly"})),
-            "ContinuousBackupsUnavailableException",
-        ),
+        ("CreateBackup", on_music_table(json!({"BackupName": "nightly"})), "ContinuousBackupsUnavailableException"),
         (
             "UpdateContinuousBackups",
             on_music_table(json!({"PointInTimeRecoverySpecification": recovery})),
             "ContinuousBackupsUnavailableException",
         ),
-        (
-            "DeleteTable",
-            on_music_table(json!({})),
-            "ResourceInUseException",
-        ),
+        ("DeleteTable", on_music_table(json!({})), "ResourceInUseException"),
     ] {
         assert_eq!(aws.expect_error(operation, input).code, code, "{operation}");
     }

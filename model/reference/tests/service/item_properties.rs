@@ -13,20 +13,14 @@ fn table_with_genres(genres: &[u8]) -> TestService {
     aws.create_indexed_table("music");
     for (sk, genre) in genres.iter().enumerate() {
         let item = json!({"pk": format!("p{}", sk % 3), "sk": sk, "year": 2_000 - sk});
-        let genre =
-            json!({"genre": if *genre < 3 { json!(format!("g{genre}")) } else { Value::Null }});
+        let genre = json!({"genre": if *genre < 3 { json!(format!("g{genre}")) } else { Value::Null }});
         aws.put("music", merged(item, genre));
     }
     aws
 }
 
 /// Reads all pages. Returns the items in order and the total ScannedCount.
-fn read_all_pages(
-    aws: &mut TestService,
-    operation: &str,
-    mut input: Value,
-    limit: Option<u32>,
-) -> (Vec<Value>, u64) {
+fn read_all_pages(aws: &mut TestService, operation: &str, mut input: Value, limit: Option<u32>) -> (Vec<Value>, u64) {
     if let Some(limit) = limit {
         input["Limit"] = json!(limit);
     }

@@ -5,8 +5,8 @@ use lookback_reference::{Choices, Settings};
 use serde_json::json;
 
 use crate::fixture::{
-    DAY_US, HOUR_US, SECOND_US, START_US, TestService, error_response, merged, restore_time,
-    table_input, table_not_found, text,
+    DAY_US, HOUR_US, SECOND_US, START_US, TestService, error_response, merged, restore_time, table_input,
+    table_not_found, text,
 };
 
 #[test]
@@ -36,25 +36,11 @@ fn an_adversarial_backup_is_creating_for_at_least_a_minute() {
 
 #[test]
 fn delays_in_exact_mode_are_configurable() {
-    let choices = Choices {
-        exact_backup_us: 0,
-        exact_restore_us: 7_000_000,
-        ..Choices::exact()
-    };
-    let mut aws = TestService::new(
-        Settings {
-            choices,
-            ..Settings::default()
-        },
-        START_US,
-    );
+    let choices = Choices { exact_backup_us: 0, exact_restore_us: 7_000_000, ..Choices::exact() };
+    let mut aws = TestService::new(Settings { choices, ..Settings::default() }, START_US);
     aws.create_table("music");
     let arn = text(&aws.start_backup("music")["BackupArn"]);
-    assert_eq!(
-        aws.backup_status(&arn),
-        "AVAILABLE",
-        "a delay of zero makes the backup available immediately"
-    );
+    assert_eq!(aws.backup_status(&arn), "AVAILABLE", "a delay of zero makes the backup available immediately");
     aws.start_restore(&arn, "again", json!({}));
     aws.advance_us(6_999_999);
     assert_eq!(aws.table_status("again"), "CREATING");
@@ -64,17 +50,8 @@ fn delays_in_exact_mode_are_configurable() {
 
 #[test]
 fn the_restore_delay_in_typical_mode_is_configurable() {
-    let choices = Choices {
-        typical_restore_us: 20_000_000,
-        ..Choices::typical()
-    };
-    let mut aws = TestService::new(
-        Settings {
-            choices,
-            ..Settings::default()
-        },
-        START_US,
-    );
+    let choices = Choices { typical_restore_us: 20_000_000, ..Choices::typical() };
+    let mut aws = TestService::new(Settings { choices, ..Settings::default() }, START_US);
     aws.create_table("music");
     let arn = aws.backup("music");
     aws.start_restore(&arn, "again", json!({}));
@@ -96,11 +73,7 @@ fn statuses_do_not_depend_on_polling() {
                 aws.backup_status(&arn);
             }
         }
-        (
-            aws.table_status("again"),
-            aws.backup_status(&arn),
-            aws.describe("again"),
-        )
+        (aws.table_status("again"), aws.backup_status(&arn), aws.describe("again"))
     };
     assert_eq!(final_state(true), final_state(false));
 }
@@ -114,13 +87,7 @@ fn pending_operations_finish_after_a_clock_jump_of_years() {
     aws.start_restore(&arn, "again", json!({}));
     aws.start_delete_table("music");
     aws.advance_us(3_650 * crate::fixture::DAY_US);
-    assert_eq!(
-        (
-            aws.table_status("again").as_str(),
-            aws.table_status("music").as_str()
-        ),
-        ("ACTIVE", "gone")
-    );
+    assert_eq!((aws.table_status("again").as_str(), aws.table_status("music").as_str()), ("ACTIVE", "gone"));
 }
 
 #[test]
@@ -182,10 +149,7 @@ fn a_table_can_be_backed_up_only_briefly_after_delete_table() {
     aws.advance_ms(1);
     assert_eq!(aws.table_status("music"), "DELETING");
     let backup = json!({"TableName": "music", "BackupName": "nightly"});
-    assert_eq!(
-        aws.expect_error("CreateBackup", backup),
-        table_not_found("music")
-    );
+    assert_eq!(aws.expect_error("CreateBackup", backup), table_not_found("music"));
     aws.wait_for_pending_changes();
     aws.restore(&arn, "again");
     assert_eq!(aws.items("again").len(), 1);
@@ -214,10 +178,7 @@ fn adversarial_restore_durations_stay_within_the_observed_range() {
         while aws.table_status("again") == "CREATING" {
             aws.now_us = aws.service.next_due(aws.now_us).unwrap();
         }
-        assert!(
-            (1_000_000..=767_000_000).contains(&(aws.now_us - from_us)),
-            "{seed}"
-        );
+        assert!((1_000_000..=767_000_000).contains(&(aws.now_us - from_us)), "{seed}");
     }
 }
 
@@ -227,10 +188,7 @@ fn an_expired_item_is_readable_for_ten_minutes() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_table("music");
     let ttl = json!({"Enabled": true, "AttributeName": "ttl"});
-    aws.ok(
-        "UpdateTimeToLive",
-        json!({"TableName": "music", "TimeToLiveSpecification": ttl}),
-    );
+    aws.ok("UpdateTimeToLive", json!({"TableName": "music", "TimeToLiveSpecification": ttl}));
     aws.put("music", json!({"pk": "a", "ttl": aws.now_us / SECOND_US}));
     aws.advance_s(599);
     assert!(aws.get("music", json!({"pk": "a"})).is_some());
@@ -246,10 +204,7 @@ fn a_backup_is_in_use_exactly_until_its_restore_ends() {
     let delete = json!({"BackupArn": arn});
     aws.start_restore(&arn, "again", json!({}));
     aws.advance_us(999_999);
-    assert_eq!(
-        aws.expect_error("DeleteBackup", delete).code,
-        "BackupInUseException"
-    );
+    assert_eq!(aws.expect_error("DeleteBackup", delete).code, "BackupInUseException");
     aws.advance_us(1);
     aws.start_restore(&arn, "third", json!({}));
     aws.advance_s(1);
@@ -318,10 +273,7 @@ fn the_latest_restorable_time_in_errors_has_no_fraction_at_the_window_start() {
     aws.set_recovery("music", true, None);
     aws.now_us = START_US + 299 * SECOND_US + 95_000;
     let source = json!({"SourceTableName": "music", "TargetTableName": "again"});
-    let error = aws.expect_error(
-        "RestoreTableToPointInTime",
-        merged(source, restore_time(START_US - SECOND_US)),
-    );
+    let error = aws.expect_error("RestoreTableToPointInTime", merged(source, restore_time(START_US - SECOND_US)));
     let latest = "LatestRestorableDateTime '2023-11-14T22:13:21Z'";
     assert!(error.message.contains(latest), "{error:?}");
 }
@@ -339,15 +291,9 @@ fn deletion_protection_and_on_demand_limits_change_at_once() {
     aws.start_delete_table("Music");
     aws.create_table("Busy");
     let limits = json!({"TableName": "Busy", "OnDemandThroughput": {"MaxReadRequestUnits": 10}});
-    assert_eq!(
-        aws.ok("UpdateTable", limits)["TableDescription"]["TableStatus"],
-        "ACTIVE"
-    );
+    assert_eq!(aws.ok("UpdateTable", limits)["TableDescription"]["TableStatus"], "ACTIVE");
     let stream = json!({"StreamEnabled": true, "StreamViewType": "KEYS_ONLY"});
-    aws.ok(
-        "UpdateTable",
-        json!({"TableName": "Busy", "StreamSpecification": stream}),
-    );
+    aws.ok("UpdateTable", json!({"TableName": "Busy", "StreamSpecification": stream}));
     assert_eq!(protect(&mut aws, "Busy", true), "UPDATING");
     let error = aws.expect_error("DeleteTable", json!({"TableName": "Busy"}));
     assert!(error.message.ends_with("Table is being updated: Busy"));

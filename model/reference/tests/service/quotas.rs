@@ -5,15 +5,10 @@
 use lookback_reference::Throttling;
 use serde_json::{Value, json};
 
-use crate::fixture::{
-    ErrorResponse, TestService, capacity, error_response, global_index, merged, table_input,
-};
+use crate::fixture::{ErrorResponse, TestService, capacity, error_response, global_index, merged, table_input};
 
 fn create(aws: &mut TestService, number: usize, parameters: Value) -> Result<Value, ErrorResponse> {
-    aws.call(
-        "CreateTable",
-        table_input(&format!("table-{number}"), parameters),
-    )
+    aws.call("CreateTable", table_input(&format!("table-{number}"), parameters))
 }
 
 fn indexed_table_parameters() -> Value {
@@ -27,18 +22,12 @@ fn indexed_table_parameters() -> Value {
 }
 
 /// Makes the calls in turn and counts those that succeed. The others must fail with LimitExceededException.
-fn accepted_count(
-    calls: usize,
-    mut call: impl FnMut(usize) -> Result<Value, ErrorResponse>,
-) -> usize {
+fn accepted_count(calls: usize, mut call: impl FnMut(usize) -> Result<Value, ErrorResponse>) -> usize {
     let is_accepted = |number: &usize| match call(*number) {
         Ok(_) => true,
         Err(error) => {
             assert_eq!(error.code, "LimitExceededException", "{error:?}");
-            assert!(
-                error.message.starts_with("Subscriber limit exceeded: "),
-                "{error:?}"
-            );
+            assert!(error.message.starts_with("Subscriber limit exceeded: "), "{error:?}");
             false
         }
     };
@@ -50,10 +39,7 @@ fn accepted_count(
 #[test]
 fn at_most_500_tables_are_created_concurrently() {
     let mut aws = TestService::throttled(Throttling::Documented);
-    assert_eq!(
-        accepted_count(510, |number| create(&mut aws, number, json!({}))),
-        500
-    );
+    assert_eq!(accepted_count(510, |number| create(&mut aws, number, json!({}))), 500);
     aws.wait_for_pending_changes();
     create(&mut aws, 600, json!({})).unwrap();
 }
@@ -61,14 +47,7 @@ fn at_most_500_tables_are_created_concurrently() {
 #[test]
 fn at_most_250_indexed_tables_are_created_concurrently() {
     let mut aws = TestService::throttled(Throttling::Documented);
-    assert_eq!(
-        accepted_count(260, |number| create(
-            &mut aws,
-            number,
-            indexed_table_parameters()
-        )),
-        250
-    );
+    assert_eq!(accepted_count(260, |number| create(&mut aws, number, indexed_table_parameters())), 250);
     create(&mut aws, 300, json!({})).unwrap();
     aws.wait_for_pending_changes();
     create(&mut aws, 301, indexed_table_parameters()).unwrap();
@@ -92,15 +71,9 @@ fn the_operation_limit_also_rejects_updates_deletions_restores_and_ttl_changes()
         "SourceTableName": "music", "TargetTableName": "again", "UseLatestRestorableTime": true,
     });
     for (operation, input) in [
-        (
-            "UpdateTable",
-            json!({"TableName": "music", "DeletionProtectionEnabled": true}),
-        ),
+        ("UpdateTable", json!({"TableName": "music", "DeletionProtectionEnabled": true})),
         ("DeleteTable", json!({"TableName": "music"})),
-        (
-            "UpdateTimeToLive",
-            json!({"TableName": "music", "TimeToLiveSpecification": ttl}),
-        ),
+        ("UpdateTimeToLive", json!({"TableName": "music", "TimeToLiveSpecification": ttl})),
         ("RestoreTableToPointInTime", restore),
     ] {
         let error = aws.expect_error(operation, input.clone());
@@ -127,10 +100,7 @@ fn the_table_quota_is_2500() {
         }
         aws.wait_for_pending_changes();
     }
-    assert_eq!(
-        accepted_count(3, |number| create(&mut aws, 5_000 + number, json!({}))),
-        0
-    );
+    assert_eq!(accepted_count(3, |number| create(&mut aws, 5_000 + number, json!({}))), 0);
     aws.delete_table("table-7");
     create(&mut aws, 5_000, json!({})).unwrap();
 }
@@ -139,14 +109,7 @@ fn the_table_quota_is_2500() {
 fn table_quotas_apply_only_in_documented_mode() {
     for throttling in [Throttling::Off, Throttling::Observed] {
         let mut aws = TestService::throttled(throttling);
-        assert_eq!(
-            accepted_count(510, |number| create(
-                &mut aws,
-                number,
-                indexed_table_parameters()
-            )),
-            510
-        );
+        assert_eq!(accepted_count(510, |number| create(&mut aws, number, indexed_table_parameters())), 510);
     }
 }
 
@@ -163,10 +126,7 @@ fn fixture_with_provisioned_table(throttling: Throttling) -> TestService {
 }
 
 fn update(aws: &mut TestService, parameters: Value) -> Result<Value, ErrorResponse> {
-    let answer = aws.call(
-        "UpdateTable",
-        merged(json!({"TableName": "music"}), parameters),
-    );
+    let answer = aws.call("UpdateTable", merged(json!({"TableName": "music"}), parameters));
     // Advance by only a second: `wait_for_pending_changes` could move the clock far ahead and reset the daily quota.
     aws.advance_s(1);
     answer
@@ -188,11 +148,7 @@ fn capacity_can_be_lowered_four_times_a_day_and_then_once_per_hour() {
     let mut decreases_today = 4;
     for _ in 0..22 {
         aws.advance_s(3_500);
-        assert_eq!(
-            accepted_count(1, |_| decrease(&mut aws)),
-            0,
-            "after {decreases_today} decreases"
-        );
+        assert_eq!(accepted_count(1, |_| decrease(&mut aws)), 0, "after {decreases_today} decreases");
         aws.advance_s(100);
         decreases_today += accepted_count(2, |_| decrease(&mut aws));
     }
@@ -211,8 +167,7 @@ fn decreases_and_switches_to_on_demand_are_limited_with_and_without_throttling()
         assert_eq!(accepted_count(6, |_| decrease(&mut aws)), 4);
         let there_and_back = |_| {
             update(&mut aws, json!({"BillingMode": "PAY_PER_REQUEST"}))?;
-            let back =
-                json!({"BillingMode": "PROVISIONED", "ProvisionedThroughput": capacity(1, 1)});
+            let back = json!({"BillingMode": "PROVISIONED", "ProvisionedThroughput": capacity(1, 1)});
             update(&mut aws, back)
         };
         assert_eq!(accepted_count(6, there_and_back), 4);
@@ -222,12 +177,8 @@ fn decreases_and_switches_to_on_demand_are_limited_with_and_without_throttling()
 #[test]
 fn raising_capacity_is_not_limited() {
     let mut aws = fixture_with_provisioned_table(Throttling::Documented);
-    let raise =
-        |number: usize| json!({"ProvisionedThroughput": capacity(2_000 + number as i64, 1_000)});
-    assert_eq!(
-        accepted_count(20, |number| update(&mut aws, raise(number))),
-        20
-    );
+    let raise = |number: usize| json!({"ProvisionedThroughput": capacity(2_000 + number as i64, 1_000)});
+    assert_eq!(accepted_count(20, |number| update(&mut aws, raise(number))), 20);
 }
 
 /// TABLE-020.
@@ -238,20 +189,11 @@ fn the_table_class_can_change_at_most_twice_in_thirty_days() {
         0 => json!({"TableClass": "STANDARD_INFREQUENT_ACCESS"}),
         _ => json!({"TableClass": "STANDARD"}),
     };
-    assert_eq!(
-        accepted_count(3, |number| update(&mut aws, class(number))),
-        2
-    );
+    assert_eq!(accepted_count(3, |number| update(&mut aws, class(number))), 2);
     aws.advance_s(30 * 86_400);
-    assert_eq!(
-        accepted_count(3, |number| update(&mut aws, class(number))),
-        2
-    );
+    assert_eq!(accepted_count(3, |number| update(&mut aws, class(number))), 2);
     let mut unthrottled = fixture_with_provisioned_table(Throttling::Off);
-    assert_eq!(
-        accepted_count(3, |number| update(&mut unthrottled, class(number))),
-        2
-    );
+    assert_eq!(accepted_count(3, |number| update(&mut unthrottled, class(number))), 2);
 }
 
 /// TABLE-015.
@@ -279,9 +221,12 @@ fn at_most_50_restores_run_concurrently() {
     aws.create_table_with_pitr("music");
     let restore = |aws: &mut TestService, number: usize| {
         let target = format!("again-{number}");
-        aws.call("RestoreTableToPointInTime", json!({
-            "SourceTableName": "music", "TargetTableName": target, "UseLatestRestorableTime": true,
-        }))
+        aws.call(
+            "RestoreTableToPointInTime",
+            json!({
+                "SourceTableName": "music", "TargetTableName": target, "UseLatestRestorableTime": true,
+            }),
+        )
     };
     assert_eq!(accepted_count(51, |number| restore(&mut aws, number)), 50);
     assert_eq!(aws.table_status("again-50"), "gone");

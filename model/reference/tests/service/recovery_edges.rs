@@ -5,9 +5,8 @@ use lookback_reference::Choices;
 use serde_json::{Value, json};
 
 use crate::fixture::{
-    SECOND_US, START_US, TestService, capacity, error_response, export_period, export_time,
-    global_index, indexed_table_parameters, merged, records, restore_input, table_arn,
-    timestamp_to_us, validation_error,
+    SECOND_US, START_US, TestService, capacity, error_response, export_period, export_time, global_index,
+    indexed_table_parameters, merged, records, restore_input, table_arn, timestamp_to_us, validation_error,
 };
 
 /// EXPORT-FULL-008.
@@ -23,10 +22,7 @@ fn an_export_time_of_now_is_accepted_and_excludes_later_writes() {
         aws.put("music", json!({"pk": "before"}));
         aws.start_export("music", export_time(aws.now_us));
         aws.put("music", json!({"pk": "after"}));
-        assert_eq!(
-            records(&aws.wait_for_due_export()),
-            [json!({"pk": "before"})]
-        );
+        assert_eq!(records(&aws.wait_for_due_export()), [json!({"pk": "before"})]);
     }
 }
 
@@ -38,10 +34,7 @@ fn an_export_time_of_now_is_accepted_at_once_and_rounded() {
     aws.now_us = START_US + 10 * SECOND_US;
     for (requested_us, reported_us) in [(-400, 0), (-600, -1_000), (0, 0)] {
         let export = aws.start_export("music", export_time(aws.now_us + requested_us));
-        assert_eq!(
-            timestamp_to_us(&export["ExportTime"]),
-            aws.now_us + reported_us
-        );
+        assert_eq!(timestamp_to_us(&export["ExportTime"]), aws.now_us + reported_us);
     }
 }
 
@@ -52,11 +45,9 @@ fn recovery_finds_a_restore_target_after_some_seconds() {
     aws.create_table_with_pitr("music");
     let arn = aws.backup("music");
     aws.start_restore(&arn, "copy", json!({}));
-    for (wait_s, code) in [
-        (5, Some("TableNotFoundException")),
-        (25, Some("ContinuousBackupsUnavailableException")),
-        (300, None),
-    ] {
+    for (wait_s, code) in
+        [(5, Some("TableNotFoundException")), (25, Some("ContinuousBackupsUnavailableException")), (300, None)]
+    {
         aws.advance_s(wait_s);
         let error = aws.try_set_recovery("copy", true, None).err();
         assert_eq!(error.map(|error| error.code).as_deref(), code);
@@ -77,10 +68,7 @@ fn conflicting_overrides_have_the_measured_messages() {
         let error = aws.expect_error("RestoreTableFromBackup", input);
         assert_eq!(error, validation_error(format!("Invalid Request: {text}")));
     };
-    let (units, limit) = (
-        Some(capacity(2, 3)),
-        Some(json!({"MaxReadRequestUnits": 5})),
-    );
+    let (units, limit) = (Some(capacity(2, 3)), Some(json!({"MaxReadRequestUnits": 5})));
     let no_units = "Cannot override ProvisionedThroughput";
     let no_limit = "Cannot override MaxReadRequestUnits for OnDemandThroughput";
     let must = "Must override ProvisionedThroughput if BillingMode is overridden to PROVISIONED";
@@ -97,27 +85,16 @@ fn conflicting_overrides_have_the_measured_messages() {
     for (arn, billing, throughput, limits, text) in rows {
         let table = json!({"BillingModeOverride": billing, "ProvisionedThroughputOverride": throughput, "OnDemandThroughputOverride": limits});
         check(arn, table, &text);
-        let entry = merged(
-            index("by-genre"),
-            json!({"ProvisionedThroughput": throughput, "OnDemandThroughput": limits}),
-        );
+        let entry =
+            merged(index("by-genre"), json!({"ProvisionedThroughput": throughput, "OnDemandThroughput": limits}));
         let table_units = units.as_ref().filter(|_| billing == Some("PROVISIONED"));
         let overrides = json!({"BillingModeOverride": billing, "ProvisionedThroughputOverride": table_units, "GlobalSecondaryIndexOverride": [entry]});
         check(arn, overrides, &format!("{text} for index by-genre"));
     }
-    let to_provisioned =
-        json!({"BillingModeOverride": "PROVISIONED", "ProvisionedThroughputOverride": units});
-    check(
-        &on_demand,
-        to_provisioned,
-        &format!("{must} for index by-genre"),
-    );
+    let to_provisioned = json!({"BillingModeOverride": "PROVISIONED", "ProvisionedThroughputOverride": units});
+    check(&on_demand, to_provisioned, &format!("{must} for index by-genre"));
     let listed = |index: Value| json!({"GlobalSecondaryIndexOverride": [index]});
-    check(
-        &provisioned,
-        listed(index("by-genre")),
-        "Must specify provisioned throughput for index by-genre",
-    );
+    check(&provisioned, listed(index("by-genre")), "Must specify provisioned throughput for index by-genre");
     check(
         &on_demand,
         listed(global_index("by-genre", "genre", "KEYS_ONLY", None)),
@@ -133,17 +110,11 @@ fn an_export_names_an_invalid_arn_and_a_time_in_the_future() {
     aws.create_table_with_pitr("music");
     for arn in [String::new(), "x".repeat(1025)] {
         let error = aws.expect_export_error("music", json!({"TableArn": arn}));
-        assert_eq!(
-            error,
-            validation_error("Invalid TableArn: Invalid Table ARN")
-        );
+        assert_eq!(error, validation_error("Invalid TableArn: Invalid Table ARN"));
     }
     let period = export_period(START_US + 60 * SECOND_US, START_US + 3_600 * SECOND_US);
     let message = aws.expect_export_error("music", period).message;
-    assert!(
-        message.ends_with("current time : 2023-11-14T23:13:20Z"),
-        "{message}"
-    );
+    assert!(message.ends_with("current time : 2023-11-14T23:13:20Z"), "{message}");
 }
 
 /// Record 19.5.
@@ -153,15 +124,10 @@ fn a_point_in_time_restore_checks_its_source_before_a_missing_time() {
     let required = "The parameter 'TableName' is required but was not present in the request";
     for (source, error) in [
         (json!({}), validation_error(required)),
-        (
-            json!({"SourceTableName": "gone"}),
-            error_response("TableNotFoundException", "Table not found: gone"),
-        ),
+        (json!({"SourceTableName": "gone"}), error_response("TableNotFoundException", "Table not found: gone")),
         (
             json!({"SourceTableName": "gone", "SourceTableArn": table_arn("gone")}),
-            validation_error(
-                "Invalid Request: Must provide exactly one of: sourceTableArn, sourceTableName",
-            ),
+            validation_error("Invalid Request: Must provide exactly one of: sourceTableArn, sourceTableName"),
         ),
         (
             json!({"SourceTableArn": table_arn("gone/index/by-genre")}),
@@ -193,9 +159,7 @@ fn a_line_feed_after_a_backup_arn_is_ignored() {
 fn a_point_in_time_restore_names_what_is_missing() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_table_with_pitr("music");
-    let required = || {
-        validation_error("The parameter 'TableName' is required but was not present in the request")
-    };
+    let required = || validation_error("The parameter 'TableName' is required but was not present in the request");
     let not_found = |message: &str| error_response("TableNotFoundException", message);
     let by_arn = |arn: String| json!({"SourceTableArn": arn, "TargetTableName": "copy", "SSESpecificationOverride": {"Enabled": true}});
     let elsewhere = table_arn("gone").replace("us-east-1", "eu-west-2");
@@ -204,10 +168,7 @@ fn a_point_in_time_restore_names_what_is_missing() {
         (json!({"SourceTableName": "music"}), required()),
         (json!({"SourceTableName": "gone"}), required()),
         (json!({"TargetTableName": "c d"}), required()),
-        (
-            by_arn(table_arn("gone")),
-            not_found("Table not found: gone"),
-        ),
+        (by_arn(table_arn("gone")), not_found("Table not found: gone")),
         (by_arn(elsewhere), not_found("Table not found")),
     ] {
         let input = merged(input, json!({"UseLatestRestorableTime": true}));
@@ -250,14 +211,9 @@ fn names_periods_and_flags_are_read_as_measured() {
         let recovery = json!({"PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": days});
         json!({"TableName": name, "PointInTimeRecoverySpecification": recovery})
     };
-    let names =
-        |source: &str, target: &str| json!({"SourceTableName": source, "TargetTableName": target});
-    let at = |latest: &str| {
-        merged(
-            names("gone", "copy"),
-            json!({"RestoreDateTime": 1, "UseLatestRestorableTime": latest}),
-        )
-    };
+    let names = |source: &str, target: &str| json!({"SourceTableName": source, "TargetTableName": target});
+    let at =
+        |latest: &str| merged(names("gone", "copy"), json!({"RestoreDateTime": 1, "UseLatestRestorableTime": latest}));
     let length = "TableName must be at least 3 characters long and at most 255 characters long";
     #[rustfmt::skip]
     let rows = [
@@ -292,25 +248,15 @@ fn the_start_of_the_window_lacks_the_writes_of_its_second() {
     for key in ["changed", "new", "changed"] {
         aws.put("music", json!({"pk": key, "v": 2}));
     }
-    aws.ok(
-        "DeleteItem",
-        json!({"TableName": "music", "Key": {"pk": {"S": "deleted"}}}),
-    );
+    aws.ok("DeleteItem", json!({"TableName": "music", "Key": {"pk": {"S": "deleted"}}}));
     let at_enabling = aws.items("music");
     aws.advance_ms(300);
     let recovery = json!({"PointInTimeRecoveryEnabled": true});
-    aws.ok(
-        "UpdateContinuousBackups",
-        json!({"TableName": "music", "PointInTimeRecoverySpecification": recovery}),
-    );
+    aws.ok("UpdateContinuousBackups", json!({"TableName": "music", "PointInTimeRecoverySpecification": recovery}));
     assert_eq!(aws.items("music"), at_enabling);
     for (target, time, expected) in [
         ("earliest", json!({"RestoreDateTime": start_s}), at_start),
-        (
-            "latest",
-            json!({"UseLatestRestorableTime": true}),
-            at_enabling,
-        ),
+        ("latest", json!({"UseLatestRestorableTime": true}), at_enabling),
     ] {
         let names = json!({"SourceTableName": "music", "TargetTableName": target});
         aws.ok("RestoreTableToPointInTime", merged(names, time));

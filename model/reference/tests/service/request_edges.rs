@@ -14,10 +14,7 @@ fn a_full_scan_consumes_read_capacity_for_every_partition() {
     // entered, and this key is in the second.
     for (consistent, limit, units) in [(true, 9, 4.0), (false, 9, 2.0), (true, 1, 2.0)] {
         let scan = json!({"TableName": "music", "ConsistentRead": consistent, "Limit": limit, "ReturnConsumedCapacity": "TOTAL"});
-        assert_eq!(
-            aws.ok("Scan", scan)["ConsumedCapacity"]["CapacityUnits"],
-            units
-        );
+        assert_eq!(aws.ok("Scan", scan)["ConsumedCapacity"]["CapacityUnits"], units);
     }
 }
 
@@ -25,21 +22,12 @@ fn a_full_scan_consumes_read_capacity_for_every_partition() {
 #[test]
 fn two_spellings_of_a_number_key_are_read_once() {
     let mut aws = TestService::with_fixed_delays();
-    aws.create_table_with(
-        "music",
-        json!({"AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "N"}]}),
-    );
+    aws.create_table_with("music", json!({"AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "N"}]}));
     aws.put("music", json!({"pk": 1000}));
     let key = |number| json!({"pk": {"N": number}});
     let batch = |second| json!({"RequestItems": {"music": {"Keys": [key("1000"), key(second)]}}});
-    assert_eq!(
-        aws.ok("BatchGetItem", batch("1e3"))["Responses"]["music"],
-        json!([key("1000")])
-    );
-    assert_eq!(
-        aws.expect_error("BatchGetItem", batch("1000")).code,
-        "ValidationException"
-    );
+    assert_eq!(aws.ok("BatchGetItem", batch("1e3"))["Responses"]["music"], json!([key("1000")]));
+    assert_eq!(aws.expect_error("BatchGetItem", batch("1000")).code, "ValidationException");
 }
 
 #[test]
@@ -47,14 +35,9 @@ fn table_arns_of_another_region_are_rejected() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_table("music");
     let arn = text(&aws.describe("music")["TableArn"]).replace(HOME_REGION, "sa-east-1");
-    let input =
-        json!({"TableName": arn, "ResourceArn": arn, "BackupName": "nightly", "TagKeys": ["a"]});
+    let input = json!({"TableName": arn, "ResourceArn": arn, "BackupName": "nightly", "TagKeys": ["a"]});
     for operation in ["DeleteTable", "CreateBackup", "Scan", "UntagResource"] {
-        assert_eq!(
-            aws.expect_error(operation, input.clone()).code,
-            "ValidationException",
-            "{operation}"
-        );
+        assert_eq!(aws.expect_error(operation, input.clone()).code, "ValidationException", "{operation}");
     }
 }
 
@@ -63,11 +46,7 @@ fn an_upper_case_import_id_passes_validation() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_table("music");
     let arn = text(&aws.describe("music")["TableArn"]) + "/import/01700000000000-ABCDEF01";
-    assert_eq!(
-        aws.expect_error("DescribeImport", json!({"ImportArn": arn}))
-            .code,
-        "ImportNotFoundException"
-    );
+    assert_eq!(aws.expect_error("DescribeImport", json!({"ImportArn": arn})).code, "ImportNotFoundException");
 }
 
 /// Record 18.15.

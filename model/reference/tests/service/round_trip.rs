@@ -22,11 +22,7 @@ use crate::fixture::{TestService, merged, table_creation_parameters, text};
 struct Bucket(BTreeMap<String, Vec<u8>>);
 
 impl Sink for Bucket {
-    fn put(
-        &mut self,
-        key: &str,
-        write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
-    ) -> io::Result<()> {
+    fn put(&mut self, key: &str, write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
         let mut bytes = Vec::new();
         write(&mut bytes)?;
         self.0.insert(key.to_owned(), bytes);
@@ -86,10 +82,7 @@ fn export_sample_table(items: usize, format: &str) -> (TestService, Bucket, Valu
         });
         aws.put("music", item);
     }
-    aws.start_export(
-        "music",
-        json!({"S3Prefix": "nightly", "ExportFormat": format}),
-    );
+    aws.start_export("music", json!({"S3Prefix": "nightly", "ExportFormat": format}));
     let mut bucket = Bucket::default();
     let description = run_pending_export(&mut aws, &mut bucket);
     let manifest = text(&description["ExportManifest"]);
@@ -161,10 +154,7 @@ fn importing_the_root_folder_or_with_the_wrong_compression_fails() {
     let root = run_pending_import(&mut aws, &bucket);
     assert_eq!(root["ImportStatus"], "FAILED");
     assert_eq!(root["ImportedItemCount"], 8);
-    assert_eq!(
-        root["ErrorCount"], 4,
-        "the two manifests and their two checksum files are not items"
-    );
+    assert_eq!(root["ErrorCount"], 4, "the two manifests and their two checksum files are not items");
     let data = format!("{folder}data/");
     aws.start_import("plain", import_parameters(&data, "DYNAMODB_JSON", "NONE"));
     let plain = run_pending_import(&mut aws, &bucket);
@@ -184,15 +174,8 @@ fn exports_are_byte_for_byte_deterministic() {
 struct FullBucket;
 
 impl Sink for FullBucket {
-    fn put(
-        &mut self,
-        key: &str,
-        _: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
-    ) -> io::Result<()> {
-        assert!(
-            !key.contains("manifest"),
-            "a manifest was written after a data write failed"
-        );
+    fn put(&mut self, key: &str, _: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+        assert!(!key.contains("manifest"), "a manifest was written after a data write failed");
         Err(io::Error::other("no space left"))
     }
 }

@@ -7,8 +7,7 @@ use lookback_reference::{Choices, Settings};
 use serde_json::{Value, json};
 
 use crate::fixture::{
-    DAY_US, SECOND_US, START_US, TestService, error_response, merged, table_input, text,
-    timestamp_to_us,
+    DAY_US, SECOND_US, START_US, TestService, error_response, merged, table_input, text, timestamp_to_us,
 };
 
 const SEEDS: u64 = 40;
@@ -110,10 +109,7 @@ fn a_system_backup_is_listed_within_seconds_and_its_expiry_does_not_lag() {
         aws.now_us += 1;
         assert_eq!(aws.system_backups().len(), 0, "{seed}");
     }
-    assert!(
-        late_count > 10 && listed_while_deleting > 5,
-        "{late_count} and {listed_while_deleting} of {SEEDS}"
-    );
+    assert!(late_count > 10 && listed_while_deleting > 5, "{late_count} and {listed_while_deleting} of {SEEDS}");
 }
 
 /// SYSTEM-BACKUP-005, record 6.2.7: the period counts even if recovery is enabled just after DeleteTable.
@@ -128,10 +124,7 @@ fn a_system_backup_lasts_for_the_recovery_period_unless_35_days_are_chosen() {
             (Choices::adversarial(2), period_days, false),
         ];
         for (choices, lifetime_days, is_enabled_late) in services {
-            let settings = Settings {
-                choices,
-                ..Settings::default()
-            };
+            let settings = Settings { choices, ..Settings::default() };
             let mut aws = TestService::new(settings, START_US);
             aws.create_table_with_pitr("music");
             if is_enabled_late {
@@ -250,8 +243,7 @@ fn a_restore_has_the_limits_that_its_backup_reports() {
     set_on_demand_limits(&mut aws, 20);
     let arn = text(&aws.start_backup("music")["BackupArn"]);
     aws.advance_s(600);
-    let backup_limits =
-        aws.describe_backup(&arn)["SourceTableDetails"]["OnDemandThroughput"].take();
+    let backup_limits = aws.describe_backup(&arn)["SourceTableDetails"]["OnDemandThroughput"].take();
     assert_eq!(backup_limits["MaxReadRequestUnits"], 10);
     aws.restore(&arn, "again");
     assert_eq!(aws.describe("again")["OnDemandThroughput"], backup_limits);
@@ -269,19 +261,12 @@ fn limits_of_a_previous_billing_mode_are_not_reported() {
     aws.ok("UpdateTable", switch);
     aws.wait_for_pending_changes();
     assert_eq!(backup_read_limit(&mut aws), None);
-    assert!(
-        aws.now_us < START_US + 700 * SECOND_US,
-        "the backup must be taken soon after the billing mode switch"
-    );
+    assert!(aws.now_us < START_US + 700 * SECOND_US, "the backup must be taken soon after the billing mode switch");
 }
 
 #[test]
 fn writes_after_the_deletion_was_requested_do_not_reach_a_system_backup() {
-    for mut aws in [
-        TestService::with_fixed_delays(),
-        TestService::with_aws_delays(),
-        TestService::adversarial(1),
-    ] {
+    for mut aws in [TestService::with_fixed_delays(), TestService::with_aws_delays(), TestService::adversarial(1)] {
         aws.create_table_with_pitr("music");
         aws.put("music", json!({"pk": "a", "v": 2}));
         aws.start_delete_table("music");
@@ -292,10 +277,7 @@ fn writes_after_the_deletion_was_requested_do_not_reach_a_system_backup() {
         aws.start_restore(&arn, "again", json!({}));
         aws.wait_for_status("again", "ACTIVE");
         let items = aws.items("again");
-        assert_eq!(
-            items.into_values().collect::<Vec<_>>(),
-            [json!({"pk": "a", "v": 2})]
-        );
+        assert_eq!(items.into_values().collect::<Vec<_>>(), [json!({"pk": "a", "v": 2})]);
     }
 }
 

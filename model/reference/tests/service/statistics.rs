@@ -58,11 +58,7 @@ fn a_refresh_happens_on_schedule_even_without_requests() {
     let mut aws = fixture_with_item();
     aws.now_us = START_US + SIX_HOURS_US + HOUR_US;
     aws.put("music", json!({"pk": "b", "v": 2}));
-    assert_eq!(
-        table_statistics(&mut aws, "music").0,
-        json!(1),
-        "the table had one item at the six-hour refresh"
-    );
+    assert_eq!(table_statistics(&mut aws, "music").0, json!(1), "the table had one item at the six-hour refresh");
 }
 
 #[test]
@@ -76,12 +72,8 @@ fn a_backup_records_the_lagging_statistics() {
     let sizes_and_count = |aws: &mut TestService, arn: &str| {
         let backup = aws.describe_backup(arn);
         let source = &backup["SourceTableDetails"];
-        [
-            &backup["BackupDetails"]["BackupSizeBytes"],
-            &source["TableSizeBytes"],
-            &source["ItemCount"],
-        ]
-        .map(|value| value.as_i64().unwrap())
+        [&backup["BackupDetails"]["BackupSizeBytes"], &source["TableSizeBytes"], &source["ItemCount"]]
+            .map(|value| value.as_i64().unwrap())
     };
     assert_eq!(sizes_and_count(&mut aws, &later), [6, 6, 1]);
     // The backup's own size has its refresh six hours after the backup.
@@ -105,39 +97,21 @@ fn a_restored_table_reports_zero_items_for_six_hours() {
 fn an_index_counts_its_entries_and_projected_bytes() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_indexed_table("music");
-    aws.put(
-        "music",
-        json!({"pk": "a", "sk": 1, "genre": "jazz", "year": 7}),
-    );
+    aws.put("music", json!({"pk": "a", "sk": 1, "genre": "jazz", "year": 7}));
     aws.put("music", json!({"pk": "b", "sk": 1, "genre": "jazz"}));
     aws.now_us = START_US + SIX_HOURS_US - 1;
     let (global, local) = ("GlobalSecondaryIndexes", "LocalSecondaryIndexes");
-    assert_eq!(
-        index_statistics(&mut aws, global, "by-genre"),
-        (json!(0), json!(0))
-    );
+    assert_eq!(index_statistics(&mut aws, global, "by-genre"), (json!(0), json!(0)));
     aws.now_us += 1;
     // Bytes of name + value: "pk" 2 + 1, "sk" 2 + 2 and "genre" 5 + 4 for both items, and "year" 4 + 2 for the first.
-    assert_eq!(
-        index_statistics(&mut aws, global, "by-genre"),
-        (json!(2), json!(38))
-    );
+    assert_eq!(index_statistics(&mut aws, global, "by-genre"), (json!(2), json!(38)));
     // The local index holds only the key attributes of the one item that has a year.
-    assert_eq!(
-        index_statistics(&mut aws, local, "by-year"),
-        (json!(1), json!(13))
-    );
+    assert_eq!(index_statistics(&mut aws, local, "by-year"), (json!(1), json!(13)));
     aws.delete("music", json!({"pk": "a", "sk": 1}));
     assert_eq!(index_statistics(&mut aws, local, "by-year").0, json!(1));
     aws.now_us = START_US + 2 * SIX_HOURS_US;
-    assert_eq!(
-        index_statistics(&mut aws, local, "by-year"),
-        (json!(0), json!(0))
-    );
-    assert_eq!(
-        index_statistics(&mut aws, global, "by-genre"),
-        (json!(1), json!(16))
-    );
+    assert_eq!(index_statistics(&mut aws, local, "by-year"), (json!(0), json!(0)));
+    assert_eq!(index_statistics(&mut aws, global, "by-genre"), (json!(1), json!(16)));
 }
 
 /// Adversarial mode draws the refresh times from the seed. TABLE-019, A-45 in `corpus/clauses/ambiguities.json`.
@@ -157,10 +131,7 @@ fn adversarial_statistics_are_at_most_six_hours_old() {
             let table = aws.describe("music");
             let reported = table["ItemCount"].as_i64().unwrap();
             let count_six_hours_ago = (count - SIX_HOURS_US / (1_800 * SECOND_US)).max(0);
-            assert!(
-                (count_six_hours_ago..=count).contains(&reported),
-                "{seed}: {reported} of {count}"
-            );
+            assert!((count_six_hours_ago..=count).contains(&reported), "{seed}: {reported} of {count}");
             assert_eq!(table["GlobalSecondaryIndexes"][0]["ItemCount"], reported);
             current_count += i32::from(reported == count);
             // Eleven items behind is five and a half hours old.

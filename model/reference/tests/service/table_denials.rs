@@ -10,13 +10,9 @@ const MUSIC: &str = "arn:aws:dynamodb:us-east-1:111122223333:table/music";
 
 /// Denies everything to everyone, but for the members of `more`. One that is null is left out.
 fn policy(more: Value) -> String {
-    let all =
-        json!({"Effect": "Deny", "Principal": "*", "Action": "dynamodb:*", "Resource": MUSIC});
+    let all = json!({"Effect": "Deny", "Principal": "*", "Action": "dynamodb:*", "Resource": MUSIC});
     let mut statement = merged(all, more);
-    statement
-        .as_object_mut()
-        .unwrap()
-        .retain(|_, it| !it.is_null());
+    statement.as_object_mut().unwrap().retain(|_, it| !it.is_null());
     json!({ "Statement": statement }).to_string()
 }
 
@@ -66,20 +62,11 @@ fn a_denial_stops_its_action_however_the_request_names_the_table() {
 
 #[test]
 fn a_denial_keeps_to_its_accounts_and_resources() {
-    let (table, index) = (
-        json!({"TableName": "music"}),
-        json!({"TableName": "music", "IndexName": "by-year"}),
-    );
+    let (table, index) = (json!({"TableName": "music"}), json!({"TableName": "music", "IndexName": "by-year"}));
     for (more, expected) in [
         (json!({"Principal": {"AWS": "111122223333"}}), [true, false]),
-        (
-            json!({"Principal": {"AWS": "444455556666"}}),
-            [false, false],
-        ),
-        (
-            json!({"Resource": format!("{MUSIC}/index/*")}),
-            [false, true],
-        ),
+        (json!({"Principal": {"AWS": "444455556666"}}), [false, false]),
+        (json!({"Resource": format!("{MUSIC}/index/*")}), [false, true]),
     ] {
         let mut aws = with_denial(more.clone());
         let denied = [&table, &index].map(|input| is_denied(&mut aws, "Scan", input));
@@ -106,27 +93,12 @@ fn the_policy_of_create_table_stops_a_typed_request_until_it_is_deleted() {
 fn a_denial_that_cannot_be_enforced_is_refused_wherever_it_is_set() {
     let role = json!({"AWS": "arn:aws:iam::111122223333:role/app"});
     for (more, reason) in [
-        (
-            json!({"Condition": {"Bool": {"aws:SecureTransport": "true"}}}),
-            "Condition",
-        ),
+        (json!({"Condition": {"Bool": {"aws:SecureTransport": "true"}}}), "Condition"),
         (json!({"Effect": "deny", "Principal": role}), "role/app"),
-        (
-            json!({"Principal": null, "NotPrincipal": role}),
-            "NotPrincipal",
-        ),
-        (
-            json!({"Principal": {"Service": "glue.amazonaws.com"}}),
-            "Service",
-        ),
-        (
-            json!({"Resource": "arn:aws:dynamodb:*:*:table/${aws:username}"}),
-            "variable",
-        ),
-        (
-            json!({"Action": ["dynamodb:Scan", "dynamodb:DeleteBackup"]}),
-            "DeleteBackup",
-        ),
+        (json!({"Principal": null, "NotPrincipal": role}), "NotPrincipal"),
+        (json!({"Principal": {"Service": "glue.amazonaws.com"}}), "Service"),
+        (json!({"Resource": "arn:aws:dynamodb:*:*:table/${aws:username}"}), "variable"),
+        (json!({"Action": ["dynamodb:Scan", "dynamodb:DeleteBackup"]}), "DeleteBackup"),
     ] {
         let mut aws = TestService::with_fixed_delays();
         aws.create_table("music");
@@ -174,9 +146,6 @@ fn a_lifted_denial_holds_for_minutes() {
     aws.ok("DeleteResourcePolicy", json!({"ResourceArn": MUSIC}));
     for (wait_s, expected) in [(220, true), (20, false)] {
         aws.advance_s(wait_s);
-        assert_eq!(
-            is_denied(&mut aws, "Scan", &json!({"TableName": "music"})),
-            expected
-        );
+        assert_eq!(is_denied(&mut aws, "Scan", &json!({"TableName": "music"})), expected);
     }
 }

@@ -6,20 +6,12 @@ use serde_json::json;
 use crate::fixture::{TestService, error_response, text};
 
 /// Sends the same request `calls` times at one instant and counts those that succeed. The others must be throttled.
-fn accepted_count(
-    aws: &mut TestService,
-    operation: &str,
-    input: &serde_json::Value,
-    calls: usize,
-) -> usize {
+fn accepted_count(aws: &mut TestService, operation: &str, input: &serde_json::Value, calls: usize) -> usize {
     (0..calls)
         .filter(|_| match aws.call(operation, input.clone()) {
             Ok(_) => true,
             Err(error) => {
-                assert_eq!(
-                    error,
-                    error_response("ThrottlingException", "Rate exceeded")
-                );
+                assert_eq!(error, error_response("ThrottlingException", "Rate exceeded"));
                 false
             }
         })
@@ -38,14 +30,8 @@ fn fixture_with_backup(throttling: Throttling) -> (TestService, serde_json::Valu
 #[test]
 fn nothing_is_throttled_by_default() {
     let (mut aws, backup) = fixture_with_backup(Throttling::Off);
-    assert_eq!(
-        accepted_count(&mut aws, "DescribeBackup", &backup, 200),
-        200
-    );
-    assert_eq!(
-        accepted_count(&mut aws, "ListBackups", &json!({}), 200),
-        200
-    );
+    assert_eq!(accepted_count(&mut aws, "DescribeBackup", &backup, 200), 200);
+    assert_eq!(accepted_count(&mut aws, "ListBackups", &json!({}), 200), 200);
 }
 
 #[test]
@@ -120,14 +106,8 @@ fn a_burst_of_describe_backup_is_throttled_at_the_recorded_positions() {
 fn observed_mode_ignores_limits_that_are_only_documented() {
     let (mut aws, backup) = fixture_with_backup(Throttling::Observed);
     let music = json!({"TableName": "music"});
-    assert_eq!(
-        accepted_count(&mut aws, "DescribeContinuousBackups", &music, 60),
-        60
-    );
-    assert_eq!(
-        accepted_count(&mut aws, "DescribeLimits", &json!({}), 60),
-        60
-    );
+    assert_eq!(accepted_count(&mut aws, "DescribeContinuousBackups", &music, 60), 60);
+    assert_eq!(accepted_count(&mut aws, "DescribeLimits", &json!({}), 60), 60);
     assert_eq!(accepted_count(&mut aws, "DescribeTable", &music, 60), 60);
     assert_eq!(accepted_count(&mut aws, "DescribeBackup", &backup, 60), 10);
 }
@@ -139,14 +119,8 @@ fn describe_operations_have_separate_rate_limits() {
     let (mut aws, _) = fixture_with_backup(Throttling::Observed);
     assert_eq!(accepted_count(&mut aws, "DescribeTimeToLive", &music, 9), 4);
     let (mut aws, _) = fixture_with_backup(Throttling::Documented);
-    assert_eq!(
-        accepted_count(&mut aws, "DescribeTimeToLive", &music, 60),
-        60
-    );
-    assert_eq!(
-        accepted_count(&mut aws, "DescribeContinuousBackups", &music, 60),
-        10
-    );
+    assert_eq!(accepted_count(&mut aws, "DescribeTimeToLive", &music, 60), 60);
+    assert_eq!(accepted_count(&mut aws, "DescribeContinuousBackups", &music, 60), 10);
     assert_eq!(accepted_count(&mut aws, "DescribeLimits", &json!({}), 9), 1);
     aws.advance_s(59);
     assert_eq!(accepted_count(&mut aws, "DescribeLimits", &json!({}), 9), 0);
@@ -165,12 +139,8 @@ fn each_restore_operation_has_its_own_rate_limit() {
     let point_in_time = json!({
         "SourceTableName": "nothing", "TargetTableName": "again", "UseLatestRestorableTime": true,
     });
-    assert_eq!(
-        throttled_count("RestoreTableToPointInTime", &point_in_time),
-        5
-    );
-    let unknown =
-        "arn:aws:dynamodb:us-east-1:111122223333:table/music/backup/01700000000000-00000000";
+    assert_eq!(throttled_count("RestoreTableToPointInTime", &point_in_time), 5);
+    let unknown = "arn:aws:dynamodb:us-east-1:111122223333:table/music/backup/01700000000000-00000000";
     let from_backup = json!({"BackupArn": unknown, "TargetTableName": "again"});
     assert_eq!(throttled_count("RestoreTableFromBackup", &from_backup), 5);
 }
@@ -190,19 +160,8 @@ fn the_token_bucket_refills_up_to_its_burst_size() {
 #[test]
 fn scan_and_describe_table_are_not_throttled() {
     let (mut aws, _) = fixture_with_backup(Throttling::Documented);
-    assert_eq!(
-        accepted_count(
-            &mut aws,
-            "DescribeTable",
-            &json!({"TableName": "music"}),
-            500
-        ),
-        500
-    );
-    assert_eq!(
-        accepted_count(&mut aws, "Scan", &json!({"TableName": "music"}), 500),
-        500
-    );
+    assert_eq!(accepted_count(&mut aws, "DescribeTable", &json!({"TableName": "music"}), 500), 500);
+    assert_eq!(accepted_count(&mut aws, "Scan", &json!({"TableName": "music"}), 500), 500);
 }
 
 #[test]

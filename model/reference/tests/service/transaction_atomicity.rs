@@ -14,9 +14,7 @@ fn transact(aws: &mut TestService, tables: &[&str], v: i64) {
         let item = wire_item(&json!({"pk": format!("{key}"), "v": v}));
         json!({"Put": {"TableName": table, "Item": item}})
     };
-    let puts = tables
-        .iter()
-        .flat_map(|table| (0..KEYS).map(move |key| (table, key)));
+    let puts = tables.iter().flat_map(|table| (0..KEYS).map(move |key| (table, key)));
     let puts: Vec<Value> = puts.map(put).collect();
     aws.ok("TransactWriteItems", json!({"TransactItems": puts}));
 }
@@ -25,10 +23,7 @@ fn transact(aws: &mut TestService, tables: &[&str], v: i64) {
 #[track_caller]
 fn uniform_version(aws: &mut TestService, table: &str) -> Option<i64> {
     let items = aws.items(table);
-    let mut versions: Vec<i64> = items
-        .values()
-        .map(|item| item["v"].as_i64().unwrap())
-        .collect();
+    let mut versions: Vec<i64> = items.values().map(|item| item["v"].as_i64().unwrap()).collect();
     versions.dedup();
     assert!(
         items.is_empty() || items.len() == KEYS && versions.len() == 1,
@@ -45,30 +40,20 @@ fn restore_at_each_instant(
     instants_us: &[i64],
 ) -> Vec<(i64, Vec<Option<i64>>)> {
     let mut results = Vec::new();
-    for (number, instants_us) in instants_us
-        .chunks(CONCURRENT_RESTORES / tables.len())
-        .enumerate()
-    {
+    for (number, instants_us) in instants_us.chunks(CONCURRENT_RESTORES / tables.len()).enumerate() {
         let mut started = Vec::new();
         for us in instants_us {
             for table in tables {
                 let target = format!("{table}-{number}-{us}");
                 let description = aws.start_restore_to(table, &target, restore_time(*us));
-                let reported_us =
-                    timestamp_to_us(&description["RestoreSummary"]["RestoreDateTime"]);
+                let reported_us = timestamp_to_us(&description["RestoreSummary"]["RestoreDateTime"]);
                 started.push((reported_us, target));
             }
         }
         aws.advance_s(800);
         for restores in started.chunks(tables.len()) {
-            assert!(
-                restores
-                    .iter()
-                    .all(|(reported_us, _)| *reported_us == restores[0].0)
-            );
-            let versions = restores
-                .iter()
-                .map(|(_, target)| uniform_version(aws, target));
+            assert!(restores.iter().all(|(reported_us, _)| *reported_us == restores[0].0));
+            let versions = restores.iter().map(|(_, target)| uniform_version(aws, target));
             results.push((restores[0].0, versions.collect()));
         }
         for (_, target) in started {
@@ -97,8 +82,7 @@ fn fixture_with_two_commits(mut aws: TestService) -> (TestService, [i64; 2]) {
 /// Requests a restore to every microsecond, although the service rounds restore times to milliseconds.
 #[test]
 fn a_restore_at_any_microsecond_around_two_commits_splits_no_transaction() {
-    let (mut aws, [first_us, second_us]) =
-        fixture_with_two_commits(TestService::with_fixed_delays());
+    let (mut aws, [first_us, second_us]) = fixture_with_two_commits(TestService::with_fixed_delays());
     let instants: Vec<i64> = (first_us - 1_100..=second_us + 1_100).collect();
     let results = restore_at_each_instant(&mut aws, &["red"], &instants);
     assert_eq!(results.len(), instants.len());
@@ -127,9 +111,7 @@ fn restores_of_two_tables_to_one_instant_agree_on_a_transaction_over_both() {
         let (mut aws, [first_us, second_us]) = fixture_with_two_commits(fixture);
         let instants: Vec<i64> = (first_us - 2_000..second_us + 2_000).step_by(97).collect();
         let mut versions_seen = Vec::new();
-        for (restored_us, versions) in
-            restore_at_each_instant(&mut aws, &["red", "green"], &instants)
-        {
+        for (restored_us, versions) in restore_at_each_instant(&mut aws, &["red", "green"], &instants) {
             assert_eq!(versions[0], versions[1], "at {restored_us}");
             versions_seen.push(versions[0]);
         }
@@ -151,10 +133,7 @@ fn a_restore_to_the_commit_instant_splits_no_transaction() {
         transact(&mut aws, &["red"], v);
     }
     aws.advance_s(700);
-    for (number, (_, versions)) in restore_at_each_instant(&mut aws, &["red"], &instants)
-        .iter()
-        .enumerate()
-    {
+    for (number, (_, versions)) in restore_at_each_instant(&mut aws, &["red"], &instants).iter().enumerate() {
         let v = number as i64;
         let is_valid = versions[0] == Some(v) || versions[0] == (v > 0).then_some(v - 1);
         assert!(is_valid, "{versions:?} at the commit of {v}");
@@ -201,9 +180,7 @@ fn latest_restores_and_backups_split_no_transaction() {
     for v in [9, 19, 29] {
         assert_eq!(uniform_version(&mut aws, &format!("backup-{v}")), Some(v));
     }
-    let versions: Vec<_> = (0..40)
-        .map(|step| uniform_version(&mut aws, &format!("latest-{step}")))
-        .collect();
+    let versions: Vec<_> = (0..40).map(|step| uniform_version(&mut aws, &format!("latest-{step}"))).collect();
     assert!(versions.is_sorted(), "{versions:?}");
     assert_eq!((versions[0], versions[39]), (None, Some(29)));
     aws.delete_table_with_pitr("red");

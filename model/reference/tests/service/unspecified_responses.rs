@@ -1,10 +1,11 @@
-//! Responses of the model that are neither documented nor observed on AWS, so that no conformance case can require them.
+//! Responses of the model that are neither documented nor observed on AWS, so that no conformance case can require
+//! them.
 
 use serde_json::{Value, json};
 
 use crate::fixture::{
-    HOME_REGION, TestService, capacity, global_index, key_schema, merged, restore_input, table_arn,
-    table_input, text, wire_item,
+    HOME_REGION, TestService, capacity, global_index, key_schema, merged, restore_input, table_arn, table_input, text,
+    wire_item,
 };
 
 #[test]
@@ -18,17 +19,14 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
         let item = wire_item(&json!({"pk": "a", "sk": 1}));
         on_music_table(json!({"Item": item, "Expected": {"v": condition}}))
     };
-    let arn_in_other_region = |kind: &str| {
-        format!("{}/{kind}/01700000000000-00000000", table_arn("music"))
-            .replace(HOME_REGION, "eu-west-3")
-    };
+    let arn_in_other_region =
+        |kind: &str| format!("{}/{kind}/01700000000000-00000000", table_arn("music")).replace(HOME_REGION, "eu-west-3");
     let put_and_delete = json!({
         "PutRequest": {"Item": {"pk": {"S": "a"}, "sk": {"N": "1"}}},
         "DeleteRequest": {"Key": {"pk": {"S": "a"}, "sk": {"N": "1"}}},
     });
     let index = global_index("by-genre", "genre", "ALL", Some((1, 1)));
-    let raise_index_capacity =
-        json!({"Update": {"IndexName": "by-genre", "ProvisionedThroughput": capacity(9, 9)}});
+    let raise_index_capacity = json!({"Update": {"IndexName": "by-genre", "ProvisionedThroughput": capacity(9, 9)}});
     let query_from_sk_4 = |condition: &str, forward: bool| {
         on_music_table(json!({
             "KeyConditionExpression": format!("pk = :p AND {condition}"), "ScanIndexForward": forward,
@@ -56,16 +54,8 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
             create(json!({"SSESpecification": {"Enabled": false, "KMSMasterKeyId": "k"}})),
             "KMSMasterKeyId cannot be specified when encryption is not enabled",
         ),
-        (
-            "CreateTable",
-            create(json!({"GlobalSecondaryIndexes": []})),
-            "List of GlobalSecondaryIndexes is empty",
-        ),
-        (
-            "CreateTable",
-            create(json!({"LocalSecondaryIndexes": []})),
-            "List of LocalSecondaryIndexes is empty",
-        ),
+        ("CreateTable", create(json!({"GlobalSecondaryIndexes": []})), "List of GlobalSecondaryIndexes is empty"),
+        ("CreateTable", create(json!({"LocalSecondaryIndexes": []})), "List of LocalSecondaryIndexes is empty"),
         (
             "CreateTable",
             create(json!({
@@ -102,9 +92,7 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
         ),
         (
             "UpdateTable",
-            on_music_table(
-                json!({"GlobalSecondaryIndexUpdates": [raise_index_capacity, raise_index_capacity]}),
-            ),
+            on_music_table(json!({"GlobalSecondaryIndexUpdates": [raise_index_capacity, raise_index_capacity]})),
             "Only one global secondary index update per index is allowed simultaneously. Index: by-genre",
         ),
         (
@@ -124,9 +112,7 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
         ),
         (
             "PutItem",
-            put_with_expected(
-                json!({"ComparisonOperator": "IN", "AttributeValueList": [{"S": "x"}, {"N": "1"}]}),
-            ),
+            put_with_expected(json!({"ComparisonOperator": "IN", "AttributeValueList": [{"S": "x"}, {"N": "1"}]})),
             "AttributeValues inside AttributeValueList must be of same type",
         ),
         (
@@ -136,11 +122,7 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
             "QueryFilter": {"sk": {"ComparisonOperator": "EQ", "AttributeValueList": [{"N": "1"}]}}})),
             "QueryFilter can only contain non-primary key attributes: Primary key attribute: sk",
         ),
-        (
-            "Query",
-            query_from_sk_4("sk = :s", true),
-            "The provided exclusive start key is invalid",
-        ),
+        ("Query", query_from_sk_4("sk = :s", true), "The provided exclusive start key is invalid"),
         (
             "Query",
             query_from_sk_4("sk <= :s", true),
@@ -153,20 +135,12 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
         ),
         (
             "RestoreTableFromBackup",
-            restore_input(
-                &backup,
-                "again",
-                json!({"GlobalSecondaryIndexOverride": [index, index]}),
-            ),
+            restore_input(&backup, "again", json!({"GlobalSecondaryIndexOverride": [index, index]})),
             "Duplicate index name: by-genre",
         ),
         (
             "RestoreTableFromBackup",
-            restore_input(
-                &backup,
-                "again",
-                json!({"OnDemandThroughputOverride": {"MaxReadRequestUnits": 5}}),
-            ),
+            restore_input(&backup, "again", json!({"OnDemandThroughputOverride": {"MaxReadRequestUnits": 5}})),
             "Cannot override MaxReadRequestUnits for OnDemandThroughput",
         ),
         (
@@ -187,34 +161,17 @@ fn invalid_requests_are_rejected_with_the_expected_message() {
             "IncrementalExportSpecification": {"ExportFromTime": 1_700_000_000}}),
             "ExportTime should not be provided when Export Type is Incremental Export",
         ),
-        (
-            "DescribeExport",
-            json!({"ExportArn": arn_in_other_region("export")}),
-            "Export not found: Invalid export arn",
-        ),
-        (
-            "DescribeImport",
-            json!({"ImportArn": arn_in_other_region("import")}),
-            "Import not found: Invalid import arn",
-        ),
+        ("DescribeExport", json!({"ExportArn": arn_in_other_region("export")}), "Export not found: Invalid export arn"),
+        ("DescribeImport", json!({"ImportArn": arn_in_other_region("import")}), "Import not found: Invalid import arn"),
     ];
     for (operation, input, message) in cases {
         let rejected = aws.expect_error(operation, input);
-        assert!(
-            rejected.message.contains(message),
-            "{operation}: {rejected:?}"
-        );
+        assert!(rejected.message.contains(message), "{operation}: {rejected:?}");
     }
     aws.ok("CreateTable", create(json!({})));
     let ttl = json!({"Enabled": true, "AttributeName": "expires"});
-    let rejected = aws.expect_error(
-        "UpdateTimeToLive",
-        json!({"TableName": "new", "TimeToLiveSpecification": ttl}),
-    );
-    assert!(
-        rejected.message.ends_with("Table is being created: new"),
-        "{rejected:?}"
-    );
+    let rejected = aws.expect_error("UpdateTimeToLive", json!({"TableName": "new", "TimeToLiveSpecification": ttl}));
+    assert!(rejected.message.ends_with("Table is being created: new"), "{rejected:?}");
 }
 
 #[test]
@@ -236,19 +193,12 @@ fn transactions_read_four_megabytes_at_most() {
 
 #[test]
 fn the_arn_partition_depends_on_the_region() {
-    for (region, partition) in [
-        ("cn-north-1", "aws-cn"),
-        ("us-gov-west-1", "aws-us-gov"),
-        ("eu-west-1", "aws"),
-    ] {
+    for (region, partition) in [("cn-north-1", "aws-cn"), ("us-gov-west-1", "aws-us-gov"), ("eu-west-1", "aws")] {
         let mut aws = TestService::with_fixed_delays();
         aws.caller.region = region.to_owned();
         aws.create_table("music");
         let arn = text(&aws.describe("music")["TableArn"]);
-        assert!(
-            arn.starts_with(&format!("arn:{partition}:dynamodb:{region}:")),
-            "{arn}"
-        );
+        assert!(arn.starts_with(&format!("arn:{partition}:dynamodb:{region}:")), "{arn}");
     }
 }
 
@@ -277,14 +227,8 @@ fn a_table_reports_its_kms_key_until_encryption_is_disabled() {
     for (name, key) in [("by-id", id), ("by-arn", &arn)] {
         let encryption = json!({"Enabled": true, "KMSMasterKeyId": key});
         aws.create_table_with(name, json!({"SSESpecification": encryption}));
-        assert_eq!(
-            aws.describe(name)["SSEDescription"]["KMSMasterKeyArn"],
-            arn.as_str()
-        );
-        aws.ok(
-            "UpdateTable",
-            json!({"TableName": name, "SSESpecification": {"Enabled": false}}),
-        );
+        assert_eq!(aws.describe(name)["SSEDescription"]["KMSMasterKeyArn"], arn.as_str());
+        aws.ok("UpdateTable", json!({"TableName": name, "SSESpecification": {"Enabled": false}}));
         aws.wait_for_pending_changes();
         assert_eq!(aws.describe(name).get("SSEDescription"), None);
     }
@@ -297,16 +241,9 @@ fn on_demand_read_and_write_limits_can_be_set_separately() {
     aws.create_table_with("music", json!({"OnDemandThroughput": reads(7)}));
     assert_eq!(aws.describe("music")["OnDemandThroughput"], reads(7));
     let backup = aws.backup("music");
-    aws.restore_with(
-        &backup,
-        "copy",
-        json!({"OnDemandThroughputOverride": reads(50)}),
-    );
+    aws.restore_with(&backup, "copy", json!({"OnDemandThroughputOverride": reads(50)}));
     assert_eq!(aws.describe("copy")["OnDemandThroughput"], reads(50));
-    aws.ok(
-        "UpdateTable",
-        json!({"TableName": "music", "OnDemandThroughput": reads(-1)}),
-    );
+    aws.ok("UpdateTable", json!({"TableName": "music", "OnDemandThroughput": reads(-1)}));
     aws.wait_for_pending_changes();
     assert_eq!(aws.describe("music").get("OnDemandThroughput"), None);
 }
@@ -324,10 +261,7 @@ fn a_long_placeholder_of_a_filter_is_rejected_before_the_table_is_looked_up() {
 fn a_decrease_does_not_set_the_last_increase_time() {
     let mut aws = TestService::with_fixed_delays();
     aws.create_indexed_table("music");
-    aws.ok(
-        "UpdateTable",
-        json!({"TableName": "music", "ProvisionedThroughput": capacity(1, 6)}),
-    );
+    aws.ok("UpdateTable", json!({"TableName": "music", "ProvisionedThroughput": capacity(1, 6)}));
     aws.wait_for_pending_changes();
     let reported = aws.describe("music")["ProvisionedThroughput"].take();
     assert!(reported.get("LastDecreaseDateTime").is_some());

@@ -1,5 +1,5 @@
-//! Which status each change of UpdateTable sets, and what is rejected meanwhile (TABLE-009, TABLE-013; AWS records 20.14 and
-//! 20.15 in `corpus/records`).
+//! Which status each change of UpdateTable sets, and what is rejected meanwhile (TABLE-009, TABLE-013; AWS records
+//! 20.14 and 20.15 in `corpus/records`).
 
 use serde_json::{Value, json};
 
@@ -105,10 +105,7 @@ fn a_change_of_encryption_shows_the_earlier_key() {
     let change = |aws: &mut TestService, key: &str| {
         aws.ok("UpdateTable", request(key))["TableDescription"]["SSEDescription"].take()
     };
-    assert_eq!(
-        change(&mut aws, "managed key"),
-        json!({"Status": "UPDATING"})
-    );
+    assert_eq!(change(&mut aws, "managed key"), json!({"Status": "UPDATING"}));
     aws.advance_s(22);
     let mut enabled = aws.describe("music")["SSEDescription"].take();
     assert_eq!(enabled["Status"], "ENABLED");

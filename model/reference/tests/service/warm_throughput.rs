@@ -63,28 +63,18 @@ fn index_warm_throughput(table: &Value) -> &Value {
 #[test]
 fn a_value_set_by_create_table_is_reported_at_once() {
     let mut aws = TestService::with_fixed_delays();
-    let input = merged(
-        on_demand_table_input(),
-        json!({"WarmThroughput": {"ReadUnitsPerSecond": 12_001}}),
-    );
+    let input = merged(on_demand_table_input(), json!({"WarmThroughput": {"ReadUnitsPerSecond": 12_001}}));
     let created = aws.ok("CreateTable", input)["TableDescription"].take();
-    assert_eq!(
-        created["WarmThroughput"],
-        warm_description(12_001, 4_000, "UPDATING")
-    );
+    assert_eq!(created["WarmThroughput"], warm_description(12_001, 4_000, "UPDATING"));
     aws.wait_for_pending_changes();
-    assert_eq!(
-        aws.describe("music")["WarmThroughput"],
-        warm_description(12_001, 4_000, "ACTIVE")
-    );
+    assert_eq!(aws.describe("music")["WarmThroughput"], warm_description(12_001, 4_000, "ACTIVE"));
 }
 
 #[test]
 fn create_table_rejects_a_value_below_the_default() {
     let mut aws = TestService::with_fixed_delays();
-    let with_warm_units = |table: Value, read: i64, write: i64| {
-        merged(table, json!({"WarmThroughput": warm_units(read, write)}))
-    };
+    let with_warm_units =
+        |table: Value, read: i64, write: i64| merged(table, json!({"WarmThroughput": warm_units(read, write)}));
     let errors = [
         with_warm_units(on_demand_table_input(), 11_999, 4_000),
         with_warm_units(provisioned_table_input(10, 10), 5, 5),
@@ -120,10 +110,7 @@ fn a_switch_to_on_demand_raises_warm_throughput_permanently() {
     assert_eq!(table["WarmThroughput"], warm_description(2, 2, "ACTIVE"));
     aws.wait_for_pending_changes();
     let table = aws.describe("music");
-    assert_eq!(
-        table["WarmThroughput"],
-        warm_description(12_000, 4_000, "ACTIVE")
-    );
+    assert_eq!(table["WarmThroughput"], warm_description(12_000, 4_000, "ACTIVE"));
     let index = json!({"IndexName": "by-genre", "ProvisionedThroughput": capacity(1, 1)});
     let back_to_provisioned = json!({
         "BillingMode": "PROVISIONED",
@@ -131,14 +118,8 @@ fn a_switch_to_on_demand_raises_warm_throughput_permanently() {
         "GlobalSecondaryIndexUpdates": [{"Update": index}],
     });
     let table = update_and_wait(&mut aws, back_to_provisioned);
-    assert_eq!(
-        table["WarmThroughput"],
-        warm_description(12_000, 4_000, "ACTIVE")
-    );
-    assert_eq!(
-        *index_warm_throughput(&table),
-        warm_description(12_000, 4_000, "ACTIVE")
-    );
+    assert_eq!(table["WarmThroughput"], warm_description(12_000, 4_000, "ACTIVE"));
+    assert_eq!(*index_warm_throughput(&table), warm_description(12_000, 4_000, "ACTIVE"));
 }
 
 #[test]
@@ -150,47 +131,26 @@ fn an_increase_takes_effect_after_a_delay() {
         "GlobalSecondaryIndexUpdates": [{"Update": index}],
     });
     let table = update(&mut aws, increase);
-    assert_eq!(
-        table["WarmThroughput"],
-        warm_description(12_000, 4_000, "UPDATING")
-    );
-    assert_eq!(
-        *index_warm_throughput(&table),
-        warm_description(12_000, 4_000, "UPDATING")
-    );
+    assert_eq!(table["WarmThroughput"], warm_description(12_000, 4_000, "UPDATING"));
+    assert_eq!(*index_warm_throughput(&table), warm_description(12_000, 4_000, "UPDATING"));
     aws.wait_for_pending_changes();
     let table = aws.describe("music");
-    assert_eq!(
-        table["WarmThroughput"],
-        warm_description(13_000, 5_000, "ACTIVE")
-    );
-    assert_eq!(
-        *index_warm_throughput(&table),
-        warm_description(14_000, 4_000, "ACTIVE")
-    );
+    assert_eq!(table["WarmThroughput"], warm_description(13_000, 5_000, "ACTIVE"));
+    assert_eq!(*index_warm_throughput(&table), warm_description(14_000, 4_000, "ACTIVE"));
 }
 
 #[test]
 fn setting_write_units_keeps_read_units() {
     let mut aws = fixture_with_table(on_demand_table_input());
-    let table = update_and_wait(
-        &mut aws,
-        json!({"WarmThroughput": {"WriteUnitsPerSecond": 6_000}}),
-    );
-    assert_eq!(
-        table["WarmThroughput"],
-        warm_description(12_000, 6_000, "ACTIVE")
-    );
+    let table = update_and_wait(&mut aws, json!({"WarmThroughput": {"WriteUnitsPerSecond": 6_000}}));
+    assert_eq!(table["WarmThroughput"], warm_description(12_000, 6_000, "ACTIVE"));
 }
 
 #[test]
 fn a_restored_table_derives_warm_throughput_from_its_capacity() {
     let mut aws = fixture_with_table(provisioned_table_input(3, 3));
     update_and_wait(&mut aws, json!({"WarmThroughput": warm_units(50, 50)}));
-    let backup = aws.ok(
-        "CreateBackup",
-        json!({"TableName": "music", "BackupName": "before"}),
-    );
+    let backup = aws.ok("CreateBackup", json!({"TableName": "music", "BackupName": "before"}));
     aws.wait_for_pending_changes();
     let input = json!({
         "TargetTableName": "again",
@@ -199,10 +159,7 @@ fn a_restored_table_derives_warm_throughput_from_its_capacity() {
     let restoring = aws.ok("RestoreTableFromBackup", input)["TableDescription"].take();
     assert_eq!(restoring.get("WarmThroughput"), None);
     aws.wait_for_pending_changes();
-    assert_eq!(
-        aws.describe("again")["WarmThroughput"],
-        warm_description(3, 3, "ACTIVE")
-    );
+    assert_eq!(aws.describe("again")["WarmThroughput"], warm_description(3, 3, "ACTIVE"));
 }
 
 #[test]
@@ -211,16 +168,10 @@ fn an_index_is_warm_as_soon_as_it_has_its_new_capacity() {
     aws.ok("CreateTable", provisioned_table_input(1, 1));
     aws.wait_for_pending_changes();
     let index = json!({"IndexName": "by-genre", "ProvisionedThroughput": capacity(20, 30)});
-    update(
-        &mut aws,
-        json!({"GlobalSecondaryIndexUpdates": [{"Update": index}]}),
-    );
+    update(&mut aws, json!({"GlobalSecondaryIndexUpdates": [{"Update": index}]}));
     // The index takes two seconds. A change of the table in between does not delay it.
     aws.advance_s(1);
     update(&mut aws, json!({"ProvisionedThroughput": capacity(2, 2)}));
     aws.advance_s(1);
-    assert_eq!(
-        *index_warm_throughput(&aws.describe("music")),
-        warm_description(20, 30, "ACTIVE")
-    );
+    assert_eq!(*index_warm_throughput(&aws.describe("music")), warm_description(20, 30, "ACTIVE"));
 }

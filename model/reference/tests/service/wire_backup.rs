@@ -57,11 +57,7 @@ fn a_backup_after_its_table_was_deleted_and_made_again() {
     );
     aws.wait_for_pending_changes();
     aws.backup("music");
-    script.call(
-        &mut aws,
-        "DescribeBackup",
-        json!({"BackupArn": old_table_backup}),
-    );
+    script.call(&mut aws, "DescribeBackup", json!({"BackupArn": old_table_backup}));
     script.call(&mut aws, "ListBackups", json!({"TableName": "music"}));
     assert_snapshot!(script.text());
 }
@@ -76,11 +72,7 @@ fn pages_of_a_listing() {
     }
     let page = script.call(&mut aws, "ListBackups", json!({"Limit": 2}));
     let cursor = &page["LastEvaluatedBackupArn"];
-    script.call(
-        &mut aws,
-        "ListBackups",
-        json!({"Limit": 2, "ExclusiveStartBackupArn": cursor}),
-    );
+    script.call(&mut aws, "ListBackups", json!({"Limit": 2, "ExclusiveStartBackupArn": cursor}));
     script.call(&mut aws, "ListBackups", json!({"TableName": "never-there"}));
     assert_snapshot!(script.text());
 }
@@ -91,18 +83,10 @@ fn continuous_backups() {
     aws.ok("CreateTable", table_input("music", json!({})));
     aws.advance_s(3);
     script.note("just ACTIVE");
-    script.call(
-        &mut aws,
-        "DescribeContinuousBackups",
-        json!({"TableName": "music"}),
-    );
+    script.call(&mut aws, "DescribeContinuousBackups", json!({"TableName": "music"}));
     script.note("backups can be taken");
     aws.wait_for_pending_changes();
-    script.call(
-        &mut aws,
-        "DescribeContinuousBackups",
-        json!({"TableName": "music"}),
-    );
+    script.call(&mut aws, "DescribeContinuousBackups", json!({"TableName": "music"}));
     let recovery_request = |enabled: bool, days: Option<i64>| {
         let mut specification = json!({"PointInTimeRecoveryEnabled": enabled});
         if let Some(days) = days {
@@ -110,21 +94,9 @@ fn continuous_backups() {
         }
         json!({"TableName": "music", "PointInTimeRecoverySpecification": specification})
     };
-    script.call(
-        &mut aws,
-        "UpdateContinuousBackups",
-        recovery_request(true, None),
-    );
+    script.call(&mut aws, "UpdateContinuousBackups", recovery_request(true, None));
     aws.advance_s(400);
-    script.call(
-        &mut aws,
-        "UpdateContinuousBackups",
-        recovery_request(true, Some(7)),
-    );
-    script.call(
-        &mut aws,
-        "UpdateContinuousBackups",
-        recovery_request(false, None),
-    );
+    script.call(&mut aws, "UpdateContinuousBackups", recovery_request(true, Some(7)));
+    script.call(&mut aws, "UpdateContinuousBackups", recovery_request(false, None));
     assert_snapshot!(script.text());
 }

@@ -6,8 +6,8 @@ use lookback_reference::{Choices, Failure};
 use serde_json::{Value, json};
 
 use crate::fixture::{
-    HOUR_US, SECOND_US, TestService, Transcript, export_period, invalid_line_error, merged,
-    source_item, table_arn, table_creation_parameters, text,
+    HOUR_US, SECOND_US, TestService, Transcript, export_period, invalid_line_error, merged, source_item, table_arn,
+    table_creation_parameters, text,
 };
 
 fn fixture_with_one_item() -> TestService {
@@ -19,10 +19,7 @@ fn fixture_with_one_item() -> TestService {
 }
 
 fn export_input(parameters: Value) -> Value {
-    merged(
-        json!({"TableArn": table_arn("music"), "S3Bucket": "demo-bucket"}),
-        parameters,
-    )
+    merged(json!({"TableArn": table_arn("music"), "S3Bucket": "demo-bucket"}), parameters)
 }
 
 fn import_input(parameters: Value) -> Value {
@@ -41,11 +38,7 @@ fn import_input(parameters: Value) -> Value {
 fn the_lifecycle_of_an_export() {
     let (mut script, mut aws) = (Transcript::default(), fixture_with_one_item());
     let parameters = json!({"S3Prefix": "nightly", "ClientToken": "token-1"});
-    let body = script.call(
-        &mut aws,
-        "ExportTableToPointInTime",
-        export_input(parameters),
-    );
+    let body = script.call(&mut aws, "ExportTableToPointInTime", export_input(parameters));
     let arn = text(&body["ExportDescription"]["ExportArn"]);
     script.call(&mut aws, "ListExports", json!({}));
     script.note("its objects are written");
@@ -69,11 +62,7 @@ fn the_lifecycle_of_an_incremental_export() {
         export_period(from_us, aws.now_us - aws.now_us % SECOND_US),
         json!({"ClientToken": "token-1", "ExportFormat": "ION"}),
     );
-    let body = script.call(
-        &mut aws,
-        "ExportTableToPointInTime",
-        export_input(parameters),
-    );
+    let body = script.call(&mut aws, "ExportTableToPointInTime", export_input(parameters));
     let arn = text(&body["ExportDescription"]["ExportArn"]);
     script.note("its objects are written");
     aws.wait_for_due_export();
@@ -86,11 +75,7 @@ fn the_lifecycle_of_an_incremental_export() {
 #[test]
 fn an_export_that_fails() {
     let (mut script, mut aws) = (Transcript::default(), fixture_with_one_item());
-    let body = script.call(
-        &mut aws,
-        "ExportTableToPointInTime",
-        export_input(json!({})),
-    );
+    let body = script.call(&mut aws, "ExportTableToPointInTime", export_input(json!({})));
     let arn = text(&body["ExportDescription"]["ExportArn"]);
     script.note("its bucket is not there");
     aws.wait_for_due_export();
@@ -159,8 +144,7 @@ fn the_recorded_errors() {
     let (mut script, mut aws) = (Transcript::default(), fixture_with_one_item());
     aws.create_table("plain");
     let now_us = aws.now_us;
-    let specification =
-        export_period(now_us - HOUR_US, now_us)["IncrementalExportSpecification"].clone();
+    let specification = export_period(now_us - HOUR_US, now_us)["IncrementalExportSpecification"].clone();
     for parameters in [
         json!({"TableArn": "music"}),
         json!({"TableArn": table_arn("missing")}),
@@ -180,21 +164,13 @@ fn the_recorded_errors() {
         json!({"S3SseKmsKeyId": "alias/x"}),
         json!({"FilterSpecification": {}}),
     ] {
-        script.expect_error(
-            &mut aws,
-            "ExportTableToPointInTime",
-            export_input(parameters),
-        );
+        script.expect_error(&mut aws, "ExportTableToPointInTime", export_input(parameters));
     }
     let arn = format!("{}/export/01801627506789-0a1b2c3d", table_arn("music"));
     script.expect_error(&mut aws, "DescribeExport", json!({"ExportArn": arn}));
     let arn = arn.replace("/export/", "/import/");
     script.expect_error(&mut aws, "DescribeImport", json!({"ImportArn": arn}));
-    script.expect_error(
-        &mut aws,
-        "DescribeImport",
-        json!({"ImportArn": table_arn("music")}),
-    );
+    script.expect_error(&mut aws, "DescribeImport", json!({"ImportArn": table_arn("music")}));
     for parameters in [
         json!({}),
         json!({"ClientToken": null}),

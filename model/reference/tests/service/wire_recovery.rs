@@ -31,11 +31,7 @@ fn set_up_recorded_scenario(script: &mut Transcript) -> (TestService, i64) {
             "GlobalSecondaryIndexes": [global_index("by-gpk", "gpk", "ALL", Some((2, 2)))],
         }),
     );
-    for item in [
-        indexed_item("alpha", 1, "old"),
-        indexed_item("beta", 1, "old"),
-        json!({"pk": "stable", "v": 1}),
-    ] {
+    for item in [indexed_item("alpha", 1, "old"), indexed_item("beta", 1, "old"), json!({"pk": "stable", "v": 1})] {
         aws.put("music", item);
     }
     aws.now_us = START_US + 60 * SECOND_US + 700_000;
@@ -93,43 +89,24 @@ fn the_recorded_restores_of_one_source_to_two_times() {
     script.call(&mut aws, "DescribeContinuousBackups", source);
     aws.now_us = START_US + 386 * SECOND_US;
     let restore_request = |target: &str, time: Value| {
-        crate::fixture::merged(
-            json!({"SourceTableName": "music", "TargetTableName": target}),
-            time,
-        )
+        crate::fixture::merged(json!({"SourceTableName": "music", "TargetTableName": target}), time)
     };
     let point = json!({"RestoreDateTime": restore_point_us / SECOND_US});
     let latest = json!({"UseLatestRestorableTime": true});
-    script.call(
-        &mut aws,
-        "RestoreTableToPointInTime",
-        restore_request("past", point),
-    );
-    script.call(
-        &mut aws,
-        "RestoreTableToPointInTime",
-        restore_request("late", latest),
-    );
+    script.call(&mut aws, "RestoreTableToPointInTime", restore_request("past", point));
+    script.call(&mut aws, "RestoreTableToPointInTime", restore_request("late", latest));
     script.note("200 seconds later");
     aws.advance_s(200);
     for (table, gpks) in [("past", ["old", "new"]), ("late", ["old", "new"])] {
         script.call(&mut aws, "DescribeTable", json!({"TableName": table}));
-        script.call(
-            &mut aws,
-            "Scan",
-            json!({"TableName": table, "ConsistentRead": true}),
-        );
+        script.call(&mut aws, "Scan", json!({"TableName": table, "ConsistentRead": true}));
         for gpk in gpks {
             record_index_count(&mut aws, &mut script, table, gpk);
         }
     }
     script.note("seconds later: the switch of the restored table, and its tags");
     aws.advance_s(10);
-    script.call(
-        &mut aws,
-        "DescribeContinuousBackups",
-        json!({"TableName": "past"}),
-    );
+    script.call(&mut aws, "DescribeContinuousBackups", json!({"TableName": "past"}));
     let arn = text(&aws.describe("past")["TableArn"]);
     script.call(&mut aws, "ListTagsOfResource", json!({"ResourceArn": arn}));
     assert_snapshot!(script.text());

@@ -4,8 +4,7 @@ use insta::assert_snapshot;
 use serde_json::json;
 
 use crate::fixture::{
-    TestService, Transcript, create_table_with_all_features, global_index, merged, restore_input,
-    text,
+    TestService, Transcript, create_table_with_all_features, global_index, merged, restore_input, text,
 };
 
 #[test]
@@ -33,29 +32,13 @@ fn what_is_left_of_a_table_with_everything() {
     let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
     create_table_with_all_features(&mut aws, "music");
     let arn = aws.backup("music");
-    script.call(
-        &mut aws,
-        "RestoreTableFromBackup",
-        restore_input(&arn, "again", json!({})),
-    );
+    script.call(&mut aws, "RestoreTableFromBackup", restore_input(&arn, "again", json!({})));
     aws.wait_for_pending_changes();
     let table = script.call(&mut aws, "DescribeTable", json!({"TableName": "again"}));
     let table_arn = text(&table["Table"]["TableArn"]);
-    script.call(
-        &mut aws,
-        "DescribeTimeToLive",
-        json!({"TableName": "again"}),
-    );
-    script.call(
-        &mut aws,
-        "DescribeContinuousBackups",
-        json!({"TableName": "again"}),
-    );
-    script.call(
-        &mut aws,
-        "ListTagsOfResource",
-        json!({"ResourceArn": table_arn}),
-    );
+    script.call(&mut aws, "DescribeTimeToLive", json!({"TableName": "again"}));
+    script.call(&mut aws, "DescribeContinuousBackups", json!({"TableName": "again"}));
+    script.call(&mut aws, "ListTagsOfResource", json!({"ResourceArn": table_arn}));
     assert_snapshot!(script.text());
 }
 

@@ -4,8 +4,8 @@ use insta::assert_snapshot;
 use serde_json::json;
 
 use crate::fixture::{
-    TestService, Transcript, capacity, create_table_with_all_features, global_index,
-    indexed_table_parameters, table_input,
+    TestService, Transcript, capacity, create_table_with_all_features, global_index, indexed_table_parameters,
+    table_input,
 };
 
 #[test]
@@ -30,11 +30,7 @@ fn a_table_with_everything() {
     let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
     create_table_with_all_features(&mut aws, "music");
     script.call(&mut aws, "DescribeTable", json!({"TableName": "music"}));
-    script.call(
-        &mut aws,
-        "DescribeTimeToLive",
-        json!({"TableName": "music"}),
-    );
+    script.call(&mut aws, "DescribeTimeToLive", json!({"TableName": "music"}));
     script.call(&mut aws, "DeleteTable", json!({"TableName": "music"}));
     assert_snapshot!(script.text());
 }
@@ -42,11 +38,7 @@ fn a_table_with_everything() {
 #[test]
 fn a_table_that_is_updated() {
     let (mut aws, mut script) = (TestService::with_fixed_delays(), Transcript::default());
-    script.call(
-        &mut aws,
-        "CreateTable",
-        table_input("music", indexed_table_parameters()),
-    );
+    script.call(&mut aws, "CreateTable", table_input("music", indexed_table_parameters()));
     aws.wait_for_pending_changes();
     let change_capacity = json!({"TableName": "music", "ProvisionedThroughput": capacity(9, 1)});
     script.call(&mut aws, "UpdateTable", change_capacity);
@@ -85,24 +77,12 @@ fn tags_and_time_to_live() {
     aws.create_table("music");
     let arn = aws.describe("music")["TableArn"].clone();
     let tags = json!([{"Key": "team", "Value": "audio"}, {"Key": "empty", "Value": ""}]);
-    script.call(
-        &mut aws,
-        "TagResource",
-        json!({"ResourceArn": arn, "Tags": tags}),
-    );
+    script.call(&mut aws, "TagResource", json!({"ResourceArn": arn, "Tags": tags}));
     script.call(&mut aws, "ListTagsOfResource", json!({"ResourceArn": arn}));
-    script.call(
-        &mut aws,
-        "UntagResource",
-        json!({"ResourceArn": arn, "TagKeys": ["team"]}),
-    );
+    script.call(&mut aws, "UntagResource", json!({"ResourceArn": arn, "TagKeys": ["team"]}));
     let specification = json!({"Enabled": true, "AttributeName": "expires"});
     let ttl = json!({"TableName": "music", "TimeToLiveSpecification": specification});
     script.call(&mut aws, "UpdateTimeToLive", ttl);
-    script.call(
-        &mut aws,
-        "DescribeTimeToLive",
-        json!({"TableName": "music"}),
-    );
+    script.call(&mut aws, "DescribeTimeToLive", json!({"TableName": "music"}));
     assert_snapshot!(script.text());
 }

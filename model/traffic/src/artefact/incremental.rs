@@ -14,26 +14,16 @@ pub fn apply_incremental_export(before: Vec<Arc<Item>>, changes: Vec<Change>) ->
     };
     let key = |item: &Item| key_text(item, &first_keys);
     let old = before.into_iter().map(|item| (key(&item), item));
-    let new = changes
-        .into_iter()
-        .map(|change| (key(&change.keys), change.new_image));
-    apply_changes(old, new)
-        .into_iter()
-        .map(|(_, item)| item)
-        .collect()
+    let new = changes.into_iter().map(|change| (key(&change.keys), change.new_image));
+    apply_changes(old, new).into_iter().map(|(_, item)| item).collect()
 }
 
-/// The table at the start of an incremental export according to its old images, if they disagree with `before`, the items of
-/// a full export of that time. If a key occurs twice, its first change counts.
-pub fn items_implied_by_old_images(
-    before: &[Arc<Item>],
-    changes: &[Change],
-) -> Option<Vec<Arc<Item>>> {
+/// The table at the start of an incremental export according to its old images, if they disagree with `before`, the
+/// items of a full export of that time. If a key occurs twice, its first change counts.
+pub fn items_implied_by_old_images(before: &[Arc<Item>], changes: &[Change]) -> Option<Vec<Arc<Item>>> {
     let first_keys = &changes.first()?.keys;
-    let items_by_key: BTreeMap<Vec<u8>, &Arc<Item>> = before
-        .iter()
-        .map(|item| (key_text(item, first_keys), item))
-        .collect();
+    let items_by_key: BTreeMap<Vec<u8>, &Arc<Item>> =
+        before.iter().map(|item| (key_text(item, first_keys), item)).collect();
     let agrees = |change: &Change| {
         let exported = items_by_key.get(&key_text(&change.keys, first_keys));
         change.old_image.as_ref() == exported.copied()
@@ -41,10 +31,7 @@ pub fn items_implied_by_old_images(
     if changes.iter().all(agrees) {
         return None;
     }
-    let undone = changes.iter().rev().map(|change| Change {
-        new_image: change.old_image.clone(),
-        ..change.clone()
-    });
+    let undone = changes.iter().rev().map(|change| Change { new_image: change.old_image.clone(), ..change.clone() });
     Some(apply_incremental_export(before.to_vec(), undone.collect()))
 }
 
@@ -70,9 +57,7 @@ pub fn broken_rule(changes: &[Change], (from_us, to_us): (i64, i64)) -> Option<&
 
 /// The primary key of `item` as JSON. `example_key` supplies the names of the key attributes.
 fn key_text(item: &Item, example_key: &Item) -> Vec<u8> {
-    let attributes = example_key
-        .iter()
-        .filter_map(|(name, _)| Some((name.clone(), item.get(name)?.clone())));
+    let attributes = example_key.iter().filter_map(|(name, _)| Some((name.clone(), item.get(name)?.clone())));
     let mut text = Vec::new();
     write_item(&attributes.collect(), &mut text);
     text
@@ -129,9 +114,7 @@ mod tests {
         let a1 = r#"{"pk":{"S":"a"},"v":{"N":"1"}}"#;
         let a2 = r#"{"pk":{"S":"a"},"v":{"N":"2"}}"#;
         let b1 = r#"{"pk":{"S":"b"},"v":{"N":"1"}}"#;
-        let implied = |key, old_image| {
-            items_implied_by_old_images(&[item(a1)], &[change_from(key, old_image)])
-        };
+        let implied = |key, old_image| items_implied_by_old_images(&[item(a1)], &[change_from(key, old_image)]);
         assert_eq!(implied("a", Some(a1)), None);
         assert_eq!(implied("b", None), None);
         assert_eq!(implied("a", Some(a2)), Some(vec![item(a2)]));

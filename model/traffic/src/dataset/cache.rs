@@ -19,10 +19,7 @@ pub struct ContentsCache {
 impl ContentsCache {
     /// Like [`Dataset::contents`], but replays only the rounds after the latest cached version of the dataset.
     pub fn contents(&mut self, dataset: &Dataset) -> Contents {
-        let earlier = self
-            .versions
-            .iter()
-            .filter(|(version, _)| dataset.is_continuation_of(version));
+        let earlier = self.versions.iter().filter(|(version, _)| dataset.is_continuation_of(version));
         let (first_round, mut contents) = earlier
             .max_by_key(|(version, _)| version.round_count())
             .map(|(version, contents)| (version.round_count(), contents.clone()))
@@ -45,12 +42,7 @@ impl ContentsCache {
         }
         self.versions.push_back((dataset.clone(), contents.clone()));
         while self.versions.len() > VERSIONS_MAX
-            || self
-                .versions
-                .iter()
-                .map(|(_, it)| it.key_count())
-                .sum::<usize>()
-                > KEYS_MAX
+            || self.versions.iter().map(|(_, it)| it.key_count()).sum::<usize>() > KEYS_MAX
         {
             self.versions.pop_front();
         }
@@ -79,18 +71,8 @@ mod tests {
             // One more round of writes, in which a random one of the first three item changes has an unexpected result.
             let child = parent.after(Activity::Write, [rng.below(3) as usize].into());
             for dataset in [parent, &child] {
-                assert!(
-                    cache
-                        .contents(dataset)
-                        .written_since(1)
-                        .eq(dataset.contents().written_since(1))
-                );
-                assert!(
-                    cache
-                        .contents(dataset)
-                        .items()
-                        .eq(dataset.contents().items())
-                );
+                assert!(cache.contents(dataset).written_since(1).eq(dataset.contents().written_since(1)));
+                assert!(cache.contents(dataset).items().eq(dataset.contents().items()));
             }
             datasets.push(child);
         }

@@ -26,30 +26,16 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
     for value in minimal_values() {
         let nested = AttributeValue::map(attributes([
             ("m", value.clone()),
-            (
-                "l",
-                AttributeValue::list(vec![value.clone(), text("x"), value.clone()]),
-            ),
+            ("l", AttributeValue::list(vec![value.clone(), text("x"), value.clone()])),
         ]));
         non_key_attributes.push(attributes([(VALUE, value.clone())]));
-        non_key_attributes.push(attributes([
-            ("map", nested),
-            ("list", AttributeValue::list(vec![value])),
-        ]));
+        non_key_attributes.push(attributes([("map", nested), ("list", AttributeValue::list(vec![value]))]));
     }
-    let containers = deeply_nested_values()
-        .chain(wide_containers())
-        .chain(lookalikes());
+    let containers = deeply_nested_values().chain(wide_containers()).chain(lookalikes());
     non_key_attributes.extend(containers.map(|value| attributes([(VALUE, value)])));
-    non_key_attributes.push(
-        (0..WIDE_ELEMENT_COUNT)
-            .map(|it| (format!("a{it:04}"), number(it)))
-            .collect(),
-    );
-    non_key_attributes.push(attributes([
-        ("a.b", number(1)),
-        ("a", AttributeValue::map(attributes([("b", number(2))]))),
-    ]));
+    non_key_attributes.push((0..WIDE_ELEMENT_COUNT).map(|it| (format!("a{it:04}"), number(it))).collect());
+    non_key_attributes
+        .push(attributes([("a.b", number(1)), ("a", AttributeValue::map(attributes([("b", number(2))])))]));
     // Each is a prefix length and a last character. The first two names differ only after 255 bytes.
     let long_names = [(255, '1'), (255, '2'), (2_000, '1'), (32_999, '1')];
     non_key_attributes.push(
@@ -58,15 +44,9 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
             .map(|(length, last)| (format!("{}{last}", "n".repeat(length)), number(length)))
             .collect(),
     );
-    for value in [
-        Bool(true),
-        number(1_700_000_000),
-        AttributeValue::map(attributes([("pk", text("inner"))])),
-    ] {
+    for value in [Bool(true), number(1_700_000_000), AttributeValue::map(attributes([("pk", text("inner"))]))] {
         let names = METADATA_NAMES.iter().chain(&AttributeValue::DESCRIPTORS);
-        let named: Item = names
-            .map(|name| ((*name).to_owned(), value.clone()))
-            .collect();
+        let named: Item = names.map(|name| ((*name).to_owned(), value.clone())).collect();
         non_key_attributes.push(attributes([(VALUE, AttributeValue::map(named.clone()))]));
         non_key_attributes.push(named);
     }
@@ -75,23 +55,15 @@ pub(super) fn items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(
     non_key_attributes.extend((0..count).map(|_| values::edge_case_attributes(rng)));
 
     // Edge-case partition keys in a table without a sort key.
-    let keys = values::texts()
-        .into_iter()
-        .chain((0..).map(|it| format!("document{it}")));
-    let items = keys
-        .zip(non_key_attributes)
-        .enumerate()
-        .map(|(position, (key, mut item))| {
-            // A third of the items get index keys.
-            if position % 3 == 1 {
-                item.insert(GROUP_INDEX_KEY.to_owned(), text("documents"));
-                item.insert(
-                    RANK_INDEX_KEY.to_owned(),
-                    schema.ordinary_value(RANK_INDEX_KEY, position % 5).value(),
-                );
-            }
-            ((Scalar::S(key), None), item)
-        });
+    let keys = values::texts().into_iter().chain((0..).map(|it| format!("document{it}")));
+    let items = keys.zip(non_key_attributes).enumerate().map(|(position, (key, mut item))| {
+        // A third of the items get index keys.
+        if position % 3 == 1 {
+            item.insert(GROUP_INDEX_KEY.to_owned(), text("documents"));
+            item.insert(RANK_INDEX_KEY.to_owned(), schema.ordinary_value(RANK_INDEX_KEY, position % 5).value());
+        }
+        ((Scalar::S(key), None), item)
+    });
     items.collect()
 }
 
@@ -118,18 +90,11 @@ fn minimal_values() -> Vec<AttributeValue> {
 fn deeply_nested_values() -> impl Iterator<Item = AttributeValue> {
     let levels_max = NESTING_LEVELS_MAX;
     // Each is `(levels, map_every)`: every `map_every`-th level is a map, and the others are lists.
-    let shapes = [
-        (levels_max, 1),
-        (levels_max, 2),
-        (levels_max, levels_max),
-        (12, 2),
-    ];
+    let shapes = [(levels_max, 1), (levels_max, 2), (levels_max, levels_max), (12, 2)];
     shapes.into_iter().map(|(levels, map_every)| {
-        (1..levels).fold(B([0xff, 0].into()), |inner, level| {
-            match level % map_every {
-                0 => AttributeValue::map(attributes([("down", inner), ("level", number(level))])),
-                _ => AttributeValue::list(vec![inner, number((1 << 30) + level)]),
-            }
+        (1..levels).fold(B([0xff, 0].into()), |inner, level| match level % map_every {
+            0 => AttributeValue::map(attributes([("down", inner), ("level", number(level))])),
+            _ => AttributeValue::list(vec![inner, number((1 << 30) + level)]),
         })
     })
 }
@@ -137,16 +102,10 @@ fn deeply_nested_values() -> impl Iterator<Item = AttributeValue> {
 fn wide_containers() -> [AttributeValue; 5] {
     [
         AttributeValue::list((0..WIDE_ELEMENT_COUNT).rev().map(number).collect()),
-        AttributeValue::map(
-            (0..WIDE_ELEMENT_COUNT)
-                .map(|it| (format!("{it:04}"), Bool(it % 2 == 0)))
-                .collect(),
-        ),
+        AttributeValue::map((0..WIDE_ELEMENT_COUNT).map(|it| (format!("{it:04}"), Bool(it % 2 == 0))).collect()),
         Ss((0..WIDE_ELEMENT_COUNT).map(|it| it.to_string()).collect()),
         Ns((0..WIDE_ELEMENT_COUNT as u64).map(Number::from).collect()),
-        Bs((0..WIDE_ELEMENT_COUNT as u16)
-            .map(|it| it.to_be_bytes().to_vec())
-            .collect()),
+        Bs((0..WIDE_ELEMENT_COUNT as u16).map(|it| it.to_be_bytes().to_vec()).collect()),
     ]
 }
 
@@ -163,19 +122,11 @@ fn lookalikes() -> Vec<AttributeValue> {
         single("L", AttributeValue::list(Vec::new())),
         single("M", single("M", AttributeValue::map(Item::new()))),
         AttributeValue::map(attributes([("0", text("a")), ("1", text("b"))])),
-        AttributeValue::map(attributes([
-            ("type", text("Buffer")),
-            ("data", AttributeValue::list(vec![number(1)])),
-        ])),
+        AttributeValue::map(attributes([("type", text("Buffer")), ("data", AttributeValue::list(vec![number(1)]))])),
         AttributeValue::list(vec![text("b"), text("a")]),
         AttributeValue::list(vec![text("a"), text("a")]),
         AttributeValue::list(vec![B([2].into()), B([1].into())]),
-        AttributeValue::list(vec![
-            number(1),
-            S("1".into()),
-            Bool(true),
-            B(b"1".to_vec().into()),
-        ]),
+        AttributeValue::list(vec![number(1), S("1".into()), Bool(true), B(b"1".to_vec().into())]),
         AttributeValue::list(vec![
             AttributeValue::list(vec![number(1), number(2)]),
             AttributeValue::list(vec![AttributeValue::list(Vec::new())]),

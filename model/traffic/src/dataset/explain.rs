@@ -1,6 +1,7 @@
 //! Says what the wrong items of a dataset have in common: a size, a kind of value, or a position.
 //!
-//! A sentence is offered only if it fits every wrong item and no right one, and if chance is an unlikely explanation of that.
+//! A sentence is offered only if it fits every wrong item and no right one, and if chance is an unlikely explanation of
+//! that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,8 +21,7 @@ const ODDS_MIN: f64 = 20.0;
 
 /// Whether wrong items that are drawn at random would often be exactly those of one of so many sentences.
 fn may_be_chance(sentence_count: usize, wrong_count: usize, right_count: usize) -> bool {
-    let factors = (1..=wrong_count.min(right_count))
-        .map(|it| (wrong_count.max(right_count) + it) as f64 / it as f64);
+    let factors = (1..=wrong_count.min(right_count)).map(|it| (wrong_count.max(right_count) + it) as f64 / it as f64);
     factors.product::<f64>() < ODDS_MIN * sentence_count as f64
 }
 
@@ -47,26 +47,15 @@ const KINDS: [(&str, IsOfKind); 12] = {
             matches!(it, S(text) if text.is_empty()) || matches!(it, B(bytes) if bytes.is_empty())
         }),
         ("an empty map", |it| matches!(it, M(map) if map.is_empty())),
-        (
-            "an empty list",
-            |it| matches!(it, L(list) if list.is_empty()),
-        ),
+        ("an empty list", |it| matches!(it, L(list) if list.is_empty())),
         (
             "a number of more than 15 digits",
             |it| matches!(it, N(number) if number.to_string().replace(['-', '.'], "").trim_matches('0').len() > 15),
         ),
-        ("text beyond ASCII", |it| {
-            has_text(it, |text| !text.is_ascii())
-        }),
-        ("a character beyond U+FFFF", |it| {
-            has_text(it, |text| text.chars().any(|it| it.len_utf16() > 1))
-        }),
-        ("a control character", |it| {
-            has_text(it, |text| text.contains(char::is_control))
-        }),
-        ("text with white space at an end", |it| {
-            has_text(it, |text| text.trim() != text)
-        }),
+        ("text beyond ASCII", |it| has_text(it, |text| !text.is_ascii())),
+        ("a character beyond U+FFFF", |it| has_text(it, |text| text.chars().any(|it| it.len_utf16() > 1))),
+        ("a control character", |it| has_text(it, |text| text.contains(char::is_control))),
+        ("text with white space at an end", |it| has_text(it, |text| text.trim() != text)),
     ]
 };
 
@@ -122,17 +111,11 @@ fn by_position(wrong: &BTreeSet<usize>, right: &BTreeSet<usize>, order: &str) ->
     match right.range(first..last).next() {
         // Each of two orders has two ends.
         _ if may_be_chance(4, wrong.len(), right.len()) => None,
-        None if right.last() < Some(&first) => {
-            Some(format!("come after the first {first} {order}"))
+        None if right.last() < Some(&first) => Some(format!("come after the first {first} {order}")),
+        None if right.first() > Some(&last) => Some(format!("are among the first {} {order}", last + 1)),
+        None if wrong.len() >= SPACED_COUNT_MIN => {
+            Some(format!("are the numbers {} to {} {order}", first + 1, last + 1))
         }
-        None if right.first() > Some(&last) => {
-            Some(format!("are among the first {} {order}", last + 1))
-        }
-        None if wrong.len() >= SPACED_COUNT_MIN => Some(format!(
-            "are the numbers {} to {} {order}",
-            first + 1,
-            last + 1
-        )),
         _ => is_spaced.then(|| format!("are one in every {step} {order}")),
     }
 }
@@ -141,9 +124,7 @@ impl Dataset {
     /// What the items with these keys have in common, and the others lack, as the end of "the items that ...".
     pub fn common_to(&self, wrong_keys: &BTreeSet<Key>) -> Option<String> {
         let contents = self.contents();
-        let (wrong, right): (Vec<_>, Vec<_>) = contents
-            .items()
-            .partition(|(key, _)| wrong_keys.contains(key));
+        let (wrong, right): (Vec<_>, Vec<_>) = contents.items().partition(|(key, _)| wrong_keys.contains(key));
         let by_order = |positions: BTreeMap<&Key, usize>, order| {
             let (wrong, right): (Vec<_>, Vec<_>) =
                 (positions.into_iter()).partition(|(key, _)| wrong_keys.contains(key));
@@ -153,8 +134,7 @@ impl Dataset {
         let effects = self.effects_since(0);
         // A deleted item that stays away is right whether or not its deletion was lost with its put.
         let shown = effects.iter().map(|it| &it.0).zip(0..);
-        let shown =
-            shown.filter(|(key, _)| contents.get(key).is_some() || wrong_keys.contains(key));
+        let shown = shown.filter(|(key, _)| contents.get(key).is_some() || wrong_keys.contains(key));
         let by_writes = || by_order(shown.collect(), "of the writes");
         if right.is_empty() {
             return None;
@@ -164,9 +144,7 @@ impl Dataset {
         }
         let [wrong, right] = [wrong, right].map(|it| Vec::from_iter(it.into_iter().map(|it| it.1)));
         let keys = contents.items().map(|it| it.0).zip(0..);
-        by_content(&wrong, &right)
-            .or_else(by_writes)
-            .or_else(|| by_order(keys.collect(), "in the order of their keys"))
+        by_content(&wrong, &right).or_else(by_writes).or_else(|| by_order(keys.collect(), "in the order of their keys"))
     }
 }
 
@@ -191,9 +169,7 @@ mod tests {
         let large = common(&loaded(Kind::Large), |_, it| item_size_bytes(it) >= 409_600);
         assert!(large.unwrap().starts_with("have 409600 bytes or more"));
         let is_empty = |it: &(usize, &AttributeValue)| KINDS[5].1(it.1);
-        let empty = common(&loaded(Kind::Documents), |_, it| {
-            values(it).iter().any(is_empty)
-        });
+        let empty = common(&loaded(Kind::Documents), |_, it| values(it).iter().any(is_empty));
         assert!(empty.unwrap().contains("hold an empty map"));
         let many = loaded(Kind::Many);
         assert_eq!(
@@ -201,21 +177,12 @@ mod tests {
             "are one in every 100 in the order of their keys"
         );
         let lost = many.effects_since(0).into_iter().skip(200).step_by(100);
-        assert_eq!(
-            many.common_to(&lost.map(|it| it.0).collect()).unwrap(),
-            "are one in every 100 of the writes"
-        );
+        assert_eq!(many.common_to(&lost.map(|it| it.0).collect()).unwrap(), "are one in every 100 of the writes");
     }
 
     #[test]
     fn two_wrong_items_among_few_have_no_reason() {
-        let last_of = |count: usize| {
-            by_position(
-                &(count - 2..count).collect(),
-                &(0..count - 2).collect(),
-                "in all",
-            )
-        };
+        let last_of = |count: usize| by_position(&(count - 2..count).collect(), &(0..count - 2).collect(), "in all");
         assert_eq!(last_of(8), None);
         assert_eq!(last_of(500).unwrap(), "come after the first 498 in all");
     }
@@ -223,9 +190,6 @@ mod tests {
     #[test]
     fn nothing_is_named_that_a_right_item_has_too() {
         let wrong = [150, 170, 333];
-        assert_eq!(
-            common(&loaded(Kind::Many), |it, _| wrong.contains(&it)),
-            None
-        );
+        assert_eq!(common(&loaded(Kind::Many), |it, _| wrong.contains(&it)), None);
     }
 }

@@ -23,43 +23,23 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
     let mut items = match dataset.kind {
         Kind::Numbers => {
             let random_values = (0..count).map(|_| values::random_number(rng));
-            let mut items = items_for_scalars(
-                schema,
-                values::numbers()
-                    .into_iter()
-                    .chain(random_values)
-                    .map(Scalar::N),
-            );
+            let mut items =
+                items_for_scalars(schema, values::numbers().into_iter().chain(random_values).map(Scalar::N));
             // Concatenating the parts of either key gives "314".
             for (hash, range) in [(3_u64, 14_u64), (31, 4)] {
-                items.push((
-                    (Scalar::N(hash.into()), Some(Scalar::N(range.into()))),
-                    Item::new(),
-                ));
+                items.push(((Scalar::N(hash.into()), Some(Scalar::N(range.into()))), Item::new()));
             }
             items
         }
         Kind::Text => {
             let random_values = (0..count).map(|_| random_text(rng, 40));
-            let mut items = items_for_scalars(
-                schema,
-                values::texts()
-                    .into_iter()
-                    .chain(random_values)
-                    .map(Scalar::S),
-            );
+            let mut items = items_for_scalars(schema, values::texts().into_iter().chain(random_values).map(Scalar::S));
             items.extend(confusable_keys(Scalar::S));
             items
         }
         Kind::Bytes => {
             let random_values = (0..count).map(|position| random_bytes(rng, 50 + position % 50));
-            let mut items = items_for_scalars(
-                schema,
-                values::bytes()
-                    .into_iter()
-                    .chain(random_values)
-                    .map(Scalar::B),
-            );
+            let mut items = items_for_scalars(schema, values::bytes().into_iter().chain(random_values).map(Scalar::B));
             items.extend(confusable_keys(|text| Scalar::B(text.into_bytes())));
             items
         }
@@ -68,16 +48,8 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
         Kind::Many => many_items(rng, count),
         Kind::Mixed => Vec::new(),
         Kind::History => {
-            let keys = values::numbers()
-                .into_iter()
-                .map(|it| (Scalar::N(it), None));
-            keys.map(|key| {
-                (
-                    key,
-                    attributes([(VALUE, number(rng.below(1_000) as usize))]),
-                )
-            })
-            .collect()
+            let keys = values::numbers().into_iter().map(|it| (Scalar::N(it), None));
+            keys.map(|key| (key, attributes([(VALUE, number(rng.below(1_000) as usize))]))).collect()
         }
     };
     // Shuffle, so that a service that returns insertion order instead of key order is caught.
@@ -87,11 +59,7 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
     let items_with_keys = items.into_iter().filter_map(|(key, item)| {
         let item = schema.with_key(&key, item);
         // A flat dataset holds only what CSV can represent.
-        let item = if dataset.flat {
-            flatten(schema, item)?
-        } else {
-            item
-        };
+        let item = if dataset.flat { flatten(schema, item)? } else { item };
         Some((key, Arc::new(item)))
     });
     items_with_keys.collect()
@@ -99,9 +67,7 @@ pub(super) fn initial_items(dataset: &Dataset) -> Vec<(Key, Arc<Item>)> {
 
 /// An item from pairs of names and values.
 pub(super) fn attributes<const LEN: usize>(list: [(&str, AttributeValue); LEN]) -> Item {
-    list.into_iter()
-        .map(|(name, value)| (name.to_owned(), value))
-        .collect()
+    list.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
 pub(super) fn number(value: usize) -> AttributeValue {
@@ -126,10 +92,7 @@ fn items_for_scalars(schema: &Schema, values: impl Iterator<Item = Scalar>) -> V
             (VALUE, value.value()),
         ]);
         items.push(((ordinary_value(0), Some(value.clone())), indexed));
-        items.push((
-            (value.clone(), Some(ordinary_value(0))),
-            attributes([(VALUE, mirrored.value())]),
-        ));
+        items.push(((value.clone(), Some(ordinary_value(0))), attributes([(VALUE, mirrored.value())])));
     }
     // Three items hold the first 500 values: as top-level attributes, in a map and a set, and in a list.
     for variant in 1..=3 {
@@ -138,24 +101,14 @@ fn items_for_scalars(schema: &Schema, values: impl Iterator<Item = Scalar>) -> V
             _ => format!("m{position}"),
         };
         let values_by_name = values.iter().take(500).enumerate();
-        let values_by_name: Item = values_by_name
-            .map(|(position, value)| (name(position, value), value.value()))
-            .collect();
+        let values_by_name: Item =
+            values_by_name.map(|(position, value)| (name(position, value), value.value())).collect();
         let body = match variant {
             1 => values_by_name,
-            2 => attributes([
-                ("map", AttributeValue::map(values_by_name)),
-                ("set", set_of(&values)),
-            ]),
+            2 => attributes([("map", AttributeValue::map(values_by_name)), ("set", set_of(&values))]),
             _ => attributes([(
                 "list",
-                AttributeValue::list(
-                    values_by_name
-                        .values()
-                        .cloned()
-                        .chain([set_of(&values)])
-                        .collect(),
-                ),
+                AttributeValue::list(values_by_name.values().cloned().chain([set_of(&values)]).collect()),
             )]),
         };
         items.push(((ordinary_value(1), Some(ordinary_value(variant))), body));
@@ -165,8 +118,7 @@ fn items_for_scalars(schema: &Schema, values: impl Iterator<Item = Scalar>) -> V
 
 /// A set of the first 500 values, which all have the same type.
 fn set_of(values: &[Scalar]) -> AttributeValue {
-    let (mut texts, mut numbers, mut binaries) =
-        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut texts, mut numbers, mut binaries) = (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
     for value in values.iter().take(500).cloned() {
         match value {
             Scalar::S(text) => texts.insert(text),
@@ -183,14 +135,9 @@ fn set_of(values: &[Scalar]) -> AttributeValue {
 
 /// Keys that become equal when their parts are joined, swapped or truncated.
 fn confusable_keys(scalar: impl Fn(String) -> Scalar) -> Vec<(Key, Item)> {
-    let mut pairs = vec![
-        ("p".to_owned(), "q".to_owned()),
-        ("q".to_owned(), "p".to_owned()),
-        ("p".to_owned(), "p".to_owned()),
-    ];
-    let single_characters = "#|:/,;.-_~$@+= \t\n\0\u{1}\u{1e}\u{1f}\\"
-        .chars()
-        .map(String::from);
+    let mut pairs =
+        vec![("p".to_owned(), "q".to_owned()), ("q".to_owned(), "p".to_owned()), ("p".to_owned(), "p".to_owned())];
+    let single_characters = "#|:/,;.-_~$@+= \t\n\0\u{1}\u{1e}\u{1f}\\".chars().map(String::from);
     for separator in single_characters.chain(["", "::", "||", "##", "__"].map(String::from)) {
         pairs.push((format!("x{separator}y"), "z".to_owned()));
         pairs.push(("x".to_owned(), format!("y{separator}z")));
@@ -200,15 +147,9 @@ fn confusable_keys(scalar: impl Fn(String) -> Scalar) -> Vec<(Key, Item)> {
         pairs.push((longest(HASH_BYTES_MAX), "é".repeat(RANGE_BYTES_MAX / 2)));
         pairs.push(("x".to_owned(), longest(RANGE_BYTES_MAX)));
     }
-    let items = pairs
-        .into_iter()
-        .enumerate()
-        .map(|(position, (hash, range))| {
-            (
-                (scalar(hash), Some(scalar(range))),
-                attributes([(VALUE, S(position.to_string().into()))]),
-            )
-        });
+    let items = pairs.into_iter().enumerate().map(|(position, (hash, range))| {
+        ((scalar(hash), Some(scalar(range))), attributes([(VALUE, S(position.to_string().into()))]))
+    });
     items.collect()
 }
 
@@ -218,9 +159,7 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
     let key_and_name_bytes = item_size_bytes(&schema.key_item(&key(0))) + VALUE.len();
     let letters = |rng: &mut SeededRng, length: usize| {
         // A prime period: no block repeats at a buffer boundary.
-        let period: String = (0..1_021)
-            .map(|_| char::from(b'a' + rng.below(26) as u8))
-            .collect();
+        let period: String = (0..1_021).map(|_| char::from(b'a' + rng.below(26) as u8)).collect();
         let mut text = period.repeat(length / period.len() + 1);
         text.truncate(length);
         S(text.into())
@@ -228,10 +167,7 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
     let mut values = vec![
         letters(rng, 4_097),
         letters(rng, 65_536),
-        AttributeValue::list(vec![AttributeValue::map(attributes([(
-            "nested",
-            letters(rng, 70_000),
-        )]))]),
+        AttributeValue::list(vec![AttributeValue::map(attributes([("nested", letters(rng, 70_000))]))]),
         letters(rng, ITEM_SIZE_BYTES_MAX - key_and_name_bytes),
         // Characters of several bytes lie across every buffer boundary.
         S("é日😀".repeat(24_000).into()),
@@ -257,25 +193,12 @@ fn large_items(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<(Key, 
 fn many_items(rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
     let items = (0..count).map(|position| {
         let is_hot = position % 4 == 0;
-        let hash = if is_hot {
-            "hot".to_owned()
-        } else {
-            format!("p{}", position / 2)
-        };
+        let hash = if is_hot { "hot".to_owned() } else { format!("p{}", position / 2) };
         // 2,500 hot items with 44 repeats of 10 bytes each add up to more than a megabyte.
         let repeats = if is_hot && position < 10_000 { 44 } else { 1 };
         let value = format!("é{:08x}", rng.below(1 << 32)).repeat(repeats);
-        let key = (
-            Scalar::S(hash),
-            Some(Scalar::N(Number::from(position as i64 - 100))),
-        );
-        (
-            key,
-            attributes([
-                (VALUE, S(value.into())),
-                (RANK_INDEX_KEY, number(position % 7)),
-            ]),
-        )
+        let key = (Scalar::S(hash), Some(Scalar::N(Number::from(position as i64 - 100))));
+        (key, attributes([(VALUE, S(value.into())), (RANK_INDEX_KEY, number(position % 7))]))
     });
     items.collect()
 }
@@ -283,9 +206,7 @@ fn many_items(rng: &mut SeededRng, count: usize) -> Vec<(Key, Item)> {
 /// Reduces an item to what CSV can represent: typed keys and text (IMPORT-033). RFC 4180 allows no control characters
 /// except line breaks. `None` if CSV cannot represent the item's primary key.
 fn flatten(schema: &Schema, mut item: Item) -> Option<Item> {
-    item.retain(|name, value| {
-        schema.is_key(name) || (name == VALUE && !matches!(value, L(_) | B(_)))
-    });
+    item.retain(|name, value| schema.is_key(name) || (name == VALUE && !matches!(value, L(_) | B(_))));
     if let Some(N(number)) = item.get(VALUE) {
         item.insert(VALUE.to_owned(), S(number.to_string().into()));
     }

@@ -15,28 +15,14 @@ use super::{Contents, Dataset, Effect, Expected, Key, Schema, Write, values};
 use crate::rng::SeededRng;
 
 /// The attributes that are written. Some are index keys or projected, and some look like paths or like each other.
-const ATTRIBUTE_NAMES: [&str; 9] = [
-    GROUP_INDEX_KEY,
-    RANK_INDEX_KEY,
-    "n",
-    "m",
-    "l",
-    "tags",
-    "m.x",
-    "Value",
-    "é #",
-];
+const ATTRIBUTE_NAMES: [&str; 9] = [GROUP_INDEX_KEY, RANK_INDEX_KEY, "n", "m", "l", "tags", "m.x", "Value", "é #"];
 /// The first key number of the items that are written only once.
 pub(super) const WRITE_ONCE_KEYS_START: usize = 1_000;
 
 /// The writes of a round, given the items before it.
 pub(super) fn writes(dataset: &Dataset, before: &Contents, round: usize) -> Vec<Write> {
     let schema = &dataset.schema();
-    let keys = keys(
-        schema,
-        &mut SeededRng::new(dataset.seed, 0),
-        dataset.count() / 2 + 1,
-    );
+    let keys = keys(schema, &mut SeededRng::new(dataset.seed, 0), dataset.count() / 2 + 1);
     let mut generator = Generator {
         schema,
         before,
@@ -46,9 +32,7 @@ pub(super) fn writes(dataset: &Dataset, before: &Contents, round: usize) -> Vec<
         last_stamp: round << 20,
     };
     // Each round leaves an item that no later write touches, so that no two versions of the table are equal.
-    let mut writes = vec![Write::single(
-        generator.put(schema.ordinary_key(WRITE_ONCE_KEYS_START + round)),
-    )];
+    let mut writes = vec![Write::single(generator.put(schema.ordinary_key(WRITE_ONCE_KEYS_START + round)))];
     for _ in 0..dataset.count() {
         let write = generator.write(&keys);
         if write.expected.is_accepted() {
@@ -66,12 +50,7 @@ fn keys(schema: &Schema, rng: &mut SeededRng, count: usize) -> Vec<Key> {
         if schema.range.is_none() || rng.chance_per_mille(400) {
             hash = values::scalar(schema.type_of(schema.hash), rng);
         }
-        (
-            hash.clone(),
-            schema
-                .range
-                .map(|name| values::scalar(schema.type_of(name), rng)),
-        )
+        (hash.clone(), schema.range.map(|name| values::scalar(schema.type_of(name), rng)))
     });
     keys.collect()
 }
@@ -94,27 +73,17 @@ impl Generator<'_> {
     fn write(&mut self, keys: &[Key]) -> Write {
         const ALWAYS_FALSE: &str = "attribute_exists(absent_attribute)";
         const ALWAYS_TRUE: &str = "attribute_not_exists(absent_attribute)";
-        let picked_keys = (0..self.rng.between(1, 4))
-            .filter_map(|_| keys.get(self.rng.below(keys.len() as u64) as usize));
+        let picked_keys =
+            (0..self.rng.between(1, 4)).filter_map(|_| keys.get(self.rng.below(keys.len() as u64) as usize));
         let mut distinct = BTreeSet::new();
-        let keys: Vec<Key> = picked_keys
-            .filter(|key| distinct.insert(*key))
-            .cloned()
-            .collect();
+        let keys: Vec<Key> = picked_keys.filter(|key| distinct.insert(*key)).cloned().collect();
         let write = match (self.rng.below(8), keys.first().cloned()) {
             (2.., Some(key)) => self.single_item_write(key, true),
-            (1, _) => Write::transaction(
-                keys.into_iter()
-                    .map(|key| self.single_item_write(key, false)),
-            ),
+            (1, _) => Write::transaction(keys.into_iter().map(|key| self.single_item_write(key, false))),
             _ => {
-                let effects = keys.into_iter().map(|key| {
-                    if self.rng.chance_per_mille(300) {
-                        (key, None)
-                    } else {
-                        self.put(key)
-                    }
-                });
+                let effects = keys
+                    .into_iter()
+                    .map(|key| if self.rng.chance_per_mille(300) { (key, None) } else { self.put(key) });
                 return Write::batch(effects.collect());
             }
         };
@@ -136,23 +105,17 @@ impl Generator<'_> {
         match (self.rng.below(10), self.before.get(&key)) {
             (0, _) => Write::with_parameters((key, None), parameters),
             // Back to the item at the start of the round: no net change.
-            (1, Some(item)) => {
-                Write::with_parameters((key, Some(Arc::new(item.clone()))), parameters)
-            }
+            (1, Some(item)) => Write::with_parameters((key, Some(Arc::new(item.clone()))), parameters),
             (2, _) if is_standalone => self.legacy_update(key),
             (1..4, _) => Write::with_parameters(self.put(key), parameters),
-            (4..8, _) if self.current_item(&key).is_none() => {
-                Write::with_parameters(self.put(key), parameters)
-            }
+            (4..8, _) if self.current_item(&key).is_none() => Write::with_parameters(self.put(key), parameters),
             _ => self.update(key, is_standalone),
         }
     }
 
     /// The item with this key after the writes generated so far.
     fn current_item(&self, key: &Key) -> Option<&Item> {
-        self.written
-            .get(key)
-            .map_or_else(|| self.before.get(key), Option::as_deref)
+        self.written.get(key).map_or_else(|| self.before.get(key), Option::as_deref)
     }
 
     /// The effect of putting an item with random attributes.
@@ -169,10 +132,7 @@ impl Generator<'_> {
     /// A value for a top-level attribute.
     fn random_attribute_value(&mut self, name: &str) -> AttributeValue {
         match name {
-            GROUP_INDEX_KEY => self
-                .schema
-                .ordinary_value(name, self.rng.below(2) as usize)
-                .value(),
+            GROUP_INDEX_KEY => self.schema.ordinary_value(name, self.rng.below(2) as usize).value(),
             RANK_INDEX_KEY => values::scalar(self.schema.type_of(name), &mut self.rng).value(),
             _ => self.random_value(2),
         }
@@ -186,32 +146,18 @@ impl Generator<'_> {
             0 => values::scalar("S", rng).value(),
             1 | 2 => values::scalar("N", rng).value(),
             3 => values::scalar("B", rng).value(),
-            4 => rng
-                .pick(&Null, &[&Bool(false), &Bool(true), &S("".into())])
-                .clone(),
+            4 => rng.pick(&Null, &[&Bool(false), &Bool(true), &S("".into())]).clone(),
             5 => Ss((0..=length).map(|_| values::edge_case_text(rng)).collect()),
-            6 => Ns((0..=length)
-                .map(|_| values::edge_case_number(rng))
-                .collect()),
+            6 => Ns((0..=length).map(|_| values::edge_case_number(rng)).collect()),
             7 => Bs((0..=length).map(|_| values::edge_case_bytes(rng)).collect()),
-            8 | 9 => {
-                AttributeValue::list((0..length).map(|_| self.random_value(depth - 1)).collect())
-            }
+            8 | 9 => AttributeValue::list((0..length).map(|_| self.random_value(depth - 1)).collect()),
             _ => AttributeValue::map(
-                (0..length)
-                    .map(|_| {
-                        (
-                            self.random_map_key().to_owned(),
-                            self.random_value(depth - 1),
-                        )
-                    })
-                    .collect(),
+                (0..length).map(|_| (self.random_map_key().to_owned(), self.random_value(depth - 1))).collect(),
             ),
         }
     }
 
     fn random_map_key(&mut self) -> &'static str {
-        self.rng
-            .pick("x", &["0", "S", "a.b", RANK_INDEX_KEY, self.schema.hash])
+        self.rng.pick("x", &["0", "S", "a.b", RANK_INDEX_KEY, self.schema.hash])
     }
 }

@@ -84,15 +84,9 @@ impl Write {
 
     /// Combines single-item writes into one TransactWriteItems request.
     pub(super) fn transaction(writes: impl IntoIterator<Item = Self>) -> Self {
-        let actions = writes
-            .into_iter()
-            .flat_map(|write| write.effects.into_iter().zip(write.parameters));
+        let actions = writes.into_iter().flat_map(|write| write.effects.into_iter().zip(write.parameters));
         let (effects, parameters) = actions.unzip();
-        Self {
-            operation: "TransactWriteItems",
-            parameters,
-            ..Self::batch(effects)
-        }
+        Self { operation: "TransactWriteItems", parameters, ..Self::batch(effects) }
     }
 
     /// A transaction with a client token, and its repetition.
@@ -105,12 +99,9 @@ impl Write {
 
     /// Whether a condition expression can be added: it has none, and no legacy parameter.
     pub(super) fn can_take_condition(&self) -> bool {
-        self.parameters.iter().all(|parameters| {
-            parameters
-                .get("ConditionExpression")
-                .or(parameters.get("AttributeUpdates"))
-                .is_none()
-        })
+        self.parameters
+            .iter()
+            .all(|parameters| parameters.get("ConditionExpression").or(parameters.get("AttributeUpdates")).is_none())
     }
 
     pub(super) fn expecting(self, expected: Expected) -> Self {
@@ -131,9 +122,7 @@ impl Write {
             let mut item = json!(item);
             let keys = [schema.hash].into_iter().chain(schema.range);
             for key in keys.filter(|_| self.respells_keys) {
-                if let Some(Value::String(digits)) =
-                    item.get_mut(key).and_then(|it| it.get_mut("N"))
-                {
+                if let Some(Value::String(digits)) = item.get_mut(key).and_then(|it| it.get_mut("N")) {
                     digits.push_str(".0");
                 }
             }
@@ -147,23 +136,18 @@ impl Write {
         let wrap = |name: &str, value: Value| Value::from_iter([(name, value)]);
         match self.operation {
             "BatchWriteItem" => {
-                let requests =
-                    actions.map(|(verb, action)| wrap(&format!("{verb}Request"), action));
+                let requests = actions.map(|(verb, action)| wrap(&format!("{verb}Request"), action));
                 wrap("RequestItems", wrap(table, requests.collect()))
             }
             "TransactWriteItems" => {
                 let items = actions.map(|(verb, action)| wrap(verb, action)).collect();
-                // A token belongs to the whole account and has at most 36 characters, so it holds a hash of the table's name.
+                // A token belongs to the whole account and has at most 36 characters, so it holds a hash of the table's
+                // name.
                 let token = self.token.map(|number| {
-                    let hash = table.bytes().fold(0_u64, |hash, byte| {
-                        hash.wrapping_mul(131).wrapping_add(byte.into())
-                    });
+                    let hash = table.bytes().fold(0_u64, |hash, byte| hash.wrapping_mul(131).wrapping_add(byte.into()));
                     ("ClientRequestToken", json!(format!("{hash:016x}-{number}")))
                 });
-                [("TransactItems", items)]
-                    .into_iter()
-                    .chain(token)
-                    .collect()
+                [("TransactItems", items)].into_iter().chain(token).collect()
             }
             _ => actions.next().map(|(_, action)| action).unwrap_or_default(),
         }
@@ -182,17 +166,12 @@ fn operation_of((_, item): &Effect, parameters: &Value) -> &'static str {
 /// The number of existing items that are set aside for one round's operations to change.
 pub(super) const STARTING_ITEM_COUNT: usize = 36;
 
-/// The state of an item before one of the [`Operations`] changes it. It has a suitable attribute for each update action.
+/// The state of an item before one of the [`Operations`] changes it. It has a suitable attribute for each update
+/// action.
 pub(super) fn starting_item(schema: &Schema, key: &Key) -> Item {
     let body = attributes([
-        (
-            GROUP_INDEX_KEY,
-            schema.ordinary_value(GROUP_INDEX_KEY, 1).value(),
-        ),
-        (
-            RANK_INDEX_KEY,
-            schema.ordinary_value(RANK_INDEX_KEY, 1).value(),
-        ),
+        (GROUP_INDEX_KEY, schema.ordinary_value(GROUP_INDEX_KEY, 1).value()),
+        (RANK_INDEX_KEY, schema.ordinary_value(RANK_INDEX_KEY, 1).value()),
         (VALUE, text("old")),
         ("n", number(1)),
         ("tags", tags(&["a", "b"])),
@@ -219,28 +198,19 @@ impl<'a> Operations<'a> {
     /// The [`STARTING_ITEM_COUNT`] key numbers from `first` on belong to existing items. Equally many key numbers after
     /// them have no item yet.
     pub fn new(schema: &'a Schema, first: usize) -> Self {
-        Self {
-            schema,
-            next_existing: first,
-            next_unused: first + STARTING_ITEM_COUNT,
-        }
+        Self { schema, next_existing: first, next_unused: first + STARTING_ITEM_COUNT }
     }
 
     /// Valid writes that cover every operation and update action. They write `edge_case_value`.
     pub fn accepted(&mut self, edge_case_value: &AttributeValue) -> Vec<Write> {
-        let accepted_once = |write: Write, condition| {
-            with_condition(write, condition).expecting(Expected::AcceptedOnce)
-        };
+        let accepted_once =
+            |write: Write, condition| with_condition(write, condition).expecting(Expected::AcceptedOnce);
         let new_rank = self.schema.ordinary_value(RANK_INDEX_KEY, 2).value();
         let list_of_one = || AttributeValue::list(vec![number(1)]);
-        let legacy_update =
-            json!({ "AttributeUpdates": { "n": { "Action": "PUT", "Value": number(7) } } });
+        let legacy_update = json!({ "AttributeUpdates": { "n": { "Action": "PUT", "Value": number(7) } } });
         // An item that is put and deleted within the same round.
         let transient_put = self.insert(edge_case_value);
-        let transient_deletes = transient_put
-            .effects
-            .iter()
-            .map(|(key, _)| Write::single((key.clone(), None)));
+        let transient_deletes = transient_put.effects.iter().map(|(key, _)| Write::single((key.clone(), None)));
         let transient_deletes: Vec<Write> = transient_deletes.collect();
         let recreated_key = self.existing_key();
         let mut writes = vec![
@@ -257,45 +227,16 @@ impl<'a> Operations<'a> {
                 "SET #a.x = :v",
                 "m",
                 Some(edge_case_value.clone()),
-                Some(AttributeValue::map(attributes([(
-                    "x",
-                    edge_case_value.clone(),
-                )]))),
+                Some(AttributeValue::map(attributes([("x", edge_case_value.clone())]))),
             ),
-            self.update(
-                "REMOVE #a.x",
-                "m",
-                None,
-                Some(AttributeValue::map(Item::new())),
-            ),
+            self.update("REMOVE #a.x", "m", None, Some(AttributeValue::map(Item::new()))),
             self.update("REMOVE #a[1]", "l", None, Some(list_of_one())),
-            self.update(
-                "SET #a = if_not_exists(#a, :v)",
-                "added",
-                Some(number(5)),
-                Some(number(5)),
-            ),
-            self.update(
-                "ADD #a :v",
-                "tags",
-                Some(tags(&["c"])),
-                Some(tags(&["a", "b", "c"])),
-            ),
-            self.update(
-                "DELETE #a :v",
-                "tags",
-                Some(tags(&["a"])),
-                Some(tags(&["b"])),
-            ),
+            self.update("SET #a = if_not_exists(#a, :v)", "added", Some(number(5)), Some(number(5))),
+            self.update("ADD #a :v", "tags", Some(tags(&["c"])), Some(tags(&["a", "b", "c"]))),
+            self.update("DELETE #a :v", "tags", Some(tags(&["a"])), Some(tags(&["b"]))),
             self.update("DELETE #a :v", "tags", Some(tags(&["a", "b"])), None),
-            accepted_once(
-                self.update("ADD #a :v", "n", Some(number(1)), Some(number(2))),
-                "#a = :v",
-            ),
-            accepted_once(
-                self.update("SET #a = #a - :v", "n", Some(number(1)), Some(number(0))),
-                "#a = :v",
-            ),
+            accepted_once(self.update("ADD #a :v", "n", Some(number(1)), Some(number(2))), "#a = :v"),
+            accepted_once(self.update("SET #a = #a - :v", "n", Some(number(1)), Some(number(0))), "#a = :v"),
             accepted_once(
                 self.update(
                     "SET #a = list_append(#a, :v)",
@@ -340,9 +281,7 @@ impl<'a> Operations<'a> {
                 failing(self.insert(value)),
             ]),
         ];
-        writes
-            .map(|write| write.expecting(Expected::ConditionFails))
-            .into()
+        writes.map(|write| write.expecting(Expected::ConditionFails)).into()
     }
 
     /// Writes that break a limit or the type of an index key.
@@ -356,9 +295,7 @@ impl<'a> Operations<'a> {
             self.set(RANK_INDEX_KEY, &Bool(true)),
             Write::batch([repeated_put.clone(), repeated_put].concat()),
         ];
-        writes
-            .map(|write| write.expecting(Expected::Invalid))
-            .into()
+        writes.map(|write| write.expecting(Expected::Invalid)).into()
     }
 
     fn insert(&mut self, value: &AttributeValue) -> Write {
@@ -377,19 +314,11 @@ impl<'a> Operations<'a> {
 
     fn upsert(&mut self, value: &AttributeValue) -> Write {
         let key = self.unused_key();
-        Write::with_parameters(
-            self.put_value(key, value),
-            expression("SET #a = :v", VALUE, Some(value)),
-        )
+        Write::with_parameters(self.put_value(key, value), expression("SET #a = :v", VALUE, Some(value)))
     }
 
     fn set(&mut self, name: &str, value: &AttributeValue) -> Write {
-        self.update(
-            "SET #a = :v",
-            name,
-            Some(value.clone()),
-            Some(value.clone()),
-        )
+        self.update("SET #a = :v", name, Some(value.clone()), Some(value.clone()))
     }
 
     /// An UpdateItem with the expression `text`, in which `#a` is the attribute `name` and `:v` is `operand`. `result`
@@ -401,10 +330,7 @@ impl<'a> Operations<'a> {
         operand: Option<AttributeValue>,
         result: Option<AttributeValue>,
     ) -> Write {
-        Write::with_parameters(
-            self.effect_of_setting(name, result),
-            expression(text, name, operand.as_ref()),
-        )
+        Write::with_parameters(self.effect_of_setting(name, result), expression(text, name, operand.as_ref()))
     }
 
     /// The effect of setting the attribute `name` of the next existing item, or of removing it if `value` is `None`.
@@ -441,10 +367,7 @@ pub(super) fn put_effect(schema: &Schema, key: Key, body: Item) -> Effect {
 
 /// The request parameters of an update expression, in which `#a` is `name` and `:v` is `operand`.
 pub(super) fn expression(text: &str, name: &str, operand: Option<&AttributeValue>) -> Value {
-    let required_parameters = [
-        ("UpdateExpression", json!(text)),
-        ("ExpressionAttributeNames", json!({ "#a": name })),
-    ];
+    let required_parameters = [("UpdateExpression", json!(text)), ("ExpressionAttributeNames", json!({ "#a": name }))];
     let values = operand.map(|operand| ("ExpressionAttributeValues", json!({ ":v": operand })));
     required_parameters.into_iter().chain(values).collect()
 }

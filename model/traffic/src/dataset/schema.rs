@@ -102,19 +102,9 @@ impl Schema {
         };
         let by_group = index("by-group", GROUP_INDEX_KEY, Some(RANK_INDEX_KEY), None);
         let by_rank = index("by-rank", RANK_INDEX_KEY, None, Some(&[][..]));
-        let local = index(
-            "local",
-            hash,
-            Some(RANK_INDEX_KEY),
-            Some(&["n", VALUE, "tags"][..]),
-        );
+        let local = index("local", hash, Some(RANK_INDEX_KEY), Some(&["n", VALUE, "tags"][..]));
         let local_full = index("local-full", hash, Some(GROUP_INDEX_KEY), None);
-        let including = index(
-            "including",
-            RANK_INDEX_KEY,
-            Some(hash),
-            Some(&["n", VALUE, "m"][..]),
-        );
+        let including = index("including", RANK_INDEX_KEY, Some(hash), Some(&["n", VALUE, "m"][..]));
         let inverted = index("inverted", "sk", Some(hash), Some(&[VALUE, "l"][..]));
         let indexes = match kind {
             Kind::Numbers => vec![by_group, inverted, local],
@@ -125,13 +115,7 @@ impl Schema {
             Kind::Many => vec![by_rank],
             Kind::Mixed => Vec::new(),
         };
-        Self {
-            hash,
-            range,
-            indexes,
-            hash_type,
-            sort_and_index_key_type,
-        }
+        Self { hash, range, indexes, hash_type, sort_and_index_key_type }
     }
 
     /// Random key names and types, and up to five indexes with random keys and projections.
@@ -155,25 +139,13 @@ impl Schema {
         }
         index_keys.retain(|_| rng.chance_per_mille(500));
         // Keep the last five.
-        let indexes = index_keys
-            .into_iter()
-            .rev()
-            .take(5)
-            .rev()
-            .map(|(name, hash, range)| Index {
-                name,
-                hash,
-                range,
-                is_local: name.starts_with("local"),
-                projected: rng.pick(
-                    None,
-                    &[
-                        Some(&[][..]),
-                        Some(&[VALUE, "m"][..]),
-                        Some(&["n", "l", "tags"][..]),
-                    ],
-                ),
-            });
+        let indexes = index_keys.into_iter().rev().take(5).rev().map(|(name, hash, range)| Index {
+            name,
+            hash,
+            range,
+            is_local: name.starts_with("local"),
+            projected: rng.pick(None, &[Some(&[][..]), Some(&[VALUE, "m"][..]), Some(&["n", "l", "tags"][..])]),
+        });
         Self {
             hash,
             range,
@@ -183,20 +155,14 @@ impl Schema {
         }
     }
 
-    /// The parameters of CreateTable, without the table's name, and with only the indexes that `includes_index` accepts.
+    /// The parameters of CreateTable, without the table's name, and with only the indexes that `includes_index`
+    /// accepts.
     pub fn definition(&self, includes_index: impl Fn(&Index) -> bool) -> Map<String, Value> {
         let mut definition = Map::new();
         let mut names: BTreeSet<&str> = self.range.into_iter().chain([self.hash]).collect();
-        for (member, is_local) in [
-            ("GlobalSecondaryIndexes", false),
-            ("LocalSecondaryIndexes", true),
-        ] {
+        for (member, is_local) in [("GlobalSecondaryIndexes", false), ("LocalSecondaryIndexes", true)] {
             let mut list = Vec::new();
-            for index in self
-                .indexes
-                .iter()
-                .filter(|it| includes_index(it) && it.is_local == is_local)
-            {
+            for index in self.indexes.iter().filter(|it| includes_index(it) && it.is_local == is_local) {
                 names.extend(index.range.into_iter().chain([index.hash]));
                 let projection = match index.projected {
                     None => json!({ "ProjectionType": "ALL" }),
@@ -206,20 +172,14 @@ impl Schema {
                     }
                 };
                 let keys = key_schema(index.hash, index.range);
-                list.push(
-                    json!({ "IndexName": index.name, "KeySchema": keys, "Projection": projection }),
-                );
+                list.push(json!({ "IndexName": index.name, "KeySchema": keys, "Projection": projection }));
             }
             if !list.is_empty() {
                 definition.insert(member.to_owned(), list.into());
             }
         }
-        let attribute_definition =
-            |name| json!({ "AttributeName": name, "AttributeType": self.type_of(name) });
-        definition.insert(
-            "AttributeDefinitions".to_owned(),
-            names.into_iter().map(attribute_definition).collect(),
-        );
+        let attribute_definition = |name| json!({ "AttributeName": name, "AttributeType": self.type_of(name) });
+        definition.insert("AttributeDefinitions".to_owned(), names.into_iter().map(attribute_definition).collect());
         definition.insert("KeySchema".to_owned(), key_schema(self.hash, self.range));
         definition.insert("BillingMode".to_owned(), json!("PAY_PER_REQUEST"));
         definition
@@ -241,23 +201,15 @@ impl Schema {
 
     /// The projection of an item into an index. `None` if the item lacks a key of that index.
     pub fn project(&self, index: &Index, item: &Item) -> Option<Item> {
-        let has = |name| {
-            item.get(name)
-                .is_some_and(|value| value.descriptor() == self.type_of(name))
-        };
+        let has = |name| item.get(name).is_some_and(|value| value.descriptor() == self.type_of(name));
         if !has(index.hash) || !index.range.is_none_or(has) {
             return None;
         }
         let keys = [Some(self.hash), self.range, Some(index.hash), index.range];
-        let is_projected = |name: &str| {
-            keys.contains(&Some(name)) || index.projected.is_none_or(|names| names.contains(&name))
-        };
+        let is_projected =
+            |name: &str| keys.contains(&Some(name)) || index.projected.is_none_or(|names| names.contains(&name));
         let projected = item.iter().filter(|(name, _)| is_projected(name));
-        Some(
-            projected
-                .map(|(name, value)| (name.clone(), value.clone()))
-                .collect(),
-        )
+        Some(projected.map(|(name, value)| (name.clone(), value.clone())).collect())
     }
 
     /// Adds the key attributes to an item.
@@ -289,29 +241,18 @@ impl Schema {
     /// An ordinary primary key. Where the table has a sort key, neighbouring numbers share a partition.
     pub(super) fn ordinary_key(&self, number: usize) -> Key {
         match self.range {
-            Some(range) => (
-                self.ordinary_value(self.hash, number / 4),
-                Some(self.ordinary_value(range, number)),
-            ),
+            Some(range) => (self.ordinary_value(self.hash, number / 4), Some(self.ordinary_value(range, number))),
             None => (self.ordinary_value(self.hash, number), None),
         }
     }
 
     /// The type (`S`, `N` or `B`) of a table or index key attribute.
     pub fn type_of(&self, name: &str) -> &'static str {
-        if name == self.hash {
-            self.hash_type
-        } else {
-            self.sort_and_index_key_type
-        }
+        if name == self.hash { self.hash_type } else { self.sort_and_index_key_type }
     }
 }
 
 fn key_schema(hash: &str, range: Option<&str>) -> Value {
-    let roles = [(hash, "HASH")]
-        .into_iter()
-        .chain(range.map(|name| (name, "RANGE")));
-    roles
-        .map(|(name, role)| json!({ "AttributeName": name, "KeyType": role }))
-        .collect()
+    let roles = [(hash, "HASH")].into_iter().chain(range.map(|name| (name, "RANGE")));
+    roles.map(|(name, role)| json!({ "AttributeName": name, "KeyType": role })).collect()
 }

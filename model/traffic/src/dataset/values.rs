@@ -96,16 +96,8 @@ pub(super) fn edge_case_attributes(rng: &mut SeededRng) -> Item {
         0 => Ss([text(rng), text(rng)].into()),
         1 => Ns([random_number(rng), random_number(rng)].into()),
         2 => Bs([binary(rng), binary(rng)].into()),
-        3 => AttributeValue::list(vec![
-            Null,
-            Bool(false),
-            AttributeValue::list(Vec::new()),
-            S("".into()),
-        ]),
-        _ => AttributeValue::map(Item::from_iter([(
-            "S".to_owned(),
-            AttributeValue::map(Item::new()),
-        )])),
+        3 => AttributeValue::list(vec![Null, Bool(false), AttributeValue::list(Vec::new()), S("".into())]),
+        _ => AttributeValue::map(Item::from_iter([("S".to_owned(), AttributeValue::map(Item::new()))])),
     };
     Item::from_iter([
         ("hard_text".to_owned(), S(text(rng).into())),
@@ -136,11 +128,7 @@ pub(super) fn edge_case_bytes(rng: &mut SeededRng) -> Vec<u8> {
 /// A random one of the edge-case numbers, with either sign.
 pub(super) fn edge_case_number(rng: &mut SeededRng) -> Number {
     let number = Number::parse(rng.pick("3", MAGNITUDES)).unwrap_or_else(|_| Number::from(0_u64));
-    if rng.chance_per_mille(300) {
-        number.negate()
-    } else {
-        number
-    }
+    if rng.chance_per_mille(300) { number.negate() } else { number }
 }
 
 /// A number with any sign, precision and exponent.

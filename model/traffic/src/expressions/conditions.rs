@@ -1,7 +1,7 @@
 //! Conditions and filters.
 //!
-//! A table has eight items, one for each combination of three *variables*. Variable 0 is bit 0 of an item's sort key, and shows
-//! in the attributes whose names end with 0. So the items that a filter returns are its whole truth table.
+//! A table has eight items, one for each combination of three *variables*. Variable 0 is bit 0 of an item's sort key,
+//! and shows in the attributes whose names end with 0. So the items that a filter returns are its whole truth table.
 
 use serde_json::{Map, Value, json};
 
@@ -14,10 +14,12 @@ type Truth = u8;
 /// For which items each variable is set.
 const VARIABLES: [Truth; 3] = [0b1010_1010, 0b1100_1100, 0b1111_0000];
 
-/// The attributes of a variable, in the order in which the list `lst` has them. `opt` is last, because it may be absent.
+/// The attributes of a variable, in the order in which the list `lst` has them. `opt` is last, because it may be
+/// absent.
 const ATTRIBUTES: [&str; 5] = ["num", "txt", "tags", "seq", "opt"];
 
-/// Each test of one attribute `$`, and whether it holds where its variable is set. Otherwise it holds where that is not set.
+/// Each test of one attribute `$`, and whether it holds where its variable is set. Otherwise it holds where that is not
+/// set.
 const TESTS: [(&str, &str, bool); 27] = [
     ("num", "$ = :n7", true),
     ("num", "$ <> :n3", true),
@@ -139,12 +141,7 @@ fn item(sort_key: usize) -> Value {
                 json!({ "L": [{ "S": "ripe" }] }),
                 json!({ "S": "yes" }),
             ],
-            _ => vec![
-                number(3),
-                json!({ "S": "fig" }),
-                json!({ "SS": ["red"] }),
-                json!({ "L": [] }),
-            ],
+            _ => vec![number(3), json!({ "S": "fig" }), json!({ "SS": ["red"] }), json!({ "L": [] })],
         };
         let names = ATTRIBUTES.map(|it| format!("{it}{variable}"));
         names.into_iter().zip(values)
@@ -161,22 +158,12 @@ fn item(sort_key: usize) -> Value {
 }
 
 /// The case of a place. `steps` gets a form, its truth and its turn.
-fn place(
-    (offset, name): (usize, &'static str),
-    steps: impl Fn(&str, Truth, usize) -> Option<Vec<Value>>,
-) -> Place {
+fn place((offset, name): (usize, &'static str), steps: impl Fn(&str, Truth, usize) -> Option<Vec<Value>>) -> Place {
     let items = Map::from_iter((0..8).map(|it| (format!("item{it}"), item(it))));
-    let table =
-        json!({ "range": "sk:N", "settle": false, "items": Vec::from_iter(items.values()) });
+    let table = json!({ "range": "sk:N", "settle": false, "items": Vec::from_iter(items.values()) });
     let forms = forms().into_iter().zip(offset..);
     let rows = forms.filter_map(|((form, truth), turn)| steps(&form, truth, turn));
-    (
-        name,
-        case(
-            table,
-            [json!({ "let": items })].into_iter().chain(rows.flatten()),
-        ),
-    )
+    (name, case(table, [json!({ "let": items })].into_iter().chain(rows.flatten())))
 }
 
 pub(super) fn of_reads() -> Vec<Place> {
@@ -185,17 +172,10 @@ pub(super) fn of_reads() -> Vec<Place> {
     let places = reads.into_iter().enumerate();
     Vec::from_iter(places.map(|(offset, (name, operation, key_condition))| {
         place((offset, name), |form, truth, turn| {
-            let expressions = key_condition
-                .into_iter()
-                .chain([("FilterExpression", form)]);
+            let expressions = key_condition.into_iter().chain([("FilterExpression", form)]);
             let members = Spelling::in_turn(turn).members(&Vec::from_iter(expressions));
-            let items = sort_keys(truth)
-                .into_iter()
-                .map(|it| json!({ "sk": number(it) }));
-            let request = with(
-                members,
-                json!({ "TableName": "${t}", "ConsistentRead": true }),
-            );
+            let items = sort_keys(truth).into_iter().map(|it| json!({ "sk": number(it) }));
+            let request = with(members, json!({ "TableName": "${t}", "ConsistentRead": true }));
             let body = json!({ "Items": { "$unordered": Vec::from_iter(items) } });
             Some(vec![call_for(operation, request, body)])
         })
@@ -210,47 +190,35 @@ fn write(action: &str, form: &str, sort_key: usize, turn: usize) -> Value {
         "Put" => json!({ "TableName": "${t}", "Item": format!("${{item{sort_key}}}") }),
         _ => json!({ "TableName": "${t}", "Key": key(sort_key) }),
     };
-    with(
-        Spelling::in_turn(turn).members(&Vec::from_iter(expressions)),
-        subject,
-    )
+    with(Spelling::in_turn(turn).members(&Vec::from_iter(expressions)), subject)
 }
 
 pub(super) fn of_writes() -> Vec<Place> {
     let writes = [("put", "Put"), ("update", "Update"), ("delete", "Delete")];
-    let single = writes
-        .into_iter()
-        .enumerate()
-        .map(|(offset, (name, action))| {
-            place((offset, name), |form, truth, turn| {
-                let holds = turn % 2 == 0;
-                let sort_key = in_turn(&sort_keys(if holds { truth } else { !truth }), turn / 2)?;
-                let request = write(action, form, sort_key, turn);
-                let step = call(&format!("{action}Item"), request);
-                let item = json!({ "TableName": "${t}", "Item": format!("${{item{sort_key}}}") });
-                let refusal = json!({ "expect": { "error": "ConditionalCheckFailedException" } });
-                Some(match (holds, action) {
-                    (false, _) => vec![with(step, refusal)],
-                    (true, "Delete") => vec![step, call("PutItem", item)],
-                    (true, _) => vec![step],
-                })
+    let single = writes.into_iter().enumerate().map(|(offset, (name, action))| {
+        place((offset, name), |form, truth, turn| {
+            let holds = turn % 2 == 0;
+            let sort_key = in_turn(&sort_keys(if holds { truth } else { !truth }), turn / 2)?;
+            let request = write(action, form, sort_key, turn);
+            let step = call(&format!("{action}Item"), request);
+            let item = json!({ "TableName": "${t}", "Item": format!("${{item{sort_key}}}") });
+            let refusal = json!({ "expect": { "error": "ConditionalCheckFailedException" } });
+            Some(match (holds, action) {
+                (false, _) => vec![with(step, refusal)],
+                (true, "Delete") => vec![step, call("PutItem", item)],
+                (true, _) => vec![step],
             })
-        });
+        })
+    });
     // The reasons tell both results, and a cancelled transaction changes nothing.
     let both = place((writes.len(), "transaction"), |form, truth, turn| {
-        let action = in_turn(
-            &["ConditionCheck", "Put", "Update", "Delete"],
-            turn + turn / 4,
-        )?;
+        let action = in_turn(&["ConditionCheck", "Put", "Update", "Delete"], turn + turn / 4)?;
         let member = |truth| {
             let sort_key = in_turn(&sort_keys(truth), turn)?;
             Some((action, write(action, form, sort_key, turn)))
         };
         let reasons = json!([{ "Code": "None" }, { "Code": "ConditionalCheckFailed" }]);
-        let step = call(
-            "TransactWriteItems",
-            transaction([member(truth)?, member(!truth)?]),
-        );
+        let step = call("TransactWriteItems", transaction([member(truth)?, member(!truth)?]));
         let cancellation = json!({ "expect": { "error": "TransactionCanceledException", "body": { "CancellationReasons": reasons } } });
         Some(vec![with(step, cancellation)])
     });

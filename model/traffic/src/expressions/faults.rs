@@ -1,4 +1,5 @@
-//! Expressions with one fault each. The table is empty, so a service that finds a fault only while it reads an item shows.
+//! Expressions with one fault each. The table is empty, so a service that finds a fault only while it reads an item
+//! shows.
 
 use serde_json::{Value, json};
 
@@ -103,14 +104,7 @@ const KEY_CONDITION: Grammar = Grammar {
 const PROJECTION: Grammar = Grammar {
     with_path: "$",
     with_value: None,
-    faults: &[
-        "num,",
-        "num txt",
-        "num, num",
-        "doc, doc.num",
-        "doc.num, doc[0]",
-        "size(num)",
-    ],
+    faults: &["num,", "num txt", "num, num", "doc, doc.num", "doc.num, doc[0]", "size(num)"],
 };
 
 impl Grammar {
@@ -118,26 +112,11 @@ impl Grammar {
     fn requests(&self, member: &str, beside: &[(&str, &str)]) -> Vec<Value> {
         let request = |form: &str| Spelling::Plain.members(&[beside, &[(member, form)]].concat());
         // The table's sort key is the only path that a key condition takes, and no update does.
-        let path = if member == "KeyConditionExpression" {
-            "sk"
-        } else {
-            "num"
-        };
+        let path = if member == "KeyConditionExpression" { "sk" } else { "num" };
         let valid = self.with_path.replace('$', path);
-        let paths = [
-            "status",
-            "doc.status",
-            "seq[a]",
-            "doc..num",
-            "#undefined",
-            "!num",
-        ];
+        let paths = ["status", "doc.status", "seq[a]", "doc..num", "#undefined", "!num"];
         let mut forms = Vec::from(paths.map(|it| self.with_path.replace('$', it)));
-        forms.extend([
-            String::new(),
-            format!("{valid} !"),
-            format!("{valid:0$}", BYTES_MAX + 1),
-        ]);
+        forms.extend([String::new(), format!("{valid} !"), format!("{valid:0$}", BYTES_MAX + 1)]);
         forms.extend(self.faults.iter().map(|it| (*it).to_owned()));
         if member.starts_with("Condition") || member.starts_with("Filter") {
             forms.push(format!("num IN ({})", [":n1"; OPERANDS_MAX + 1].join(", ")));
@@ -173,10 +152,7 @@ impl Grammar {
 }
 
 pub(super) fn places() -> Vec<Place> {
-    let (table, key) = (
-        json!({ "TableName": "${t}" }),
-        json!({ "pk": { "S": "a" }, "sk": { "S": "a" } }),
-    );
+    let (table, key) = (json!({ "TableName": "${t}" }), json!({ "pk": { "S": "a" }, "sk": { "S": "a" } }));
     let of_key = with(table.clone(), json!({ "Key": key }));
     let partition = [("KeyConditionExpression", "pk = :sa")];
     let conditions = |beside| CONDITION.requests("ConditionExpression", beside);
@@ -185,12 +161,7 @@ pub(super) fn places() -> Vec<Place> {
     let updates = UPDATE.requests("UpdateExpression", &[]);
     let plain = |operation: &str, subject: &Value, requests: &[Vec<Value>]| {
         let request = |members| with(subject.clone(), members);
-        Vec::from_iter(
-            requests
-                .concat()
-                .into_iter()
-                .map(|it| step(operation, request(it))),
-        )
+        Vec::from_iter(requests.concat().into_iter().map(|it| step(operation, request(it))))
     };
     let in_transaction = |operation: &str, action: &str, requests: Vec<Value>| {
         let request = |it| transaction([(action, with(of_key.clone(), it))]);
@@ -204,45 +175,16 @@ pub(super) fn places() -> Vec<Place> {
     let key_conditions = KEY_CONDITION.requests("KeyConditionExpression", &[]);
     let places = [
         ("put", plain("PutItem", &item, &[conditions(&[])])),
-        (
-            "update",
-            plain("UpdateItem", &of_key, std::slice::from_ref(&updates)),
-        ),
-        (
-            "conditional-update",
-            plain(
-                "UpdateItem",
-                &of_key,
-                &[conditions(&[("UpdateExpression", "REMOVE txt")])],
-            ),
-        ),
+        ("update", plain("UpdateItem", &of_key, std::slice::from_ref(&updates))),
+        ("conditional-update", plain("UpdateItem", &of_key, &[conditions(&[("UpdateExpression", "REMOVE txt")])])),
         ("delete", plain("DeleteItem", &of_key, &[conditions(&[])])),
-        (
-            "transaction-check",
-            in_transaction("TransactWriteItems", "ConditionCheck", conditions(&[])),
-        ),
-        (
-            "transaction-update",
-            in_transaction("TransactWriteItems", "Update", updates),
-        ),
-        (
-            "transaction-get",
-            in_transaction("TransactGetItems", "Get", projections(&[])),
-        ),
+        ("transaction-check", in_transaction("TransactWriteItems", "ConditionCheck", conditions(&[]))),
+        ("transaction-update", in_transaction("TransactWriteItems", "Update", updates)),
+        ("transaction-get", in_transaction("TransactGetItems", "Get", projections(&[]))),
         ("get", plain("GetItem", &of_key, &[projections(&[])])),
         ("batch", projections(&[]).into_iter().map(batch).collect()),
-        (
-            "scan",
-            plain("Scan", &table, &[filters(&[]), projections(&[])]),
-        ),
-        (
-            "query",
-            plain(
-                "Query",
-                &table,
-                &[key_conditions, filters(&partition), projections(&partition)],
-            ),
-        ),
+        ("scan", plain("Scan", &table, &[filters(&[]), projections(&[])])),
+        ("query", plain("Query", &table, &[key_conditions, filters(&partition), projections(&partition)])),
     ];
     let table = json!({ "range": "sk:S", "settle": false });
     Vec::from(places.map(|(name, steps)| (name, case(table.clone(), steps))))

@@ -11,20 +11,15 @@ struct Source {
     /// Its keys.
     hash: &'static str,
     range: &'static str,
-    /// The sort keys of its five items, in ascending order. The second is a prefix of the third, unless they are numbers.
+    /// The sort keys of its five items, in ascending order. The second is a prefix of the third, unless they are
+    /// numbers.
     values: [&'static str; 5],
     /// The member of CreateTable that lists it, if it is an index.
     indexes: Option<&'static str>,
 }
 
 const SOURCES: [Source; 3] = [
-    Source {
-        place: "table",
-        hash: "pk",
-        range: "sk",
-        values: ["sa", "sb", "sba", "sc", "sd"],
-        indexes: None,
-    },
+    Source { place: "table", hash: "pk", range: "sk", values: ["sa", "sb", "sba", "sc", "sd"], indexes: None },
     Source {
         place: "local-index",
         hash: "pk",
@@ -60,18 +55,11 @@ impl Source {
     fn forms(&self) -> Vec<(String, &'static [usize])> {
         let ([_, second, _, fourth, _], hash) = (self.values, self.hash);
         let partition = format!("{hash} = :sa");
-        let alone = [
-            partition.clone(),
-            format!("({partition})"),
-            format!(":sa = {hash}"),
-        ];
+        let alone = [partition.clone(), format!("({partition})"), format!(":sa = {hash}")];
         let mut forms = Vec::from(alone.map(|it| (it, [0, 1, 2, 3, 4].as_slice())));
         let is_valid = |test: &str| !(test.starts_with("begins_with") && second.starts_with('n'));
         for (test, positions) in TESTS.into_iter().filter(|it| is_valid(it.0)) {
-            let test = test
-                .replace('$', self.range)
-                .replace("?1", second)
-                .replace("?3", fourth);
+            let test = test.replace('$', self.range).replace("?1", second).replace("?3", fourth);
             let layouts = [
                 format!("{partition} AND {test}"),
                 format!("{test} AND {partition}"),
@@ -87,8 +75,7 @@ impl Source {
     /// The items of the partition that is queried, and of another one.
     fn items(&self) -> Vec<Value> {
         let item = |partition: &str, position: usize, sort_key: &str| {
-            let key =
-                json!({ "pk": { "S": partition }, "sk": { "S": format!("{}", 9 - position) } });
+            let key = json!({ "pk": { "S": partition }, "sk": { "S": format!("{}", 9 - position) } });
             let own = json!({ self.hash: { "S": partition }, self.range: value(sort_key), "pos": number(position) });
             with(key, own)
         };
@@ -104,19 +91,10 @@ impl Source {
         let Some(member) = self.indexes else {
             return table;
         };
-        let range_type = self
-            .values
-            .first()
-            .and_then(|it| it.get(..1))
-            .map(str::to_uppercase);
-        let strings = ["pk", "sk"]
-            .into_iter()
-            .chain(Some(self.hash).filter(|it| *it != "pk"));
-        let types = strings
-            .map(|it| (it, Some("S".to_owned())))
-            .chain([(self.range, range_type)]);
-        let definitions =
-            types.map(|(name, it)| json!({ "AttributeName": name, "AttributeType": it }));
+        let range_type = self.values.first().and_then(|it| it.get(..1)).map(str::to_uppercase);
+        let strings = ["pk", "sk"].into_iter().chain(Some(self.hash).filter(|it| *it != "pk"));
+        let types = strings.map(|it| (it, Some("S".to_owned()))).chain([(self.range, range_type)]);
+        let definitions = types.map(|(name, it)| json!({ "AttributeName": name, "AttributeType": it }));
         let index = json!({
             "IndexName": self.place,
             "KeySchema": [
@@ -140,8 +118,7 @@ impl Source {
             _ => steps.push(json!({ "items": "${t}", "index": self.place, "are": self.items() })),
         }
         for ((form, positions), turn) in self.forms().into_iter().zip(offset..) {
-            let mut items =
-                Vec::from_iter(positions.iter().map(|it| json!({ "pos": number(*it) })));
+            let mut items = Vec::from_iter(positions.iter().map(|it| json!({ "pos": number(*it) })));
             let mut request = Spelling::in_turn(turn).members(&[("KeyConditionExpression", &form)]);
             if turn % 2 == 1 {
                 items.reverse();
@@ -156,7 +133,5 @@ impl Source {
 
 pub(super) fn places() -> Vec<Place> {
     let sources = SOURCES.iter().enumerate();
-    sources
-        .map(|(offset, it)| (it.place, it.case(offset)))
-        .collect()
+    sources.map(|(offset, it)| (it.place, it.case(offset))).collect()
 }

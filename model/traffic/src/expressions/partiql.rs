@@ -11,10 +11,7 @@ use super::spelling::tokens;
 use super::{Place, in_turn};
 
 pub(super) fn places() -> Vec<Place> {
-    [selects::place()]
-        .into_iter()
-        .chain(writes::places())
-        .collect()
+    [selects::place()].into_iter().chain(writes::places()).collect()
 }
 
 /// The ways to write one statement.
@@ -33,7 +30,8 @@ impl Spelling {
         in_turn(&SPELLINGS, turn).unwrap_or(Self::Parameters)
     }
 
-    /// The members `Statement` and `Parameters`. In `form`, `@` is the table, and each `?` takes the next of the [`typed`] `values`.
+    /// The members `Statement` and `Parameters`. In `form`, `@` is the table, and each `?` takes the next of the
+    /// [`typed`] `values`.
     fn members(self, form: &str, values: &[Value]) -> Value {
         let form = match self {
             Self::Swapped => swapped(form),
@@ -65,9 +63,7 @@ fn swapped(form: &str) -> String {
         let is_word = token.starts_with(char::is_alphabetic);
         let next = tokens.peek().and_then(|it| it.chars().next());
         let is_plain_name = !text.ends_with('.') && !matches!(next, Some('.' | '['));
-        let is_quoted = ['\'', '"']
-            .iter()
-            .any(|it| text.matches(*it).count() % 2 == 1);
+        let is_quoted = ['\'', '"'].iter().any(|it| text.matches(*it).count() % 2 == 1);
         text += &match token {
             _ if !is_word || is_quoted => token.to_owned(),
             "true" | "false" | "null" => token.to_uppercase(),
@@ -81,7 +77,8 @@ fn swapped(form: &str) -> String {
     text
 }
 
-/// Plain JSON as DynamoDB JSON. An object whose only member is named like a type, such as `{"SS": ["a"]}`, is that already.
+/// Plain JSON as DynamoDB JSON. An object whose only member is named like a type, such as `{"SS": ["a"]}`, is that
+/// already.
 fn typed(value: &Value) -> Value {
     let is_type = |name: &String| ["N", "B", "SS", "NS", "BS"].contains(&name.as_str());
     match value {
@@ -114,8 +111,7 @@ fn literal(value: &Value) -> Option<String> {
         ("L", Value::Array(it)) => format!("[{}]", joined(it.iter().map(literal).collect())?),
         ("M", Value::Object(it)) => {
             let members = it.iter();
-            let members =
-                members.map(|(name, it)| Some(format!("{}: {}", quoted(name), literal(it)?)));
+            let members = members.map(|(name, it)| Some(format!("{}: {}", quoted(name), literal(it)?)));
             format!("{{{}}}", joined(members.collect())?)
         }
         ("SS" | "NS", Value::Array(it)) => {
@@ -133,21 +129,14 @@ mod tests {
 
     #[test]
     fn only_plain_names_get_quotes() {
-        assert_eq!(
-            swapped("a = true OR a = NULL"),
-            "\"a\" = TRUE or \"a\" = null"
-        );
+        assert_eq!(swapped("a = true OR a = NULL"), "\"a\" = TRUE or \"a\" = null");
         assert_eq!(swapped("FROM @.\"by-key\""), "from @.\"by-key\"");
     }
 
     #[test]
     fn a_statement_has_three_spellings() {
         let form = "UPDATE @ SET doc.a = ?, tags = set_add(tags, ?) WHERE pk = 'Key A' AND b = ?";
-        let values = [
-            json!(["it's", { "n": null }]),
-            json!({ "NS": ["1"] }),
-            json!({ "B": "AQ==" }),
-        ];
+        let values = [json!(["it's", { "n": null }]), json!({ "NS": ["1"] }), json!({ "B": "AQ==" })];
         let [parameters, literals, swapped] = SPELLINGS.map(|it| it.members(form, &values));
         assert_eq!(parameters["Statement"], form.replace('@', "\"${t}\""));
         assert_eq!(parameters["Parameters"][1], values[1]);

@@ -24,10 +24,7 @@ pub(super) fn assign(item: &mut Value, path: &str, value: Option<&Value>) -> Opt
         }
         (Value::Object(members), None) => members.retain(|name, _| name != last),
         (Value::Array(elements), value) => {
-            let index = last
-                .parse::<usize>()
-                .ok()
-                .filter(|it| *it < elements.len())?;
+            let index = last.parse::<usize>().ok().filter(|it| *it < elements.len())?;
             elements.splice(index..=index, value.cloned());
         }
         _ => return None,
@@ -57,8 +54,7 @@ fn select(value: &Value, paths: &[&[&str]]) -> Option<Value> {
 
 fn select_members(map: &Value, paths: &[&[&str]]) -> Option<Value> {
     let members = map.as_object()?.iter();
-    let kept =
-        members.filter_map(|(name, it)| Some((name.clone(), select_child(name, it, paths)?)));
+    let kept = members.filter_map(|(name, it)| Some((name.clone(), select_child(name, it, paths)?)));
     let kept = Map::from_iter(kept);
     (!kept.is_empty()).then(|| kept.into())
 }

@@ -35,9 +35,7 @@ fn item() -> Value {
 /// Each form that names a part of the item, with that part.
 fn forms() -> Vec<(String, Value)> {
     let (item, single) = (item(), PATHS.map(|[it, _]| vec![it]));
-    let pairs = PATHS
-        .iter()
-        .flat_map(|[first, _]| PATHS.map(|[_, second]| vec![*first, second]));
+    let pairs = PATHS.iter().flat_map(|[first, _]| PATHS.map(|[_, second]| vec![*first, second]));
     let forms = single.into_iter().chain(pairs);
     Vec::from_iter(forms.filter_map(|paths| Some((paths.join(", "), project(&item, &paths)?))))
 }
@@ -46,10 +44,7 @@ fn forms() -> Vec<(String, Value)> {
 type Read = fn(Value, Value) -> Value;
 
 fn strong(members: Value) -> Value {
-    with(
-        members,
-        json!({ "TableName": "${t}", "ConsistentRead": true }),
-    )
+    with(members, json!({ "TableName": "${t}", "ConsistentRead": true }))
 }
 
 const READS: [(&str, Read); 5] = [
@@ -60,27 +55,15 @@ const READS: [(&str, Read); 5] = [
     ("batch", |members, item| {
         let keys = with(members, json!({ "Keys": [key()], "ConsistentRead": true }));
         let request = json!({ "RequestItems": { "${t}": keys } });
-        call_for(
-            "BatchGetItem",
-            request,
-            json!({ "Responses": { "$exactly": { "${t}": [item] } } }),
-        )
+        call_for("BatchGetItem", request, json!({ "Responses": { "$exactly": { "${t}": [item] } } }))
     }),
     ("transaction", |members, item| {
         let get = with(members, json!({ "TableName": "${t}", "Key": key() }));
         let request = transaction([("Get", get)]);
-        call_for(
-            "TransactGetItems",
-            request,
-            json!({ "Responses": [{ "Item": item }] }),
-        )
+        call_for("TransactGetItems", request, json!({ "Responses": [{ "Item": item }] }))
     }),
-    ("scan", |members, item| {
-        call_for("Scan", strong(members), json!({ "Items": [item] }))
-    }),
-    ("query", |members, item| {
-        call_for("Query", strong(members), json!({ "Items": [item] }))
-    }),
+    ("scan", |members, item| call_for("Scan", strong(members), json!({ "Items": [item] }))),
+    ("query", |members, item| call_for("Query", strong(members), json!({ "Items": [item] }))),
 ];
 
 pub(super) fn places() -> Vec<Place> {
@@ -88,9 +71,7 @@ pub(super) fn places() -> Vec<Place> {
     Vec::from_iter(READS.into_iter().enumerate().map(|(offset, (name, read))| {
         let steps = forms.iter().zip(offset..).map(|((form, part), turn)| {
             let partition = (name == "query").then_some(("KeyConditionExpression", "pk = :sa"));
-            let expressions = partition
-                .into_iter()
-                .chain([("ProjectionExpression", form.as_str())]);
+            let expressions = partition.into_iter().chain([("ProjectionExpression", form.as_str())]);
             let members = Spelling::in_turn(turn).members(&Vec::from_iter(expressions));
             read(members, json!({ "$item": part }))
         });

@@ -1,13 +1,11 @@
 //! Writes expressions as members of a request.
 //!
-//! A form has plain names, and values that stand for themselves: `:n7` is the number 7, `:sa` the string "a", `:bAAAB` bytes in
-//! base64, `:la` the list of that string, `:l` the empty list, and `:ta` the set of that string.
+//! A form has plain names, and values that stand for themselves: `:n7` is the number 7, `:sa` the string "a", `:bAAAB`
+//! bytes in base64, `:la` the list of that string, `:l` the empty list, and `:ta` the set of that string.
 
 use serde_json::{Map, Value, json};
 
-const KEYWORDS: [&str; 9] = [
-    "ADD", "AND", "BETWEEN", "DELETE", "IN", "NOT", "OR", "REMOVE", "SET",
-];
+const KEYWORDS: [&str; 9] = ["ADD", "AND", "BETWEEN", "DELETE", "IN", "NOT", "OR", "REMOVE", "SET"];
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Spelling {
@@ -22,8 +20,7 @@ pub(super) enum Spelling {
 
 impl Spelling {
     pub fn in_turn(turn: usize) -> Self {
-        super::in_turn(&[Self::Plain, Self::Placeholders, Self::Compact], turn)
-            .unwrap_or(Self::Plain)
+        super::in_turn(&[Self::Plain, Self::Placeholders, Self::Compact], turn).unwrap_or(Self::Plain)
     }
 
     /// The members of a request for these expressions, each given with the name of its member.
@@ -41,9 +38,7 @@ impl Spelling {
                     (None, Self::Placeholders | Self::Numbered | Self::Compact) if is_name => {
                         self.placeholder('#', token, &mut names)
                     }
-                    (None, Self::Compact) if token.contains(['=', '<', '>', '+', '-', ',']) => {
-                        token.replace(' ', "")
-                    }
+                    (None, Self::Compact) if token.contains(['=', '<', '>', '+', '-', ',']) => token.replace(' ', ""),
                     (None, Self::Compact) => token.to_lowercase(),
                     (None, _) => token.to_owned(),
                 };

@@ -1,4 +1,5 @@
-//! Update expressions. Each has an item of its own, whose key is its form, with the attributes that it names and one more.
+//! Update expressions. Each has an item of its own, whose key is its form, with the attributes that it names and one
+//! more.
 
 use serde_json::{Value, json};
 
@@ -20,12 +21,7 @@ struct Action {
 const KEY: Value = Value::Null;
 
 fn action(clause: &'static str, target: &str, rest: &str, result: Option<Value>) -> Action {
-    Action {
-        clause,
-        target: target.to_owned(),
-        rest: rest.to_owned(),
-        result,
-    }
+    Action { clause, target: target.to_owned(), rest: rest.to_owned(), result }
 }
 
 fn set(target: &str, operand: &str, result: Value) -> Action {
@@ -68,18 +64,12 @@ fn operands() -> [(&'static str, Value); 19] {
         ("if_not_exists(doc.fresh1, seq[2])", number(6)),
         ("if_not_exists(fresh1, :n7) + :n1", number(8)),
         (":n7 - if_not_exists(two, :n1)", number(5)),
-        (
-            "if_not_exists(two, :n1) + if_not_exists(fresh1, :n7)",
-            number(9),
-        ),
+        ("if_not_exists(two, :n1) + if_not_exists(fresh1, :n7)", number(9)),
         ("list_append(tail, :lx)", strings(["b", "x"])),
         ("list_append(:lx, tail)", strings(["x", "b"])),
         ("list_append(lst1, tail)", strings(["a", "b"])),
         ("list_append(if_not_exists(fresh1, :l), :lx)", value("lx")),
-        (
-            "list_append(:lx, if_not_exists(tail, :l))",
-            strings(["x", "b"]),
-        ),
+        ("list_append(:lx, if_not_exists(tail, :l))", strings(["x", "b"])),
     ]
 }
 
@@ -109,12 +99,7 @@ fn forms() -> Vec<Vec<Action>> {
         action("ADD", "fresh$", " :n1", Some(number(1))),
         action("ADD", "seq[$]", " :n1", Some(number(5))),
         action("ADD", "fresh$", " :tred", Some(value("tred"))),
-        action(
-            "ADD",
-            "tags$",
-            " :tsour",
-            Some(json!({ "SS": ["red", "ripe", "sour"] })),
-        ),
+        action("ADD", "tags$", " :tsour", Some(json!({ "SS": ["red", "ripe", "sour"] }))),
         action("DELETE", "fresh$", " :tred", None),
     ];
     single.extend(["fresh$", "doc.fresh$", "docs[0].num$"].map(remove));
@@ -150,33 +135,19 @@ impl Update {
         }
         let key = json!({ "S": form });
         let named = Vec::from_iter(tokens(&form).chain(["other"]));
-        let before = with(
-            json!({ "pk": key }),
-            project(attributes, &named).unwrap_or_default(),
-        );
+        let before = with(json!({ "pk": key }), project(attributes, &named).unwrap_or_default());
         let mut after = before.clone();
         // An index means the element before the update, and the second action has the higher one.
         for it in actions.iter().rev() {
-            let result = it
-                .result
-                .as_ref()
-                .map(|it| if *it == KEY { &key } else { it });
+            let result = it.result.as_ref().map(|it| if *it == KEY { &key } else { it });
             assign(&mut after, &it.target, result);
         }
-        Self {
-            form,
-            actions,
-            before,
-            after,
-        }
+        Self { form, actions, before, after }
     }
 
     fn request(&self, turn: usize) -> Value {
         let members = Spelling::in_turn(turn).members(&[("UpdateExpression", &self.form)]);
-        with(
-            members,
-            json!({ "TableName": "${t}", "Key": { "pk": { "S": self.form } } }),
-        )
+        with(members, json!({ "TableName": "${t}", "Key": { "pk": { "S": self.form } } }))
     }
 
     /// A value of ReturnValues, with what it returns.
@@ -184,13 +155,7 @@ impl Update {
         let targets = Vec::from_iter(self.actions.iter().map(|it| it.target.as_str()));
         let modes: &[&str] = match targets.len() {
             1 => &["UPDATED_NEW"],
-            _ => &[
-                "UPDATED_NEW",
-                "UPDATED_OLD",
-                "ALL_NEW",
-                "ALL_OLD",
-                "ALL_NEW",
-            ],
+            _ => &["UPDATED_NEW", "UPDATED_OLD", "ALL_NEW", "ALL_OLD", "ALL_NEW"],
         };
         // No record tells what UPDATED_NEW shows of a list that has lost an element.
         let removes = self.actions.iter().any(|it| it.result.is_none());
@@ -217,15 +182,8 @@ pub(super) fn places() -> Vec<Place> {
     // With the quotient, an action meets every spelling, although their number divides that of the neighbours.
     let alone = of_steps(|(turn, update)| {
         let (mode, attributes) = update.returned(turn);
-        let request = with(
-            update.request(turn + turn / 12),
-            json!({ "ReturnValues": mode }),
-        );
-        call_for(
-            "UpdateItem",
-            request,
-            object([("Attributes", object([("$item", attributes)]))]),
-        )
+        let request = with(update.request(turn + turn / 12), json!({ "ReturnValues": mode }));
+        call_for("UpdateItem", request, object([("Attributes", object([("$item", attributes)]))]))
     });
     let in_transaction = of_steps(|(turn, update)| {
         let action = ("Update", update.request(turn + turn / 12 + 1));

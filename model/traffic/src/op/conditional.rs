@@ -31,10 +31,7 @@ impl Condition {
         Self {
             expression: expression.to_owned(),
             names: [(format!("#{attribute}"), attribute.to_owned())].into(),
-            values: value
-                .map(|(name, value)| (name.to_owned(), value))
-                .into_iter()
-                .collect(),
+            values: value.map(|(name, value)| (name.to_owned(), value)).into_iter().collect(),
             expected: [(attribute.to_owned(), expected)].into(),
         }
     }
@@ -69,12 +66,7 @@ pub(super) fn condition(client: &mut Client, table: TableRef<'_>, key: u32) -> C
             None,
             legacy::expect_comparison("NOT_NULL", Vec::new()),
         ),
-        _ => Condition::new(
-            &format!("attribute_not_exists(#{HASH})"),
-            HASH,
-            None,
-            legacy::expect_absent(),
-        ),
+        _ => Condition::new(&format!("attribute_not_exists(#{HASH})"), HASH, None, legacy::expect_absent()),
     }
 }
 
@@ -84,10 +76,7 @@ fn non_empty(values: WireItem) -> Option<WireItem> {
 
 /// Sometimes requests the old item on failure. The consistency checker treats a returned item as a read.
 fn return_values_on_failure(client: &mut Client) -> Option<String> {
-    client
-        .rng
-        .chance_per_mille(400)
-        .then(|| "ALL_OLD".to_owned())
+    client.rng.chance_per_mille(400).then(|| "ALL_OLD".to_owned())
 }
 
 pub(super) fn put(client: &mut Client, table: TableRef<'_>) -> Request {

@@ -4,30 +4,17 @@ use lookback_protocol::wire::WireValue;
 use lookback_protocol::wire::legacy::{AttributeValueUpdate, ExpectedAttributeValue};
 
 /// An entry of AttributeUpdates.
-pub(super) fn update(
-    attribute: &str,
-    action: &str,
-    value: Option<WireValue>,
-) -> (String, AttributeValueUpdate) {
-    let update = AttributeValueUpdate {
-        value,
-        action: Some(action.to_owned()),
-    };
+pub(super) fn update(attribute: &str, action: &str, value: Option<WireValue>) -> (String, AttributeValueUpdate) {
+    let update = AttributeValueUpdate { value, action: Some(action.to_owned()) };
     (attribute.to_owned(), update)
 }
 
 pub(super) fn expect_value(value: WireValue) -> ExpectedAttributeValue {
-    ExpectedAttributeValue {
-        value: Some(value),
-        ..ExpectedAttributeValue::default()
-    }
+    ExpectedAttributeValue { value: Some(value), ..ExpectedAttributeValue::default() }
 }
 
 pub(super) fn expect_absent() -> ExpectedAttributeValue {
-    ExpectedAttributeValue {
-        exists: Some(false),
-        ..ExpectedAttributeValue::default()
-    }
+    ExpectedAttributeValue { exists: Some(false), ..ExpectedAttributeValue::default() }
 }
 
 /// Expects a comparison with these values to hold.

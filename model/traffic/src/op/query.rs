@@ -10,10 +10,7 @@ use crate::table::{GLOBAL_INDEX, HASH, LOCAL_INDEX};
 
 /// Sometimes sets a small page size. The checker treats each page as a separate read.
 fn limit(client: &mut Client) -> Option<i32> {
-    client
-        .rng
-        .chance_per_mille(400)
-        .then(|| client.rng.between(1, 8) as i32)
+    client.rng.chance_per_mille(400).then(|| client.rng.between(1, 8) as i32)
 }
 
 /// Sometimes picks an index of the table.

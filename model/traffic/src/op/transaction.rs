@@ -16,10 +16,7 @@ const ITEMS_MAX: u64 = 5;
 
 pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
     let mut items = Vec::new();
-    for (batch_position, key) in random_key_numbers(client, table, ITEMS_MAX)
-        .into_iter()
-        .enumerate()
-    {
+    for (batch_position, key) in random_key_numbers(client, table, ITEMS_MAX).into_iter().enumerate() {
         items.push(action(client, table, key, batch_position));
     }
     TransactWriteItemsInput {
@@ -32,21 +29,13 @@ pub(super) fn write(client: &mut Client, table: TableRef<'_>) -> Request {
 
 /// A random Put, Update, Delete or ConditionCheck. Conditions are rare, because one failure cancels the whole
 /// transaction.
-fn action(
-    client: &mut Client,
-    table: TableRef<'_>,
-    key: u32,
-    batch_position: usize,
-) -> TransactWriteItem {
+fn action(client: &mut Client, table: TableRef<'_>, key: u32, batch_position: usize) -> TransactWriteItem {
     let table_name = table.name.to_owned();
     let mut action = TransactWriteItem::default();
     match client.rng.below(20) {
         0..9 => {
-            action.put = Some(Put {
-                item: full_item(client, table, key, Some(batch_position)),
-                table_name,
-                ..Put::default()
-            });
+            action.put =
+                Some(Put { item: full_item(client, table, key, Some(batch_position)), table_name, ..Put::default() });
         }
         9..15 => {
             let assignment = assignment(client, table, key, Some(batch_position));
@@ -60,11 +49,7 @@ fn action(
             });
         }
         15..18 => {
-            action.delete = Some(Delete {
-                key: table.key(key),
-                table_name,
-                ..Delete::default()
-            });
+            action.delete = Some(Delete { key: table.key(key), table_name, ..Delete::default() });
         }
         _ => {
             let condition = condition(client, table, key);
@@ -73,8 +58,7 @@ fn action(
                 table_name,
                 condition_expression: condition.expression,
                 expression_attribute_names: Some(condition.names),
-                expression_attribute_values: Some(condition.values)
-                    .filter(|values| !values.is_empty()),
+                expression_attribute_values: Some(condition.values).filter(|values| !values.is_empty()),
                 ..ConditionCheck::default()
             });
         }
@@ -83,19 +67,9 @@ fn action(
 }
 
 pub(super) fn get(client: &mut Client, table: TableRef<'_>) -> Request {
-    let gets = random_key_numbers(client, table, ITEMS_MAX)
-        .into_iter()
-        .map(|key| {
-            let get = Get {
-                key: table.key(key),
-                table_name: table.name.to_owned(),
-                ..Get::default()
-            };
-            TransactGetItem { get }
-        });
-    TransactGetItemsInput {
-        transact_items: gets.collect(),
-        ..TransactGetItemsInput::default()
-    }
-    .into()
+    let gets = random_key_numbers(client, table, ITEMS_MAX).into_iter().map(|key| {
+        let get = Get { key: table.key(key), table_name: table.name.to_owned(), ..Get::default() };
+        TransactGetItem { get }
+    });
+    TransactGetItemsInput { transact_items: gets.collect(), ..TransactGetItemsInput::default() }.into()
 }

@@ -11,12 +11,7 @@ use crate::client::{Client, TableRef};
 use crate::item::{self, COUNTER, GROUP, ORDER, VALUE};
 
 /// Generates an item to put. `batch_position` is its position in a batch or transaction.
-pub(super) fn full_item(
-    client: &mut Client,
-    table: TableRef<'_>,
-    key: u32,
-    batch_position: Option<usize>,
-) -> WireItem {
+pub(super) fn full_item(client: &mut Client, table: TableRef<'_>, key: u32, batch_position: Option<usize>) -> WireItem {
     let unique_value = client.unique_write_value(batch_position);
     let (frequencies, sizes) = (client.profile.values, client.profile.sizes);
     let value = item::value(&mut client.rng, frequencies, &unique_value);
@@ -28,8 +23,8 @@ pub(super) fn full_item(
     item
 }
 
-/// Sometimes picks a ReturnValues setting: `NONE` or one of `kinds`. The consistency checker treats a returned item as a
-/// read.
+/// Sometimes picks a ReturnValues setting: `NONE` or one of `kinds`. The consistency checker treats a returned item as
+/// a read.
 pub(super) fn return_values(client: &mut Client, kinds: &[&str]) -> Option<String> {
     if client.rng.chance_per_mille(600) {
         return None;
@@ -71,11 +66,7 @@ pub(super) fn increment_counter(client: &mut Client, table: TableRef<'_>) -> Req
         ..UpdateItemInput::default()
     };
     if client.uses_legacy_parameters() {
-        input.attribute_updates = Some(BTreeMap::from([legacy::update(
-            COUNTER,
-            "ADD",
-            Some(increment),
-        )]));
+        input.attribute_updates = Some(BTreeMap::from([legacy::update(COUNTER, "ADD", Some(increment))]));
     } else {
         input.update_expression = Some(format!("ADD #{COUNTER} :by"));
         input.expression_attribute_names = name_placeholders(&[COUNTER]);
@@ -129,12 +120,7 @@ pub(super) fn assignment(
         }
         _ => {}
     }
-    Assignment {
-        expression,
-        names: name_placeholders(&attribute_names).unwrap_or_default(),
-        values,
-        updates,
-    }
+    Assignment { expression, names: name_placeholders(&attribute_names).unwrap_or_default(), values, updates }
 }
 
 /// An UpdateItem that sets a new value.

@@ -31,11 +31,8 @@ impl Generator<'_> {
     pub fn batch_write(&mut self, tables: &[TablePlan]) -> ProgramStep {
         let mut items = Map::new();
         for table in self.pick_tables(tables) {
-            let keys = if self.should_malform() {
-                self.distinct_keys(table, 0, 30)
-            } else {
-                self.distinct_keys(table, 1, 5)
-            };
+            let keys =
+                if self.should_malform() { self.distinct_keys(table, 0, 30) } else { self.distinct_keys(table, 1, 5) };
             let mut requests = Vec::new();
             for key in keys {
                 requests.push(if self.chance_per_mille(350) {
@@ -70,11 +67,7 @@ impl Generator<'_> {
                 let mut get = json!({ "TableName": table.name, "Key": key });
                 if self.chance_per_mille(300) {
                     let mut placeholders = Placeholders::default();
-                    set(
-                        &mut get,
-                        "ProjectionExpression",
-                        self.projection(&mut placeholders),
-                    );
+                    set(&mut get, "ProjectionExpression", self.projection(&mut placeholders));
                     placeholders.finish(self, &mut get);
                 }
                 items.push(json!({ "Get": get }));
@@ -133,29 +126,17 @@ impl Generator<'_> {
             set(&mut request, "Key", key);
         }
         if kind == "Update" {
-            set(
-                &mut request,
-                "UpdateExpression",
-                self.update(&mut placeholders, table),
-            );
+            set(&mut request, "UpdateExpression", self.update(&mut placeholders, table));
         }
         if kind == "ConditionCheck" || self.chance_per_mille(250) {
             let text = if self.chance_per_mille(600) {
-                self.pick(
-                    "attribute_exists(pk)",
-                    &["attribute_not_exists(n)", "attribute_not_exists(pk)"],
-                )
-                .to_owned()
+                self.pick("attribute_exists(pk)", &["attribute_not_exists(n)", "attribute_not_exists(pk)"]).to_owned()
             } else {
                 self.condition(&mut placeholders, 1)
             };
             set(&mut request, "ConditionExpression", text);
             if self.chance_per_mille(300) {
-                set(
-                    &mut request,
-                    "ReturnValuesOnConditionCheckFailure",
-                    self.pick("ALL_OLD", &["NONE"]),
-                );
+                set(&mut request, "ReturnValuesOnConditionCheckFailure", self.pick("ALL_OLD", &["NONE"]));
             }
         }
         placeholders.finish(self, &mut request);
@@ -179,10 +160,7 @@ impl Generator<'_> {
             let key = Value::Object(self.key(table));
             // 100 and 1e2 are one number.
             let normalised = key.to_string().replace("1e2", "100");
-            if !keys
-                .iter()
-                .any(|known| known.to_string().replace("1e2", "100") == normalised)
-                || self.should_malform()
+            if !keys.iter().any(|known| known.to_string().replace("1e2", "100") == normalised) || self.should_malform()
             {
                 keys.push(key);
             }

@@ -10,22 +10,11 @@ impl Generator<'_> {
     /// A random control-plane call.
     pub fn control_plane_call(&mut self, table: &TablePlan) -> ProgramStep {
         // `${t}` and `${u}` stand for the names of the program's tables. `${t}-none` is a table that does not exist.
-        let name = if self.should_malform() {
-            self.pick("${t}-none", &["", "ab", "a b", "${t}!"])
-        } else {
-            table.name
-        };
+        let name = if self.should_malform() { self.pick("${t}-none", &["", "ab", "a b", "${t}!"]) } else { table.name };
         let table_name_body = json!({ "TableName": name });
-        let arn = if table.name == super::FIRST_TABLE {
-            "${t.arn}"
-        } else {
-            "${u.arn}"
-        };
+        let arn = if table.name == super::FIRST_TABLE { "${t.arn}" } else { "${u.arn}" };
         let arn = if self.should_malform() {
-            self.pick(
-                "arn:aws:dynamodb:us-east-1:111122223333:table/none-at-all",
-                &["", "x"],
-            )
+            self.pick("arn:aws:dynamodb:us-east-1:111122223333:table/none-at-all", &["", "x"])
         } else {
             arn
         };
@@ -45,11 +34,7 @@ impl Generator<'_> {
                 ProgramStep::new("UpdateTimeToLive", body)
             }
             8 => {
-                let key = if self.should_malform() {
-                    self.pick("", &["aws:x"])
-                } else {
-                    self.pick("team", &["cost"])
-                };
+                let key = if self.should_malform() { self.pick("", &["aws:x"]) } else { self.pick("team", &["cost"]) };
                 ProgramStep::new(
                     "TagResource",
                     json!({ "ResourceArn": arn, "Tags": [{ "Key": key, "Value": self.pick("a", &["b", ""]) }] }),
@@ -60,46 +45,27 @@ impl Generator<'_> {
                 json!({ "ResourceArn": arn, "TagKeys": [self.pick("team", &["none"])] }),
             ),
             10..=11 => ProgramStep::new("ListTagsOfResource", json!({ "ResourceArn": arn })),
-            12 => ProgramStep::new(
-                "ListTables",
-                json!({ "Limit": self.pick(1, &[100, 0, 101, -1]) }),
-            ),
-            13 => ProgramStep::new(
-                "ListTables",
-                json!({ "ExclusiveStartTableName": self.pick("${t}", &["", "a b"]) }),
-            ),
+            12 => ProgramStep::new("ListTables", json!({ "Limit": self.pick(1, &[100, 0, 101, -1]) })),
+            13 => ProgramStep::new("ListTables", json!({ "ExclusiveStartTableName": self.pick("${t}", &["", "a b"]) })),
             14 => ProgramStep::new("DescribeLimits", json!({})),
-            _ => ProgramStep::new(
-                "DeleteTable",
-                json!({ "TableName": self.pick("${t}-none", &["a", "no such"]) }),
-            ),
+            _ => ProgramStep::new("DeleteTable", json!({ "TableName": self.pick("${t}-none", &["a", "no such"]) })),
         }
     }
 
     fn update_table(&mut self, table: &TablePlan, mut body: Value) -> ProgramStep {
         let has_index = |name: &str| table.indexes.iter().any(|index| index.name == name);
         match self.between(0, 7) {
-            0 if has_index("by-group") || self.should_malform() => set(
-                &mut body,
-                "GlobalSecondaryIndexUpdates",
-                json!([{ "Delete": { "IndexName": "by-group" } }]),
-            ),
+            0 if has_index("by-group") || self.should_malform() => {
+                set(&mut body, "GlobalSecondaryIndexUpdates", json!([{ "Delete": { "IndexName": "by-group" } }]))
+            }
             1..=2 => {
-                set(
-                    &mut body,
-                    "AttributeDefinitions",
-                    json!([{ "AttributeName": "name", "AttributeType": "S" }]),
-                );
+                set(&mut body, "AttributeDefinitions", json!([{ "AttributeName": "name", "AttributeType": "S" }]));
                 let create = json!({
                     "IndexName": "by-name",
                     "KeySchema": [{ "AttributeName": "name", "KeyType": "HASH" }],
                     "Projection": { "ProjectionType": "ALL" },
                 });
-                set(
-                    &mut body,
-                    "GlobalSecondaryIndexUpdates",
-                    json!([{ "Create": create }]),
-                );
+                set(&mut body, "GlobalSecondaryIndexUpdates", json!([{ "Create": create }]));
             }
             3 => set(&mut body, "BillingMode", "PAY_PER_REQUEST"),
             4 => {
@@ -107,23 +73,11 @@ impl Generator<'_> {
                 if table.create.get("ProvisionedThroughput").is_none() && !self.should_malform() {
                     set(&mut body, "BillingMode", "PROVISIONED");
                 }
-                let units = if self.should_malform() {
-                    self.pick(0, &[-1])
-                } else {
-                    self.pick(6, &[7, 5])
-                };
-                set(
-                    &mut body,
-                    "ProvisionedThroughput",
-                    json!({ "ReadCapacityUnits": units, "WriteCapacityUnits": 6 }),
-                );
+                let units = if self.should_malform() { self.pick(0, &[-1]) } else { self.pick(6, &[7, 5]) };
+                set(&mut body, "ProvisionedThroughput", json!({ "ReadCapacityUnits": units, "WriteCapacityUnits": 6 }));
             }
             5 => set(&mut body, "DeletionProtectionEnabled", false),
-            6 => set(
-                &mut body,
-                "TableClass",
-                self.pick("STANDARD", &["STANDARD_INFREQUENT_ACCESS", "GOLD"]),
-            ),
+            6 => set(&mut body, "TableClass", self.pick("STANDARD", &["STANDARD_INFREQUENT_ACCESS", "GOLD"])),
             _ => {}
         }
         ProgramStep::new("UpdateTable", body)
@@ -140,31 +94,15 @@ impl Generator<'_> {
         match self.between(0, 11) {
             0 => set(&mut body, "AttributeDefinitions", json!([])),
             1 => set(&mut body, "KeySchema", json!([])),
-            2 => set(
-                &mut body,
-                "KeySchema",
-                json!([{ "AttributeName": "pk", "KeyType": "RANGE" }]),
-            ),
+            2 => set(&mut body, "KeySchema", json!([{ "AttributeName": "pk", "KeyType": "RANGE" }])),
             3 => set(
                 &mut body,
                 "KeySchema",
                 json!([{ "AttributeName": "pk", "KeyType": "HASH" }, { "AttributeName": "pk", "KeyType": "RANGE" }]),
             ),
-            4 => set(
-                &mut body,
-                "AttributeDefinitions",
-                json!([{ "AttributeName": "pk", "AttributeType": "BOOL" }]),
-            ),
-            5 => set(
-                &mut body,
-                "AttributeDefinitions",
-                json!([{ "AttributeName": "other", "AttributeType": "S" }]),
-            ),
-            6 => set(
-                &mut body,
-                "BillingMode",
-                self.pick("FREE", &["PROVISIONED"]),
-            ),
+            4 => set(&mut body, "AttributeDefinitions", json!([{ "AttributeName": "pk", "AttributeType": "BOOL" }])),
+            5 => set(&mut body, "AttributeDefinitions", json!([{ "AttributeName": "other", "AttributeType": "S" }])),
+            6 => set(&mut body, "BillingMode", self.pick("FREE", &["PROVISIONED"])),
             7 => set(
                 &mut body,
                 "ProvisionedThroughput",

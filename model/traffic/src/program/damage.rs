@@ -64,19 +64,13 @@ impl Generator<'_> {
             2 => format!("{text}}}"),
             3 => String::new(),
             4 => text.replacen(':', "", 1),
-            _ => self
-                .pick("null", &["[]", "\"\"", "1", "{", "{{}}"])
-                .to_owned(),
+            _ => self.pick("null", &["[]", "\"\"", "1", "{", "{{}}"]).to_owned(),
         }
     }
 }
 
 /// Collects the JSON pointers of all nested values.
-pub(super) fn collect_json_pointers(
-    value: &Value,
-    prefix: String,
-    pointers_found: &mut Vec<String>,
-) {
+pub(super) fn collect_json_pointers(value: &Value, prefix: String, pointers_found: &mut Vec<String>) {
     match value {
         Value::Object(members) => {
             for (name, inner) in members {
@@ -106,11 +100,7 @@ pub(super) fn remove(value: &mut Value, pointer: &str) {
             members.remove(&unescaped(name));
         }
         Some(Value::Array(elements)) => {
-            if let Some(position) = name
-                .parse()
-                .ok()
-                .filter(|position| *position < elements.len())
-            {
+            if let Some(position) = name.parse().ok().filter(|position| *position < elements.len()) {
                 elements.remove(position);
             }
         }

@@ -34,11 +34,7 @@ impl Generator<'_> {
                 "BEGINS_WITH",
             ],
         );
-        let operator = if self.should_malform() {
-            "LIKE"
-        } else {
-            operator
-        };
+        let operator = if self.should_malform() { "LIKE" } else { operator };
         let count = match operator {
             _ if self.should_malform() => self.between(0, 3),
             "NOT_NULL" | "NULL" => 0,
@@ -74,10 +70,9 @@ impl Generator<'_> {
                 0 => json!({ "Exists": false }),
                 1 => json!({ "Value": self.value(kind) }),
                 2 => json!({ "Exists": true, "Value": self.value(kind) }),
-                3 if self.should_malform() => self.pick(
-                    empty_expectation as fn() -> Value,
-                    &[exists_without_value, absent_with_value],
-                )(),
+                3 if self.should_malform() => {
+                    self.pick(empty_expectation as fn() -> Value, &[exists_without_value, absent_with_value])()
+                }
                 _ => self.comparison(kind),
             };
             expected.insert(name.to_owned(), expectation);
@@ -117,23 +112,13 @@ impl Generator<'_> {
         let mut conditions = Map::new();
         let operator = if self.should_malform() { "LT" } else { "EQ" };
         let value = self.key_value(hash.1, 3);
-        conditions.insert(
-            hash.0.to_owned(),
-            json!({ "ComparisonOperator": operator, "AttributeValueList": [value] }),
-        );
+        conditions.insert(hash.0.to_owned(), json!({ "ComparisonOperator": operator, "AttributeValueList": [value] }));
         if let Some((name, kind)) = range.filter(|_| self.chance_per_mille(600)) {
             let operator = self.pick("EQ", &["LE", "LT", "GE", "GT", "BETWEEN", "BEGINS_WITH"]);
-            let operator = if self.should_malform() {
-                "NE"
-            } else {
-                operator
-            };
+            let operator = if self.should_malform() { "NE" } else { operator };
             let count = if operator == "BETWEEN" { 2 } else { 1 };
             let values: Vec<Value> = (0..count).map(|_| self.key_value(kind, 7)).collect();
-            conditions.insert(
-                name.to_owned(),
-                json!({ "ComparisonOperator": operator, "AttributeValueList": values }),
-            );
+            conditions.insert(name.to_owned(), json!({ "ComparisonOperator": operator, "AttributeValueList": values }));
         }
         if self.should_malform() {
             conditions.insert("n".to_owned(), self.comparison(Type::N));

@@ -48,14 +48,8 @@ impl Placeholders {
         if generator.should_malform() {
             match generator.between(0, 5) {
                 0 => drop(self.names.insert("#unused".to_owned(), "x".into())),
-                1 => drop(
-                    self.values
-                        .insert(":unused".to_owned(), generator.value(Type::N)),
-                ),
-                2 => drop(
-                    self.values
-                        .insert("bad".to_owned(), generator.value(Type::N)),
-                ),
+                1 => drop(self.values.insert(":unused".to_owned(), generator.value(Type::N))),
+                2 => drop(self.values.insert("bad".to_owned(), generator.value(Type::N))),
                 3 => drop(self.names.insert("bad".to_owned(), "x".into())),
                 4 => self.names.clear(),
                 _ => self.values.clear(),
@@ -81,19 +75,10 @@ impl Generator<'_> {
         let (name, kind) = self.attribute();
         let first = self.name(name, placeholders);
         match kind {
-            Type::L if self.chance_per_mille(700) => {
-                (format!("{first}[{}]", self.between(0, 3)), Type::N)
-            }
+            Type::L if self.chance_per_mille(700) => (format!("{first}[{}]", self.between(0, 3)), Type::N),
             Type::M if self.chance_per_mille(700) => {
-                let (member, kind) = self.pick(
-                    ("k", Type::S),
-                    &[
-                        ("n", Type::N),
-                        ("s", Type::S),
-                        ("l", Type::L),
-                        ("name", Type::S),
-                    ],
-                );
+                let (member, kind) =
+                    self.pick(("k", Type::S), &[("n", Type::N), ("s", Type::S), ("l", Type::L), ("name", Type::S)]);
                 let member = self.name(member, placeholders);
                 if kind == Type::L && self.chance_per_mille(500) {
                     (format!("{first}.{member}[0]"), Type::N)
@@ -107,18 +92,9 @@ impl Generator<'_> {
 
     /// An attribute name for an expression: literal, or as a placeholder.
     pub fn name(&mut self, name: &str, placeholders: &mut Placeholders) -> String {
-        let is_literal_allowed =
-            name.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !RESERVED.contains(&name);
-        let is_literal_allowed = if self.should_malform() {
-            !is_literal_allowed
-        } else {
-            is_literal_allowed
-        };
-        if is_literal_allowed && self.chance_per_mille(600) {
-            name.to_owned()
-        } else {
-            placeholders.name(name)
-        }
+        let is_literal_allowed = name.bytes().all(|byte| byte.is_ascii_alphanumeric()) && !RESERVED.contains(&name);
+        let is_literal_allowed = if self.should_malform() { !is_literal_allowed } else { is_literal_allowed };
+        if is_literal_allowed && self.chance_per_mille(600) { name.to_owned() } else { placeholders.name(name) }
     }
 
     fn malformed_path(&mut self) -> String {

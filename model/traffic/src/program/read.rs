@@ -31,11 +31,7 @@ impl Generator<'_> {
             let text = self.key_condition(&mut placeholders, hash, range);
             set(&mut body, "KeyConditionExpression", text);
             if self.chance_per_mille(300) {
-                set(
-                    &mut body,
-                    "FilterExpression",
-                    self.condition(&mut placeholders, 1),
-                );
+                set(&mut body, "FilterExpression", self.condition(&mut placeholders, 1));
             }
         }
         if self.chance_per_mille(400) {
@@ -64,46 +60,27 @@ impl Generator<'_> {
                 set(&mut body, "FilterExpression", "attribute_exists(n)");
             }
         } else if self.chance_per_mille(400) {
-            set(
-                &mut body,
-                "FilterExpression",
-                self.condition(&mut placeholders, 2),
-            );
+            set(&mut body, "FilterExpression", self.condition(&mut placeholders, 2));
         }
         self.add_read_options(&mut body, table, index.as_ref(), placeholders);
         if self.chance_per_mille(150) {
-            let total_segments = if self.should_malform() {
-                self.pick(0, &[-1, 1_000_001])
-            } else {
-                self.pick(1, &[2, 3, 4])
-            };
-            let segment = if self.should_malform() {
-                self.pick(total_segments, &[-1, 9])
-            } else {
-                0
-            };
+            let total_segments =
+                if self.should_malform() { self.pick(0, &[-1, 1_000_001]) } else { self.pick(1, &[2, 3, 4]) };
+            let segment = if self.should_malform() { self.pick(total_segments, &[-1, 9]) } else { 0 };
             set(&mut body, "TotalSegments", total_segments);
             if !self.should_malform() {
                 set(&mut body, "Segment", segment);
             }
         }
         // A Scan has no specified order, so single pages cannot be compared.
-        let reading = if body.get("ExclusiveStartKey").is_some() {
-            Reading::Outcome
-        } else {
-            Reading::Pages
-        };
+        let reading = if body.get("ExclusiveStartKey").is_some() { Reading::Outcome } else { Reading::Pages };
         ProgramStep::new("Scan", body).with_reading(reading)
     }
 
     /// Sometimes adds an IndexName to `body`, and returns that index. `None` if there is no name or an invalid one.
     fn pick_index(&mut self, table: &TablePlan, body: &mut Value) -> Option<IndexPlan> {
         if self.should_malform() {
-            set(
-                body,
-                "IndexName",
-                self.pick("by-nothing", &["", "a b", "x"]),
-            );
+            set(body, "IndexName", self.pick("by-nothing", &["", "a b", "x"]));
             return None;
         }
         let count = table.indexes.len() as u64;
@@ -129,11 +106,8 @@ impl Generator<'_> {
             set(body, "ConsistentRead", self.chance_per_mille(600));
         }
         if self.chance_per_mille(300) {
-            let limit = if self.should_malform() {
-                self.pick(0, &[-1, 2_147_483_647])
-            } else {
-                self.pick(1, &[2, 3, 5, 100])
-            };
+            let limit =
+                if self.should_malform() { self.pick(0, &[-1, 2_147_483_647]) } else { self.pick(1, &[2, 3, 5, 100]) };
             set(body, "Limit", limit);
         }
         if self.chance_per_mille(120) {
@@ -146,8 +120,7 @@ impl Generator<'_> {
             }
             set(body, "ExclusiveStartKey", start);
         }
-        let uses_expressions =
-            body.get("KeyConditions").is_none() && body.get("ScanFilter").is_none();
+        let uses_expressions = body.get("KeyConditions").is_none() && body.get("ScanFilter").is_none();
         if self.chance_per_mille(200) && (uses_expressions || self.should_malform()) {
             let text = if is_global_index && !self.chance_per_mille(100) {
                 self.pick("pk", &["g", "h"]).to_owned()
@@ -159,26 +132,18 @@ impl Generator<'_> {
             set(body, "AttributesToGet", self.attributes_to_get());
         }
         if self.chance_per_mille(150) {
-            let is_projected =
-                body.get("ProjectionExpression").is_some() || body.get("AttributesToGet").is_some();
+            let is_projected = body.get("ProjectionExpression").is_some() || body.get("AttributesToGet").is_some();
             let valid_select = match (is_projected, index) {
                 (true, _) => "SPECIFIC_ATTRIBUTES",
                 (false, Some(_)) => self.pick("ALL_PROJECTED_ATTRIBUTES", &["COUNT"]),
                 (false, None) => self.pick("COUNT", &["ALL_ATTRIBUTES"]),
             };
             let select = if self.should_malform() || self.chance_per_mille(40) {
-                self.pick(
-                    "ALL_ATTRIBUTES",
-                    &["ALL_PROJECTED_ATTRIBUTES", "SPECIFIC_ATTRIBUTES", "COUNT"],
-                )
+                self.pick("ALL_ATTRIBUTES", &["ALL_PROJECTED_ATTRIBUTES", "SPECIFIC_ATTRIBUTES", "COUNT"])
             } else {
                 valid_select
             };
-            let select = if self.should_malform() {
-                "NOTHING"
-            } else {
-                select
-            };
+            let select = if self.should_malform() { "NOTHING" } else { select };
             set(body, "Select", select);
         }
         placeholders.finish(self, body);

@@ -45,22 +45,14 @@ enum Location {
 impl ProgramValueTree {
     /// Starts shrinking from `program`.
     pub fn new(program: Program) -> Self {
-        Self {
-            best: program.clone(),
-            current: program,
-            simplifications: None,
-            next_index: 0,
-            made_progress: false,
-        }
+        Self { best: program.clone(), current: program, simplifications: None, next_index: 0, made_progress: false }
     }
 
     /// Moves to the next candidate. Returns `false` if there is none.
     fn advance(&mut self) -> bool {
         loop {
             let best = &self.best;
-            let simplifications = self
-                .simplifications
-                .get_or_insert_with(|| simplifications(best));
+            let simplifications = self.simplifications.get_or_insert_with(|| simplifications(best));
             if let Some(simplification) = simplifications.get(self.next_index) {
                 let candidate = simplification.apply(best);
                 if candidate != *best {
@@ -140,10 +132,7 @@ fn body_at(program: &mut Program, location: Location) -> Option<&mut Value> {
     match location {
         Location::Table(position) => program.tables.get_mut(position),
         Location::Step(position) => match program.steps.get_mut(position) {
-            Some(ProgramStep {
-                body: Body::Json(body),
-                ..
-            }) => Some(body),
+            Some(ProgramStep { body: Body::Json(body), .. }) => Some(body),
             _ => None,
         },
     }
@@ -155,11 +144,8 @@ fn simplifications(program: &Program) -> Vec<Simplification> {
     let mut count = program.steps.len();
     while count > 0 {
         // Earlier steps are removed first, because the last step is the one at which the compared services disagree.
-        simplifications.extend(
-            (0..program.steps.len())
-                .step_by(count)
-                .map(|from| Simplification::RemoveSteps(from, count)),
-        );
+        simplifications
+            .extend((0..program.steps.len()).step_by(count).map(|from| Simplification::RemoveSteps(from, count)));
         count /= 2;
     }
     simplifications.push(Simplification::RemoveSecondTable);
@@ -179,18 +165,10 @@ fn simplifications(program: &Program) -> Vec<Simplification> {
     simplifications
 }
 
-fn add_body_simplifications(
-    location: Location,
-    body: &Value,
-    simplifications: &mut Vec<Simplification>,
-) {
+fn add_body_simplifications(location: Location, body: &Value, simplifications: &mut Vec<Simplification>) {
     let mut pointers = Vec::new();
     collect_json_pointers(body, String::new(), &mut pointers);
-    simplifications.extend(
-        pointers
-            .iter()
-            .map(|pointer| Simplification::Remove(location, pointer.clone())),
-    );
+    simplifications.extend(pointers.iter().map(|pointer| Simplification::Remove(location, pointer.clone())));
     for pointer in pointers {
         let Some(value) = body.pointer(&pointer) else {
             continue;
@@ -213,9 +191,7 @@ fn simpler_values(pointer: &str, value: &Value) -> Vec<Value> {
             let half: String = text.chars().take(text.chars().count() / 2).collect();
             vec![json!("a"), half.into()]
         }
-        Value::Object(members)
-            if members.len() == 1 && !members.contains_key("N") && is_attribute_value(members) =>
-        {
+        Value::Object(members) if members.len() == 1 && !members.contains_key("N") && is_attribute_value(members) => {
             vec![json!({ "N": "1" })]
         }
         _ => Vec::new(),
@@ -223,26 +199,18 @@ fn simpler_values(pointer: &str, value: &Value) -> Vec<Value> {
 }
 
 fn is_attribute_value(members: &serde_json::Map<String, Value>) -> bool {
-    ["S", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M"]
-        .iter()
-        .any(|name| members.contains_key(*name))
+    ["S", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M"].iter().any(|name| members.contains_key(*name))
 }
 
 /// Shorter expressions, made by splitting `text` at operators and commas or by removing an outer NOT or parentheses.
 fn subexpressions(text: &str) -> Vec<String> {
     let mut parts = Vec::new();
-    for separator in [
-        " AND ", " OR ", ", ", ",", " SET ", " REMOVE ", " ADD ", " DELETE ",
-    ] {
+    for separator in [" AND ", " OR ", ", ", ",", " SET ", " REMOVE ", " ADD ", " DELETE "] {
         for (at, _) in text.match_indices(separator) {
             let (before, after) = text.split_at(at);
             parts.push(before.to_owned());
             parts.push(
-                after
-                    .trim_start_matches([',', ' '])
-                    .trim_start_matches("AND ")
-                    .trim_start_matches("OR ")
-                    .to_owned(),
+                after.trim_start_matches([',', ' ']).trim_start_matches("AND ").trim_start_matches("OR ").to_owned(),
             );
             // Keep the keyword of a list of actions: `SET a, b` becomes `SET b`.
             if let (Some((first, _)), true) = (before.split_once(' '), separator.starts_with(',')) {
@@ -253,10 +221,7 @@ fn subexpressions(text: &str) -> Vec<String> {
     if let Some(inner) = text.strip_prefix("NOT ") {
         parts.push(inner.to_owned());
     }
-    if let Some(inner) = text
-        .strip_prefix('(')
-        .and_then(|text| text.strip_suffix(')'))
-    {
+    if let Some(inner) = text.strip_prefix('(').and_then(|text| text.strip_suffix(')')) {
         parts.push(inner.to_owned());
     }
     parts.retain(|part| !part.trim().is_empty());
@@ -282,8 +247,7 @@ fn prune_placeholders(body: &mut Value) {
             };
             // Only generated placeholders such as #n0 and :v0 are removed.
             placeholders.retain(|placeholder, _| {
-                !is_generated_placeholder(placeholder)
-                    || texts.iter().any(|text| mentions(text, placeholder))
+                !is_generated_placeholder(placeholder) || texts.iter().any(|text| mentions(text, placeholder))
             });
             if placeholders.is_empty() {
                 members.remove(name);

@@ -35,18 +35,11 @@ impl Generator<'_> {
             }
         } else {
             if !self.chance_per_mille(30) {
-                set(
-                    &mut body,
-                    "UpdateExpression",
-                    self.update(&mut placeholders, table),
-                );
+                set(&mut body, "UpdateExpression", self.update(&mut placeholders, table));
             }
             self.add_condition(&mut body, placeholders);
         }
-        self.add_return_options(
-            &mut body,
-            &["ALL_OLD", "NONE", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"],
-        );
+        self.add_return_options(&mut body, &["ALL_OLD", "NONE", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"]);
         ProgramStep::new("UpdateItem", body)
     }
 
@@ -70,11 +63,7 @@ impl Generator<'_> {
         }
         if self.chance_per_mille(350) {
             let mut placeholders = Placeholders::default();
-            set(
-                body,
-                "ProjectionExpression",
-                self.projection(&mut placeholders),
-            );
+            set(body, "ProjectionExpression", self.projection(&mut placeholders));
             placeholders.finish(self, body);
         } else if self.should_malform() {
             set(body, "ExpressionAttributeNames", json!({ "#n": "n" }));
@@ -91,20 +80,12 @@ impl Generator<'_> {
             }
         }
         if self.chance_per_mille(350) {
-            set(
-                body,
-                "ConditionExpression",
-                self.condition(&mut placeholders, 2),
-            );
+            set(body, "ConditionExpression", self.condition(&mut placeholders, 2));
         }
         placeholders.finish(self, body);
         if self.chance_per_mille(200) {
             let on_failure = self.pick("ALL_OLD", &["NONE"]);
-            let on_failure = if self.should_malform() {
-                "ALL_NEW"
-            } else {
-                on_failure
-            };
+            let on_failure = if self.should_malform() { "ALL_NEW" } else { on_failure };
             set(body, "ReturnValuesOnConditionCheckFailure", on_failure);
         }
     }
@@ -118,11 +99,7 @@ impl Generator<'_> {
 
     /// Adds the legacy ConditionalOperator.
     pub fn add_conditional_operator(&mut self, body: &mut Value) {
-        let operator = if self.should_malform() {
-            "XOR"
-        } else {
-            self.pick("AND", &["OR"])
-        };
+        let operator = if self.should_malform() { "XOR" } else { self.pick("AND", &["OR"]) };
         set(body, "ConditionalOperator", operator);
     }
 

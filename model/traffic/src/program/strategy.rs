@@ -29,10 +29,7 @@ pub struct Programs {
 
 impl Default for Programs {
     fn default() -> Self {
-        Self {
-            steps_max: 50,
-            gaps: false,
-        }
+        Self { steps_max: 50, gaps: false }
     }
 }
 
@@ -43,30 +40,21 @@ pub fn program(programs: Programs, seed: u64, number: u64) -> ProgramValueTree {
         *chunk = value.to_le_bytes();
     }
     let rng = TestRng::from_seed(RngAlgorithm::ChaCha, &bytes);
-    let config = Config {
-        failure_persistence: None,
-        ..Config::default()
-    };
+    let config = Config { failure_persistence: None, ..Config::default() };
     let mut runner = TestRunner::new_with_rng(config, rng);
     programs.value_tree(&mut runner)
 }
 
 impl Programs {
     fn value_tree(&self, runner: &mut TestRunner) -> ProgramValueTree {
-        ProgramValueTree::new(
-            self.draw(&mut SeededRng::new(runner.rng().next_u64(), RNG_STREAM_ID)),
-        )
+        ProgramValueTree::new(self.draw(&mut SeededRng::new(runner.rng().next_u64(), RNG_STREAM_ID)))
     }
 
     fn draw(&self, rng: &mut SeededRng) -> Program {
         let malformed_per_mille = rng.pick(0, &[0, 0, 4, 4, 15, 40]);
         let legacy_per_mille = rng.pick(0, &[0, 0, 300, 900]);
         let corruption_per_mille = rng.pick(0, &[0, 0, 60, 300]);
-        let mut generator = Generator {
-            rng,
-            malformed_per_mille: 0,
-            legacy_per_mille,
-        };
+        let mut generator = Generator { rng, malformed_per_mille: 0, legacy_per_mille };
         let mut tables = vec![generator.table(FIRST_TABLE)];
         if generator.chance_per_mille(300) {
             tables.push(generator.table(SECOND_TABLE));
@@ -77,11 +65,7 @@ impl Programs {
         let mut steps = Vec::new();
         for number in 0..count {
             // Programs begin with writes, so that reads find something.
-            let family = if number < 4 {
-                Some(Family::Put)
-            } else {
-                pick_family(generator.rng, &families)
-            };
+            let family = if number < 4 { Some(Family::Put) } else { pick_family(generator.rng, &families) };
             let mut step = generate_step(&mut generator, family.unwrap_or(Family::Put), &tables);
             if generator.chance_per_mille(corruption_per_mille) {
                 step = generator.corrupt(step);
@@ -92,10 +76,7 @@ impl Programs {
             steps.push(step);
         }
         steps.extend(tables.iter().flat_map(final_scans));
-        Program {
-            tables: tables.into_iter().map(|table| table.create).collect(),
-            steps,
-        }
+        Program { tables: tables.into_iter().map(|table| table.create).collect(), steps }
     }
 }
 
@@ -146,11 +127,7 @@ fn pick_family_weights(rng: &mut SeededRng) -> Vec<(Family, u64)> {
         if rng.chance_per_mille(OMIT_PER_MILLE) {
             continue;
         }
-        let factor = if rng.chance_per_mille(BOOST_PER_MILLE) {
-            6
-        } else {
-            1
-        };
+        let factor = if rng.chance_per_mille(BOOST_PER_MILLE) { 6 } else { 1 };
         families.push((family, weight * factor));
     }
     families
@@ -161,11 +138,7 @@ fn pick_family(rng: &mut SeededRng, families: &[(Family, u64)]) -> Option<Family
     families.get(position).map(|(family, _)| *family)
 }
 
-fn generate_step(
-    generator: &mut Generator<'_>,
-    family: Family,
-    tables: &[TablePlan],
-) -> ProgramStep {
+fn generate_step(generator: &mut Generator<'_>, family: Family, tables: &[TablePlan]) -> ProgramStep {
     let position = generator.between(0, tables.len() as u64 - 1) as usize;
     let Some(table) = tables.get(position).or(tables.first()) else {
         return ProgramStep::new("DescribeLimits", json!({}));

@@ -44,54 +44,24 @@ impl Generator<'_> {
             });
         }
         if self.chance_per_mille(500) {
-            let range = self.pick(
-                None,
-                &[
-                    Some(("o", Type::N)),
-                    Some(("h", Type::N)),
-                    Some(("pk", hash)),
-                ],
-            );
-            indexes.push(IndexPlan {
-                name: "by-group",
-                is_global: true,
-                hash: ("g", Type::S),
-                range,
-            });
+            let range = self.pick(None, &[Some(("o", Type::N)), Some(("h", Type::N)), Some(("pk", hash))]);
+            indexes.push(IndexPlan { name: "by-group", is_global: true, hash: ("g", Type::S), range });
         }
         if self.chance_per_mille(200) {
-            indexes.push(IndexPlan {
-                name: "by-number",
-                is_global: true,
-                hash: ("h", Type::N),
-                range: None,
-            });
+            indexes.push(IndexPlan { name: "by-number", is_global: true, hash: ("h", Type::N), range: None });
         }
         let create = self.create_table_request(name, hash, range, &indexes);
-        TablePlan {
-            name,
-            hash,
-            range,
-            indexes,
-            create,
-        }
+        TablePlan { name, hash, range, indexes, create }
     }
 
     fn key_type(&mut self) -> Type {
         self.pick(Type::S, &[Type::S, Type::N, Type::B])
     }
 
-    fn create_table_request(
-        &mut self,
-        name: &str,
-        hash: Type,
-        range: Option<Type>,
-        indexes: &[IndexPlan],
-    ) -> Value {
+    fn create_table_request(&mut self, name: &str, hash: Type, range: Option<Type>, indexes: &[IndexPlan]) -> Value {
         let mut keys = vec![("pk", hash)];
         keys.extend(range.map(|range| ("sk", range)));
-        let mut body =
-            json!({ "TableName": name, "KeySchema": key_schema("pk", range.map(|_| "sk")) });
+        let mut body = json!({ "TableName": name, "KeySchema": key_schema("pk", range.map(|_| "sk")) });
         let (mut local, mut global) = (Vec::new(), Vec::new());
         let provisioned = self.chance_per_mille(250);
         for index in indexes {
@@ -103,23 +73,12 @@ impl Generator<'_> {
                 "Projection": self.projection_of_index(),
             });
             if index.is_global && provisioned {
-                set(
-                    &mut index_definition,
-                    "ProvisionedThroughput",
-                    throughput(2),
-                );
+                set(&mut index_definition, "ProvisionedThroughput", throughput(2));
             }
-            if index.is_global {
-                &mut global
-            } else {
-                &mut local
-            }
-            .push(index_definition);
+            if index.is_global { &mut global } else { &mut local }.push(index_definition);
         }
-        let definitions: std::collections::BTreeMap<_, _> = keys
-            .into_iter()
-            .map(|(name, kind)| (name, kind.name()))
-            .collect();
+        let definitions: std::collections::BTreeMap<_, _> =
+            keys.into_iter().map(|(name, kind)| (name, kind.name())).collect();
         let definitions: Vec<Value> = definitions
             .into_iter()
             .map(|(name, kind)| json!({ "AttributeName": name, "AttributeType": kind }))
@@ -157,21 +116,13 @@ impl Generator<'_> {
             set(body, "Tags", json!([{ "Key": "team", "Value": "a" }]));
         }
         if self.chance_per_mille(60) {
-            set(
-                body,
-                "TableClass",
-                self.pick("STANDARD", &["STANDARD_INFREQUENT_ACCESS"]),
-            );
+            set(body, "TableClass", self.pick("STANDARD", &["STANDARD_INFREQUENT_ACCESS"]));
         }
         if self.chance_per_mille(60) {
             set(body, "DeletionProtectionEnabled", false);
         }
         if self.chance_per_mille(40) {
-            set(
-                body,
-                "StreamSpecification",
-                json!({ "StreamEnabled": true, "StreamViewType": "NEW_IMAGE" }),
-            );
+            set(body, "StreamSpecification", json!({ "StreamEnabled": true, "StreamViewType": "NEW_IMAGE" }));
         }
         if self.chance_per_mille(30) {
             set(body, "SSESpecification", json!({ "Enabled": false }));

@@ -15,14 +15,10 @@ impl Generator<'_> {
             return self.malformed_update(placeholders, table);
         }
         let mut top_level_names: Vec<String> = Vec::new();
-        let (mut set, mut remove, mut add, mut delete) =
-            (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let (mut set, mut remove, mut add, mut delete) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         for _ in 0..self.between(1, 4) {
             let (path, kind) = self.path(placeholders);
-            let top_level_name: String = path
-                .chars()
-                .take_while(|character| !matches!(character, '.' | '['))
-                .collect();
+            let top_level_name: String = path.chars().take_while(|character| !matches!(character, '.' | '[')).collect();
             if top_level_names.contains(&top_level_name) {
                 continue;
             }
@@ -48,12 +44,7 @@ impl Generator<'_> {
                 }
             }
         }
-        let sections = [
-            ("SET", set),
-            ("REMOVE", remove),
-            ("ADD", add),
-            ("DELETE", delete),
-        ];
+        let sections = [("SET", set), ("REMOVE", remove), ("ADD", add), ("DELETE", delete)];
         let mut parts: Vec<String> = sections
             .into_iter()
             .filter(|(_, actions)| !actions.is_empty())

@@ -46,17 +46,7 @@ impl Type {
 }
 
 /// Every type except `S`, which `any_type` passes to `pick` separately.
-const TYPES: [Type; 9] = [
-    Type::N,
-    Type::B,
-    Type::Bool,
-    Type::Null,
-    Type::Ss,
-    Type::Ns,
-    Type::Bs,
-    Type::L,
-    Type::M,
-];
+const TYPES: [Type; 9] = [Type::N, Type::B, Type::Bool, Type::Null, Type::Ss, Type::Ns, Type::Bs, Type::L, Type::M];
 
 /// Attributes with the type that they usually have. `g` and `h` are keys of global indexes, `o` of a local one.
 const ATTRIBUTES: [(&str, Type); 17] = [
@@ -92,11 +82,7 @@ impl Generator<'_> {
 
     /// A random value that usually has this type.
     pub fn value(&mut self, kind: Type) -> Value {
-        let kind = if self.chance_per_mille(25) {
-            self.any_type()
-        } else {
-            kind
-        };
+        let kind = if self.chance_per_mille(25) { self.any_type() } else { kind };
         self.value_of_type(kind, 2)
     }
 
@@ -140,23 +126,7 @@ impl Generator<'_> {
     }
 
     fn text(&mut self) -> &'static str {
-        self.pick(
-            "a",
-            &[
-                "b",
-                "ab",
-                "abc",
-                "",
-                "Z",
-                "é",
-                "0",
-                "1",
-                "a longer text",
-                "\u{1F600}",
-                "\u{0}",
-                "a\"b",
-            ],
-        )
+        self.pick("a", &["b", "ab", "abc", "", "Z", "é", "0", "1", "a longer text", "\u{1F600}", "\u{0}", "a\"b"])
     }
 
     /// A number, not always in its normalised spelling.

@@ -19,11 +19,7 @@ impl Definition {
     /// An on-demand table with those indexes of the dataset's schema that `includes_index` selects.
     pub fn new(data: &Dataset, includes_index: impl Fn(&Index) -> bool) -> Self {
         let indexes = data.schema().indexes.into_iter().filter(includes_index);
-        Self {
-            data: data.clone(),
-            indexes: Some(indexes.map(|index| index.name).collect()),
-            is_provisioned: false,
-        }
+        Self { data: data.clone(), indexes: Some(indexes.map(|index| index.name).collect()), is_provisioned: false }
     }
 
     /// Whether the table is known to have this index.
@@ -34,10 +30,7 @@ impl Definition {
     /// The definition that a backup or restore of the table inherits. Unless `are_indexes_known`, its indexes are
     /// unspecified.
     pub fn inherited(&self, are_indexes_known: bool) -> Self {
-        Self {
-            indexes: self.indexes.clone().filter(|_| are_indexes_known),
-            ..self.clone()
-        }
+        Self { indexes: self.indexes.clone().filter(|_| are_indexes_known), ..self.clone() }
     }
 
     /// The definition after a restore with these overrides.

@@ -27,10 +27,7 @@ pub struct Programs {
 
 impl Default for Programs {
     fn default() -> Self {
-        Self {
-            has_small_data: false,
-            has_every_state: true,
-        }
+        Self { has_small_data: false, has_every_state: true }
     }
 }
 
@@ -63,9 +60,7 @@ impl Programs {
             .and_then(|position| DATASET_KINDS.get(position));
         let weights = ACTIVITIES.map(|(_, weight)| weight * rng.pick(0, &[1, 1, 1, 3]));
         let mut generator = Generator {
-            dataset_kind: kind
-                .filter(|_| !self.has_small_data)
-                .map_or(Kind::Mixed, |(kind, _)| *kind),
+            dataset_kind: kind.filter(|_| !self.has_small_data).map_or(Kind::Mixed, |(kind, _)| *kind),
             full_wait_per_mille: rng.pick(1_000, &[1_000, 900, 500]),
             has_every_state: self.has_every_state,
             ..Generator::new(rng)
@@ -74,10 +69,7 @@ impl Programs {
         // An activity may add nothing, so the attempts are bounded too.
         for _ in 0..LENGTH {
             let table = generator.pick_table();
-            let activity = generator
-                .rng
-                .weighted(weights.into_iter())
-                .and_then(|position| ACTIVITIES.get(position));
+            let activity = generator.rng.weighted(weights.into_iter()).and_then(|position| ACTIVITIES.get(position));
             if let Some((activity, _)) = activity {
                 activity(&mut generator, table);
             }
@@ -85,7 +77,8 @@ impl Programs {
                 break;
             }
         }
-        // Two consecutive seeds share their pairs, because the simulation gives only one of them a reliable object store.
+        // Two consecutive seeds share their pairs, because the simulation gives only one of them a reliable object
+        // store.
         for pair in pairs_from((seed / 2).wrapping_add(number).wrapping_mul(2)).take(2) {
             generator.cross(pair, data);
         }
@@ -103,9 +96,7 @@ impl Programs {
 /// Each pair once, from this position in their fixed order on.
 fn pairs_from(first: u64) -> impl Iterator<Item = Pair> {
     let count = Pair::all().count() as u64;
-    (0..count).filter_map(move |it| {
-        Pair::all().nth(((first % count + it) * PAIR_STRIDE % count) as usize)
-    })
+    (0..count).filter_map(move |it| Pair::all().nth(((first % count + it) * PAIR_STRIDE % count) as usize))
 }
 
 impl Program {
@@ -165,21 +156,12 @@ impl Generator {
     /// Picks an id, favouring the newest so that long chains of dependent steps form.
     fn pick_id(&mut self, ids: Vec<Id>) -> Option<Id> {
         let (&newest, others) = ids.split_last()?;
-        Some(if self.rng.chance_per_mille(400) {
-            newest
-        } else {
-            self.rng.pick(newest, others)
-        })
+        Some(if self.rng.chance_per_mille(400) { newest } else { self.rng.pick(newest, others) })
     }
 
     fn pick_table(&mut self) -> Id {
-        let usable = self
-            .state
-            .tables
-            .iter()
-            .filter(|(_, table)| table.is_usable());
-        self.pick_id(usable.map(|(id, _)| *id).collect())
-            .unwrap_or_else(|| self.create_table())
+        let usable = self.state.tables.iter().filter(|(_, table)| table.is_usable());
+        self.pick_id(usable.map(|(id, _)| *id).collect()).unwrap_or_else(|| self.create_table())
     }
 
     fn table(&self, table: Id) -> Option<&Table> {
@@ -189,27 +171,16 @@ impl Generator {
     /// Draws the id and name of a new table. It often reuses the name of a deleted one.
     fn new_table(&mut self) -> NewTable {
         let names = self.state.tables.values().map(|table| table.name);
-        let free_names = names.filter(|name| {
-            self.state
-                .tables_named(*name)
-                .all(|table| table.deleted_at.is_some())
-        });
-        let reused = self
-            .pick_id(free_names.collect())
-            .filter(|_| self.rng.chance_per_mille(700));
-        NewTable {
-            id: self.next_id(),
-            name: reused.unwrap_or(self.next_id()),
-        }
+        let free_names = names.filter(|name| self.state.tables_named(*name).all(|table| table.deleted_at.is_some()));
+        let reused = self.pick_id(free_names.collect()).filter(|_| self.rng.chance_per_mille(700));
+        NewTable { id: self.next_id(), name: reused.unwrap_or(self.next_id()) }
     }
 
     fn dataset(&mut self) -> Dataset {
         let data = Dataset::new(self.dataset_kind, self.rng.below(1_000_000));
         match self.dataset_kind {
             // Random writes. The count is the number of writes in each round.
-            Kind::Mixed => data
-                .with_count(self.rng.pick(3, &[6, 12, 24]))
-                .with_random_schema(self.rng.below(1_000)),
+            Kind::Mixed => data.with_count(self.rng.pick(3, &[6, 12, 24])).with_random_schema(self.rng.below(1_000)),
             // Only the fixed large items: the count would add further items of nearly 400 KB each.
             Kind::Large => data.with_count(0),
             _ => data,
@@ -237,8 +208,7 @@ impl Generator {
     /// Keeps writes away from a backup, restore or export, whose data may be `tolerance_s` off its anchor.
     /// Usually waits for the whole tolerance; otherwise almost as long, or not at all.
     fn wait_out_tolerance(&mut self, tolerance_s: u64) {
-        if matches!(self.steps.last(), Some(Step::Wait { duration_s }) if *duration_s >= tolerance_s)
-        {
+        if matches!(self.steps.last(), Some(Step::Wait { duration_s }) if *duration_s >= tolerance_s) {
             return;
         }
         let duration_s = if self.rng.chance_per_mille(self.full_wait_per_mille) {
@@ -253,28 +223,18 @@ impl Generator {
     fn save_time(&mut self, tolerance_s: u64) -> Option<Id> {
         self.wait_out_tolerance(tolerance_s);
         let saved_time_id = self.next_id();
-        self.push(Step::Mark {
-            mark: saved_time_id,
-        })?;
+        self.push(Step::Mark { mark: saved_time_id })?;
         self.wait_out_tolerance(tolerance_s);
         Some(saved_time_id)
     }
 
     /// The id of a time that was saved earlier, or of a newly saved one with writes after it.
     fn past_saved_time(&mut self, table: Id, tolerance_s: u64) -> Option<Id> {
-        let enabled_s = self
-            .table(table)?
-            .recovery
-            .filter(|_| self.rng.chance_per_mille(850))
-            .map_or(0, |it| it.enabled_at.s_max);
-        let saved_times = self
-            .state
-            .saved_times
-            .iter()
-            .filter(|(_, at)| at.s_max > enabled_s);
-        if let Some(saved_time_id) = self
-            .pick_id(saved_times.map(|(id, _)| *id).collect())
-            .filter(|_| self.rng.chance_per_mille(600))
+        let enabled_s =
+            self.table(table)?.recovery.filter(|_| self.rng.chance_per_mille(850)).map_or(0, |it| it.enabled_at.s_max);
+        let saved_times = self.state.saved_times.iter().filter(|(_, at)| at.s_max > enabled_s);
+        if let Some(saved_time_id) =
+            self.pick_id(saved_times.map(|(id, _)| *id).collect()).filter(|_| self.rng.chance_per_mille(600))
         {
             return Some(saved_time_id);
         }
@@ -305,11 +265,7 @@ impl Generator {
         let (target, data) = (self.new_table(), self.dataset());
         // A `History` dataset includes writes that are invalid only if the table has an index.
         let has_indexes = self.rng.chance_per_mille(750) || self.dataset_kind == Kind::History;
-        self.push(Step::CreateTable {
-            target,
-            data,
-            has_indexes,
-        });
+        self.push(Step::CreateTable { target, data, has_indexes });
         target.id
     }
 
@@ -320,20 +276,17 @@ impl Generator {
         self.push(Step::Write { table })
     }
 
-    /// Sometimes writes to the table, and nearly always if it is empty: a backup or export of an empty table tests little.
+    /// Sometimes writes to the table, and nearly always if it is empty: a backup or export of an empty table tests
+    /// little.
     fn maybe_write(&mut self, table: Id) {
-        let is_empty = self
-            .table(table)
-            .is_some_and(|it| it.timeline.current().newest.is_empty);
+        let is_empty = self.table(table).is_some_and(|it| it.timeline.current().newest.is_empty);
         if self.rng.chance_per_mille(if is_empty { 970 } else { 300 }) {
             self.write(table);
         }
     }
 
     fn enable_recovery(&mut self, table: Id) {
-        if self.table(table).is_some_and(|it| it.recovery.is_none())
-            && self.rng.chance_per_mille(970)
-        {
+        if self.table(table).is_some_and(|it| it.recovery.is_none()) && self.rng.chance_per_mille(970) {
             let period_days = Some(self.rng.pick(35, &[35, 35, 7, 2]));
             self.push(Step::SetRecovery { table, period_days });
         }

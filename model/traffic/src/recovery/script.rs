@@ -70,20 +70,16 @@ pub struct Origin {
 }
 
 impl Program {
-    /// The program as a case. Steps whose outcome the contract does not determine are omitted, and crossings share their waits. A service
-    /// that cannot bring a situation about ends the case as unsupported, because other cases judge the features that it needs.
+    /// The program as a case. Steps whose outcome the contract does not determine are omitted, and crossings share
+    /// their waits. A service that cannot bring a situation about ends the case as unsupported, because other cases
+    /// judge the features that it needs.
     pub fn catalogue_script(&self) -> Script {
         // A token has no bearing on how a copy can be read.
         let results = self.steps.iter().filter_map(|step| match step {
-            Step::Crossed { pair, result, .. } if pair.situation != Situation::TokenReplayed => {
-                Some(*result)
-            }
+            Step::Crossed { pair, result, .. } if pair.situation != Situation::TokenReplayed => Some(*result),
             _ => None,
         });
-        self.with_shared_waits().append_to(Script {
-            thoroughly_read: results.collect(),
-            ..Script::default()
-        })
+        self.with_shared_waits().append_to(Script { thoroughly_read: results.collect(), ..Script::default() })
     }
 
     /// The case of any program, with all its waits.
@@ -117,10 +113,7 @@ impl Script {
             Step::Write { table }
             | Step::WriteExpiring { table }
             | Step::WriteAs { table, .. }
-            | Step::Change { table, .. } => state
-                .tables
-                .get(table)
-                .map(|it| it.timeline.current().newest),
+            | Step::Change { table, .. } => state.tables.get(table).map(|it| it.timeline.current().newest),
             _ => None,
         };
         let rejection = match state.apply(step) {
@@ -128,21 +121,9 @@ impl Script {
             Some(Prediction::Rejected(reason)) => Some(reason),
             Some(Prediction::Indeterminate) | None => return,
         };
-        let origin = Origin {
-            step: position,
-            ..Origin::default()
-        };
-        let written = Writer {
-            script: self,
-            state,
-            origin,
-            rejection,
-        }
-        .step(step, previous);
-        debug_assert!(
-            written.is_some() || rejection.is_some(),
-            "{step:?} uses something that does not exist"
-        );
+        let origin = Origin { step: position, ..Origin::default() };
+        let written = Writer { script: self, state, origin, rejection }.step(step, previous);
+        debug_assert!(written.is_some() || rejection.is_some(), "{step:?} uses something that does not exist");
     }
 }
 
@@ -160,28 +141,20 @@ impl Writer<'_> {
     /// `previous` is the version of the step's table before the step.
     fn step(&mut self, step: &Step, previous: Option<Version>) -> Option<()> {
         match *step {
-            Step::Wait { duration_s } => {
-                self.push(json!({ "wait_s": duration_s, "why": "Time passes" }))
+            Step::Wait { duration_s } => self.push(json!({ "wait_s": duration_s, "why": "Time passes" })),
+            Step::Mark { mark: saved_time_id } => {
+                self.push(json!({ "let": { format!("mark{saved_time_id}"): "${now}" } }))
             }
-            Step::Mark {
-                mark: saved_time_id,
-            } => self.push(json!({ "let": { format!("mark{saved_time_id}"): "${now}" } })),
             Step::CreateTable { target, .. } => self.create_table(target.id)?,
             Step::Write { table } => self.write(table, previous?, json!({}))?,
-            Step::WriteExpiring { table } => {
-                self.write(table, previous?, json!({ "expiring_at": "${now}" }))?
-            }
+            Step::WriteExpiring { table } => self.write(table, previous?, json!({ "expiring_at": "${now}" }))?,
             Step::WriteAs { table, activity } => {
                 if let Activity::Replay(number) = activity {
                     self.require_tokens(table, number)?;
                 }
                 self.write(table, previous?, json!({ "activity": activity }))?
             }
-            Step::MarkAfter {
-                mark,
-                since,
-                duration_s,
-            } => {
+            Step::MarkAfter { mark, since, duration_s } => {
                 let sum = json!({ "$add": [variable("mark", since), duration_s] });
                 self.push(json!({ "let": { format!("mark{mark}"): sum } }));
                 self.push(json!({ "wait_s": duration_s, "why": "Time passes" }));
@@ -198,54 +171,30 @@ impl Writer<'_> {
             Step::SetRecovery { table, period_days } => self.set_recovery(table, period_days)?,
             Step::CreateBackup { table, backup } => self.create_backup(table, backup)?,
             Step::DeleteBackup { backup } => self.delete_backup(backup),
-            Step::DeleteTable {
-                table,
-                system_backup,
-            } => self.delete_table(table, system_backup)?,
-            Step::RestoreBackup {
-                backup,
-                target,
-                overrides,
-            } => self.restore_backup(backup, target, overrides)?,
-            Step::RestoreToTime {
-                table,
-                mark: saved_time_id,
-                target,
-                overrides,
-            } => self.restore_to_time(table, saved_time_id, target, overrides)?,
+            Step::DeleteTable { table, system_backup } => self.delete_table(table, system_backup)?,
+            Step::RestoreBackup { backup, target, overrides } => self.restore_backup(backup, target, overrides)?,
+            Step::RestoreToTime { table, mark: saved_time_id, target, overrides } => {
+                self.restore_to_time(table, saved_time_id, target, overrides)?
+            }
             Step::ListBackups { table } => self.list_backups(table)?,
             Step::Burst { table, burst } => self.burst(table, burst)?,
-            Step::Export {
-                table,
-                export,
-                format,
-                scope,
-            } => self.export(table, export, format, scope)?,
+            Step::Export { table, export, format, scope } => self.export(table, export, format, scope)?,
             Step::ReadExport { export } => {
                 self.set_origin("export, read again", "SURVIVAL-011");
                 self.read_export(export)?;
             }
             Step::ListExports { table } => self.list_exports(table)?,
             Step::ImportExport { export, target } => self.import_export(export, target.id)?,
-            Step::ImportFiles {
-                ref data,
-                format,
-                compression,
-                objects,
-                target,
-            } => self.import_files(data, format, compression, objects, target.id)?,
+            Step::ImportFiles { ref data, format, compression, objects, target } => {
+                self.import_files(data, format, compression, objects, target.id)?
+            }
         }
         Some(())
     }
 
     /// Sets what the following case steps check (`subject`), and the id of the contract clause that justifies them.
     fn set_origin(&mut self, subject: &str, clause: &'static str) {
-        self.origin = Origin {
-            step: self.origin.step,
-            subject: subject.to_owned(),
-            clause,
-            ..Origin::default()
-        };
+        self.origin = Origin { step: self.origin.step, subject: subject.to_owned(), clause, ..Origin::default() };
     }
 
     /// Like [`Self::set_origin`], for steps that are needed to recover items.
@@ -257,28 +206,19 @@ impl Writer<'_> {
     /// Appends a case step with the current origin.
     fn push(&mut self, step: Value) {
         // A case step lists its expected items under `are`, or those of an incremental export under `changes`.
-        let compares_items =
-            self.origin.is_needed_for_recovery && step.get("are").or(step.get("changes")).is_some();
-        self.script.origins.push(Origin {
-            compares_items,
-            ..self.origin.clone()
-        });
+        let compares_items = self.origin.is_needed_for_recovery && step.get("are").or(step.get("changes")).is_some();
+        self.script.origins.push(Origin { compares_items, ..self.origin.clone() });
         self.script.steps.push(step);
     }
 
     /// Appends the `call` that starts a restore or an export. If the service has to reject it, the appended step
     /// expects the error, and the result is `None`.
     ///
-    /// A call for a recently saved time is repeated while it fails with `time_error`: that time need not be restorable yet.
-    fn start_restore_or_export(
-        &mut self,
-        call: Value,
-        saved_time_id: Option<Id>,
-        time_error: &str,
-    ) -> Option<()> {
+    /// A call for a recently saved time is repeated while it fails with `time_error`: that time need not be restorable
+    /// yet.
+    fn start_restore_or_export(&mut self, call: Value, saved_time_id: Option<Id>, time_error: &str) -> Option<()> {
         let Some(reason) = self.rejection else {
-            let at =
-                saved_time_id.and_then(|saved_time_id| self.state.saved_times.get(&saved_time_id));
+            let at = saved_time_id.and_then(|saved_time_id| self.state.saved_times.get(&saved_time_id));
             let is_recent = at.is_some_and(|at| {
                 // `s_min` is the lower bound on the elapsed seconds.
                 self.state.now.since(*at).s_min < RESTORABLE_LAG_S_MAX + BACKUP_TOLERANCE_S
@@ -293,21 +233,11 @@ impl Writer<'_> {
         };
         let invalid_time_errors = json!([time_error, "ValidationException"]);
         let (subject, clause, error) = match reason {
-            Reason::BackupDeleted => (
-                "deleted backup",
-                "RESTORE-016",
-                json!("BackupNotFoundException"),
-            ),
-            Reason::BackupExpired => (
-                "expired SYSTEM backup",
-                "SYSTEM-BACKUP-006",
-                json!("BackupNotFoundException"),
-            ),
+            Reason::BackupDeleted => ("deleted backup", "RESTORE-016", json!("BackupNotFoundException")),
+            Reason::BackupExpired => ("expired SYSTEM backup", "SYSTEM-BACKUP-006", json!("BackupNotFoundException")),
             Reason::RecoveryDisabled => {
                 let disabled = "PointInTimeRecoveryUnavailableException";
-                let is_export = call
-                    .get("call")
-                    .is_some_and(|it| it == "ExportTableToPointInTime");
+                let is_export = call.get("call").is_some_and(|it| it == "ExportTableToPointInTime");
                 let (clause, error) = match (is_export, saved_time_id) {
                     // An export reports a time from before its table first.
                     (true, Some(_)) => ("EXPORT-FULL-002", json!([disabled, time_error])),
@@ -316,26 +246,12 @@ impl Writer<'_> {
                 };
                 ("table without recovery", clause, error)
             }
-            Reason::OutsideWindow => (
-                "time outside the window",
-                "PITR-CFG-015",
-                invalid_time_errors,
-            ),
-            Reason::PeriodTooShort => (
-                "period under 15 minutes",
-                "EXPORT-INCR-006",
-                invalid_time_errors,
-            ),
-            Reason::PeriodTooLong => (
-                "period over 24 hours",
-                "EXPORT-INCR-007",
-                invalid_time_errors,
-            ),
+            Reason::OutsideWindow => ("time outside the window", "PITR-CFG-015", invalid_time_errors),
+            Reason::PeriodTooShort => ("period under 15 minutes", "EXPORT-INCR-006", invalid_time_errors),
+            Reason::PeriodTooLong => ("period over 24 hours", "EXPORT-INCR-007", invalid_time_errors),
         };
         self.set_origin(subject, clause);
-        self.push(
-            json!({ "call": call.get("call"), "in": call.get("in"), "expect": { "error": error } }),
-        );
+        self.push(json!({ "call": call.get("call"), "in": call.get("in"), "expect": { "error": error } }));
         None
     }
 
@@ -344,9 +260,7 @@ impl Writer<'_> {
     }
 
     fn await_active(&mut self, table: Id) -> Option<()> {
-        self.push(
-            json!({ "table": self.name_of_table(table)?, "becomes": "ACTIVE", "within_s": JOB_S_MAX }),
-        );
+        self.push(json!({ "table": self.name_of_table(table)?, "becomes": "ACTIVE", "within_s": JOB_S_MAX }));
         Some(())
     }
 }
@@ -362,15 +276,7 @@ fn variable(kind: &str, id: Id) -> String {
 
 /// The name of the case variable that holds this version of a table's items.
 fn version_name(version: Version) -> String {
-    format!(
-        "{}{}",
-        if version.is_expired {
-            "expired"
-        } else {
-            "data"
-        },
-        version.number
-    )
+    format!("{}{}", if version.is_expired { "expired" } else { "data" }, version.number)
 }
 
 /// A reference to the case variable that holds this version of a table's items.
@@ -385,19 +291,13 @@ fn expected_items(versions: VersionRange) -> Value {
     if versions.is_single_version() {
         newest
     } else {
-        merged(
-            newest,
-            json!({ "or_since": dataset_variable(versions.oldest) }),
-        )
+        merged(newest, json!({ "or_since": dataset_variable(versions.oldest) }))
     }
 }
 
 /// A call that is repeated while it is rejected with one of the `errors`.
 fn with_retries(call: Value, errors: &[&str], within_s: u64) -> Value {
-    merged(
-        call,
-        json!({ "until": { "status": 200 }, "always": { "error": errors }, "within_s": within_s }),
-    )
+    merged(call, json!({ "until": { "status": 200 }, "always": { "error": errors }, "within_s": within_s }))
 }
 
 /// Merges two JSON objects and drops the null members.

@@ -9,10 +9,11 @@ fn is_wait(step: &Step) -> bool {
 }
 
 impl Program {
-    /// The same program, which consists of crossings of one path, with the first wait of each as one wait, then the second, and so on.
+    /// The same program, which consists of crossings of one path, with the first wait of each as one wait, then the
+    /// second, and so on.
     ///
-    /// A restore to a time and a SYSTEM backup need no minute around each capture, so these paths wait a minute at most, and fit
-    /// on a real clock. Situations that are about the passing of time stay as they are.
+    /// A restore to a time and a SYSTEM backup need no minute around each capture, so these paths wait a minute at
+    /// most, and fit on a real clock. Situations that are about the passing of time stay as they are.
     pub(super) fn with_shared_waits(&self) -> Self {
         use Situation::{EndOfRetention, ItemsExpired, LongestPeriod, ShortestPeriod};
         let pairs = Vec::from_iter(self.steps.iter().filter_map(|step| match step {
@@ -28,9 +29,7 @@ impl Program {
             Path::PointInTime | Path::SystemBackup => (path.tolerance_s(), BACKUP_TOLERANCE_S),
             _ => (u64::MAX, u64::MAX),
         };
-        let crossings = self
-            .steps
-            .split_inclusive(|it| matches!(it, Step::Crossed { .. }));
+        let crossings = self.steps.split_inclusive(|it| matches!(it, Step::Crossed { .. }));
         let mut crossings = Vec::from_iter(crossings.map(|it| it.split_inclusive(is_wait)));
         let mut steps = Vec::new();
         loop {

@@ -16,20 +16,14 @@ impl Program {
         let indexed_steps = || self.steps.iter().enumerate();
         // Less data comes first because it makes every later attempt cheaper.
         for (position, step) in indexed_steps() {
-            candidates.extend(
-                with_less_data(step)
-                    .into_iter()
-                    .map(|it| replaced(position, &[it])),
-            );
+            candidates.extend(with_less_data(step).into_iter().map(|it| replaced(position, &[it])));
         }
-        let mut shorter: Vec<Self> = indexed_steps()
-            .map(|(position, _)| replaced(position, &[]))
-            .collect();
+        let mut shorter: Vec<Self> = indexed_steps().map(|(position, _)| replaced(position, &[])).collect();
         let (mut state, mut without_import) = (State::default(), Vec::new());
         for (position, step) in indexed_steps() {
             state.apply(step);
-            let direct = direct_creation_steps(&state, step)
-                .map(|steps| replaced(position, &steps).reduced_to_last_step());
+            let direct =
+                direct_creation_steps(&state, step).map(|steps| replaced(position, &steps).reduced_to_last_step());
             if matches!(step, Step::ImportFiles { .. }) {
                 without_import.extend(direct.clone());
             }
@@ -40,11 +34,7 @@ impl Program {
         candidates.extend(shorter);
         candidates.extend(indexed_steps().map(|(position, step)| replaced(position, step.parts())));
         for (position, step) in indexed_steps() {
-            candidates.extend(
-                simpler_steps(step)
-                    .into_iter()
-                    .map(|it| replaced(position, &[it])),
-            );
+            candidates.extend(simpler_steps(step).into_iter().map(|it| replaced(position, &[it])));
         }
         // An import needs S3 and hides its items in files, so even a longer program is simpler without it.
         candidates.extend(without_import);
@@ -83,26 +73,19 @@ impl Program {
                 _ => false,
             };
             let candidate = Self::new(steps);
-            if !is_kept && candidate.steps.last() == self.steps.last() && candidate.ends_like(self)
-            {
+            if !is_kept && candidate.steps.last() == self.steps.last() && candidate.ends_like(self) {
                 needed = candidate;
             }
         }
-        let leading_waits = needed
-            .steps
-            .iter()
-            .take_while(|step| matches!(step, Step::Wait { .. }))
-            .count();
+        let leading_waits = needed.steps.iter().take_while(|step| matches!(step, Step::Wait { .. })).count();
         needed.steps.drain(..leading_waits);
-        needed
-            .steps
-            .dedup_by(|next, previous| match (previous, next) {
-                (Step::Wait { duration_s }, Step::Wait { duration_s: next_s }) => {
-                    *duration_s += *next_s;
-                    true
-                }
-                _ => false,
-            });
+        needed.steps.dedup_by(|next, previous| match (previous, next) {
+            (Step::Wait { duration_s }, Step::Wait { duration_s: next_s }) => {
+                *duration_s += *next_s;
+                true
+            }
+            _ => false,
+        });
         Self::new(needed.steps)
     }
 }
@@ -116,23 +99,11 @@ fn direct_creation_steps(state: &State, step: &Step) -> Option<[Step; 3]> {
     else {
         return None;
     };
-    let (table, data) = (
-        target.id,
-        state.tables.get(&target.id)?.definition.data.clone(),
-    );
+    let (table, data) = (target.id, state.tables.get(&target.id)?.definition.data.clone());
     Some([
-        Step::CreateTable {
-            target: NewTable {
-                id: table,
-                name: table,
-            },
-            data,
-            has_indexes: true,
-        },
+        Step::CreateTable { target: NewTable { id: table, name: table }, data, has_indexes: true },
         Step::Write { table },
-        Step::Wait {
-            duration_s: BACKUP_TOLERANCE_S,
-        },
+        Step::Wait { duration_s: BACKUP_TOLERANCE_S },
     ])
 }
 
@@ -153,30 +124,15 @@ fn with_less_data(step: &Step) -> Vec<Step> {
 /// The step with one detail at its default, or a shorter wait.
 fn simpler_steps(step: &Step) -> Vec<Step> {
     if let Step::Wait { duration_s } = *step {
-        let durations = [
-            PITR_TOLERANCE_S,
-            BACKUP_TOLERANCE_S,
-            EXPORT_PERIOD_S_MIN,
-            DAY_S,
-            7 * DAY_S,
-        ]
-        .into_iter();
-        return durations
-            .filter(|it| *it < duration_s)
-            .map(|duration_s| Step::Wait { duration_s })
-            .collect();
+        let durations = [PITR_TOLERANCE_S, BACKUP_TOLERANCE_S, EXPORT_PERIOD_S_MIN, DAY_S, 7 * DAY_S].into_iter();
+        return durations.filter(|it| *it < duration_s).map(|duration_s| Step::Wait { duration_s }).collect();
     }
     let mut steps = [step.clone(), step.clone(), step.clone()];
     let [simpler_settings, simpler_request, without_name_reuse] = &mut steps;
     match simpler_settings {
         Step::CreateTable { has_indexes, .. } => *has_indexes = false,
-        Step::SetRecovery {
-            period_days: Some(days),
-            ..
-        } => *days = 35,
-        Step::RestoreBackup { overrides, .. } | Step::RestoreToTime { overrides, .. } => {
-            *overrides = Overrides::None
-        }
+        Step::SetRecovery { period_days: Some(days), .. } => *days = 35,
+        Step::RestoreBackup { overrides, .. } | Step::RestoreToTime { overrides, .. } => *overrides = Overrides::None,
         Step::Export { format, .. } => *format = Format::Json,
         Step::ImportFiles { compression, .. } => *compression = None,
         Step::WriteAs { activity, .. } if activity.is_plain() => *activity = Activity::Plain,
@@ -185,10 +141,7 @@ fn simpler_steps(step: &Step) -> Vec<Step> {
     match simpler_request {
         Step::DeleteTable { system_backup, .. } => *system_backup = None,
         // Export the present state instead of that at a saved time.
-        Step::Export {
-            scope: Scope::Full { mark },
-            ..
-        } => *mark = None,
+        Step::Export { scope: Scope::Full { mark }, .. } => *mark = None,
         Step::ImportFiles { objects, .. } => *objects = 1,
         _ => {}
     }

@@ -20,14 +20,8 @@ pub enum Path {
 }
 
 impl Path {
-    pub const ALL: [Self; 6] = [
-        Self::Backup,
-        Self::SystemBackup,
-        Self::PointInTime,
-        Self::Export,
-        Self::Incremental,
-        Self::Import,
-    ];
+    pub const ALL: [Self; 6] =
+        [Self::Backup, Self::SystemBackup, Self::PointInTime, Self::Export, Self::Incremental, Self::Import];
 
     /// Whether it reads a past time from the table's recovery window.
     pub(super) fn needs_history(self) -> bool {

@@ -41,8 +41,8 @@ pub struct Table {
 }
 
 impl Table {
-    /// Whether later steps can use the table: it exists and its items are known. The items are not known if the table was
-    /// restored from a time close to a write.
+    /// Whether later steps can use the table: it exists and its items are known. The items are not known if the table
+    /// was restored from a time close to a write.
     pub fn is_usable(&self) -> bool {
         self.deleted_at.is_none() && self.timeline.current().is_single_version()
     }
@@ -101,10 +101,7 @@ impl State {
             Step::Crossed { .. } => 0,
             Step::Wait { .. } | Step::Mark { .. } | Step::MarkAfter { .. } => PITR_TOLERANCE_S,
             Step::Write { .. }
-            | Step::WriteAs {
-                activity: Activity::Plain,
-                ..
-            }
+            | Step::WriteAs { activity: Activity::Plain, .. }
             | Step::SetRecovery { .. }
             | Step::DeleteTable { .. } => 2 * CHANGE_S_MAX,
             _ => 2 * JOB_S_MAX,
@@ -114,27 +111,14 @@ impl State {
 
     fn transition(&mut self, step: &Step) -> StepResult {
         let now = self.now;
-        let version = Version {
-            number: self.step_count,
-            is_empty: false,
-            has_expiring: false,
-            is_expired: false,
-        };
+        let version = Version { number: self.step_count, is_empty: false, has_expiring: false, is_expired: false };
         match *step {
-            Step::CreateTable {
-                target,
-                ref data,
-                has_indexes,
-            } => {
-                let empty = VersionRange::single(Version {
-                    is_empty: true,
-                    ..version
-                });
+            Step::CreateTable { target, ref data, has_indexes } => {
+                let empty = VersionRange::single(Version { is_empty: true, ..version });
                 self.create_table(target, Definition::new(data, |_| has_indexes), empty)?;
             }
             Step::WriteAs { activity, .. }
-                if !activity.is_plain()
-                    && !matches!(activity, Activity::Churn(_) | Activity::Replay(_)) =>
+                if !activity.is_plain() && !matches!(activity, Activity::Churn(_) | Activity::Replay(_)) =>
             {
                 return Err(None);
             }
@@ -144,31 +128,15 @@ impl State {
                 let data = &table.definition.data;
                 require(
                     data.kind() != Kind::History
-                        || data
-                            .schema()
-                            .indexes
-                            .iter()
-                            .any(|index| table.definition.has_index(index)),
+                        || data.schema().indexes.iter().any(|index| table.definition.has_index(index)),
                 )?;
                 let has_expiring = table.timeline.current().newest.has_expiring;
-                table.timeline.push(
-                    now,
-                    Version {
-                        has_expiring,
-                        ..version
-                    },
-                );
+                table.timeline.push(now, Version { has_expiring, ..version });
             }
             Step::WriteExpiring { table } => {
                 let table = self.usable_table(table)?;
                 require(table.ttl_changed_at.is_none())?;
-                table.timeline.push(
-                    now,
-                    Version {
-                        has_expiring: true,
-                        ..version
-                    },
-                );
+                table.timeline.push(now, Version { has_expiring: true, ..version });
             }
             Step::Read { table } | Step::ListExports { table } | Step::Twin { table, .. } => {
                 self.usable_table(table)?;
@@ -176,14 +144,8 @@ impl State {
             Step::ListBackups { table } => require(self.tables.contains_key(&table))?,
             Step::ReadExport { export } => require(self.exports.contains_key(&export))?,
             Step::Wait { duration_s } => self.wait(duration_s),
-            Step::Mark {
-                mark: saved_time_id,
-            } => drop(self.saved_times.insert(saved_time_id, now)),
-            Step::MarkAfter {
-                mark,
-                since,
-                duration_s,
-            } => {
+            Step::Mark { mark: saved_time_id } => drop(self.saved_times.insert(saved_time_id, now)),
+            Step::MarkAfter { mark, since, duration_s } => {
                 let mut at = *self.saved_times.get(&since).ok_or(None)?;
                 // However slow the steps since then were, they have ended well before the new time.
                 require((now.since(at).s_max + BACKUP_TOLERANCE_S..=DAY_S).contains(&duration_s))?;
@@ -204,13 +166,11 @@ impl State {
             Step::SetRecovery { table, period_days } => {
                 let table = self.usable_table(table)?;
                 let before = table.recovery;
-                table.recovery = period_days
-                    .map(|days| u64::from(days) * DAY_S)
-                    .map(|period_s| Recovery {
-                        enabled_at: before.map_or(now, |it| it.enabled_at),
-                        period_s,
-                        period_s_min: before.map_or(period_s, |it| it.period_s_min.min(period_s)),
-                    });
+                table.recovery = period_days.map(|days| u64::from(days) * DAY_S).map(|period_s| Recovery {
+                    enabled_at: before.map_or(now, |it| it.enabled_at),
+                    period_s,
+                    period_s_min: before.map_or(period_s, |it| it.period_s_min.min(period_s)),
+                });
             }
             Step::CreateBackup { table, backup } => self.back_up(table, backup, false)?,
             Step::DeleteBackup { backup } => {
@@ -218,92 +178,39 @@ impl State {
                 require(!backup.is_system && backup.deleted_at.is_none())?;
                 backup.deleted_at = Some(now);
             }
-            Step::DeleteTable {
-                table,
-                system_backup,
-            } => {
+            Step::DeleteTable { table, system_backup } => {
                 if let Some(backup) = system_backup {
                     let &mut Table { name, recovery, .. } = self.usable_table(table)?;
                     // SYSTEM backups of same-named tables are told apart by time, so the deletions must be far apart.
                     let mut deletions = self.tables_named(name).filter_map(|it| it.deleted_at);
-                    require(
-                        recovery.is_some()
-                            && deletions.all(|at| now.since(at).s_min >= BACKUP_TOLERANCE_S),
-                    )?;
+                    require(recovery.is_some() && deletions.all(|at| now.since(at).s_min >= BACKUP_TOLERANCE_S))?;
                     drop(deletions);
                     self.back_up(table, backup, true)?;
                 }
                 self.usable_table(table)?.deleted_at = Some(now);
             }
-            Step::RestoreBackup {
-                backup,
-                target,
-                overrides,
-            } => self.restore_backup(backup, target, overrides)?,
-            Step::RestoreToTime {
-                table,
-                mark: saved_time_id,
-                target,
-                overrides,
-            } => {
+            Step::RestoreBackup { backup, target, overrides } => self.restore_backup(backup, target, overrides)?,
+            Step::RestoreToTime { table, mark: saved_time_id, target, overrides } => {
                 self.require_unused_name(target)?;
-                let (at, table) = (
-                    self.time_in_window(table, saved_time_id)?,
-                    self.usable_table(table)?,
-                );
-                let enabled_s = table
-                    .recovery
-                    .map_or(0, |it| now.since(it.enabled_at).s_min);
+                let (at, table) = (self.time_in_window(table, saved_time_id)?, self.usable_table(table)?);
+                let enabled_s = table.recovery.map_or(0, |it| now.since(it.enabled_at).s_min);
                 // The latest restorable time is never before recovery was enabled (PITR-CFG-014).
-                let lag_s = if saved_time_id.is_some() {
-                    0
-                } else {
-                    enabled_s.min(RESTORABLE_LAG_S_MAX)
-                };
+                let lag_s = if saved_time_id.is_some() { 0 } else { enabled_s.min(RESTORABLE_LAG_S_MAX) };
                 let versions = table.timeline.versions_around(at, PITR_TOLERANCE_S + lag_s);
-                let definition = table
-                    .definition
-                    .inherited(table.indexes_changed_at.is_none());
+                let definition = table.definition.inherited(table.indexes_changed_at.is_none());
                 self.create_table(target, definition.with_overrides(overrides), versions)?;
             }
-            Step::Export {
-                table,
-                export,
-                format,
-                scope,
-            } => {
+            Step::Export { table, export, format, scope } => {
                 let versions = self.exported_versions(table, scope)?;
-                self.exports.insert(
-                    export,
-                    Export {
-                        table,
-                        format,
-                        scope,
-                        versions,
-                    },
-                );
+                self.exports.insert(export, Export { table, format, scope, versions });
             }
             Step::ImportExport { export, target } => {
-                let Export {
-                    table,
-                    scope,
-                    versions,
-                    ..
-                } = *self.exports.get(&export).ok_or(None)?;
+                let Export { table, scope, versions, .. } = *self.exports.get(&export).ok_or(None)?;
                 require(matches!(scope, Scope::Full { .. }) && !versions.oldest.is_empty)?;
                 let data = &self.tables.get(&table).ok_or(None)?.definition.data;
-                self.create_table(
-                    target,
-                    Definition::new(data, |index| !index.is_local),
-                    versions,
-                )?;
+                self.create_table(target, Definition::new(data, |index| !index.is_local), versions)?;
             }
-            Step::ImportFiles {
-                ref data,
-                format,
-                target,
-                ..
-            } => {
+            Step::ImportFiles { ref data, format, target, .. } => {
                 // The dataset must be valid and, for a CSV import, representable as CSV ("flat").
                 require(data.problem().is_none() && (format != Format::Csv || data.is_flat()))?;
                 self.create_table(
@@ -314,8 +221,7 @@ impl State {
             }
             Step::Change { table, change } => self.change(table, change)?,
             Step::Burst { table, burst } => {
-                self.usable_table(table)?.burst_backups +=
-                    usize::from(burst == Burst::CreateBackup) * burst.calls();
+                self.usable_table(table)?.burst_backups += usize::from(burst == Burst::CreateBackup) * burst.calls();
             }
         }
         Ok(())
@@ -332,25 +238,14 @@ impl State {
     }
 
     fn usable_table(&mut self, table: Id) -> StepResult<&mut Table> {
-        self.tables
-            .get_mut(&table)
-            .filter(|table| table.is_usable())
-            .ok_or(None)
+        self.tables.get_mut(&table).filter(|table| table.is_usable()).ok_or(None)
     }
 
     fn require_unused_name(&self, target: NewTable) -> StepResult {
-        require(
-            self.tables_named(target.name)
-                .all(|table| table.deleted_at.is_some()),
-        )
+        require(self.tables_named(target.name).all(|table| table.deleted_at.is_some()))
     }
 
-    fn create_table(
-        &mut self,
-        target: NewTable,
-        definition: Definition,
-        versions: VersionRange,
-    ) -> StepResult {
+    fn create_table(&mut self, target: NewTable, definition: Definition, versions: VersionRange) -> StepResult {
         self.require_unused_name(target)?;
         let table = Table {
             name: target.name,
@@ -370,23 +265,11 @@ impl State {
 
     fn back_up(&mut self, table: Id, backup: Id, is_system: bool) -> StepResult {
         let (created_at, source) = (self.now, self.usable_table(table)?);
-        let are_indexes_settled = source
-            .indexes_changed_at
-            .is_none_or(|at| created_at.since(at).s_min >= BACKUP_TOLERANCE_S);
+        let are_indexes_settled =
+            source.indexes_changed_at.is_none_or(|at| created_at.since(at).s_min >= BACKUP_TOLERANCE_S);
         // Which indexes a SYSTEM backup keeps is not known (SYSTEM-BACKUP-011).
-        let definition = source
-            .definition
-            .inherited(are_indexes_settled && !is_system);
-        self.backups.insert(
-            backup,
-            Backup {
-                table,
-                is_system,
-                created_at,
-                deleted_at: None,
-                definition,
-            },
-        );
+        let definition = source.definition.inherited(are_indexes_settled && !is_system);
+        self.backups.insert(backup, Backup { table, is_system, created_at, deleted_at: None, definition });
         Ok(())
     }
 
@@ -401,14 +284,7 @@ impl State {
                 definition.is_provisioned = true;
             }
             Change::ToggleIndex(position) => {
-                let index = table
-                    .definition
-                    .data
-                    .schema()
-                    .indexes
-                    .into_iter()
-                    .nth(position)
-                    .ok_or(None)?;
+                let index = table.definition.data.schema().indexes.into_iter().nth(position).ok_or(None)?;
                 require(!index.is_local && !table.definition.is_provisioned)?;
                 let names = table.definition.indexes.as_mut().ok_or(None)?;
                 if !names.remove(index.name) {
@@ -418,23 +294,12 @@ impl State {
             }
             Change::ToggleTimeToLive => {
                 // Time to live can be changed at most once an hour (TTL-004).
-                require(
-                    table
-                        .ttl_changed_at
-                        .is_none_or(|at| now.since(at).s_min > HOUR_S),
-                )?;
+                require(table.ttl_changed_at.is_none_or(|at| now.since(at).s_min > HOUR_S))?;
                 table.ttl_changed_at = Some(now);
                 table.has_ttl = !table.has_ttl;
                 let version = table.timeline.current().newest;
                 if version.has_expiring {
-                    table.timeline.push(
-                        now,
-                        Version {
-                            has_expiring: false,
-                            is_expired: true,
-                            ..version
-                        },
-                    );
+                    table.timeline.push(now, Version { has_expiring: false, is_expired: true, ..version });
                     self.wait(TTL_DELETION_S);
                 }
             }

@@ -36,11 +36,7 @@ pub struct NewTable {
 #[non_exhaustive]
 pub enum Step {
     /// Creates an empty table with the keys of `data`.
-    CreateTable {
-        target: NewTable,
-        data: Dataset,
-        has_indexes: bool,
-    },
+    CreateTable { target: NewTable, data: Dataset, has_indexes: bool },
     /// Sends the next round of writes from the table's dataset.
     Write { table: Id },
     /// Puts items whose expiry time has passed. They stay in the table until a later step enables time to live.
@@ -58,30 +54,13 @@ pub enum Step {
     /// Deletes an on-demand backup.
     DeleteBackup { backup: Id },
     /// Deletes a table. With `system_backup`, it then looks up the table's SYSTEM backup.
-    DeleteTable {
-        table: Id,
-        system_backup: Option<Id>,
-    },
+    DeleteTable { table: Id, system_backup: Option<Id> },
     /// Restores a backup of either type, and reads the copy.
-    RestoreBackup {
-        backup: Id,
-        target: NewTable,
-        overrides: Overrides,
-    },
+    RestoreBackup { backup: Id, target: NewTable, overrides: Overrides },
     /// Restores to the saved time with the id `mark`, or else to the latest restorable time, and reads the copy.
-    RestoreToTime {
-        table: Id,
-        mark: Option<Id>,
-        target: NewTable,
-        overrides: Overrides,
-    },
+    RestoreToTime { table: Id, mark: Option<Id>, target: NewTable, overrides: Overrides },
     /// Exports a table, and reads the files.
-    Export {
-        table: Id,
-        export: Id,
-        format: Format,
-        scope: Scope,
-    },
+    Export { table: Id, export: Id, format: Format, scope: Scope },
     /// Reads the files of an export again.
     ReadExport { export: Id },
     /// Imports the files of a full export, and reads the table.
@@ -106,11 +85,7 @@ pub enum Step {
     /// Sends a round of [`Activity::Plain`] in any notation, [`Activity::Churn`] or [`Activity::Replay`].
     WriteAs { table: Id, activity: Activity },
     /// Saves the time that lies exactly `duration_s` after the saved time `since`, and waits until it has passed.
-    MarkAfter {
-        mark: Id,
-        since: Id,
-        duration_s: u64,
-    },
+    MarkAfter { mark: Id, since: Id, duration_s: u64 },
     /// Waits until the present is restorable.
     WaitForLag,
     /// Creates, writes to and deletes a table of the same name in another place.
@@ -139,8 +114,7 @@ impl Place {
     pub fn requests(name: &str, data: &Dataset, has_recovery: bool) -> Vec<(&'static str, Value)> {
         let mut item = data.lasting_key();
         item.insert("twin".to_owned(), json!({ "BOOL": true }));
-        let recovery =
-            json!({ "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+        let recovery = json!({ "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
         let requests = [
             Some(("CreateTable", data.schema().definition(|_| false).into())),
             has_recovery.then_some(("UpdateContinuousBackups", recovery)),
@@ -148,26 +122,21 @@ impl Place {
             Some(("DeleteTable", json!({}))),
         ];
         let named = |(operation, mut input): (_, Value)| {
-            input
-                .as_object_mut()?
-                .insert("TableName".to_owned(), json!(name));
+            input.as_object_mut()?.insert("TableName".to_owned(), json!(name));
             Some((operation, input))
         };
         requests.into_iter().flatten().filter_map(named).collect()
     }
 }
 
-/// `GZIP`, `ZSTD` or no compression. Without the alias, serde's derive would see the `&str` and borrow it from the input.
+/// `GZIP`, `ZSTD` or no compression. Without the alias, serde's derive would see the `&str` and borrow it from the
+/// input.
 type Compression = Option<&'static str>;
 
 fn compression<'de, D: Deserializer<'de>>(input: D) -> Result<Compression, D::Error> {
     const NAMES: &[&str] = &["GZIP", "ZSTD"];
     let known = |name: String| {
-        NAMES
-            .iter()
-            .copied()
-            .find(|it| *it == name)
-            .ok_or_else(|| serde::de::Error::unknown_variant(&name, NAMES))
+        NAMES.iter().copied().find(|it| *it == name).ok_or_else(|| serde::de::Error::unknown_variant(&name, NAMES))
     };
     Option::deserialize(input)?.map(known).transpose()
 }
@@ -236,11 +205,7 @@ pub enum Scope {
     /// The current items that have the attribute `rank`.
     Filtered,
     /// The changes between two saved times. With `new_image_only`, the records omit each item's old version.
-    Incremental {
-        from: Id,
-        to: Id,
-        new_image_only: bool,
-    },
+    Incremental { from: Id, to: Id, new_image_only: bool },
 }
 
 /// A change of a table's settings.

@@ -57,8 +57,7 @@ fn pairs_of(program: &Program) -> Vec<Pair> {
     let pairs = crossings.filter_map(|origins| {
         let last = origins.last()?;
         let mut of_last_step = origins.iter().filter(|it| it.step == last.step);
-        last.pair
-            .filter(|_| of_last_step.any(|it| it.compares_items && !it.may_be_empty))
+        last.pair.filter(|_| of_last_step.any(|it| it.compares_items && !it.may_be_empty))
     });
     pairs.collect()
 }
@@ -75,7 +74,8 @@ fn every_pair_of_situation_and_path_ends_in_a_comparison_of_items() {
     assert_eq!(&all - &fixed.collect(), BTreeSet::new());
 }
 
-/// What a crossing brings back: for each table and export that holds recovered items, the number of their version, if there is only one.
+/// What a crossing brings back: for each table and export that holds recovered items, the number of their version, if
+/// there is only one.
 fn recovered_versions(program: &Program) -> Vec<Option<usize>> {
     let (mut state, mut versions) = (State::default(), Vec::new());
     for part in program.steps().iter().flat_map(Step::parts) {
@@ -87,13 +87,7 @@ fn recovered_versions(program: &Program) -> Vec<Option<usize>> {
             Step::Export { export, .. } => state.exports[export].versions,
             _ => continue,
         };
-        let is_period = matches!(
-            part,
-            Step::Export {
-                scope: Scope::Incremental { .. },
-                ..
-            }
-        );
+        let is_period = matches!(part, Step::Export { scope: Scope::Incremental { .. }, .. });
         versions.push((is_period || range.is_single_version()).then_some(range.newest.number));
     }
     versions
@@ -125,26 +119,18 @@ fn sharing_waits_loses_no_step_and_fits_two_paths_into_a_minute() {
         for (topic, situations) in Situation::TOPICS {
             let program = Program::crossing(path, situations, 1);
             let shared = program.with_shared_waits();
-            let [before, after] =
-                [&program, &shared].map(|it| it.steps().iter().filter(|it| !is_wait(it)).count());
+            let [before, after] = [&program, &shared].map(|it| it.steps().iter().filter(|it| !is_wait(it)).count());
             assert_eq!(before, after, "{path:?} {topic}");
             // Only an on-demand backup on the side needs more than the minute.
             let is_short = matches!(path, Path::PointInTime | Path::SystemBackup);
-            let [before, after] =
-                [&program, &shared].map(|it| recovered_versions(it).iter().flatten().count());
-            assert!(
-                before <= after || is_short && *topic == "backups",
-                "{path:?} {topic}"
-            );
+            let [before, after] = [&program, &shared].map(|it| recovered_versions(it).iter().flatten().count());
+            assert!(before <= after || is_short && *topic == "backups", "{path:?} {topic}");
             let waits_s = shared.steps().iter().map(|step| match step {
                 Step::Wait { duration_s } => *duration_s,
                 _ => 0,
             });
             let is_timed = ["expiry", "edges"].contains(topic);
-            assert!(
-                !is_short || is_timed || waits_s.sum::<u64>() <= 61,
-                "{path:?} {topic}"
-            );
+            assert!(!is_short || is_timed || waits_s.sum::<u64>() <= 61, "{path:?} {topic}");
         }
     }
 }
@@ -172,38 +158,23 @@ fn only_writes_within_61_seconds_of_a_backup_may_or_may_not_be_in_it() {
                 has_indexes: false,
             },
             Step::Write { table },
-            Step::Wait {
-                duration_s: before_s,
-            },
+            Step::Wait { duration_s: before_s },
             Step::CreateBackup { table, backup: 1 },
-            Step::Wait {
-                duration_s: after_s,
-            },
+            Step::Wait { duration_s: after_s },
             Step::Write { table },
-            Step::RestoreBackup {
-                backup: 1,
-                target: NewTable { id: 2, name: 2 },
-                overrides: Overrides::None,
-            },
+            Step::RestoreBackup { backup: 1, target: NewTable { id: 2, name: 2 }, overrides: Overrides::None },
         ]);
         // `or_since` in a case file accepts each item as it was at any time since an older version.
         program.script().case_file("", "", "").contains("or_since")
     };
-    assert!(
-        !allows_several_versions(61, 61)
-            && allows_several_versions(60, 61)
-            && allows_several_versions(61, 60)
-    );
+    assert!(!allows_several_versions(61, 61) && allows_several_versions(60, 61) && allows_several_versions(61, 60));
 }
 
 #[test]
 fn shrinking_reduces_steps_data_indexes_and_waits() {
     let restores_a_time = |program: &Program| {
         let script = program.script();
-        script
-            .origins()
-            .iter()
-            .any(|it| it.subject == "point in time")
+        script.origins().iter().any(|it| it.subject == "point in time")
     };
     let mut programs = (0..).map(|number| Programs::default().draw(1, number));
     let mut program = programs.find(restores_a_time).unwrap();
@@ -212,14 +183,7 @@ fn shrinking_reduces_steps_data_indexes_and_waits() {
     }
     assert_eq!(program.steps().len(), 5, "{program:#?}");
     assert!(program.steps().contains(&Step::Wait { duration_s: 5 }));
-    let Step::CreateTable {
-        data,
-        has_indexes: false,
-        ..
-    } = &program.steps()[0]
-    else {
-        panic!("{program:#?}")
-    };
+    let Step::CreateTable { data, has_indexes: false, .. } = &program.steps()[0] else { panic!("{program:#?}") };
     assert!(data.simplifications().is_empty());
 }
 
@@ -228,13 +192,10 @@ fn shrinking_replaces_an_import_that_does_not_matter() {
     let is_import = |step: &Step| matches!(step, Step::ImportFiles { .. });
     let programs = (0..).map(|number| Programs::default().draw(1, number));
     let mut steps = programs.flat_map(|it| it.steps().to_vec());
-    let Some(ref import @ Step::ImportFiles { target, .. }) = steps.find(is_import) else {
-        unreachable!()
-    };
+    let Some(ref import @ Step::ImportFiles { target, .. }) = steps.find(is_import) else { unreachable!() };
     let write = Step::Write { table: target.id };
     let program = Program::new([import.clone(), write.clone()]);
     assert_eq!(program.steps().len(), 2);
-    let is_direct =
-        |it: &Program| it.steps().last() == Some(&write) && !it.steps().iter().any(is_import);
+    let is_direct = |it: &Program| it.steps().last() == Some(&write) && !it.steps().iter().any(is_import);
     assert!(program.simplifications().iter().any(is_direct));
 }

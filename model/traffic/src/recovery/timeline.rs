@@ -1,15 +1,15 @@
 //! What is known about the times and the items of a program before it runs.
 //!
-//! A step takes an unknown time, so the time between two steps has a lower and an upper bound. A program asserts only what
-//! holds for every duration within those bounds.
+//! A step takes an unknown time, so the time between two steps has a lower and an upper bound. A program asserts only
+//! what holds for every duration within those bounds.
 
 pub const HOUR_S: u64 = 3_600;
 pub const DAY_S: u64 = 24 * HOUR_S;
 /// Just over the minute by which the data of a backup or an export may be older or newer than the requested time
 /// (CONSISTENCY-001).
 pub const BACKUP_TOLERANCE_S: u64 = 61;
-/// The same for a point-in-time restore: its resolution (PITR-RESTORE-011) plus the error in the client's estimate of the
-/// service's clock.
+/// The same for a point-in-time restore: its resolution (PITR-RESTORE-011) plus the error in the client's estimate of
+/// the service's clock.
 pub const PITR_TOLERANCE_S: u64 = 5;
 /// The latest restorable time is typically five minutes behind (PITR-CFG-014); twice as much is tolerated.
 pub const RESTORABLE_LAG_S_MAX: u64 = 600;
@@ -35,10 +35,7 @@ pub struct TimeBounds {
 impl TimeBounds {
     /// The bounds on the time that has passed since `earlier`.
     pub fn since(self, earlier: Self) -> Self {
-        Self {
-            s_min: self.s_min.saturating_sub(earlier.s_min),
-            s_max: self.s_max.saturating_sub(earlier.s_max),
-        }
+        Self { s_min: self.s_min.saturating_sub(earlier.s_min), s_max: self.s_max.saturating_sub(earlier.s_max) }
     }
 }
 
@@ -63,10 +60,7 @@ pub struct VersionRange {
 
 impl VersionRange {
     pub fn single(version: Version) -> Self {
-        Self {
-            oldest: version,
-            newest: version,
-        }
+        Self { oldest: version, newest: version }
     }
 
     /// Whether the range has only one version, so that the expected items are known.
@@ -85,10 +79,7 @@ pub struct Timeline {
 
 impl Timeline {
     pub fn new(initial: VersionRange) -> Self {
-        Self {
-            initial,
-            changes: Vec::new(),
-        }
+        Self { initial, changes: Vec::new() }
     }
 
     pub fn push(&mut self, at: TimeBounds, version: Version) {
@@ -97,13 +88,11 @@ impl Timeline {
 
     /// The versions that the table may hold now.
     pub fn current(&self) -> VersionRange {
-        self.changes
-            .last()
-            .map_or(self.initial, |(_, version)| VersionRange::single(*version))
+        self.changes.last().map_or(self.initial, |(_, version)| VersionRange::single(*version))
     }
 
-    /// The versions within `tolerance_s` of an instant. Lower bounds on the times suffice, because slower steps only move
-    /// writes further away from the instant.
+    /// The versions within `tolerance_s` of an instant. Lower bounds on the times suffice, because slower steps only
+    /// move writes further away from the instant.
     pub fn versions_around(&self, at: TimeBounds, tolerance_s: u64) -> VersionRange {
         let mut versions = self.initial;
         for &(written_s, version) in &self.changes {

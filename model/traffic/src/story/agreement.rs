@@ -14,7 +14,8 @@ fn agreement(table: &str, subject: &str) -> Value {
 }
 
 impl Teller {
-    /// Gives every table indexes by `v`, in which each write moves its item. An import cannot have a local one (IMPORT-002).
+    /// Gives every table indexes by `v`, in which each write moves its item. An import cannot have a local one
+    /// (IMPORT-002).
     pub fn add_indexes(&mut self, has_local: bool) {
         let attribute = |name, kind| json!({ "AttributeName": name, "AttributeType": kind });
         let key = |name, role| json!({ "AttributeName": name, "KeyType": role });
@@ -23,8 +24,7 @@ impl Teller {
             "AttributeDefinitions": [attribute("pk", "S"), attribute("sk", self.sort.descriptor()), attribute("v", "N")],
             GLOBAL.0: index(GLOBAL.1, json!([key("v", "HASH")])),
         });
-        let local =
-            has_local.then(|| index(LOCAL.1, json!([key("pk", "HASH"), key("v", "RANGE")])));
+        let local = has_local.then(|| index(LOCAL.1, json!([key("pk", "HASH"), key("v", "RANGE")])));
         self.indexes = with(&members, json!({ LOCAL.0: local }));
     }
 

@@ -1,7 +1,7 @@
 //! Whether what some wrong items have in common may be an accident.
 //!
-//! Every key has a dozen facts, so any one or two keys have something in common that few others have. A pattern counts only if keys
-//! that are drawn at random rarely fall into so small a group.
+//! Every key has a dozen facts, so any one or two keys have something in common that few others have. A pattern counts
+//! only if keys that are drawn at random rarely fall into so small a group.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -54,8 +54,7 @@ impl Pattern {
         while let (Some((group, later)), 1..) = (groups.split_first(), steps_left) {
             let fewer = common(keys, group);
             let count: u32 = fewer.iter().map(|it| it.count_ones()).sum();
-            if count as usize <= self.group_count || self.is_reached(&fewer, later, steps_left - 1)
-            {
+            if count as usize <= self.group_count || self.is_reached(&fewer, later, steps_left - 1) {
                 return true;
             }
             groups = later;

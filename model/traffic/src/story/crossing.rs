@@ -1,4 +1,5 @@
-//! Tells one plot on any path. The plot says when a state of its table counts, and the path how that is kept and brought back.
+//! Tells one plot on any path. The plot says when a state of its table counts, and the path how that is kept and
+//! brought back.
 
 use serde_json::json;
 
@@ -76,11 +77,7 @@ impl Crossing {
     pub fn of_table(mut teller: Teller, path: Path, table: String) -> Self {
         let bind = json!({ "arn": "/Table/TableArn" });
         teller.push(json!({ "call": "DescribeTable", "in": { "TableName": table }, "bind": bind }));
-        Self {
-            table,
-            arn: "${arn}",
-            ..Self::new(teller, path)
-        }
+        Self { table, arn: "${arn}", ..Self::new(teller, path) }
     }
 
     pub fn tell(&mut self, when: When) {
@@ -133,10 +130,7 @@ impl Crossing {
                 it.instant(&name, table, BAND)
             }
         };
-        let since = self
-            .period_start
-            .as_mut()
-            .map(|it| std::mem::replace(it, kept.clone()));
+        let since = self.period_start.as_mut().map(|it| std::mem::replace(it, kept.clone()));
         self.marks.push(Mark { kept, label, since });
     }
 
@@ -152,8 +146,9 @@ impl Crossing {
         self.bring_back(marks, "");
     }
 
-    /// Brings back these marks, with `occasion` at the end of each subject. The latest comes first, so the first that fails says
-    /// since when the past is damaged. Returns the name of each restored table, or the ARN of each export, in that order.
+    /// Brings back these marks, with `occasion` at the end of each subject. The latest comes first, so the first that
+    /// fails says since when the past is damaged. Returns the name of each restored table, or the ARN of each export,
+    /// in that order.
     pub fn bring_back(&mut self, marks: Vec<Mark>, occasion: &str) -> Vec<String> {
         if self.path != Path::Backup && !marks.is_empty() {
             self.teller.wait_for_lag();
@@ -175,13 +170,8 @@ impl Crossing {
                 (_, None) => (json!({ "ExportTime": kept.0 }), it.comparison("", &kept.1)),
             };
             comparison.subject = subject;
-            exports.push((
-                with(
-                    &members,
-                    json!({ "TableArn": self.arn, "ExportFormat": "DYNAMODB_JSON" }),
-                ),
-                comparison,
-            ));
+            exports
+                .push((with(&members, json!({ "TableArn": self.arn, "ExportFormat": "DYNAMODB_JSON" })), comparison));
         }
         let started = self.teller.start_exports(exports);
         names.extend(started.iter().map(|(arn, _)| arn.clone()));

@@ -1,5 +1,5 @@
-//! The plots that are told on every path. Each has a case of its own, so that a service which cannot follow one is still judged by
-//! the others.
+//! The plots that are told on every path. Each has a case of its own, so that a service which cannot follow one is
+//! still judged by the others.
 
 use serde_json::{Value, json};
 
@@ -14,10 +14,7 @@ use super::writes::with;
 
 const LITERALS: When = ("literals", "through PartiQL");
 const SOURCE: When = ("source", "in the table that was backed up");
-const RESIZED: When = (
-    "resized",
-    "between the change of capacity and the new index",
-);
+const RESIZED: When = ("resized", "between the change of capacity and the new index");
 const BACKFILL: When = ("backfill", "right after the request for a new index");
 const REFUSED: When = ("refused", "right after the refused restore");
 
@@ -46,11 +43,8 @@ pub(super) fn keys(path: Path) -> Teller {
 
 /// The most common recovery: a deleted table comes back under its own name, and is used again.
 pub(super) fn restored(path: Path) -> Teller {
-    let chapters = [
-        (FORMER, Basic, &[SOURCE][..]),
-        (FIRST, Few, &[SOURCE]),
-        (SAME_SIZE, Only(Action::Replace, 2), &[SOURCE]),
-    ];
+    let chapters =
+        [(FORMER, Basic, &[SOURCE][..]), (FIRST, Few, &[SOURCE]), (SAME_SIZE, Only(Action::Replace, 2), &[SOURCE])];
     let mut teller = Teller::new(SortKey::Bytes, &chapters);
     teller.add_twins(SOURCE);
     teller.tell(SOURCE, TABLE);
@@ -155,10 +149,7 @@ pub(super) fn changes(path: Path) -> Teller {
     it.teller.wait((PERIOD_DAYS - 1) * DAY_S + 3600, why);
     it.tell(LAST);
     // A SYSTEM backup may expire after that period (SYSTEM-BACKUP-005).
-    it.end(
-        "in the last day of its table's recovery period",
-        PERIOD_DAYS - 1,
-    )
+    it.end("in the last day of its table's recovery period", PERIOD_DAYS - 1)
 }
 
 impl Crossing {
@@ -204,11 +195,7 @@ impl Teller {
             self.keys.push(Key {
                 held,
                 facts: vec!["have an attribute that is false, zero or empty"],
-                ..Key::kept(
-                    &format!("{}/false/{number}", when.0),
-                    self.sort.plain(),
-                    when,
-                )
+                ..Key::kept(&format!("{}/false/{number}", when.0), self.sort.plain(), when)
             });
         }
     }
@@ -237,14 +224,9 @@ impl Teller {
     }
 
     fn change_capacity(&mut self) {
-        self.update_table(
-            json!({ "BillingMode": "PROVISIONED", "ProvisionedThroughput": throughput() }),
-        );
+        self.update_table(json!({ "BillingMode": "PROVISIONED", "ProvisionedThroughput": throughput() }));
         self.await_table(TABLE, "ACTIVE");
-        self.note_event(
-            "before the capacity was changed",
-            "after the capacity was changed",
-        );
+        self.note_event("before the capacity was changed", "after the capacity was changed");
     }
 
     fn request_index(&mut self) {
@@ -270,15 +252,11 @@ impl Teller {
     }
 
     fn shorten_period(&mut self) {
-        let specification =
-            json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": PERIOD_DAYS });
+        let specification = json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": PERIOD_DAYS });
         self.push(json!({
             "call": "UpdateContinuousBackups",
             "in": { "TableName": TABLE, "PointInTimeRecoverySpecification": specification },
         }));
-        self.note_event(
-            "before the recovery period was shortened",
-            "after the recovery period was shortened",
-        );
+        self.note_event("before the recovery period was shortened", "after the recovery period was shortened");
     }
 }

@@ -21,19 +21,14 @@ const NOT_DELETED: &str = "expired items are not deleted";
 /// Some services return an empty `Item` for a key that has none.
 const ITEM_KEY: &str = "/Item/pk";
 
-/// The variables with times to live: one that passes during the long wait, one that does not, and one that passes later.
+/// The variables with times to live: one that passes during the long wait, one that does not, and one that passes
+/// later.
 const SOON: &str = "soon";
 const NEVER: &str = "never";
 const LATE: &str = "late";
 
 /// The word of some keys, their number, when they are put, their time to live, and a later write.
-type Kind = (
-    &'static str,
-    usize,
-    When,
-    &'static str,
-    Option<(When, Action)>,
-);
+type Kind = (&'static str, usize, When, &'static str, Option<(When, Action)>);
 
 const KINDS: [Kind; 6] = [
     ("expire", 3, BEFORE, SOON, None),
@@ -92,8 +87,7 @@ pub(super) fn plot(path: Path) -> Teller {
 impl Survivors {
     /// Restores the table under its own name, where it keeps its items until it gets a time to live of its own.
     fn outlive_time_to_live(&mut self) {
-        let backup =
-            self.leave_system_backup("the restore of a SYSTEM backup from before the expiry");
+        let backup = self.leave_system_backup("the restore of a SYSTEM backup from before the expiry");
         self.bring_table_back(&backup);
         self.teller().wait_days(7);
         self.compare_after("the times to live of the deleted table had passed");
@@ -127,10 +121,7 @@ impl Teller {
     /// Turns it off, so that the next round can write items whose time has passed, and which stay.
     fn end_time_to_live(&mut self) {
         self.set_time_to_live(false);
-        self.wait(
-            2 * HOUR_S,
-            "deletions may go on for an hour after time to live is turned off",
-        );
+        self.wait(2 * HOUR_S, "deletions may go on for an hour after time to live is turned off");
         self.add_mortals(("outlast", 2, SECOND, SOON, None));
     }
 
@@ -145,10 +136,7 @@ impl Teller {
     fn expire(&mut self, time: &str) -> Option<Value> {
         let (mut items, mut example) = (self.items(&self.state(TABLE)), None);
         items.retain(|_, it| it.get(EXPIRES) == time_to_live(time).get(EXPIRES));
-        let version = Version {
-            number: Value::Null,
-            is_selected: None,
-        };
+        let version = Version { number: Value::Null, is_selected: None };
         for number in items.into_keys() {
             let key = self.keys.get(number)?;
             example = Some(key.attributes.clone());
@@ -159,7 +147,8 @@ impl Teller {
         example
     }
 
-    /// An item is deleted at any time within two days, and a period lasts one at most. So this one is watched until it is gone.
+    /// An item is deleted at any time within two days, and a period lasts one at most. So this one is watched until it
+    /// is gone.
     fn export_deletion(&mut self) {
         const WATCHED: When = ("watched", "in the third round of writes");
         self.add_mortals(("expire", 1, WATCHED, LATE, None));
@@ -184,8 +173,7 @@ impl Teller {
         self.wait_for_lag();
         let start = Kept("${present}".to_owned(), before);
         let (members, mut comparison) = self.period(&start, &end, None);
-        comparison.subject =
-            "the incremental export of the period in which an item expired".to_owned();
+        comparison.subject = "the incremental export of the period in which an item expired".to_owned();
         self.exports(vec![(members, comparison)]);
     }
 }

@@ -50,8 +50,7 @@ pub fn explain(note: &str, expected: &[Value], wrong: WrongKeys<'_>) -> Option<E
     let partition_key = first.get("keys").unwrap_or(first).pointer("/pk/S")?;
     partition_key.as_str().filter(|it| it.contains('/'))?;
     // A wrong service fails many comparisons, and telling the stories costs more than explaining one.
-    static TOLD: LazyLock<Vec<OnceLock<Teller>>> =
-        LazyLock::new(|| STORIES.iter().map(|_| OnceLock::new()).collect());
+    static TOLD: LazyLock<Vec<OnceLock<Teller>>> = LazyLock::new(|| STORIES.iter().map(|_| OnceLock::new()).collect());
     STORIES.iter().zip(&*TOLD).find_map(|((_, plot), told)| {
         let teller = told.get_or_init(|| plot(|_| String::new()));
         let mut comparisons = teller.comparisons.iter().filter(|it| it.subject == note);
@@ -65,19 +64,14 @@ fn parsed_key(item: &Value) -> Option<AnswerItem> {
     AnswerItem::deserialize(json!({ "pk": item.get("pk")?, "sk": item.get("sk")? })).ok()
 }
 
-fn explain_in(
-    teller: &Teller,
-    comparison: &Comparison,
-    wrong: WrongKeys<'_>,
-) -> Option<Explanation> {
+fn explain_in(teller: &Teller, comparison: &Comparison, wrong: WrongKeys<'_>) -> Option<Explanation> {
     let keys = Vec::from_iter(teller.keys.iter().map(|it| parsed_key(&it.attributes)));
     let number = |item: &Value| {
         let key = parsed_key(item)?;
         keys.iter().position(|it| it.as_ref() == Some(&key))
     };
     let lists = [wrong.missing, wrong.changed, wrong.extra];
-    let [missing, changed, extra] =
-        lists.map(|list| BTreeSet::from_iter(list.iter().filter_map(number)));
+    let [missing, changed, extra] = lists.map(|list| BTreeSet::from_iter(list.iter().filter_map(number)));
     let all = BTreeSet::from_iter([&missing, &changed, &extra].into_iter().flatten().copied());
     let example = wrong.shown.and_then(number).or(all.first().copied())?;
 
@@ -87,8 +81,7 @@ fn explain_in(
     // Of two keys that are taken for one, one may well come back right.
     let pair = |key: &usize| Some(teller.keys.get(*key)?.twin?.pair);
     let wrong_pairs = BTreeSet::from_iter(all.iter().filter_map(pair));
-    let is_partner =
-        |key: &usize| !all.contains(key) && pair(key).is_some_and(|it| wrong_pairs.contains(&it));
+    let is_partner = |key: &usize| !all.contains(key) && pair(key).is_some_and(|it| wrong_pairs.contains(&it));
     let partners = BTreeSet::from_iter(facts.keys().copied().filter(is_partner));
     let narrowest = |wrong, among| narrowest(wrong, among, &partners, wrong_pairs.len());
     let (present, absent): (Facts, Facts) =
@@ -96,47 +89,27 @@ fn explain_in(
     let kinds = [
         (&missing, &present, ["is missing", "are missing"]),
         (&changed, &present, ["differs", "differ"]),
-        (
-            &extra,
-            &absent,
-            ["is there but should not be", "are there but should not be"],
-        ),
+        (&extra, &absent, ["is there but should not be", "are there but should not be"]),
     ];
     let kinds = kinds.into_iter().filter(|(keys, ..)| !keys.is_empty());
-    let mut groups =
-        Vec::from_iter(kinds.map(|(keys, among, verb)| (narrowest(keys, among), verb)));
+    let mut groups = Vec::from_iter(kinds.map(|(keys, among, verb)| (narrowest(keys, among), verb)));
     let together = narrowest(&all, &facts);
     // A write may leave an item as it was, so not all of those that share the cause are wrong.
     let is_better = together.is_telling() && !groups.iter().all(|(it, _)| it.is_exact());
-    if groups.len() > 1
-        && (together.is_exact() || together.conditions == [CHANGED_LATER] || is_better)
-    {
+    if groups.len() > 1 && (together.is_exact() || together.conditions == [CHANGED_LATER] || is_better) {
         groups = vec![(together, ["is wrong", "are wrong"])];
     }
     let names_cause = groups.iter().all(|(it, _)| it.is_telling());
     let noun = comparison.start.as_ref().map_or("item", |_| "record");
     let mut clauses = Vec::from_iter(groups.iter().map(|(it, verb)| it.clause(noun, *verb)));
-    let foreign = Vec::from_iter(
-        lists
-            .into_iter()
-            .flatten()
-            .filter(|it| number(it).is_none()),
-    );
+    let foreign = Vec::from_iter(lists.into_iter().flatten().filter(|it| number(it).is_none()));
     clauses.extend(match foreign.as_slice() {
         [] => None,
         [key] => Some(format!("the key {key} was never written")),
-        [key, ..] => Some(format!(
-            "{} keys were never written, such as {key}",
-            foreign.len()
-        )),
+        [key, ..] => Some(format!("{} keys were never written, such as {key}", foreign.len())),
     });
 
-    clauses.extend(
-        foreign
-            .is_empty()
-            .then(|| known_state(teller, comparison, [&missing, &changed, &extra]))
-            .flatten(),
-    );
+    clauses.extend(foreign.is_empty().then(|| known_state(teller, comparison, [&missing, &changed, &extra])).flatten());
     let writes = teller.log.iter().take(comparison.position);
     let calls = writes.filter(|it| it.key == example).flat_map(|write| {
         let steps = match write.way.route {
@@ -154,39 +127,21 @@ fn explain_in(
     })
 }
 
-/// What the result as a whole looks like, given its missing, changed and extra keys. A wrong source explains those better than
-/// anything that the keys have in common.
-fn known_state(
-    teller: &Teller,
-    comparison: &Comparison,
-    wrong: [&BTreeSet<usize>; 3],
-) -> Option<String> {
+/// What the result as a whole looks like, given its missing, changed and extra keys. A wrong source explains those
+/// better than anything that the keys have in common.
+fn known_state(teller: &Teller, comparison: &Comparison, wrong: [&BTreeSet<usize>; 3]) -> Option<String> {
     let own = &comparison.expected;
-    let mut others = teller
-        .comparisons
-        .iter()
-        .filter(|it| it.start.is_some() == comparison.start.is_some());
+    let mut others = teller.comparisons.iter().filter(|it| it.start.is_some() == comparison.start.is_some());
     if wrong.map(BTreeSet::len) == [own.len(), 0, 0] {
-        let earlier = others
-            .take_while(|it| !std::ptr::eq(*it, comparison))
-            .find(|it| it.expected == *own)?;
-        return Some(format!(
-            "the same ones were asked for before, in {}",
-            earlier.subject
-        ));
+        let earlier = others.take_while(|it| !std::ptr::eq(*it, comparison)).find(|it| it.expected == *own)?;
+        return Some(format!("the same ones were asked for before, in {}", earlier.subject));
     }
-    let other = others.find(
-        |Comparison {
-             expected: other, ..
-         }| {
-            let missing = own.keys().filter(|it| !other.contains_key(it));
-            let changed = own
-                .keys()
-                .filter(|it| other.get(it).is_some_and(|item| Some(item) != own.get(it)));
-            let extra = other.keys().filter(|it| !own.contains_key(it));
-            missing.eq(wrong[0]) && changed.eq(wrong[1]) && extra.eq(wrong[2])
-        },
-    )?;
+    let other = others.find(|Comparison { expected: other, .. }| {
+        let missing = own.keys().filter(|it| !other.contains_key(it));
+        let changed = own.keys().filter(|it| other.get(it).is_some_and(|item| Some(item) != own.get(it)));
+        let extra = other.keys().filter(|it| !own.contains_key(it));
+        missing.eq(wrong[0]) && changed.eq(wrong[1]) && extra.eq(wrong[2])
+    })?;
     Some(format!("in that, the result is like {}", other.subject))
 }
 
@@ -211,12 +166,7 @@ fn how(write: &Write) -> impl Iterator<Item = &'static str> {
 /// What is true of a key in a comparison. Empty if it has not been written by then.
 fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
     let state = &comparison.state;
-    let is_own = |position: &usize| {
-        state
-            .writes
-            .get(&key)
-            .is_some_and(|it| it.contains(position))
-    };
+    let is_own = |position: &usize| state.writes.get(&key).is_some_and(|it| it.contains(position));
     let writes = teller.log.iter().enumerate().take(comparison.position);
     let writes = writes.filter(|(_, it)| it.key == key);
     let (own, others): (Vec<_>, Vec<_>) = writes.partition(|(position, _)| is_own(position));
@@ -224,8 +174,7 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
     if comparison.unselected.contains(&key) {
         facts.push(("are not selected", "by the request"));
     }
-    let (rejected, accepted): (Vec<_>, Vec<_>) =
-        (own.into_iter()).partition(|(_, it)| it.way.twist == Twist::Rejected);
+    let (rejected, accepted): (Vec<_>, Vec<_>) = (own.into_iter()).partition(|(_, it)| it.way.twist == Twist::Rejected);
     if let Some(&(position, last)) = accepted.last() {
         let start = comparison.start.as_ref();
         let times = [
@@ -234,12 +183,10 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
                 true => "before the period",
                 false => "in the period",
             }),
-            state
-                .enabled_position
-                .map(|enabled| match position < enabled {
-                    true => "before recovery was turned on",
-                    false => "while recovery was on",
-                }),
+            state.enabled_position.map(|enabled| match position < enabled {
+                true => "before recovery was turned on",
+                false => "while recovery was on",
+            }),
         ];
         let verb = match last.way.route {
             Route::Import => "came",
@@ -263,9 +210,7 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
         facts.extend(losses(&accepted, start.map(|it| it.position)));
         if let Some(start) = start {
             let in_period = accepted.iter().filter(|(it, _)| *it >= start.position);
-            facts.extend(
-                (in_period.count() > 1).then_some(("were written more than once", "in the period")),
-            );
+            facts.extend((in_period.count() > 1).then_some(("were written more than once", "in the period")));
             facts.push(match teller.item(start, key) {
                 Some(_) => ("existed", "at the start of the period"),
                 None => ("did not exist", "at the start of the period"),
@@ -281,11 +226,7 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
             continue;
         }
         let is_later = position >= state.position;
-        let verb = if is_later {
-            CHANGED_LATER.0
-        } else {
-            "were written"
-        };
+        let verb = if is_later { CHANGED_LATER.0 } else { "were written" };
         facts.extend(is_later.then_some(CHANGED_LATER));
         match write.way.route {
             Route::Expiry => facts.insert(0, ("expired later", "")),
@@ -294,16 +235,13 @@ fn facts(teller: &Teller, comparison: &Comparison, key: usize) -> Vec<Fact> {
     }
     if let Some(key) = teller.keys.get(key).filter(|_| !facts.is_empty()) {
         facts.extend(key.facts.iter().map(|it| (*it, "")));
-        facts.extend(
-            key.twin
-                .iter()
-                .flat_map(|it| [(ANY_PART, it.fact.1), it.fact]),
-        );
+        facts.extend(key.twin.iter().flat_map(|it| [(ANY_PART, it.fact.1), it.fact]));
     }
     facts
 }
 
-/// Whether an item has lost attributes by these writes, each with its position, and whether before the start of a period.
+/// Whether an item has lost attributes by these writes, each with its position, and whether before the start of a
+/// period.
 fn losses(writes: &[(usize, &Write)], start_position: Option<usize>) -> Vec<Fact> {
     let mut facts = Vec::new();
     for [(_, earlier), (position, write)] in writes.array_windows() {
@@ -333,24 +271,17 @@ struct Group {
     wrong_count: usize,
 }
 
-/// The smallest group around the wrong keys, with as few conditions as it takes. It has none if right keys meet them as often as
-/// wrong ones, or if chance would often give such a group. Each of `pair_count` wrong pairs is evidence of its own, and the right
-/// `partners` in them do not count.
-fn narrowest(
-    wrong: &BTreeSet<usize>,
-    among: &Facts,
-    partners: &BTreeSet<usize>,
-    pair_count: usize,
-) -> Group {
+/// The smallest group around the wrong keys, with as few conditions as it takes. It has none if right keys meet them as
+/// often as wrong ones, or if chance would often give such a group. Each of `pair_count` wrong pairs is evidence of its
+/// own, and the right `partners` in them do not count.
+fn narrowest(wrong: &BTreeSet<usize>, among: &Facts, partners: &BTreeSet<usize>, pair_count: usize) -> Group {
     let mut wrong_facts = wrong.iter().map(|key| among.get(key));
     let mut common = wrong_facts.next().flatten().cloned().unwrap_or_default();
     for facts in wrong_facts {
         common.retain(|fact| facts.is_some_and(|it| it.contains(fact)));
     }
     // No service fails at a plain string, and every other value is in several keys.
-    let accidents = HOLDINGS
-        .iter()
-        .take(if wrong.len() == 1 { HOLDINGS.len() } else { 1 });
+    let accidents = HOLDINGS.iter().take(if wrong.len() == 1 { HOLDINGS.len() } else { 1 });
     common.retain(|fact| accidents.clone().all(|it| it.fact != fact.0));
     let members = |conditions: &[Fact]| {
         let meets = |facts: &[Fact]| conditions.iter().all(|it| facts.contains(it));
@@ -359,10 +290,7 @@ fn narrowest(
     let group = |conditions: Vec<Fact>| {
         let members = members(&conditions).into_iter();
         Group {
-            count: members
-                .filter(|it| !partners.contains(it))
-                .count()
-                .max(wrong.len()),
+            count: members.filter(|it| !partners.contains(it)).count().max(wrong.len()),
             wrong_count: wrong.len(),
             conditions,
         }
@@ -370,9 +298,7 @@ fn narrowest(
     let are_deleted = common.contains(&DELETED);
     let mut choices = vec![Vec::new()];
     for fact in common {
-        let open = choices
-            .iter()
-            .filter(|it| it.len() < CONDITIONS_MAX.min(wrong.len() + pair_count));
+        let open = choices.iter().filter(|it| it.len() < CONDITIONS_MAX.min(wrong.len() + pair_count));
         let longer = Vec::from_iter(open.map(|it| [it.as_slice(), &[fact]].concat()));
         choices.extend(longer);
     }
@@ -390,7 +316,8 @@ fn narrowest(
     let Some(best) = best.filter(|it| it.is_telling() && !is_accident(it)) else {
         return group(Vec::new());
     };
-    // Other facts that select the same keys are mostly other words for one cause, but a kind of value is a second suspect.
+    // Other facts that select the same keys are mostly other words for one cause, but a kind of value is a second
+    // suspect.
     let mut conditions = best.conditions.clone();
     let rivals = groups.iter().filter(|it| size(it) == size(best));
     for fact in rivals.flat_map(|it| &it.conditions) {
@@ -400,11 +327,7 @@ fn narrowest(
     }
     // Among the items that should not be there, a deletion rules out few keys, but it is what a reader needs to know.
     let deletion = Action::Delete.words().1;
-    if are_deleted
-        && !conditions
-            .iter()
-            .any(|it| *it == DELETED || it.1 == deletion)
-    {
+    if are_deleted && !conditions.iter().any(|it| *it == DELETED || it.1 == deletion) {
         conditions.insert(0, DELETED);
     }
     group(conditions)

@@ -50,16 +50,10 @@ fn sort_key_pairs(sort: SortKey) -> Vec<Pair> {
             pairs
         }
         SortKey::Number => vec![
-            pair(
-                "in its 16th digit",
-                ["9007199254740992", "9007199254740993"],
-            ),
+            pair("in its 16th digit", ["9007199254740992", "9007199254740993"]),
             pair(
                 "in its 38th digit",
-                [
-                    "1.0000000000000000000000000000000000001",
-                    "1.0000000000000000000000000000000000002",
-                ],
+                ["1.0000000000000000000000000000000000001", "1.0000000000000000000000000000000000002"],
             ),
             pair("after the decimal point", ["7.25", "7.5"]),
             pair("by its sign", ["-3", "3"]),
@@ -87,33 +81,22 @@ impl Teller {
         }
         let separators = ["", "/", "_", "-", ",", "\0"].into_iter();
         for separator in separators.filter(|_| sort == SortKey::Text) {
-            let keys = [
-                (format!("{separator}a"), sort.value("b")),
-                (String::new(), sort.value(&format!("a{separator}b"))),
-            ];
+            let keys =
+                [(format!("{separator}a"), sort.value("b")), (String::new(), sort.value(&format!("a{separator}b")))];
             pairs.push(((ANY_PART, "in where its two parts meet"), keys));
         }
         for (number, (fact, keys)) in pairs.into_iter().enumerate() {
             let pair = self.keys.len();
             for (end, sort_key) in keys {
                 let name = format!("{}/pair-{number}/{end}", when.0);
-                self.keys.push(Key {
-                    twin: Some(Twin { pair, fact }),
-                    ..Key::kept(&name, sort_key, when)
-                });
+                self.keys.push(Key { twin: Some(Twin { pair, fact }), ..Key::kept(&name, sort_key, when) });
             }
         }
     }
 
     /// Adds keys whose items of `earlier` lose attributes at `when`, and are written once more, at once or `later`.
     pub fn add_sequels(&mut self, earlier: When, when: When, later: When) {
-        let losses = [
-            Action::Remove,
-            Action::Replace,
-            Action::Legacy,
-            Action::Strip,
-            Action::Delete,
-        ];
+        let losses = [Action::Remove, Action::Replace, Action::Legacy, Action::Strip, Action::Delete];
         let sequels = [
             ("touch-at-once", when, Action::Touch),
             ("touch-later", later, Action::Touch),

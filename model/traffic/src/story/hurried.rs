@@ -1,5 +1,6 @@
-//! A client that does not wait. Within the minute around a backup or an export much is uncertain, so these plots compare only what
-//! is not: old items, and writes that precede a deletion or lie far from the instant that is asked for.
+//! A client that does not wait. Within the minute around a backup or an export much is uncertain, so these plots
+//! compare only what is not: old items, and writes that precede a deletion or lie far from the instant that is asked
+//! for.
 
 use serde_json::{Value, json};
 
@@ -50,29 +51,14 @@ fn backup() -> Teller {
     it.pause(BAND);
     let Kept(arn, state) = it.request_backup("backup", TABLE);
     let table = json!({ "TableName": TABLE });
-    it.insist(
-        "DeleteTable",
-        table,
-        &["ResourceInUseException"],
-        "Beside the backup",
-    );
-    let busy = [
-        "BackupInUseException",
-        "TableAlreadyExistsException",
-        "TableInUseException",
-    ];
+    it.insist("DeleteTable", table, &["ResourceInUseException"], "Beside the backup");
+    let busy = ["BackupInUseException", "TableAlreadyExistsException", "TableInUseException"];
     let restore = json!({ "BackupArn": arn, "TargetTableName": TABLE });
     let subject = "the restore of a backup whose table was deleted right after the request";
     it.insist("RestoreTableFromBackup", restore, &busy, subject);
     let backup = json!({ "BackupArn": arn });
-    it.insist(
-        "DeleteBackup",
-        backup,
-        &["BackupInUseException"],
-        "Beside the restore",
-    );
-    let subject =
-        "the restore of a backup whose table, and then itself, was deleted right after the request";
+    it.insist("DeleteBackup", backup, &["BackupInUseException"], "Beside the restore");
+    let subject = "the restore of a backup whose table, and then itself, was deleted right after the request";
     it.check_copy(TABLE, &state, subject);
     it
 }
@@ -90,27 +76,18 @@ fn system_backup() -> Teller {
     it.tell(AT_THE_END, TABLE);
     let state = it.request_deletion(TABLE);
     let definition = it.definition(TABLE);
-    it.insist(
-        "CreateTable",
-        definition,
-        &["ResourceInUseException"],
-        "Beside the deletion",
-    );
+    it.insist("CreateTable", definition, &["ResourceInUseException"], "Beside the deletion");
     it.await_table(TABLE, "ACTIVE");
     it.tell(SUCCESSOR, TABLE);
     let backup = it.find_system_backup(TABLE, state);
-    let subject =
-        "the restore of the SYSTEM backup of a table that was written to until its deletion";
+    let subject = "the restore of the SYSTEM backup of a table that was written to until its deletion";
     it.restore_backup(&backup, "copy", subject);
     it
 }
 
 fn instant(path: Path) -> Teller {
-    let chapters = [
-        (JUST_BEFORE, Basic, &[][..]),
-        (ENABLING, Few, &[JUST_BEFORE]),
-        (DURING, Few, &[JUST_BEFORE, ENABLING]),
-    ];
+    let chapters =
+        [(JUST_BEFORE, Basic, &[][..]), (ENABLING, Few, &[JUST_BEFORE]), (DURING, Few, &[JUST_BEFORE, ENABLING])];
     let mut it = Teller::new(SortKey::Number, &chapters);
     it.write_while_enabling();
     let margin = if path == Path::Export { BAND } else { SECONDS };
@@ -147,8 +124,8 @@ fn instant(path: Path) -> Teller {
     it
 }
 
-/// Two periods of 23 hours overlap, so one of them has writes on both sides of midnight. The first is also cut in two, in the midst
-/// of writes. Either part may get those, but the parts have to add up to the whole (CONSISTENCY-007).
+/// Two periods of 23 hours overlap, so one of them has writes on both sides of midnight. The first is also cut in two,
+/// in the midst of writes. Either part may get those, but the parts have to add up to the whole (CONSISTENCY-007).
 fn periods() -> Teller {
     let chapters = [
         (JUST_BEFORE, Basic, &[][..]),
@@ -189,11 +166,7 @@ fn periods() -> Teller {
     it.check_exports(started);
     for (name, from, to) in [("until_edge", &start, &edge), ("from_edge", &edge, &end)] {
         let (members, _) = it.period(from, to, None);
-        it.start_export(
-            name,
-            &members,
-            "the incremental export of an adjoining period",
-        );
+        it.start_export(name, &members, "the incremental export of an adjoining period");
         let bind = json!({ format!("{name}_records"): "/records" });
         it.push(json!({ "export": format!("${{{name}}}"), "bind": bind }));
     }

@@ -1,4 +1,5 @@
-//! The stories of imports. A key stands for the format and options of its import, the place of its object, and what it holds.
+//! The stories of imports. A key stands for the format and options of its import, the place of its object, and what it
+//! holds.
 
 use serde_json::{Value, json};
 
@@ -43,21 +44,12 @@ struct Source {
 
 impl Source {
     fn of(format: &'static str, compression: Option<&'static str>) -> Self {
-        Self {
-            format,
-            compression,
-            delimiter: None,
-            has_header_list: false,
-        }
+        Self { format, compression, delimiter: None, has_header_list: false }
     }
 
     /// A prefix may end with a slash, and then selects less.
     fn prefix(self) -> &'static str {
-        if self.compression == Some("GZIP") {
-            "in/"
-        } else {
-            "in"
-        }
+        if self.compression == Some("GZIP") { "in/" } else { "in" }
     }
 
     fn subject(self) -> String {
@@ -79,9 +71,7 @@ impl Source {
         let line = |item: &&Value| match self.format {
             CSV => self.row(COLUMNS.map(|name| {
                 let typed = item.get(name).and_then(Value::as_object);
-                typed
-                    .and_then(|it| it.values().next()?.as_str())
-                    .unwrap_or_default()
+                typed.and_then(|it| it.values().next()?.as_str()).unwrap_or_default()
             })),
             ION => ion_line(item).into(),
             _ => json!({ "Item": item }),
@@ -113,16 +103,15 @@ impl Source {
 /// A row as in RFC 4180, with quotes only where they are needed (IMPORT-053).
 fn csv_row(cells: &[&str], delimiter: Option<char>) -> String {
     let delimiter = delimiter.unwrap_or(',');
-    let cells = cells
-        .iter()
-        .map(|cell| match cell.contains([delimiter, '"', '\r', '\n']) {
-            true => format!("\"{}\"", cell.replace('"', "\"\"")),
-            false => (*cell).to_owned(),
-        });
+    let cells = cells.iter().map(|cell| match cell.contains([delimiter, '"', '\r', '\n']) {
+        true => format!("\"{}\"", cell.replace('"', "\"\"")),
+        false => (*cell).to_owned(),
+    });
     Vec::from_iter(cells).join(&delimiter.to_string())
 }
 
-/// Waits for the import `name`. One that has FAILED keeps the items that it could read (IMPORT-016), so those are compared.
+/// Waits for the import `name`. One that has FAILED keeps the items that it could read (IMPORT-016), so those are
+/// compared.
 fn await_import(teller: &mut Teller, name: &str) -> String {
     teller.push(json!({
         "call": "DescribeImport",
@@ -139,12 +128,7 @@ fn await_import(teller: &mut Teller, name: &str) -> String {
 type Object = (When, &'static str, Vec<(usize, Change)>);
 
 /// Puts the objects of an import, and starts it.
-fn start_import(
-    teller: &mut Teller,
-    (source, name): (Source, &str),
-    objects: Vec<Object>,
-    ion_line: IonLine,
-) {
+fn start_import(teller: &mut Teller, (source, name): (Source, &str), objects: Vec<Object>, ion_line: IonLine) {
     teller.has_bucket = true;
     let (call, table) = (source.call(teller, name), format!("${{case}}-{name}"));
     for (when, object, puts) in objects {
@@ -154,10 +138,7 @@ fn start_import(
         for (key, change) in puts {
             let put = source.put(&object, &Vec::from_iter(&change.result), ion_line);
             let way = Way::plain(Route::Import, Action::Insert);
-            let write = Write {
-                import_steps: vec![put, call.clone()],
-                ..Write::new(key, way, when, &table, change)
-            };
+            let write = Write { import_steps: vec![put, call.clone()], ..Write::new(key, way, when, &table, change) };
             teller.record(&table, write);
         }
     }
@@ -177,14 +158,10 @@ pub(super) fn refuse_import(teller: &mut Teller, name: &str) {
     let (source, object) = (Source::of(JSON, None), format!("{name}/in/a"));
     teller.has_bucket = true;
     let keys = teller.keys.iter();
-    let items =
-        Vec::from_iter(keys.map(|it| with(&it.attributes, json!({ "v": { "S": "refused" } }))));
+    let items = Vec::from_iter(keys.map(|it| with(&it.attributes, json!({ "v": { "S": "refused" } }))));
     teller.push(source.put(&object, &Vec::from_iter(&items), |_| String::new()));
     let call = source.call(teller, name);
-    teller.push(with(
-        &call,
-        json!({ "bind": null, "expect": { "status": 400 } }),
-    ));
+    teller.push(with(&call, json!({ "bind": null, "expect": { "status": 400 } })));
 }
 
 /// Either of two items with one key may win (IMPORT-014), but all reads of the table have to agree on the winner. An
@@ -219,7 +196,8 @@ pub(super) fn duplicates() -> Teller {
     let claims = json!({ "contain": keys, "lack": mixtures });
     import_rivals(&mut teller, ("twice", subject), &objects, &claims);
 
-    // These make their import FAILED, which would seem to explain any other defect. Each has its own object, which it may end.
+    // These make their import FAILED, which would seem to explain any other defect. Each has its own object, which it
+    // may end.
     let key = json!({ "pk": { "S": "twice/invalid" }, "sk": SortKey::Number.plain() });
     let valid = with(&key, json!({ "v": { "N": "1" } }));
     let wrong_index_key = with(&key, json!({ "v": { "S": "a" } }));
@@ -232,12 +210,7 @@ pub(super) fn duplicates() -> Teller {
 }
 
 /// Imports objects into a table of this name, of whose items only `claims` are known.
-fn import_rivals(
-    teller: &mut Teller,
-    (name, subject): (&str, &str),
-    objects: &[Vec<Value>],
-    claims: &Value,
-) {
+fn import_rivals(teller: &mut Teller, (name, subject): (&str, &str), objects: &[Vec<Value>], claims: &Value) {
     let source = Source::of(JSON, None);
     teller.has_bucket = true;
     for (number, items) in objects.iter().enumerate() {
@@ -256,11 +229,7 @@ fn story(sources: &[Source], ion_line: IonLine) -> Teller {
     let mut imports = Vec::new();
     for (number, source) in sources.iter().enumerate() {
         let name = format!("{}_{number}", source.format.to_lowercase());
-        let holdings: &[Holding] = if source.format == CSV {
-            &CELLS
-        } else {
-            &HOLDINGS
-        };
+        let holdings: &[Holding] = if source.format == CSV { &CELLS } else { &HOLDINGS };
         let (mut objects, mut unselected) = (Vec::new(), Vec::new());
         for (when, object) in OBJECTS {
             let is_selected = object.starts_with(source.prefix());
@@ -271,16 +240,11 @@ fn story(sources: &[Source], ion_line: IonLine) -> Teller {
                 let way = Way::plain(Route::Import, Action::Insert);
                 let mut key = Key::new(&partition_key, sort_key, way, when);
                 key.facts.push(holding.fact);
-                key.facts
-                    .extend((position == 0).then_some("are the first of their object"));
+                key.facts.extend((position == 0).then_some("are the first of their object"));
                 let is_last = holdings.last().is_some_and(|it| it.word == holding.word);
-                key.facts
-                    .extend(is_last.then_some("are the last of their object"));
+                key.facts.extend(is_last.then_some("are the last of their object"));
                 let attributes = json!({ "v": { "S": when.0 }, "x": (holding.value)() });
-                puts.push((
-                    teller.keys.len(),
-                    Change::put(with(&key.attributes, attributes)),
-                ));
+                puts.push((teller.keys.len(), Change::put(with(&key.attributes, attributes))));
                 unselected.extend((!is_selected).then_some(teller.keys.len()));
                 teller.keys.push(key);
             }
@@ -292,9 +256,7 @@ fn story(sources: &[Source], ion_line: IonLine) -> Teller {
     for (name, subject, unselected) in imports {
         let table = await_import(&mut teller, &name);
         let mut comparison = teller.comparison(&subject, &teller.state(&table));
-        comparison
-            .expected
-            .retain(|key, _| !unselected.contains(key));
+        comparison.expected.retain(|key, _| !unselected.contains(key));
         comparison.unselected = unselected;
         teller.compare(json!({ "items": table }), "are", comparison);
     }
@@ -312,16 +274,9 @@ pub(super) fn ion(ion_line: IonLine) -> Teller {
 }
 
 pub(super) fn csv(ion_line: IonLine) -> Teller {
-    let source = |compression, delimiter, has_header_list| Source {
-        delimiter,
-        has_header_list,
-        ..Source::of(CSV, compression)
-    };
-    let sources = [
-        source(None, None, false),
-        source(Some("GZIP"), Some('\t'), false),
-        source(None, Some('|'), true),
-    ];
+    let source =
+        |compression, delimiter, has_header_list| Source { delimiter, has_header_list, ..Source::of(CSV, compression) };
+    let sources = [source(None, None, false), source(Some("GZIP"), Some('\t'), false), source(None, Some('|'), true)];
     story(&sources, ion_line)
 }
 

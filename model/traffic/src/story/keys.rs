@@ -82,15 +82,8 @@ pub(super) enum Cast {
 
 impl Action {
     const BASIC: [Self; 4] = [Self::Insert, Self::Replace, Self::Nested, Self::Delete];
-    const FURTHER: [Self; 7] = [
-        Self::Upsert,
-        Self::Set,
-        Self::Add,
-        Self::Remove,
-        Self::Legacy,
-        Self::PutAndDelete,
-        Self::DeleteAndPut,
-    ];
+    const FURTHER: [Self; 7] =
+        [Self::Upsert, Self::Set, Self::Add, Self::Remove, Self::Legacy, Self::PutAndDelete, Self::DeleteAndPut];
 
     /// Its word in a key, and its phrase in an explanation.
     pub fn words(self) -> (&'static str, &'static str) {
@@ -116,38 +109,28 @@ impl Action {
     }
 
     fn needs_item(self) -> bool {
-        !matches!(
-            self,
-            Self::Insert | Self::Upsert | Self::PutAndDelete | Self::Expire
-        )
+        !matches!(self, Self::Insert | Self::Upsert | Self::PutAndDelete | Self::Expire)
     }
 }
 
 impl Way {
     pub fn plain(route: Route, action: Action) -> Self {
         let twist = Twist::None;
-        Self {
-            route,
-            action,
-            twist,
-        }
+        Self { route, action, twist }
     }
 
     /// Whether the API has this way, and whether it reaches code that no other one does.
     fn is_told(self, cast: Cast) -> bool {
         let is_basic = Action::BASIC.contains(&self.action);
-        let is_possible = self.route != Route::Batch
-            || (self.action != Action::Nested && self.twist != Twist::Rejected);
+        let is_possible =
+            self.route != Route::Batch || (self.action != Action::Nested && self.twist != Twist::Rejected);
         let is_new = match (cast, self.twist) {
             (Cast::Statements, twist) => {
-                twist == Twist::Partiql
-                    && matches!(self.action, Action::Insert | Action::Set | Action::Delete)
+                twist == Twist::Partiql && matches!(self.action, Action::Insert | Action::Set | Action::Delete)
             }
             (Cast::All, Twist::None) => is_basic || self.route == Route::Single,
             (Cast::All, Twist::ByArn | Twist::Rejected) => is_basic && self.action.needs_item(),
-            (Cast::All, Twist::Elsewhere) => {
-                self.action == Action::Insert && self.route != Route::Single
-            }
+            (Cast::All, Twist::Elsewhere) => self.action == Action::Insert && self.route != Route::Single,
             (Cast::Basic, twist) => is_basic && twist == Twist::None && self.route == Route::Single,
             (_, twist) => is_basic && twist == Twist::None,
         };
@@ -176,27 +159,15 @@ impl Cast {
             return vec![Way::plain(Route::Batch, action); count];
         }
         if self == Self::Literals {
-            let ways = [Action::Insert, Action::Amend, Action::Delete].map(|action| Way {
-                twist: Twist::Literal,
-                ..Way::plain(Route::Single, action)
-            });
+            let ways = [Action::Insert, Action::Amend, Action::Delete]
+                .map(|action| Way { twist: Twist::Literal, ..Way::plain(Route::Single, action) });
             return ways.into();
         }
         let mut ways = Vec::new();
-        for twist in [
-            Twist::None,
-            Twist::Elsewhere,
-            Twist::ByArn,
-            Twist::Rejected,
-            Twist::Partiql,
-        ] {
+        for twist in [Twist::None, Twist::Elsewhere, Twist::ByArn, Twist::Rejected, Twist::Partiql] {
             for route in [Route::Single, Route::Batch, Route::Transaction] {
                 let actions = Action::BASIC.into_iter().chain(Action::FURTHER);
-                ways.extend(actions.map(|action| Way {
-                    route,
-                    action,
-                    twist,
-                }));
+                ways.extend(actions.map(|action| Way { route, action, twist }));
             }
         }
         ways.retain(|way| way.is_told(self));
@@ -282,7 +253,8 @@ impl SortKey {
 /// A time in the life of a table: its word in a key, and its phrase in an explanation.
 pub(super) type When = (&'static str, &'static str);
 
-/// The writes of one time. The items that they change were put in the listed chapters, which take turns, or else just before.
+/// The writes of one time. The items that they change were put in the listed chapters, which take turns, or else just
+/// before.
 pub(super) type Chapter = (When, Cast, &'static [When]);
 
 pub(super) struct Key {
@@ -323,10 +295,7 @@ impl Key {
     /// A key whose item is put once.
     pub fn kept(partition_key: &str, sort_key: Value, when: When) -> Self {
         let way = Way::plain(Route::Batch, Action::Keep);
-        Self {
-            prepared: Some(when),
-            ..Self::new(partition_key, sort_key, way, when)
-        }
+        Self { prepared: Some(when), ..Self::new(partition_key, sort_key, way, when) }
     }
 }
 
@@ -335,11 +304,7 @@ pub(super) fn generate(sort: SortKey, chapters: &[Chapter]) -> Vec<Key> {
     let mut keys = Vec::new();
     for (number, &(when, cast, earlier)) in chapters.iter().enumerate() {
         // Not every value has a literal.
-        let count = if cast == Cast::Literals {
-            1
-        } else {
-            usize::MAX
-        };
+        let count = if cast == Cast::Literals { 1 } else { usize::MAX };
         let mut holdings = HOLDINGS.iter().take(count).cycle().skip(number);
         let earliest = earlier.first();
         let mut earlier = earlier.iter().cycle().skip(number);
@@ -366,10 +331,7 @@ pub(super) fn generate(sort: SortKey, chapters: &[Chapter]) -> Vec<Key> {
         let [insert, delete, keep] =
             [Action::Insert, Action::Delete, Action::Keep].map(|it| Way::plain(Route::Single, it));
         // A store that keeps a partition as one object may take all of it for one item.
-        for way in [insert, delete]
-            .into_iter()
-            .filter(|_| matches!(cast, Cast::All | Cast::Few))
-        {
+        for way in [insert, delete].into_iter().filter(|_| matches!(cast, Cast::All | Cast::Few)) {
             let name = format!("siblings/{}", way.word());
             add(way, Some(name.clone()), sort.plain(), Some(SHARED));
             add(keep, Some(name), sort.second(), Some(SHARED));

@@ -1,5 +1,5 @@
-//! Another client writes while a request of the path waits for its response. Its writes are acknowledged, so whatever is kept later
-//! has them. What is kept in their midst may or may not, and is compared with itself.
+//! Another client writes while a request of the path waits for its response. Its writes are acknowledged, so whatever
+//! is kept later has them. What is kept in their midst may or may not, and is compared with itself.
 
 use serde_json::json;
 
@@ -62,12 +62,7 @@ impl Teller {
                 self.keys.push(Key {
                     prepared: (action != Action::Insert).then_some(BEFORE),
                     sequel: (when == ENABLING).then_some((LATER, Action::Replace)),
-                    ..Key::new(
-                        &name,
-                        self.sort.plain(),
-                        Way::plain(Route::Single, action),
-                        when,
-                    )
+                    ..Key::new(&name, self.sort.plain(), Way::plain(Route::Single, action), when)
                 });
             }
         }
@@ -77,10 +72,7 @@ impl Teller {
         let Kept(arn, before) = self.request_backup("amid", TABLE);
         self.tell_meanwhile(REQUEST, TABLE);
         self.await_backup(&arn);
-        let (copy, subject) = (
-            "${case}-amid",
-            "the restore of a backup from the midst of writes",
-        );
+        let (copy, subject) = ("${case}-amid", "the restore of a backup from the midst of writes");
         let input = json!({ "BackupArn": arn });
         self.start_restore("RestoreTableFromBackup", input, copy, &before, subject);
         self.check_open_copy(copy, [&before, &self.state(TABLE)], subject);
@@ -91,10 +83,7 @@ impl Teller {
         self.pause(BAND);
         self.wait_for_lag();
         let before = self.state(TABLE);
-        let (copy, subject) = (
-            "${case}-amid",
-            "the restore to the latest time, in the midst of writes",
-        );
+        let (copy, subject) = ("${case}-amid", "the restore to the latest time, in the midst of writes");
         let input = json!({ "SourceTableName": TABLE, "UseLatestRestorableTime": true });
         self.start_restore("RestoreTableToPointInTime", input, copy, &before, subject);
         self.tell_meanwhile(RESTORE, TABLE);
@@ -109,10 +98,7 @@ impl Teller {
         self.push(json!({ "let": { "between": "${now}" } }));
         self.tell(AFTER_INSTANT, TABLE);
         self.wait_for_lag();
-        let (copy, subject) = (
-            "${case}-between",
-            "the restore to an instant between two writes",
-        );
+        let (copy, subject) = ("${case}-between", "the restore to an instant between two writes");
         let input = json!({ "SourceTableName": TABLE, "RestoreDateTime": "${between}" });
         self.start_restore("RestoreTableToPointInTime", input, copy, &before, subject);
         self.check_open_copy(copy, [&before, &self.state(TABLE)], subject);
@@ -122,8 +108,8 @@ impl Teller {
 impl Crossing {
     /// The old images of the first period show what the history has of the writes beside the enabling.
     ///
-    /// The writes beside the request stay open in that export: a service that ignores the requested time has them only when they
-    /// win a race. Other stories show that defect in every run.
+    /// The writes beside the request stay open in that export: a service that ignores the requested time has them only
+    /// when they win a race. Other stories show that defect in every run.
     fn export_amid_writes(&mut self) {
         let it = &mut self.teller;
         it.pause(BAND);
@@ -151,9 +137,6 @@ impl Crossing {
             it.tell_meanwhile(REQUEST, TABLE);
             it.common_to([&end.1, &it.state(TABLE)])
         };
-        it.push(with(
-            &json!({ "export": "${amid}", "note": subject }),
-            demand,
-        ));
+        it.push(with(&json!({ "export": "${amid}", "note": subject }), demand));
     }
 }

@@ -68,11 +68,7 @@ fn has_tier(item: &Value) -> bool {
 
 /// A backup cannot change once it has been restored, so the writes after that need no wait.
 pub(super) fn backup_short() -> Teller {
-    let chapters = [
-        (FIRST, All, &[][..]),
-        (LAST, Few, &[FIRST]),
-        (COPY, Few, &[FIRST]),
-    ];
+    let chapters = [(FIRST, All, &[][..]), (LAST, Few, &[FIRST]), (COPY, Few, &[FIRST])];
     let mut it = Teller::new(SortKey::Number, &chapters);
     it.tell(FIRST, TABLE);
     it.pause(BAND);
@@ -128,11 +124,7 @@ pub(super) fn backup_long() -> Teller {
     let subject = "the restore of a backup that has outlived its table, an earlier backup and one of the same second";
     let copy = it.restore_backup(&second, "second", subject);
     it.create_unlike_table(TABLE);
-    it.restore_backup(
-        &former,
-        "unlike",
-        "the restore beside a later table with other keys",
-    );
+    it.restore_backup(&former, "unlike", "the restore beside a later table with other keys");
     it.restore_backup(&empty, "empty", "the restore of an empty table's backup");
     it.tell(COPY, &copy);
     it.pause(BAND);
@@ -142,11 +134,7 @@ pub(super) fn backup_long() -> Teller {
 }
 
 pub(super) fn system_backup_short() -> Teller {
-    let chapters = [
-        (BEFORE, Few, &[][..]),
-        (FIRST, All, &[BEFORE, FIRST]),
-        (SUCCESSOR, Few, &[]),
-    ];
+    let chapters = [(BEFORE, Few, &[][..]), (FIRST, All, &[BEFORE, FIRST]), (SUCCESSOR, Few, &[])];
     let mut it = Teller::new(SortKey::Text, &chapters);
     it.tell(BEFORE, TABLE);
     it.set_recovery(TABLE, true);
@@ -187,8 +175,7 @@ pub(super) fn system_backup_long() -> Teller {
     it.delete_table(TABLE);
     it.create_unlike_table(TABLE);
     it.wait_days(34);
-    let subject =
-        "the restore of the SYSTEM backup 34 days after its table's successor was deleted";
+    let subject = "the restore of the SYSTEM backup 34 days after its table's successor was deleted";
     it.restore_backup(&backup, "again", subject);
     it
 }
@@ -249,12 +236,7 @@ pub(super) fn point_in_time_long() -> Teller {
     let subject = "the restore to an instant of 34 days ago";
     let copy = it.restore_instant(TABLE, &first, "first", subject);
     it.restore_instant(TABLE, &second, "second", subject);
-    it.restore_instant(
-        NEIGHBOUR,
-        &empty,
-        "empty",
-        "the restore to an instant without items",
-    );
+    it.restore_instant(NEIGHBOUR, &empty, "empty", "the restore to an instant without items");
     it.set_recovery(&copy, true);
     let restored = it.instant("restored", &copy, SECONDS);
     it.tell(COPY, &copy);
@@ -271,7 +253,9 @@ pub(super) fn point_in_time_expiry() -> Teller {
     ];
     let mut it = Teller::new(SortKey::Text, &chapters);
     let specification = json!({ "AttributeName": EXPIRES, "Enabled": true });
-    it.push(json!({ "call": "UpdateTimeToLive", "in": { "TableName": TABLE, "TimeToLiveSpecification": specification } }));
+    it.push(
+        json!({ "call": "UpdateTimeToLive", "in": { "TableName": TABLE, "TimeToLiveSpecification": specification } }),
+    );
     it.push(json!({ "let": { "later": { "$add": ["${now}", 3600] } } }));
     it.push(json!({ "let": { "expiry": { "$first": ["${later}.", "."] } } }));
     it.tell(BEFORE, TABLE);
@@ -345,10 +329,7 @@ pub(super) fn export_long() -> Teller {
     it.exports(vec![
         (json!({ "ExportTime": first.0 }), earlier),
         (json!({ "ExportType": "FULL_EXPORT" }), present),
-        (
-            json!({ "TableArn": "${t2.arn}" }),
-            it.comparison("the export of an empty table", &it.state(NEIGHBOUR)),
-        ),
+        (json!({ "TableArn": "${t2.arn}" }), it.comparison("the export of an empty table", &it.state(NEIGHBOUR))),
     ]);
     it
 }
@@ -408,17 +389,12 @@ pub(super) fn incremental() -> Teller {
     let end = it.instant("end", TABLE, BAND);
     it.tell(LAST, TABLE);
     it.wait_for_lag();
-    it.exports(vec![
-        it.period(&start, &middle, None),
-        it.period(&start, &end, Some("NEW_IMAGE")),
-    ]);
+    it.exports(vec![it.period(&start, &middle, None), it.period(&start, &end, Some("NEW_IMAGE"))]);
     let (members, mut comparison) = it.period(&middle, &end, Some("NEW_AND_OLD_IMAGES"));
     comparison.subject.push_str(" as ION");
     let members = with(&members, json!({ "ExportFormat": "ION" }));
     let (of_nothing, mut nothing) = it.period(&quiet, &start, None);
-    nothing
-        .subject
-        .push_str(" of the longest period, without writes");
+    nothing.subject.push_str(" of the longest period, without writes");
     it.exports(vec![(members, comparison), (of_nothing, nothing)]);
     it
 }
@@ -437,12 +413,7 @@ pub(super) fn incremental_filter() -> Teller {
     let (members, mut comparison) = it.period(&start, &end, None);
     comparison.subject.push_str(" and a FilterExpression");
     // The filter sees the latest image (EXPORT-INCR-027).
-    let matches = |record: &Value| {
-        record
-            .get("new")
-            .or(record.get("old"))
-            .is_some_and(has_tier)
-    };
+    let matches = |record: &Value| record.get("new").or(record.get("old")).is_some_and(has_tier);
     let members = with(&members, tier_filter());
     it.exports(vec![(members, comparison.selecting(matches))]);
     it

@@ -77,14 +77,7 @@ impl Teller {
         Kept("${system}".to_owned(), state)
     }
 
-    pub fn start_restore(
-        &mut self,
-        call: &str,
-        input: Value,
-        copy: &str,
-        state: &State,
-        subject: &str,
-    ) {
+    pub fn start_restore(&mut self, call: &str, input: Value, copy: &str, state: &State, subject: &str) {
         let input = with(&input, json!({ "TargetTableName": copy }));
         self.push(json!({ "call": call, "in": input, "note": subject }));
         self.set_state(copy, state);
@@ -97,14 +90,7 @@ impl Teller {
     }
 
     /// Returns the name of the copy.
-    fn restore(
-        &mut self,
-        call: &str,
-        input: Value,
-        name: &str,
-        state: &State,
-        subject: &str,
-    ) -> String {
+    fn restore(&mut self, call: &str, input: Value, name: &str, state: &State, subject: &str) -> String {
         let copy = format!("${{case}}-{name}");
         self.start_restore(call, input, &copy, state, subject);
         self.check_copy(&copy, state, subject);
@@ -123,30 +109,15 @@ impl Teller {
         self.check_copy(table, state, subject);
     }
 
-    pub fn restore_instant(
-        &mut self,
-        table: &str,
-        kept: &Kept,
-        name: &str,
-        subject: &str,
-    ) -> String {
+    pub fn restore_instant(&mut self, table: &str, kept: &Kept, name: &str, subject: &str) -> String {
         let input = json!({ "SourceTableName": table, "RestoreDateTime": kept.0 });
         self.restore("RestoreTableToPointInTime", input, name, &kept.1, subject)
     }
 
     pub fn restore_latest(&mut self) {
         let input = json!({ "SourceTableArn": "${t.arn}", "UseLatestRestorableTime": true });
-        let (state, subject) = (
-            self.state(TABLE),
-            "the restore to the latest restorable time",
-        );
-        self.restore(
-            "RestoreTableToPointInTime",
-            input,
-            "latest",
-            &state,
-            subject,
-        );
+        let (state, subject) = (self.state(TABLE), "the restore to the latest restorable time");
+        self.restore("RestoreTableToPointInTime", input, "latest", &state, subject);
     }
 
     /// Binds `name` to the ARN of the export.
@@ -160,17 +131,14 @@ impl Teller {
             "note": subject,
         });
         // A service may lack filters, but it must not accept one and ignore it.
-        let leniency = members.get("FilterSpecification").map(|_| {
-            json!({ "expect": { "status": 200 }, "else_unspecified": "this FilterSpecification is rejected" })
-        });
+        let leniency = members.get("FilterSpecification").map(
+            |_| json!({ "expect": { "status": 200 }, "else_unspecified": "this FilterSpecification is rejected" }),
+        );
         self.push(with(&call, json!(leniency)));
     }
 
     /// Returns the ARN of each export, with its comparison.
-    pub fn start_exports(
-        &mut self,
-        exports: Vec<(Value, Comparison)>,
-    ) -> Vec<(String, Comparison)> {
+    pub fn start_exports(&mut self, exports: Vec<(Value, Comparison)>) -> Vec<(String, Comparison)> {
         let numbered = (self.comparisons.len()..).zip(exports);
         let started = numbered.map(|(number, (members, comparison))| {
             let name = format!("export_{number}");
@@ -204,11 +172,8 @@ impl Teller {
         });
         let view_name = view.unwrap_or("the default view");
         let subject = format!("the incremental export with {view_name}");
-        let comparison = Comparison {
-            start: Some(from.1.clone()),
-            expected: records.collect(),
-            ..self.comparison(&subject, &to.1)
-        };
+        let comparison =
+            Comparison { start: Some(from.1.clone()), expected: records.collect(), ..self.comparison(&subject, &to.1) };
         let times = json!({ "ExportFromTime": from.0, "ExportToTime": to.0 });
         let members = json!({
             "ExportType": "INCREMENTAL_EXPORT",

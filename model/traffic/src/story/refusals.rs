@@ -1,5 +1,5 @@
-//! A request that is rejected changes nothing. Each names items that differ from those of its target, so that a service which does
-//! the work before it looks at the name cannot pass.
+//! A request that is rejected changes nothing. Each names items that differ from those of its target, so that a service
+//! which does the work before it looks at the name cannot pass.
 
 use serde_json::json;
 
@@ -11,10 +11,7 @@ use super::teller::{NEIGHBOUR, TABLE, Teller};
 use super::writes::with;
 
 pub(super) fn of_restores(path: Path) -> Teller {
-    let mut it = Survivors::new(
-        Teller::of_rounds(if path == Path::PointInTime { 4 } else { 2 }, true),
-        path,
-    );
+    let mut it = Survivors::new(Teller::of_rounds(if path == Path::PointInTime { 4 } else { 2 }, true), path);
     let [first, second, ..] = ROUNDS;
     if path == Path::PointInTime {
         it.teller().set_recovery(NEIGHBOUR, true);
@@ -32,15 +29,10 @@ pub(super) fn of_restores(path: Path) -> Teller {
         }
         _ => ("RestoreTableFromBackup", json!({ "BackupArn": earlier.0 })),
     };
-    for (target, event) in [
-        (TABLE, "a restore onto its own table was refused"),
-        (NEIGHBOUR, "a restore onto another table was refused"),
-    ] {
-        it.refuse(
-            call,
-            with(&input, json!({ "TargetTableName": target })),
-            event,
-        );
+    for (target, event) in
+        [(TABLE, "a restore onto its own table was refused"), (NEIGHBOUR, "a restore onto another table was refused")]
+    {
+        it.refuse(call, with(&input, json!({ "TargetTableName": target })), event);
     }
     // The history must not have the refused items either.
     it.crossing.mark("of the second round");
@@ -49,15 +41,10 @@ pub(super) fn of_restores(path: Path) -> Teller {
         let kept = Kept(mark.kept.0.clone(), it.teller().state(NEIGHBOUR));
         it.crossing.bring_back(vec![mark], occasion);
         let subject = format!("the restore of the other table{occasion}");
-        it.teller()
-            .restore_instant(NEIGHBOUR, &kept, "other", &subject);
+        it.teller().restore_instant(NEIGHBOUR, &kept, "other", &subject);
     }
     let definition = it.teller().definition(TABLE);
-    it.refuse(
-        "CreateTable",
-        definition,
-        "a CreateTable of its name was refused",
-    );
+    it.refuse("CreateTable", definition, "a CreateTable of its name was refused");
     if path == Path::PointInTime {
         it.refuse_settings_and_repeat_transaction();
     }
@@ -68,21 +55,20 @@ impl Survivors {
     /// Two more requests without effect. A log that takes note of them shows it only after further writes.
     fn refuse_settings_and_repeat_transaction(&mut self) {
         let [_, _, third, fourth, _] = ROUNDS;
-        let specification =
-            json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": 36 });
-        let input =
-            json!({ "TableName": TABLE, "PointInTimeRecoverySpecification": specification });
+        let specification = json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": 36 });
+        let input = json!({ "TableName": TABLE, "PointInTimeRecoverySpecification": specification });
         let event = "a recovery period of 36 days was refused";
-        self.teller().push(json!({ "call": "UpdateContinuousBackups", "in": input, "expect": { "status": 400 }, "note": event }));
+        self.teller().push(
+            json!({ "call": "UpdateContinuousBackups", "in": input, "expect": { "status": 400 }, "note": event }),
+        );
         self.round(third, "of the third round");
         self.compare_after(event);
 
         let it = self.teller();
         let items = it.items(&it.state(TABLE)).into_values();
-        let puts = Vec::from_iter(
-            items.map(|item| json!({ "Put": { "TableName": TABLE, "Item": item } })),
-        );
-        let transaction = json!({ "call": "TransactWriteItems", "in": { "TransactItems": puts, "ClientRequestToken": "${case}" } });
+        let puts = Vec::from_iter(items.map(|item| json!({ "Put": { "TableName": TABLE, "Item": item } })));
+        let transaction =
+            json!({ "call": "TransactWriteItems", "in": { "TransactItems": puts, "ClientRequestToken": "${case}" } });
         it.push(transaction.clone());
         it.tell(fourth, TABLE);
         it.push(transaction);
@@ -105,11 +91,7 @@ pub(super) fn of_system_backup() -> Teller {
     let input = json!({ "BackupArn": backup.0, "TargetTableName": TABLE });
     let event = "a restore onto the table's successor was refused";
     it.refuse("RestoreTableFromBackup", input, event);
-    it.refuse(
-        "DeleteBackup",
-        json!({ "BackupArn": backup.0 }),
-        "its deletion was refused",
-    );
+    it.refuse("DeleteBackup", json!({ "BackupArn": backup.0 }), "its deletion was refused");
     it.end()
 }
 

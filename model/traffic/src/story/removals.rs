@@ -1,5 +1,5 @@
-//! One thing after the other is deleted or expires. A store that shares items between its backups, logs and tables may then free
-//! or merge too much.
+//! One thing after the other is deleted or expires. A store that shares items between its backups, logs and tables may
+//! then free or merge too much.
 
 use serde_json::json;
 
@@ -14,12 +14,7 @@ const GAP_DAYS: u64 = 20;
 /// The names of the other two tables begin with this one.
 const SHORTER: &str = "${case}-";
 
-const OF_ROUNDS: [&str; 4] = [
-    "of the first round",
-    "of the second round",
-    "of the third round",
-    "of the fourth round",
-];
+const OF_ROUNDS: [&str; 4] = ["of the first round", "of the second round", "of the third round", "of the fourth round"];
 const EARLY_BACKUP: &str = "the restore of an early backup";
 const LATER_BACKUP: &str = "the restore of a later backup";
 
@@ -91,10 +86,7 @@ fn history(path: Path) -> Teller {
         it.teller().set_recovery(table, is_on);
     }
     it.teller().delete_table(SHORTER);
-    it.delete_table(
-        NEIGHBOUR,
-        "tables with similar names lost their history and were deleted",
-    );
+    it.delete_table(NEIGHBOUR, "tables with similar names lost their history and were deleted");
     it.teller().wait_days(GAP_DAYS);
     it.forget(&old);
     // A service may trim its log only when it is written to.
@@ -146,8 +138,7 @@ impl Survivors {
         self.teller().wait_days(GAP_DAYS);
         // A service may free an expired backup only when it comes across it.
         let input = json!({ "TableName": TABLE, "BackupType": "SYSTEM" });
-        self.teller()
-            .push(json!({ "call": "ListBackups", "in": input, "note": event }));
+        self.teller().push(json!({ "call": "ListBackups", "in": input, "note": event }));
         self.forget(backup);
         self.compare_after(event);
     }

@@ -1,4 +1,5 @@
-//! The rule of survival: after anything is deleted, expires or is refused, all that is left is brought back and compared.
+//! The rule of survival: after anything is deleted, expires or is refused, all that is left is brought back and
+//! compared.
 //!
 //! A plot only says what exists and what happens. It cannot forget a survivor, because each event compares them all.
 
@@ -23,45 +24,29 @@ pub(super) const DELETIONS: When = ("deletions", "in a round without other write
 pub(super) const ELSEWHERE: When = ("neighbour", "in another table");
 
 impl Teller {
-    /// A story in which each of the first rounds inserts an item, and replaces and deletes items of the first and of the previous
-    /// round. Other items are deleted and come back, or are written in three rounds in a row.
+    /// A story in which each of the first rounds inserts an item, and replaces and deletes items of the first and of
+    /// the previous round. Other items are deleted and come back, or are written in three rounds in a row.
     pub fn of_rounds(count: usize, has_neighbour: bool) -> Self {
         let [first, second, third, fourth, _] = ROUNDS;
-        const EARLIER: [&[When]; 4] = [
-            &[ROUNDS[0]],
-            &[ROUNDS[0], ROUNDS[1]],
-            &[ROUNDS[0], ROUNDS[2]],
-            &[ROUNDS[0], ROUNDS[3]],
-        ];
+        const EARLIER: [&[When]; 4] =
+            [&[ROUNDS[0]], &[ROUNDS[0], ROUNDS[1]], &[ROUNDS[0], ROUNDS[2]], &[ROUNDS[0], ROUNDS[3]]];
         let mut chapters: Vec<Chapter> = vec![(first, Only(Action::Insert, 2), &[])];
         for (when, earlier) in ROUNDS.into_iter().take(count).skip(1).zip(EARLIER) {
             chapters.push((when, Only(Action::Insert, 1), &[]));
-            chapters
-                .extend([Action::Replace, Action::Delete].map(|it| (when, Only(it, 2), earlier)));
+            chapters.extend([Action::Replace, Action::Delete].map(|it| (when, Only(it, 2), earlier)));
         }
         chapters.extend(has_neighbour.then_some((ELSEWHERE, Only(Action::Insert, 2), &[][..])));
         let mut teller = Self::new(SortKey::Text, &chapters);
         teller.prepared.extend(has_neighbour.then_some("t2"));
-        let sequels = [
-            (Action::Delete, Action::Insert),
-            (Action::Replace, Action::Delete),
-            (Action::Replace, Action::Replace),
-        ];
-        for (when, next) in [(second, third), (third, fourth)]
-            .into_iter()
-            .take(count.saturating_sub(2))
-        {
+        let sequels =
+            [(Action::Delete, Action::Insert), (Action::Replace, Action::Delete), (Action::Replace, Action::Replace)];
+        for (when, next) in [(second, third), (third, fourth)].into_iter().take(count.saturating_sub(2)) {
             for (action, sequel) in sequels {
                 let name = format!("{}/{}/{}", when.0, action.words().0, sequel.words().0);
                 teller.keys.push(Key {
                     prepared: Some(first),
                     sequel: Some((next, sequel)),
-                    ..Key::new(
-                        &name,
-                        SortKey::Text.plain(),
-                        Way::plain(Route::Batch, action),
-                        when,
-                    )
+                    ..Key::new(&name, SortKey::Text.plain(), Way::plain(Route::Batch, action), when)
                 });
             }
         }
@@ -73,10 +58,7 @@ impl Teller {
         for number in 0..3 {
             let name = format!("{}/delete/{number}", DELETIONS.0);
             let way = Way::plain(Route::Batch, Action::Delete);
-            self.keys.push(Key {
-                prepared: Some(ROUNDS[0]),
-                ..Key::new(&name, self.sort.plain(), way, DELETIONS)
-            });
+            self.keys.push(Key { prepared: Some(ROUNDS[0]), ..Key::new(&name, self.sort.plain(), way, DELETIONS) });
         }
     }
 }

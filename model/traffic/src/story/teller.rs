@@ -86,7 +86,8 @@ pub(super) struct Teller {
     pub has_bucket: bool,
     /// The members of CreateTable that give each table its indexes.
     pub indexes: Value,
-    /// For the position of a step, how many of the writes after it another client sends while it waits for its response.
+    /// For the position of a step, how many of the writes after it another client sends while it waits for its
+    /// response.
     meanwhile: Map<String, Value>,
     waited_s: u64,
 }
@@ -95,10 +96,7 @@ impl Teller {
     /// A story whose case prepares [`TABLE`], and [`NEIGHBOUR`] if a key is written there.
     pub fn new(sort: SortKey, chapters: &[Chapter]) -> Self {
         let mut teller = Self::without_tables(sort, chapters);
-        let has_neighbour = teller
-            .keys
-            .iter()
-            .any(|it| it.way.twist == Twist::Elsewhere);
+        let has_neighbour = teller.keys.iter().any(|it| it.way.twist == Twist::Elsewhere);
         teller.prepared.push("t");
         teller.prepared.extend(has_neighbour.then_some("t2"));
         teller
@@ -148,28 +146,16 @@ impl Teller {
 
     pub fn note_event(&mut self, before: &'static str, after: &'static str) {
         let position = self.log.len();
-        self.events.push(Event {
-            position,
-            before,
-            after,
-        });
+        self.events.push(Event { position, before, after });
     }
 
     pub fn state(&self, table: &str) -> State {
-        State {
-            position: self.log.len(),
-            at_s: self.waited_s,
-            ..self.tables.get(table).cloned().unwrap_or_default()
-        }
+        State { position: self.log.len(), at_s: self.waited_s, ..self.tables.get(table).cloned().unwrap_or_default() }
     }
 
     /// Takes note of a restored table with the items of `state`.
     pub fn set_state(&mut self, table: &str, state: &State) {
-        let state = State {
-            enabled_position: None,
-            restored_position: Some(self.log.len()),
-            ..state.clone()
-        };
+        let state = State { enabled_position: None, restored_position: Some(self.log.len()), ..state.clone() };
         self.tables.insert(table.to_owned(), state);
     }
 
@@ -262,10 +248,7 @@ impl Teller {
 
     pub fn specify_recovery(&mut self, table: &str, is_on: bool, period_days: Option<u8>) {
         let specification = json!({ "PointInTimeRecoveryEnabled": is_on });
-        let specification = writes::with(
-            &specification,
-            json!({ "RecoveryPeriodInDays": period_days }),
-        );
+        let specification = writes::with(&specification, json!({ "RecoveryPeriodInDays": period_days }));
         // A table that has just become ACTIVE may not be known to this operation yet (PITR-CFG-020).
         self.push(json!({
             "call": "UpdateContinuousBackups",
@@ -283,9 +266,7 @@ impl Teller {
         let number = 2 * key + usize::from(is_own);
         Version {
             number: json!({ "N": number.to_string() }),
-            is_selected: self
-                .has_filter
-                .then_some((key + usize::from(is_own)).is_multiple_of(2)),
+            is_selected: self.has_filter.then_some((key + usize::from(is_own)).is_multiple_of(2)),
         }
     }
 
@@ -293,8 +274,7 @@ impl Teller {
     pub fn preparations(&self, when: When) -> Vec<(usize, Change)> {
         let keys = self.keys.iter().enumerate();
         let keys = keys.filter(|(_, key)| key.prepared == Some(when));
-        keys.map(|(number, key)| (number, Change::preparing(key, &self.version(number, false))))
-            .collect()
+        keys.map(|(number, key)| (number, Change::preparing(key, &self.version(number, false)))).collect()
     }
 
     /// The own writes of a key.
@@ -302,16 +282,14 @@ impl Teller {
         let old = self.tables.get(table).and_then(|it| self.item(it, number));
         let version = self.version(number, true);
         let key = self.keys.get(number);
-        key.map_or_else(Vec::new, |key| {
-            Change::all_of(key, key.way.action, &version, old)
-        })
+        key.map_or_else(Vec::new, |key| Change::all_of(key, key.way.action, &version, old))
     }
 
     /// Sends the writes of a chapter that follow the own write of their key.
     fn tell_sequels(&mut self, when: When, table: &str) {
         for number in 0..self.keys.len() {
-            let Some((key, (_, action))) = (self.keys.get(number))
-                .and_then(|it| Some((it, it.sequel.filter(|(at, _)| *at == when)?)))
+            let Some((key, (_, action))) =
+                (self.keys.get(number)).and_then(|it| Some((it, it.sequel.filter(|(at, _)| *at == when)?)))
             else {
                 continue;
             };
@@ -329,10 +307,7 @@ impl Teller {
         let state = self.tables.entry(table.to_owned()).or_default();
         let writes = state.writes.entry(write.key).or_default();
         writes.push(self.log.len());
-        self.log.push(Write {
-            at_s: self.waited_s,
-            ..write
-        });
+        self.log.push(Write { at_s: self.waited_s, ..write });
     }
 
     /// Sends the writes of a chapter to a table.
@@ -357,11 +332,8 @@ impl Teller {
         };
         own.sort_by_key(|(_, way, _)| request(way));
         // A batch of several writes is polled, which is no way to find out whether a service takes ARNs.
-        let is_alone = |way: &Way| {
-            way.route == Route::Single || (way.route, way.twist) == (Route::Batch, Twist::ByArn)
-        };
-        for writes in own.chunk_by(|(_, a, _), (_, b, _)| request(a) == request(b) && !is_alone(a))
-        {
+        let is_alone = |way: &Way| way.route == Route::Single || (way.route, way.twist) == (Route::Batch, Twist::ByArn);
+        for writes in own.chunk_by(|(_, a, _), (_, b, _)| request(a) == request(b) && !is_alone(a)) {
             if writes.iter().all(|(_, way, _)| way.action == Action::Churn) {
                 self.churn(table, writes);
             }
@@ -370,7 +342,8 @@ impl Teller {
         self.tell_sequels(when, table);
     }
 
-    /// Lets another client send the writes of a chapter while the last step waits for its response. They have to be safe to repeat.
+    /// Lets another client send the writes of a chapter while the last step waits for its response. They have to be
+    /// safe to repeat.
     pub fn tell_meanwhile(&mut self, when: When, table: &str) {
         let first = self.steps.len();
         self.tell(when, table);
@@ -380,13 +353,9 @@ impl Teller {
 
     /// Puts the versions before the last one.
     fn churn(&mut self, table: &str, writes: &[(usize, Way, Change)]) {
-        let version = Version {
-            number: json!({ "N": "-${version}" }),
-            is_selected: None,
-        };
+        let version = Version { number: json!({ "N": "-${version}" }), is_selected: None };
         let keys = writes.iter().filter_map(|(key, ..)| self.keys.get(*key));
-        let changes =
-            Vec::from_iter(keys.flat_map(|key| Change::all_of(key, Action::Churn, &version, None)));
+        let changes = Vec::from_iter(keys.flat_map(|key| Change::all_of(key, Action::Churn, &version, None)));
         let changes = Vec::from_iter(changes.iter().map(|it| (table, it)));
         let step = writes::step(Way::plain(Route::Batch, Action::Churn), &changes);
         let versions = Vec::from_iter(1..CHURN_VERSIONS);
@@ -414,14 +383,6 @@ impl Teller {
 
 impl Write {
     pub fn new(key: usize, way: Way, when: When, table: &str, change: Change) -> Self {
-        Self {
-            key,
-            way,
-            when,
-            at_s: 0,
-            table: table.to_owned(),
-            change,
-            import_steps: Vec::new(),
-        }
+        Self { key, way, when, at_s: 0, table: table.to_owned(), change, import_steps: Vec::new() }
     }
 }

@@ -25,11 +25,7 @@ fn explained(teller: &Teller, comparison: usize, is_wrong: impl Fn(&str) -> bool
             }
         }
     }
-    let wrong = WrongKeys {
-        missing: &missing,
-        extra: &extra,
-        ..WrongKeys::default()
-    };
+    let wrong = WrongKeys { missing: &missing, extra: &extra, ..WrongKeys::default() };
     explain(&comparison.subject, &expected(comparison), wrong).unwrap()
 }
 
@@ -44,18 +40,12 @@ fn keys_are_distinct_and_each_is_written_and_each_story_is_recognised() {
         // Each explanation tells the stories again, so one for each has to do.
         let mut comparisons = teller.comparisons.iter();
         let Some(comparison) = comparisons.rfind(|it| !it.expected.is_empty()) else {
-            assert_eq!(
-                story, "import-duplicates",
-                "only this story leaves all its items open"
-            );
+            assert_eq!(story, "import-duplicates", "only this story leaves all its items open");
             continue;
         };
         let key = *comparison.expected.keys().next().unwrap();
         let missing = [teller.keys[key].attributes.clone()];
-        let wrong = WrongKeys {
-            missing: &missing,
-            ..WrongKeys::default()
-        };
+        let wrong = WrongKeys { missing: &missing, ..WrongKeys::default() };
         let explanation = explain(&comparison.subject, &expected(comparison), wrong).unwrap();
         assert_eq!(explanation.example, missing[0], "{story}");
         assert!(!explanation.calls.is_empty(), "{story}");
@@ -70,36 +60,21 @@ fn old_items_are_told_from_the_others() {
     let is_old = |(number, item): &(&usize, &Value)| {
         let key = &teller.keys[**number];
         let is_own = item["v"]["N"].as_str().unwrap().parse::<u32>().unwrap() % 2 == 1;
-        let when = if is_own {
-            key.when
-        } else {
-            key.prepared.unwrap()
-        };
+        let when = if is_own { key.when } else { key.prepared.unwrap() };
         !["second", "partiql"].contains(&when.0)
     };
     let missing = comparison.expected.iter().filter(is_old);
     let missing = Vec::from_iter(missing.map(|(_, item)| item.clone()));
-    let wrong = WrongKeys {
-        missing: &missing,
-        ..WrongKeys::default()
-    };
+    let wrong = WrongKeys { missing: &missing, ..WrongKeys::default() };
     assert_eq!(
-        explain(&comparison.subject, &expected(comparison), wrong)
-            .unwrap()
-            .sentence,
-        format!(
-            "{} items are missing: those that were last written more than 35 days earlier",
-            missing.len()
-        )
+        explain(&comparison.subject, &expected(comparison), wrong).unwrap().sentence,
+        format!("{} items are missing: those that were last written more than 35 days earlier", missing.len())
     );
 }
 
 #[test]
 fn sentences_name_what_the_wrong_keys_share() {
-    let (restore, import) = (
-        plots::point_in_time_short(),
-        super::imports::json(|_| String::new()),
-    );
+    let (restore, import) = (plots::point_in_time_short(), super::imports::json(|_| String::new()));
     let check = |teller, comparison, is_wrong: fn(&str) -> bool, sentence: &str| {
         assert_eq!(explained(teller, comparison, is_wrong).sentence, sentence);
     };
@@ -112,9 +87,7 @@ fn sentences_name_what_the_wrong_keys_share() {
     check(
         &restore,
         1,
-        |key| {
-            key.contains("/batch-delete") && !key.starts_with("former") && !key.starts_with("copy")
-        },
+        |key| key.contains("/batch-delete") && !key.starts_with("former") && !key.starts_with("copy"),
         "5 items are there but should not be: those that were deleted, and were last written by BatchWriteItem",
     );
     check(
@@ -165,22 +138,11 @@ fn the_example_has_the_calls_of_its_key_and_of_no_other() {
 #[test]
 fn a_key_is_found_by_its_value_and_a_foreign_one_is_counted() {
     let teller = plots::backup_short();
-    let extra = [
-        json!({ "pk": { "S": "first/respelled" }, "sk": { "N": "15E-1" } }),
-        json!({ "pk": { "S": "other" } }),
-    ];
-    let wrong = WrongKeys {
-        extra: &extra,
-        ..WrongKeys::default()
-    };
+    let extra =
+        [json!({ "pk": { "S": "first/respelled" }, "sk": { "N": "15E-1" } }), json!({ "pk": { "S": "other" } })];
+    let wrong = WrongKeys { extra: &extra, ..WrongKeys::default() };
     assert_eq!(
-        explain(
-            &teller.comparisons[0].subject,
-            &expected(&teller.comparisons[0]),
-            wrong
-        )
-        .unwrap()
-        .sentence,
+        explain(&teller.comparisons[0].subject, &expected(&teller.comparisons[0]), wrong).unwrap().sentence,
         "1 of the 13 items is there but should not be; the key {\"pk\":{\"S\":\"other\"}} was never written"
     );
 }
@@ -190,16 +152,8 @@ fn other_lists_have_no_explanation() {
     let comparison = plots::backup_short().comparisons.remove(0);
     let story = expected(&comparison);
     let others = [json!({ "pk": { "S": "a/b" }, "sk": { "N": "1" } })];
-    for (list, missing) in [
-        (&others[..], &others[..]),
-        (&[], &story),
-        (&story, &others),
-        (&story[1..], &story),
-    ] {
-        let wrong = WrongKeys {
-            missing,
-            ..WrongKeys::default()
-        };
+    for (list, missing) in [(&others[..], &others[..]), (&[], &story), (&story, &others), (&story[1..], &story)] {
+        let wrong = WrongKeys { missing, ..WrongKeys::default() };
         assert_eq!(explain(&comparison.subject, list, wrong), None);
     }
 }
@@ -216,11 +170,7 @@ fn the_filter_of_changes_meets_every_kind_of_record() {
     let selected = BTreeSet::from_iter(comparison.expected.keys().map(tiers));
     let unselected = BTreeSet::from_iter(comparison.unselected.iter().map(tiers));
     for (records, is_gold) in [(selected, true), (unselected, false)] {
-        for images in [
-            [Some(!is_gold), Some(is_gold)],
-            [Some(is_gold), None],
-            [None, Some(is_gold)],
-        ] {
+        for images in [[Some(!is_gold), Some(is_gold)], [Some(is_gold), None], [None, Some(is_gold)]] {
             assert!(records.contains(&images), "{images:?}");
         }
     }
@@ -244,10 +194,7 @@ fn the_keys_explain_each_dimension() {
 
     let check = |teller: Teller, comparison, is_wrong: fn(&str) -> bool, sentence: &str| {
         let explanation = explained(&teller, comparison, is_wrong);
-        let shared = explanation
-            .sentence
-            .split("; in that, the result is like ")
-            .next();
+        let shared = explanation.sentence.split("; in that, the result is like ").next();
         assert_eq!(shared, Some(sentence));
         assert!(explanation.names_cause);
     };
@@ -282,10 +229,7 @@ fn no_single_wrong_item_gets_a_cause() {
     let teller = super::dimensions::keys(super::crossing::Path::Export);
     for number in teller.comparisons[0].expected.keys().step_by(9) {
         let missing = [teller.keys[*number].attributes.clone()];
-        let wrong = WrongKeys {
-            missing: &missing,
-            ..WrongKeys::default()
-        };
+        let wrong = WrongKeys { missing: &missing, ..WrongKeys::default() };
         let comparison = &teller.comparisons[0];
         let explanation = explain(&comparison.subject, &expected(comparison), wrong).unwrap();
         assert!(!explanation.names_cause, "{}", explanation.sentence);
@@ -294,8 +238,7 @@ fn no_single_wrong_item_gets_a_cause() {
 
 #[test]
 fn wrong_items_without_anything_in_common_get_no_cause() {
-    let is_wrong =
-        |key: &str| key.starts_with("first/insert/") || key.starts_with("before/batch-replace/");
+    let is_wrong = |key: &str| key.starts_with("first/insert/") || key.starts_with("before/batch-replace/");
     let explanation = explained(&plots::point_in_time_short(), 1, is_wrong);
     assert!(!explanation.names_cause, "{}", explanation.sentence);
     assert!(!explanation.sentence.contains("that"));
@@ -305,14 +248,9 @@ fn wrong_items_without_anything_in_common_get_no_cause() {
 fn an_empty_second_restore_is_set_beside_the_first() {
     let teller = plots::backup_short();
     let mut comparisons = teller.comparisons.iter();
-    let second = comparisons
-        .find(|it| it.subject.contains("second restore"))
-        .unwrap();
+    let second = comparisons.find(|it| it.subject.contains("second restore")).unwrap();
     let missing = expected(second);
-    let wrong = WrongKeys {
-        missing: &missing,
-        ..WrongKeys::default()
-    };
+    let wrong = WrongKeys { missing: &missing, ..WrongKeys::default() };
     let sentence = explain(&second.subject, &missing, wrong).unwrap().sentence;
     assert!(sentence.contains("asked for before"), "{sentence}");
 }

@@ -46,27 +46,19 @@ pub(super) struct Version {
 impl Version {
     fn item(&self, key: &Key) -> Value {
         let tier = |is_selected| json!({ "S": if is_selected { TIER.1 } else { "free" } });
-        let members =
-            json!({ "v": self.number, "x": key.held, TIER.0: self.is_selected.map(tier) });
+        let members = json!({ "v": self.number, "x": key.held, TIER.0: self.is_selected.map(tier) });
         with(&key.attributes, members)
     }
 }
 
 impl Change {
     pub fn put(item: Value) -> Self {
-        Self {
-            kind: "Put",
-            members: json!({ "Item": item }),
-            result: Some(item),
-        }
+        Self { kind: "Put", members: json!({ "Item": item }), result: Some(item) }
     }
 
     /// The put of the item that the key's own write is going to change.
     pub(crate) fn preparing(key: &Key, version: &Version) -> Self {
-        let (doc, tags) = (
-            document(&[&json!({ "N": "0" })], None),
-            json!({ "SS": ["a", "b"] }),
-        );
+        let (doc, tags) = (document(&[&json!({ "N": "0" })], None), json!({ "SS": ["a", "b"] }));
         let further = match key.way.action {
             Action::Nested => json!({ "doc": doc }),
             Action::Remove => json!({ "doc": doc, "tags": tags }),
@@ -82,18 +74,10 @@ impl Change {
     pub fn all_of(key: &Key, action: Action, version: &Version, old: Option<&Value>) -> Vec<Self> {
         let (v, by_key) = (&version.number, json!({ "Key": key.attributes }));
         let put = || Self::put(version.item(key));
-        let delete = || Self {
-            kind: "Delete",
-            members: by_key.clone(),
-            result: None,
-        };
+        let delete = || Self { kind: "Delete", members: by_key.clone(), result: None };
         let update = |members: Value, changed: Value| {
             let item = with(old.unwrap_or(&key.attributes), json!({ "v": v }));
-            vec![Self {
-                kind: "Update",
-                members: with(&by_key, members),
-                result: Some(with(&item, changed)),
-            }]
+            vec![Self { kind: "Update", members: with(&by_key, members), result: Some(with(&item, changed)) }]
         };
         let expression = |rest: &str, values: Value| {
             json!({
@@ -109,37 +93,26 @@ impl Change {
             Action::DeleteAndPut => vec![delete(), put()],
             Action::Expire => {
                 let item = with(&version.item(key), json!({ EXPIRES: { "N": "${expiry}" } }));
-                vec![Self {
-                    result: None,
-                    ..Self::put(item)
-                }]
+                vec![Self { result: None, ..Self::put(item) }]
             }
-            Action::Upsert | Action::Set => update(
-                expression(", x = :x", json!({ ":x": key.held })),
-                json!({ "x": key.held }),
-            ),
+            Action::Upsert | Action::Set => {
+                update(expression(", x = :x", json!({ ":x": key.held })), json!({ "x": key.held }))
+            }
             Action::Touch => update(expression("", json!({})), json!({})),
             Action::Amend => update(
                 json!({ "UpdateExpression": "SET x = :x", "ExpressionAttributeValues": { ":x": key.held } }),
                 json!({ "v": old.and_then(|it| it.get("v")), "x": key.held }),
             ),
-            Action::Strip => update(
-                json!({ "UpdateExpression": "REMOVE v, x" }),
-                json!({ "v": null, "x": null }),
-            ),
-            Action::Nested => update(
-                expression(", doc.l[0] = :v, doc.k = :v", json!({})),
-                json!({ "doc": document(&[v], Some(v)) }),
-            ),
+            Action::Strip => update(json!({ "UpdateExpression": "REMOVE v, x" }), json!({ "v": null, "x": null })),
+            Action::Nested => {
+                update(expression(", doc.l[0] = :v, doc.k = :v", json!({})), json!({ "doc": document(&[v], Some(v)) }))
+            }
             Action::Add => update(
                 expression(" ADD n :v, tags :c", json!({ ":c": { "SS": ["c"] } })),
                 json!({ "n": v, "tags": { "SS": ["a", "b", "c"] } }),
             ),
             Action::Remove => update(
-                expression(
-                    " REMOVE x, doc.l[0] DELETE tags :a",
-                    json!({ ":a": { "SS": ["a"] } }),
-                ),
+                expression(" REMOVE x, doc.l[0] DELETE tags :a", json!({ ":a": { "SS": ["a"] } })),
                 json!({ "x": null, "doc": document(&[], None), "tags": { "SS": ["b"] } }),
             ),
             Action::Legacy => update(
@@ -154,12 +127,8 @@ impl Change {
         let is_statement = matches!(way.twist, Twist::Partiql | Twist::Literal);
         match (way.route, self.kind) {
             (Route::Single, _) if is_statement => ("ExecuteStatement", "by ExecuteStatement"),
-            (Route::Batch, _) if is_statement => {
-                ("BatchExecuteStatement", "by BatchExecuteStatement")
-            }
-            (Route::Transaction, _) if is_statement => {
-                ("ExecuteTransaction", "by ExecuteTransaction")
-            }
+            (Route::Batch, _) if is_statement => ("BatchExecuteStatement", "by BatchExecuteStatement"),
+            (Route::Transaction, _) if is_statement => ("ExecuteTransaction", "by ExecuteTransaction"),
             (Route::Import, _) => ("ImportTable", "by an import"),
             (Route::Expiry, _) => ("UpdateTimeToLive", "by their time to live"),
             (Route::Batch, _) => ("BatchWriteItem", "by BatchWriteItem"),
@@ -179,13 +148,9 @@ pub(super) fn step(way: Way, changes: &[(&str, &Change)]) -> Value {
             Twist::Literal => literal_statement,
             _ => statement,
         };
-        let mut statements = changes.iter().filter_map(|(table, it)| {
-            statement(
-                it.kind,
-                table,
-                it.result.as_ref().or(it.members.get("Key"))?,
-            )
-        });
+        let mut statements = changes
+            .iter()
+            .filter_map(|(table, it)| statement(it.kind, table, it.result.as_ref().or(it.members.get("Key"))?));
         let input = match way.route {
             Route::Single | Route::Import | Route::Expiry => json!(statements.next()),
             Route::Batch => json!({ "Statements": Value::from_iter(statements) }),

@@ -36,35 +36,23 @@ pub fn run(args: &SimulateArgs, config: CampaignConfig) -> Result<u8, CommandErr
         let worst = Finding::all(&result).into_iter().zip(stories).next();
         Ok::<_, CommandError>((seed_result, worst))
     };
-    pool::run_in_order(
-        jobs(args),
-        &seeds,
-        "seeds",
-        &interrupt,
-        work,
-        |bar, seed, seed_result| {
-            let (seed_result, worst) = seed_result?;
-            if let Some((cause, story)) = worst.filter(|(cause, _)| !titles.contains_key(cause)) {
-                bar.suspend(|| print(&(story.text(columns()) + "\n")));
-                titles.insert(cause, title_of(&story).to_owned());
-            }
-            let joined = campaign.join(seed_result);
-            joined.map_err(|why| CommandError(format!("seed {seed}: {why}")))?;
-            bar.set_message(summary::progress_message(&campaign));
-            let plateau_seeds = (campaign.seeds.len() / 4).max(PLATEAU_SEEDS_MIN);
-            let is_caught = stops_when_caught && !titles.is_empty();
-            Ok(!(is_caught || args.until_flat && campaign.is_flat(plateau_seeds)))
-        },
-    )?;
+    pool::run_in_order(jobs(args), &seeds, "seeds", &interrupt, work, |bar, seed, seed_result| {
+        let (seed_result, worst) = seed_result?;
+        if let Some((cause, story)) = worst.filter(|(cause, _)| !titles.contains_key(cause)) {
+            bar.suspend(|| print(&(story.text(columns()) + "\n")));
+            titles.insert(cause, title_of(&story).to_owned());
+        }
+        let joined = campaign.join(seed_result);
+        joined.map_err(|why| CommandError(format!("seed {seed}: {why}")))?;
+        bar.set_message(summary::progress_message(&campaign));
+        let plateau_seeds = (campaign.seeds.len() / 4).max(PLATEAU_SEEDS_MIN);
+        let is_caught = stops_when_caught && !titles.is_empty();
+        Ok(!(is_caught || args.until_flat && campaign.is_flat(plateau_seeds)))
+    })?;
     if interrupt.is_requested() {
         campaign.interrupted_of(seeds.len() as u64);
     }
-    print(&summary::text(
-        &campaign,
-        &titles,
-        Some(started.elapsed()),
-        args.verbose,
-    ));
+    print(&summary::text(&campaign, &titles, Some(started.elapsed()), args.verbose));
     if let Some(path) = &args.json {
         let shards = args.shard.and_then(|shard| NonZeroU64::new(shard.count()));
         let planned = shards.map(|shards| ShardedSeeds::new(args.from, seed_count(args), shards));
@@ -92,11 +80,7 @@ pub fn exit_status(campaign: &Campaign) -> u8 {
 }
 
 /// Shrinks and saves the first seed of each distinct finding.
-fn shrink_and_save(
-    args: &SimulateArgs,
-    campaign: &Campaign,
-    interrupt: &Interrupt,
-) -> Result<(), CommandError> {
+fn shrink_and_save(args: &SimulateArgs, campaign: &Campaign, interrupt: &Interrupt) -> Result<(), CommandError> {
     let mut shrunk_findings: Vec<&Finding> = Vec::new();
     for (seed, result) in campaign.failing() {
         let Some(finding) = result.findings.first() else {
@@ -105,10 +89,7 @@ fn shrink_and_save(
         if interrupt.is_requested() {
             break;
         }
-        if shrunk_findings.contains(&finding)
-            || shrunk_findings.len() >= SHRUNK_FINDINGS_MAX
-            || args.shrink_runs == 0
-        {
+        if shrunk_findings.contains(&finding) || shrunk_findings.len() >= SHRUNK_FINDINGS_MAX || args.shrink_runs == 0 {
             continue;
         }
         shrunk_findings.push(finding);

@@ -5,29 +5,25 @@
 //! and DeleteItem calls on one item, and one backup or point-in-time restore (both called `backup` below). For other
 //! findings no case is saved.
 //!
-//! The writes' condition expressions are dropped, since they were met. If the backup holds a version of the item that no
-//! write of the witness produces, the case puts that version first, so that a faulty service can restore it.
+//! The writes' condition expressions are dropped, since they were met. If the backup holds a version of the item that
+//! no write of the witness produces, the case puts that version first, so that a faulty service can restore it.
 
 use lookback_checker::history::{Artefact, Call, Entry};
 use lookback_checker::verdict::{Fact, Role, Source};
 use lookback_checker::{History, Violation};
 use serde_json::{Map, Value, json};
 
-const BACKUP_WAIT_REASON: &str = "Only writes more than a minute from a backup are certain to be included or excluded (CONSISTENCY-001)";
+const BACKUP_WAIT_REASON: &str =
+    "Only writes more than a minute from a backup are certain to be included or excluded (CONSISTENCY-001)";
 const POINT_IN_TIME_WAIT_REASON: &str = "A point in time has the resolution of a second";
 /// The reason for the wait before a point-in-time restore.
-const RESTORE_WAIT_REASON: &str =
-    "The instant is then older than LatestRestorableDateTime, whatever its lag is (A-04)";
+const RESTORE_WAIT_REASON: &str = "The instant is then older than LatestRestorableDateTime, whatever its lag is (A-04)";
 
 /// Builds the case.
 ///
 /// # Errors
 /// The reason why a sequential program cannot reproduce the violation.
-pub fn from_violation(
-    history: &History,
-    violation: &Violation,
-    seed: u64,
-) -> Result<Value, &'static str> {
+pub fn from_violation(history: &History, violation: &Violation, seed: u64) -> Result<Value, &'static str> {
     if violation.clauses.is_empty() {
         return Err("no clause of DynamoDB promises it");
     }
@@ -36,9 +32,7 @@ pub fn from_violation(
     let writes = sequential_writes(history, facts)?;
     let table = key_schema(history, &backup.table).ok_or("its table is not made in the history")?;
     let read_interval_us = facts.iter().find(|it| it.role == Role::ArtefactRead);
-    let read_interval_us = read_interval_us
-        .map(|it| it.shown_us)
-        .ok_or("it shows no item")?;
+    let read_interval_us = read_interval_us.map(|it| it.shown_us).ok_or("it shows no item")?;
     let (mut before, mut after) = (Vec::new(), Vec::new());
     for (fact, call) in writes {
         let step = put_or_delete(call)?;
@@ -79,10 +73,7 @@ pub fn from_violation(
 }
 
 /// The history's entry for the one backup, restore or export that the facts refer to.
-fn find_backup_entry<'a>(
-    history: &'a History,
-    facts: &[Fact],
-) -> Result<&'a Artefact, &'static str> {
+fn find_backup_entry<'a>(history: &'a History, facts: &[Fact]) -> Result<&'a Artefact, &'static str> {
     let mut ids = facts.iter().filter_map(|fact| match fact.source {
         Source::Artefact(id) => Some(id),
         _ => None,
@@ -151,12 +142,10 @@ fn put_for_unwritten_item<'a>(
     let restored_item = items.find_map(|item| {
         let item: Map<String, Value> = serde_json::from_str(item.get()).ok()?;
         let mut key = key.iter();
-        key.all(|(name, value)| item.get(name) == Some(value))
-            .then_some(Value::from(item))
+        key.all(|(name, value)| item.get(name) == Some(value)).then_some(Value::from(item))
     })?;
     let is_written = writes.any(|step| step.pointer("/in/Item") == Some(&restored_item));
-    (!is_written)
-        .then(|| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": restored_item } }))
+    (!is_written).then(|| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": restored_item } }))
 }
 
 /// The key schema of a table in the notation of cases.
@@ -171,12 +160,9 @@ fn key_schema(history: &History, name: &str) -> Option<Value> {
     let definitions = created.get("AttributeDefinitions")?.as_array()?;
     let key = |kind: &str| {
         let schema = created.get("KeySchema")?.as_array()?.iter();
-        let mut of_kind =
-            schema.filter(|it| it.get("KeyType").and_then(Value::as_str) == Some(kind));
+        let mut of_kind = schema.filter(|it| it.get("KeyType").and_then(Value::as_str) == Some(kind));
         let name = of_kind.next()?.get("AttributeName")?.as_str()?;
-        let mut named = definitions
-            .iter()
-            .filter(|it| it.get("AttributeName").and_then(Value::as_str) == Some(name));
+        let mut named = definitions.iter().filter(|it| it.get("AttributeName").and_then(Value::as_str) == Some(name));
         let attribute_type = named.next()?.get("AttributeType")?.as_str()?;
         Some(format!("{name}:{attribute_type}"))
     };
@@ -202,8 +188,7 @@ fn enable_recovery_step() -> Value {
 
 /// Adds steps that wait until the backup is AVAILABLE and restore it.
 fn add_restore_steps(steps: &mut Vec<Value>) {
-    let available =
-        json!({ "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } });
+    let available = json!({ "BackupDescription": { "BackupDetails": { "BackupStatus": "AVAILABLE" } } });
     steps.push(json!({
         "call": "DescribeBackup", "in": { "BackupArn": "${arn}" },
         "until": { "body": available }, "within_s": 900,
@@ -228,10 +213,7 @@ fn add_backup_steps(steps: &mut Vec<Value>, before: Vec<Value>, after: Vec<Value
 }
 
 fn add_point_in_time_steps(steps: &mut Vec<Value>, before: Vec<Value>, after: Vec<Value>) {
-    steps.extend([
-        enable_recovery_step(),
-        wait_step(2, POINT_IN_TIME_WAIT_REASON),
-    ]);
+    steps.extend([enable_recovery_step(), wait_step(2, POINT_IN_TIME_WAIT_REASON)]);
     steps.extend(before);
     steps.extend([
         wait_step(2, POINT_IN_TIME_WAIT_REASON),
@@ -297,9 +279,6 @@ mod tests {
 
     #[test]
     fn unconvertible_witness_is_rejected_with_a_reason() {
-        assert_eq!(
-            convert("backup-lacks-a-write-of-a-minute-before"),
-            Err("its table is not made in the history")
-        );
+        assert_eq!(convert("backup-lacks-a-write-of-a-minute-before"), Err("its table is not made in the history"));
     }
 }

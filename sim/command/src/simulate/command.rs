@@ -7,11 +7,7 @@ use lookback_command::program;
 
 /// The command that runs one seed of a campaign.
 pub fn for_seed(config: &CampaignConfig, seed: u64) -> String {
-    format!(
-        "{} simulate {}",
-        program(),
-        seed_options(config, seed).join(" ")
-    )
+    format!("{} simulate {}", program(), seed_options(config, seed).join(" "))
 }
 
 /// The options that select one seed of a campaign.

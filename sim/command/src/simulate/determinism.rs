@@ -47,27 +47,18 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
         let difference = first_difference(&ours, &theirs);
         Ok::<_, CommandError>((ours.lines().count(), ours.len(), difference))
     };
-    pool::run_in_order(
-        jobs(args),
-        seeds,
-        "seeds",
-        &interrupt,
-        work,
-        |bar, seed, result| {
-            let (more_lines, more_bytes, difference) = result?;
-            compared += 1;
-            lines += more_lines;
-            bytes += more_bytes;
-            if let Some(Difference { line, ours, theirs }) = difference {
-                differing_seeds += 1;
-                let text = format!(
-                    "seed {seed}: the logs of two processes differ in line {line}\n  {ours}\n  {theirs}\n"
-                );
-                bar.suspend(|| print(&text));
-            }
-            Ok(true)
-        },
-    )?;
+    pool::run_in_order(jobs(args), seeds, "seeds", &interrupt, work, |bar, seed, result| {
+        let (more_lines, more_bytes, difference) = result?;
+        compared += 1;
+        lines += more_lines;
+        bytes += more_bytes;
+        if let Some(Difference { line, ours, theirs }) = difference {
+            differing_seeds += 1;
+            let text = format!("seed {seed}: the logs of two processes differ in line {line}\n  {ours}\n  {theirs}\n");
+            bar.suspend(|| print(&text));
+        }
+        Ok(true)
+    })?;
     let heading = match replay {
         Replay::Seeds(config) => format!("{} of {}", counted(compared, "seed"), config.profile),
         Replay::Plan(path, _) => path.display().to_string(),
@@ -86,19 +77,11 @@ pub fn run(args: &SimulateArgs, seeds: &[u64], replay: Replay<'_>) -> Result<u8,
         print(&format!("{} seeds\n", Interrupted { after, of }));
         return Ok(INTERRUPTED);
     }
-    Ok(if differing_seeds == 0 {
-        0
-    } else {
-        EXIT_FINDING
-    })
+    Ok(if differing_seeds == 0 { 0 } else { EXIT_FINDING })
 }
 
 /// The log of the seed from another process.
-fn log_from_child_process(
-    program: &Path,
-    replay: Replay<'_>,
-    seed: u64,
-) -> Result<String, CommandError> {
+fn log_from_child_process(program: &Path, replay: Replay<'_>, seed: u64) -> Result<String, CommandError> {
     let mut command = Command::new(program);
     command.args(["simulate", "--trace"]);
     match replay {
@@ -114,9 +97,7 @@ fn log_from_child_process(
     let output = output.map_err(|error| CommandError(format!("--meta: {error}")))?;
     match output.status.code() {
         Some(0 | 1) => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        status => Err(CommandError(format!(
-            "--meta: the other process ended with {status:?}"
-        ))),
+        status => Err(CommandError(format!("--meta: the other process ended with {status:?}"))),
     }
 }
 
@@ -130,11 +111,7 @@ fn first_difference(ours: &str, theirs: &str) -> Option<Difference> {
         let (ours, theirs) = (left.next(), right.next());
         if ours != theirs || ours.is_none() {
             let line_text = |text: Option<&str>| text.unwrap_or("(the end)").to_owned();
-            return Some(Difference {
-                line,
-                ours: line_text(ours),
-                theirs: line_text(theirs),
-            });
+            return Some(Difference { line, ours: line_text(ours), theirs: line_text(theirs) });
         }
         line += 1;
     }
@@ -148,18 +125,8 @@ mod tests {
     fn the_first_differing_line_is_reported() {
         assert!(first_difference("a\nb\n", "a\nb\n").is_none());
         let difference = first_difference("a\nb\n", "a\nc\n").unwrap();
-        assert_eq!(
-            (
-                difference.line,
-                difference.ours.as_str(),
-                difference.theirs.as_str()
-            ),
-            (2, "b", "c")
-        );
+        assert_eq!((difference.line, difference.ours.as_str(), difference.theirs.as_str()), (2, "b", "c"));
         let difference = first_difference("a\n", "a\nc\n").unwrap();
-        assert_eq!(
-            (difference.line, difference.ours.as_str()),
-            (2, "(the end)")
-        );
+        assert_eq!((difference.line, difference.ours.as_str()), (2, "(the end)"));
     }
 }

@@ -26,34 +26,18 @@ impl FailingPlan {
     ///
     /// # Errors
     /// The failure does not recur once the steps that the seed generates are replaced by an explicit list.
-    pub fn shrink_plan(
-        &self,
-        runs_max: u32,
-        bar: &ProgressBar,
-        interrupt: &Interrupt,
-    ) -> Result<ShrunkPlan, String> {
+    pub fn shrink_plan(&self, runs_max: u32, bar: &ProgressBar, interrupt: &Interrupt) -> Result<ShrunkPlan, String> {
         let mut should_continue = |runs, size: Size| {
             bar.set_position(u64::from(runs));
-            bar.set_message(format!(
-                "{}, {}",
-                counted(size.steps, "step"),
-                counted(size.faults, "fault")
-            ));
+            bar.set_message(format!("{}, {}", counted(size.steps, "step"), counted(size.faults, "fault")));
             !interrupt.is_requested()
         };
-        let budget = Budget {
-            runs_max,
-            go_on: &mut should_continue,
-        };
+        let budget = Budget { runs_max, go_on: &mut should_continue };
         self.plan.shrink(&self.finding, budget)
     }
 
     /// Shrinks the plan, saves it with the history and verdict of its run, and tells that run.
-    pub fn shrink_and_save(
-        &self,
-        args: &SimulateArgs,
-        interrupt: &Interrupt,
-    ) -> Result<(), CommandError> {
+    pub fn shrink_and_save(&self, args: &SimulateArgs, interrupt: &Interrupt) -> Result<(), CommandError> {
         let runs = counted(args.shrink_runs, "run");
         eprintln!("shrinking the finding, in up to {runs} (--shrink-runs)");
         let bar = super::pool::progress_bar(args.shrink_runs as usize, "runs");
@@ -74,11 +58,7 @@ impl FailingPlan {
             write(&files.plan, &shrunk.plan.to_json())?;
         }
         let (before, after) = (shrunk.before, shrunk.after);
-        let suffix = if shrunk.finished {
-            ""
-        } else {
-            " (shrinking stopped early)"
-        };
+        let suffix = if shrunk.finished { "" } else { " (shrinking stopped early)" };
         let command = command::for_plan(&files.plan);
         let mut text = format!(
             "\nshrunk to {} of {}, {} of {} and {} of {} of load, in {}{suffix}:\n",
@@ -90,10 +70,7 @@ impl FailingPlan {
             format_duration(before.load_us),
             counted(shrunk.runs, "run"),
         );
-        if let Some(mut story) = stories::of(&shrunk.plan, &result, &command)
-            .into_iter()
-            .next()
-        {
+        if let Some(mut story) = stories::of(&shrunk.plan, &result, &command).into_iter().next() {
             for file in &files.others {
                 story.command("saved", &file.display().to_string());
             }

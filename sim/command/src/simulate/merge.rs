@@ -21,11 +21,8 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
     for path in &args.files {
         let file_error = |why: String| CommandError(format!("{}: {why}", path.display()));
         let text = lookback_command::read(path).map_err(|error| file_error(error.to_string()))?;
-        let file = ResultFile::from_json(&text).map_err(|error| {
-            file_error(format!(
-                "{error}; `simulate merge` reads the files of `simulate --json`"
-            ))
-        })?;
+        let file = ResultFile::from_json(&text)
+            .map_err(|error| file_error(format!("{error}; `simulate merge` reads the files of `simulate --json`")))?;
         if file.planned.is_empty() {
             inferred_spans.extend(inferred_shard_span(&file.campaign));
         }
@@ -35,21 +32,15 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
         }
     }
     let Some(merged) = merged else {
-        return Err(CommandError(
-            "there is nothing to merge: give files".to_owned(),
-        ));
+        return Err(CommandError("there is nothing to merge: give files".to_owned()));
     };
     let campaign = &merged.campaign;
     if campaign.seeds.is_empty() {
         return Err(CommandError(
-            "the files hold no seed: give the results of a campaign that ran at least one"
-                .to_owned(),
+            "the files hold no seed: give the results of a campaign that ran at least one".to_owned(),
         ));
     }
-    let mut gaps: Vec<String> = merged
-        .incomplete()
-        .map(|planned| describe_gap(planned, campaign))
-        .collect();
+    let mut gaps: Vec<String> = merged.incomplete().map(|planned| describe_gap(planned, campaign)).collect();
     // The shards of a campaign interleave, so together they fill the span of each. Separate ranges of seeds do not.
     let has_unfilled_span = inferred_spans.into_iter().any(|span| {
         let results = campaign.seeds.range(span.clone()).count() as u64;
@@ -93,11 +84,8 @@ pub fn run(args: &MergeArgs) -> Result<u8, CommandError> {
 /// Names the shards of `planned` that lack results.
 fn describe_gap(planned: ShardedSeeds, campaign: &Campaign) -> String {
     let mut shards = planned.incomplete_shards(campaign);
-    let mut names: Vec<String> = shards
-        .by_ref()
-        .take(NAMED_SHARDS_MAX)
-        .map(|shard| format!("{shard}/{}", planned.shards))
-        .collect();
+    let mut names: Vec<String> =
+        shards.by_ref().take(NAMED_SHARDS_MAX).map(|shard| format!("{shard}/{}", planned.shards)).collect();
     if shards.next().is_some() {
         names.push("…".to_owned());
     }
@@ -111,8 +99,8 @@ fn describe_gap(planned: ShardedSeeds, campaign: &Campaign) -> String {
     )
 }
 
-/// The range from the first to the last seed, if the results hold every Nth seed for an N above 1, as `--shard` selects them.
-/// Files of format 1 show in no other way that they are shards.
+/// The range from the first to the last seed, if the results hold every Nth seed for an N above 1, as `--shard` selects
+/// them. Files of format 1 show in no other way that they are shards.
 fn inferred_shard_span(results: &Campaign) -> Option<RangeInclusive<u64>> {
     let seeds = || results.seeds.keys().copied();
     let mut steps = seeds().zip(seeds().skip(1)).map(|(seed, next)| next - seed);

@@ -1,4 +1,5 @@
-//! The modes of `lookback simulate`, with the options that each does not read. Those that clap rejects already are not listed.
+//! The modes of `lookback simulate`, with the options that each does not read. Those that clap rejects already are not
+//! listed.
 
 use lookback_command::modes::Mode;
 use lookback_command::modes::Unread::Only;
@@ -57,10 +58,7 @@ mod tests {
             ("--meta --json j", Some("--json has no effect with")),
             ("--meta --save d", Some("--save has no effect with --meta")),
             ("--seed 1 --trace --save d", None),
-            (
-                "--seed 1 --trace --shrink-runs 9",
-                Some("--shrink-runs has no effect with"),
-            ),
+            ("--seed 1 --trace --shrink-runs 9", Some("--shrink-runs has no effect with")),
             ("--plan p --jobs 2", Some("--jobs has no effect on")),
         ] {
             let line = format!("lookback simulate {options}");

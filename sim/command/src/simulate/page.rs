@@ -1,6 +1,7 @@
 //! The HTML report of a run: its promises, its picture, and the violations.
 //!
-//! A run of the reference model is drawn over its [`weeks`], and one of the specimen as a [`timeline`] of nodes and calls.
+//! A run of the reference model is drawn over its [`weeks`], and one of the specimen as a [`timeline`] of nodes and
+//! calls.
 
 mod timeline;
 mod weeks;
@@ -15,12 +16,7 @@ use maud::{Html, html};
 use super::promises::Table;
 
 /// Renders a self-contained page. The report must have the events of the log (`Level::Events`).
-pub fn render(
-    report: &Report,
-    table: &Table,
-    stories: &[Story],
-    reproduce_command: &str,
-) -> String {
+pub fn render(report: &Report, table: &Table, stories: &[Story], reproduce_command: &str) -> String {
     let (plan, stats) = (&report.plan, &report.stats);
     let title = format!("Seed {} of {}", plan.seed, plan.profile.name);
     let violations = &report.verdict.violations;

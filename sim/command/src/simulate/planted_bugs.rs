@@ -62,37 +62,20 @@ pub fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     let bugs: Vec<AnyBug> = AnyBug::all().filter(|bug| bug.system() == system).collect();
     let mut results = Vec::new();
     let work = |bug: &AnyBug| run_until_caught(args, *bug, &interrupt);
-    pool::run_in_order(
-        jobs(args),
-        &bugs,
-        "bugs",
-        &interrupt,
-        work,
-        |bar, bug, bug_result| {
-            bar.set_message(bug.name());
-            results.extend(bug_result?);
-            Ok(true)
-        },
-    )?;
+    pool::run_in_order(jobs(args), &bugs, "bugs", &interrupt, work, |bar, bug, bug_result| {
+        bar.set_message(bug.name());
+        results.extend(bug_result?);
+        Ok(true)
+    })?;
     let (after, of) = (results.len() as u64, bugs.len() as u64);
     let interrupted = (after < of).then_some(Interrupted { after, of });
-    print(&render_results(
-        args,
-        &results,
-        interrupted,
-        started.elapsed(),
-    ));
+    print(&render_results(args, &results, interrupted, started.elapsed()));
     if let Some(path) = &args.json {
-        let report = JsonReport {
-            interrupted,
-            mutants: &results,
-        };
+        let report = JsonReport { interrupted, mutants: &results };
         let json = serde_json::to_string_pretty(&report).unwrap_or_default();
         write_report(path, &format!("{json}\n"))?;
     }
-    let all_caught_without_false_alarms = results
-        .iter()
-        .all(|it| it.seeds.is_some() && it.clean_flagged.is_none());
+    let all_caught_without_false_alarms = results.iter().all(|it| it.seeds.is_some() && it.clean_flagged.is_none());
     Ok(if interrupt.is_requested() {
         INTERRUPTED
     } else if all_caught_without_false_alarms {
@@ -132,10 +115,7 @@ fn run_until_caught(
         if let Ok(report) = &result {
             bug_result.virtual_s += report.stats.virtual_us as f64 / 1e6;
         }
-        let Some(finding) = Finding::all(&result)
-            .into_iter()
-            .find(|it| bug.is_caught_by(it))
-        else {
+        let Some(finding) = Finding::all(&result).into_iter().find(|it| bug.is_caught_by(it)) else {
             continue;
         };
         bug_result.real_s = started.elapsed().as_secs_f64();
@@ -146,11 +126,7 @@ fn run_until_caught(
         bug_result.found = Some(finding.clone());
         let plan_without_bug = super::plan(&bug.campaign_config_without_bug(), seed)?;
         bug_result.clean_flagged = Finding::describe(&plan_without_bug.run(RunOptions::default()));
-        let failing = FailingPlan {
-            file_prefix: campaign::file_prefix(&bug.campaign_config(), seed),
-            plan,
-            finding,
-        };
+        let failing = FailingPlan { file_prefix: campaign::file_prefix(&bug.campaign_config(), seed), plan, finding };
         shrink_and_save(args, &failing, &mut bug_result, interrupt)?;
         return Ok(Some(bug_result));
     }
@@ -189,38 +165,24 @@ fn render_results(
 ) -> String {
     let mut table = comfy_table::Table::new();
     table.load_style(presets::NOTHING);
-    table.set_header([
-        "planted bug",
-        "seeds",
-        "virtual",
-        "real",
-        "found",
-        "steps",
-        "faults",
-        "load",
-        "shrinking",
-    ]);
+    table.set_header(["planted bug", "seeds", "virtual", "real", "found", "steps", "faults", "load", "shrinking"]);
     // The numeric columns.
     for column in [1, 2, 3, 5, 6, 7, 8] {
         if let Some(column) = table.column_mut(column) {
             column.set_cell_alignment(CellAlignment::Right);
         }
     }
-    let shrink_cell = |it: &BugResult, format_size: fn(Size) -> String| match (it.before, it.after)
-    {
+    let shrink_cell = |it: &BugResult, format_size: fn(Size) -> String| match (it.before, it.after) {
         (Some(before), Some(after)) => format!("{} of {}", format_size(after), format_size(before)),
         _ => "-".to_owned(),
     };
     for it in results {
         table.add_row([
             it.mutant.name().to_owned(),
-            it.seeds
-                .map_or_else(|| "ESCAPED".to_owned(), |seeds| seeds.to_string()),
+            it.seeds.map_or_else(|| "ESCAPED".to_owned(), |seeds| seeds.to_string()),
             format_duration((it.virtual_s * 1e6) as i64),
             format!("{:.1} s", it.real_s),
-            it.found
-                .as_ref()
-                .map_or_else(|| "-".to_owned(), ToString::to_string),
+            it.found.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string),
             shrink_cell(it, |size| size.steps.to_string()),
             shrink_cell(it, |size| size.faults.to_string()),
             shrink_cell(it, |size| format_duration(size.load_us)),
@@ -247,10 +209,7 @@ fn render_results(
         if let (Some(description), Some(seeds)) = (&it.clean_flagged, it.seeds) {
             let config = it.mutant.campaign_config_without_bug();
             let seed = args.from.saturating_add(seeds - 1);
-            text.push_str(&format!(
-                "{}   # flagged without a bug: {description}\n",
-                command::for_seed(&config, seed)
-            ));
+            text.push_str(&format!("{}   # flagged without a bug: {description}\n", command::for_seed(&config, seed)));
         }
     }
     text
@@ -286,8 +245,7 @@ mod tests {
 
     #[test]
     fn false_alarm_prints_a_command_that_reproduces_it() {
-        let args =
-            Options::parse_from(["simulate", "--bugs", "--system", "specimen", "--from", "7"]).args;
+        let args = Options::parse_from(["simulate", "--bugs", "--system", "specimen", "--from", "7"]).args;
         for bug in AnyBug::all() {
             let text = render_results(&args, &[false_alarm_result(bug)], None, Duration::ZERO);
             let line = text.lines().last().unwrap();
@@ -298,11 +256,7 @@ mod tests {
             let reparsed = Options::parse_from(arguments).args;
             let config = super::super::campaign_config(&reparsed).unwrap();
             // The bug was caught by the fourth seed counting from 7, which is 10.
-            assert_eq!(
-                (config, reparsed.seed),
-                (bug.campaign_config_without_bug(), Some(10)),
-                "{line}"
-            );
+            assert_eq!((config, reparsed.seed), (bug.campaign_config_without_bug(), Some(10)), "{line}");
         }
     }
 
@@ -321,9 +275,6 @@ mod tests {
         let interrupted = Interrupted { after: 1, of: 9 };
         let results = [false_alarm_result(AnyBug::all().next().unwrap())];
         let text = render_results(&args, &results, Some(interrupted), Duration::ZERO);
-        assert!(
-            text.contains("interrupted after 1 of 9 planted bugs"),
-            "{text}"
-        );
+        assert!(text.contains("interrupted after 1 of 9 planted bugs"), "{text}");
     }
 }

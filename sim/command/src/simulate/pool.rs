@@ -9,8 +9,8 @@ use lookback_command::CommandError;
 
 use super::interrupt::Interrupt;
 
-/// Runs `work` on `jobs` threads with a progress bar. `consume` receives the results in input order, and stops the pool by
-/// returning false or an error. No work starts after an interrupt.
+/// Runs `work` on `jobs` threads with a progress bar. `consume` receives the results in input order, and stops the pool
+/// by returning false or an error. No work starts after an interrupt.
 ///
 /// # Errors
 /// The error of `consume`.
@@ -47,10 +47,7 @@ pub fn run_in_order<W: Sync, T: Send>(
         let mut next_to_deliver = 0;
         for (index, output) in receiver {
             completed.insert(index, output);
-            while let (Some(output), Some(input)) = (
-                completed.remove(&next_to_deliver),
-                inputs.get(next_to_deliver),
-            ) {
+            while let (Some(output), Some(input)) = (completed.remove(&next_to_deliver), inputs.get(next_to_deliver)) {
                 next_to_deliver += 1;
                 bar.inc(1);
                 let should_continue = consume(&bar, input, output);
@@ -87,15 +84,7 @@ mod tests {
             results.push(twice);
             Ok(*number < last)
         };
-        run_in_order(
-            jobs,
-            &inputs,
-            "numbers",
-            &Interrupt::default(),
-            |it| it * 2,
-            consume,
-        )
-        .unwrap();
+        run_in_order(jobs, &inputs, "numbers", &Interrupt::default(), |it| it * 2, consume).unwrap();
         results
     }
 

@@ -1,5 +1,6 @@
-//! The table of a campaign. For the reference model it has the promises, in the words of `lookback check --profile promises`.
-//! Runs of the specimen are too short for most of those, so their table has the guarantees of its contract that they did judge.
+//! The table of a campaign. For the reference model it has the promises, in the words of
+//! `lookback check --profile promises`. Runs of the specimen are too short for most of those, so their table has the
+//! guarantees of its contract that they did judge.
 
 use lookback_checker::Contract;
 use lookback_command::counted;
@@ -28,21 +29,13 @@ const SPECIMEN_ROWS: [(Guarantee, &str, &str); 5] = [
         "a backup holds the table as it was, to within a minute",
         "a backup is a snapshot of its table",
     ),
-    (
-        Guarantee::Survival,
-        "a backup survives the deletion of its table",
-        "a backup survives the deletion of its table",
-    ),
+    (Guarantee::Survival, "a backup survives the deletion of its table", "a backup survives the deletion of its table"),
     (
         Guarantee::SystemBackup,
         "a SYSTEM backup holds the table as it was deleted",
         "a SYSTEM backup holds the table as it was deleted",
     ),
-    (
-        Guarantee::PointInTime,
-        "a restore brings back a recent time",
-        "a restore is a snapshot of a recent time",
-    ),
+    (Guarantee::PointInTime, "a restore brings back a recent time", "a restore is a snapshot of a recent time"),
     (
         Guarantee::Export,
         "an export holds the table as it was, to within a minute",
@@ -72,12 +65,7 @@ pub enum Standing {
 
 impl Row {
     /// `None` if the promise was not judged.
-    fn judged(
-        promise: &str,
-        broken_count: usize,
-        check_count: Option<u64>,
-        check: &str,
-    ) -> Option<Self> {
+    fn judged(promise: &str, broken_count: usize, check_count: Option<u64>, check: &str) -> Option<Self> {
         let (standing, verdict) = if broken_count > 0 {
             let seeds = counted(broken_count, "seed");
             (Standing::Broken, format!("broken in {seeds}"))
@@ -85,11 +73,7 @@ impl Row {
             let checks = counted(check_count?, check);
             (Standing::Kept, format!("kept ({checks})"))
         };
-        Some(Self {
-            promise: promise.to_owned(),
-            standing,
-            verdict,
-        })
+        Some(Self { promise: promise.to_owned(), standing, verdict })
     }
 }
 
@@ -128,9 +112,10 @@ impl Table {
 
     fn of_specimen(campaign: &Campaign) -> Self {
         let mut table = Self::default();
-        let decided_seeds = campaign.seeds.values().filter(|seed| {
-            seed.unknowns == 0 && (seed.findings.is_empty() || seed.broken_guarantees.is_some())
-        });
+        let decided_seeds = campaign
+            .seeds
+            .values()
+            .filter(|seed| seed.unknowns == 0 && (seed.findings.is_empty() || seed.broken_guarantees.is_some()));
         table.add_if_judged(
             "the reads and writes of each item are linearizable",
             broken_count(campaign, Guarantee::Items, &[]),
@@ -138,17 +123,12 @@ impl Table {
             "call",
         );
         let profile = Profile::named(&campaign.kind.profile, 0);
-        let is_exact =
-            profile.is_some_and(|it| Specimen.contract(&it).name == Contract::snapshot().name);
+        let is_exact = profile.is_some_and(|it| Specimen.contract(&it).name == Contract::snapshot().name);
         for (guarantee, dynamodb_text, snapshot_text) in SPECIMEN_ROWS {
             let promise = PROMISES.iter().find(|it| it.guarantee == guarantee);
             if let Some(promise) = promise {
                 table.add_if_judged(
-                    if is_exact {
-                        snapshot_text
-                    } else {
-                        dynamodb_text
-                    },
+                    if is_exact { snapshot_text } else { dynamodb_text },
                     broken_count(campaign, guarantee, &[]),
                     promise.check_count(campaign),
                     promise.check,
@@ -160,12 +140,12 @@ impl Table {
 
     fn add_if_judged(&mut self, text: &str, broken_count: usize, check_count: u64, check: &str) {
         let check_count = Some(check_count).filter(|count| *count > 0);
-        self.rows
-            .extend(Row::judged(text, broken_count, check_count, check));
+        self.rows.extend(Row::judged(text, broken_count, check_count, check));
     }
 }
 
-/// The number of seeds that break a guarantee. The results of earlier releases only cite a clause, which has to be among `clauses`.
+/// The number of seeds that break a guarantee. The results of earlier releases only cite a clause, which has to be
+/// among `clauses`.
 fn broken_count(campaign: &Campaign, guarantee: Guarantee, clauses: &[String]) -> usize {
     let is_cited = |finding: &Finding| matches!(finding, Finding::Violation { rule, .. } if clauses.contains(rule));
     let is_broken = |seed: &&SeedResult| match &seed.broken_guarantees {
@@ -184,10 +164,7 @@ mod tests {
 
     fn campaign(checked: &str, reached: &[&str]) -> Campaign {
         let profile = "reference".to_owned();
-        let mut campaign = Campaign::new(Kind {
-            profile,
-            mutant: None,
-        });
+        let mut campaign = Campaign::new(Kind { profile, mutant: None });
         let seed = campaign.seeds.entry(1).or_default();
         seed.checks_by_promise.insert(checked.to_owned(), 2);
         campaign.reached = reached.iter().map(|it| ((*it).to_owned(), 1)).collect();
@@ -212,10 +189,7 @@ mod tests {
     #[test]
     fn a_failing_seed_of_an_earlier_release_breaks_what_it_cites_and_keeps_nothing() {
         let mut campaign = campaign("exports", &[]);
-        let finding = Finding::Violation {
-            rule: "RATE-004".to_owned(),
-            grade: Grade::Documented,
-        };
+        let finding = Finding::Violation { rule: "RATE-004".to_owned(), grade: Grade::Documented };
         campaign.seeds.entry(1).or_default().findings.push(finding);
         let table = Table::of(&campaign);
         assert_eq!(table.rows[3].verdict, "broken in 1 seed");

@@ -1,5 +1,5 @@
-//! The reference model (an in-memory implementation of DynamoDB) as a simulated system. Only this program depends on both
-//! the model and the simulation library.
+//! The reference model (an in-memory implementation of DynamoDB) as a simulated system. Only this program depends on
+//! both the model and the simulation library.
 
 mod bugs;
 mod host;
@@ -38,8 +38,8 @@ pub struct Reference {
     /// How the model behaves where the documentation permits several behaviours.
     choices: ChoiceMode,
     throttling: RateLimits,
-    /// How many items the model handles in one step of a restore, a backfill, an export or an import. Without it, the small
-    /// tables of these runs need one step.
+    /// How many items the model handles in one step of a restore, a backfill, an export or an import. Without it, the
+    /// small tables of these runs need one step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     items_per_step: Option<NonZeroUsize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -84,11 +84,7 @@ impl ReferencePlan {
             items_per_step: NonZeroUsize::new((seed % 7) as usize),
             bug,
         };
-        Self {
-            version: VERSION,
-            reference,
-            scenario: Scenario::new(seed),
-        }
+        Self { version: VERSION, reference, scenario: Scenario::new(seed) }
     }
 }
 

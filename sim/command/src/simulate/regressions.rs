@@ -15,7 +15,8 @@ pub const PLAN_SUFFIX: &str = ".plan.json";
 
 const OPTION: &str = "--regressions";
 
-/// Runs the plans in the folder and its subfolders, and returns whether any still has a finding. A missing folder has none.
+/// Runs the plans in the folder and its subfolders, and returns whether any still has a finding. A missing folder has
+/// none.
 ///
 /// # Errors
 /// The folder or one of its plans cannot be read.
@@ -30,11 +31,7 @@ pub fn replay(folder: &Path) -> Result<bool, CommandError> {
             print(&(worst.text(columns()) + "\n"));
         }
     }
-    print(&format!(
-        "{} in {}: {failing_count} with a finding\n",
-        counted(plans.len(), "saved plan"),
-        folder.display()
-    ));
+    print(&format!("{} in {}: {failing_count} with a finding\n", counted(plans.len(), "saved plan"), folder.display()));
     Ok(failing_count > 0)
 }
 

@@ -24,26 +24,15 @@ pub struct Files {
 ///
 /// # Errors
 /// A file cannot be written.
-pub fn save(
-    folder: &Path,
-    name: &str,
-    plan: &AnyPlan,
-    result: &Result<Report, String>,
-) -> Result<Files, CommandError> {
+pub fn save(folder: &Path, name: &str, plan: &AnyPlan, result: &Result<Report, String>) -> Result<Files, CommandError> {
     let path = |extension: &str| folder.join(format!("{name}.{extension}"));
-    let mut files = Files {
-        plan: path("plan.json"),
-        others: Vec::new(),
-    };
+    let mut files = Files { plan: path("plan.json"), others: Vec::new() };
     write(&files.plan, &plan.to_json())?;
     let Ok(report) = result else {
         return Ok(files);
     };
     let history = path("jsonl");
-    write(
-        &history,
-        &String::from_utf8_lossy(&to_lines(&report.history)),
-    )?;
+    write(&history, &String::from_utf8_lossy(&to_lines(&report.history)))?;
     let verdict = path("verdict.json");
     let violated = report.verdict.violations.iter().map(|it| it.rule.name());
     // Also the rules that the checker could not decide.

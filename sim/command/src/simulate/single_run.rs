@@ -66,11 +66,7 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
         return Ok(0);
     };
     if plan.is_generated() && !args.trace && args.shrink_runs > 0 {
-        let failing = FailingPlan {
-            file_prefix,
-            plan,
-            finding,
-        };
+        let failing = FailingPlan { file_prefix, plan, finding };
         // Ctrl-C ends a single run at once.
         failing.shrink_and_save(args, &Interrupt::default())?;
     }
@@ -121,13 +117,7 @@ fn render_report(report: &Report, stories: &[Story], real_s: f64, args: &Simulat
         let _ = write!(text, "\n{}", stories::text(stories));
     }
     for unknown in &report.verdict.unknowns {
-        let _ = writeln!(
-            text,
-            "not judged: {} of {}: {}",
-            unknown.rule.name(),
-            unknown.subject,
-            unknown.reason
-        );
+        let _ = writeln!(text, "not judged: {} of {}: {}", unknown.rule.name(), unknown.subject, unknown.reason);
     }
     let summary = match stories.len() {
         0 => "nothing was found".to_owned(),

@@ -1,4 +1,5 @@
-//! Tells the findings of a run as stories: the violations of its history, and those that its workload has noticed itself.
+//! Tells the findings of a run as stories: the violations of its history, and those that its workload has noticed
+//! itself.
 
 use std::collections::BTreeSet;
 
@@ -42,10 +43,7 @@ pub fn text(stories: &[Story]) -> String {
 
 /// The story of a seed of which only the results were stored. They have a description, but no calls.
 pub fn of_description(description: &str) -> Story {
-    let witness = Witness {
-        summary: plain::text(description),
-        ..Witness::default()
-    };
+    let witness = Witness { summary: plain::text(description), ..Witness::default() };
     let mut story = failure(witness.headline());
     story.fact("got", witness.details());
     story
@@ -69,14 +67,8 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
         if exact.is_empty() {
             let mut story = failure(broken.promise);
             story.events = teller.calls_about(&broken.subject);
-            if let (true, Some((at_us, operation, input))) =
-                (story.events.is_empty(), &broken.origin)
-            {
-                story.events.push(Event::new(
-                    seconds(*at_us),
-                    operation,
-                    &plain::request_text(input),
-                ));
+            if let (true, Some((at_us, operation, input))) = (story.events.is_empty(), &broken.origin) {
+                story.events.push(Event::new(seconds(*at_us), operation, &plain::request_text(input)));
             }
             add_faults(&mut story, report, Some(broken.at_us));
             story.fact("expected", &plain::text(&broken.expected));
@@ -88,10 +80,7 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
     for operation in &report.unfinished {
         let mut story = failure("an operation does not finish");
         story.fact("expected", "its end, once the faults are over");
-        story.fact(
-            "got",
-            &format!("it is still running: {}", with_operation_names(operation)),
-        );
+        story.fact("got", &format!("it is still running: {}", with_operation_names(operation)));
         stories.push(story);
     }
     let mut titles = BTreeSet::new();
@@ -103,22 +92,17 @@ fn seconds(at_us: i64) -> f64 {
     (at_us - EPOCH_US) as f64 / 1e6
 }
 
-/// Shows the faults of a recovery run among the calls of a story. If the run has few, as after shrinking, each of them matters. Otherwise
-/// those of the service and its S3 are shown that have struck during the story: all if they are few, and the first ones after the
-/// request of work that a client has found wrong at `noticed_us`.
+/// Shows the faults of a recovery run among the calls of a story. If the run has few, as after shrinking, each of them
+/// matters. Otherwise those of the service and its S3 are shown that have struck during the story: all if they are few,
+/// and the first ones after the request of work that a client has found wrong at `noticed_us`.
 fn add_faults(story: &mut Story, report: &Report, noticed_us: Option<i64>) {
-    let mut faults = Vec::from_iter(report.history.entries.iter().filter_map(
-        |entry| match entry {
-            Entry::Fault(fault) if !report.struck.is_empty() => {
-                let note = fault.note.as_deref().unwrap_or_default();
-                Some((
-                    fault,
-                    Event::new(seconds(fault.at_us), &format!("({})", fault.kind), note),
-                ))
-            }
-            _ => None,
-        },
-    ));
+    let mut faults = Vec::from_iter(report.history.entries.iter().filter_map(|entry| match entry {
+        Entry::Fault(fault) if !report.struck.is_empty() => {
+            let note = fault.note.as_deref().unwrap_or_default();
+            Some((fault, Event::new(seconds(fault.at_us), &format!("({})", fault.kind), note)))
+        }
+        _ => None,
+    }));
     if report.struck.len() > FAULTS_SHOWN_MAX {
         let (Some(first), Some(last)) = (story.events.first(), story.events.last()) else {
             return;
@@ -126,20 +110,12 @@ fn add_faults(story: &mut Story, report: &Report, noticed_us: Option<i64>) {
         let period_s = match noticed_us {
             // The changes of a table are only its background, while all attempts at a call belong to the story.
             Some(noticed_us) => {
-                let attempts = story
-                    .events
-                    .iter()
-                    .rev()
-                    .take_while(|it| it.operation == last.operation);
+                let attempts = story.events.iter().rev().take_while(|it| it.operation == last.operation);
                 attempts.last().unwrap_or(last).at_s..=seconds(noticed_us) as u64
             }
             None => first.at_s..=last.at_s,
         };
-        let is_of_call = |kind: &str| {
-            FaultKind::ALL
-                .iter()
-                .any(|it| it.name() == kind && it.is_of_client())
-        };
+        let is_of_call = |kind: &str| FaultKind::ALL.iter().any(|it| it.name() == kind && it.is_of_client());
         faults.retain(|(fault, event)| period_s.contains(&event.at_s) && !is_of_call(&fault.kind));
         if noticed_us.is_none() && faults.len() > FAULTS_SHOWN_MAX {
             return;
@@ -147,16 +123,12 @@ fn add_faults(story: &mut Story, report: &Report, noticed_us: Option<i64>) {
         faults.truncate(FAULTS_SHOWN_MAX);
     }
     for (_, event) in faults {
-        // Times are whole seconds. Within one, a fault most likely follows the first call, and precedes the one that shows its damage.
+        // Times are whole seconds. Within one, a fault most likely follows the first call, and precedes the one that
+        // shows its damage.
         let after_calls = story.events.partition_point(|it| it.at_s <= event.at_s);
-        let is_last = story
-            .events
-            .last()
-            .is_some_and(|it| it.at_s == event.at_s && !it.operation.starts_with('('))
+        let is_last = story.events.last().is_some_and(|it| it.at_s == event.at_s && !it.operation.starts_with('('))
             && after_calls > 1;
-        story
-            .events
-            .insert(after_calls - usize::from(is_last), event);
+        story.events.insert(after_calls - usize::from(is_last), event);
     }
 }
 
@@ -165,15 +137,13 @@ fn with_operation_names(text: &str) -> String {
     RESTORES.iter().fold(text.to_owned(), replace)
 }
 
-/// The stories of the items that are wrong only by the exact clock of a simulation. The contract tolerates them, so the verdict has
-/// no witness of them.
+/// The stories of the items that are wrong only by the exact clock of a simulation. The contract tolerates them, so the
+/// verdict has no witness of them.
 fn without_tolerance(report: &Report, contract: &Contract) -> Vec<Story> {
     let mut exact = contract.clone();
     for promise in exact.artefacts.values_mut() {
         promise.band_us = promise.sure_us.unwrap_or(promise.band_us);
     }
     let verdict = judge(&report.history, &exact, &Options::default());
-    Teller::new(&report.history, &verdict, &exact)
-        .starting_at(EPOCH_US)
-        .stories()
+    Teller::new(&report.history, &verdict, &exact).starting_at(EPOCH_US).stories()
 }

@@ -68,13 +68,9 @@ fn described(name: &str) -> String {
     }
 }
 
-/// The summary, with the real time if it is given. Only `is_verbose` adds the coverage of a campaign that it does not fail.
-pub fn text(
-    campaign: &Campaign,
-    titles: &Titles,
-    elapsed: Option<Duration>,
-    is_verbose: bool,
-) -> String {
+/// The summary, with the real time if it is given. Only `is_verbose` adds the coverage of a campaign that it does not
+/// fail.
+pub fn text(campaign: &Campaign, titles: &Titles, elapsed: Option<Duration>, is_verbose: bool) -> String {
     let mut name = campaign.kind.profile.clone();
     let is_reference = name.starts_with(recovery::PROFILE);
     if let Some(bug) = campaign.kind.mutant {
@@ -92,11 +88,7 @@ pub fn text(
         true => "Lookback's reference model",
         false => "The specimen, not the reference model",
     };
-    let _ = writeln!(
-        text,
-        "{system}, over {} of virtual time\n",
-        virtual_time(campaign)
-    );
+    let _ = writeln!(text, "{system}, over {} of virtual time\n", virtual_time(campaign));
     let table = promises::Table::of(campaign);
     let width = table.rows.iter().map(|it| it.promise.len()).max();
     for row in &table.rows {
@@ -107,37 +99,21 @@ pub fn text(
 
     let mut lines = Lines::new(0, 7, None);
     let (calls, recoveries) = (counted(sum(|it| it.calls), "call"), sum(|it| it.artefacts));
-    lines.line(
-        "checked",
-        &format!("{calls}, and the items of {recoveries} backups, restores and exports"),
-    );
+    lines.line("checked", &format!("{calls}, and the items of {recoveries} backups, restores and exports"));
     lines.line("faults", &faults(campaign, sum(|it| it.faults as u64)));
     if let unknowns @ 1.. = sum(|it| it.unknowns as u64) {
         let checks = counted(unknowns, "check");
-        lines.line(
-            "not judged:",
-            &format!("{checks}; a run of a single seed gives the reasons"),
-        );
+        lines.line("not judged:", &format!("{checks}; a run of a single seed gives the reasons"));
     }
     if is_verbose || !campaign.never_reached().is_empty() {
         lines.line("reached", &coverage(campaign));
     }
     for (cause, seeds) in seeds_by_cause(campaign) {
         let listed = Vec::from_iter(seeds.iter().take(SEEDS_LISTED_MAX).map(u64::to_string));
-        let more = if seeds.len() > listed.len() {
-            ", …"
-        } else {
-            ""
-        };
+        let more = if seeds.len() > listed.len() { ", …" } else { "" };
         let count = counted(seeds.len(), "seed");
-        let title = titles
-            .get(cause)
-            .cloned()
-            .unwrap_or_else(|| cause.to_string());
-        lines.line(
-            "found",
-            &format!("{title}, in {count}: {}{more}", listed.join(", ")),
-        );
+        let title = titles.get(cause).cloned().unwrap_or_else(|| cause.to_string());
+        lines.line("found", &format!("{title}, in {count}: {}{more}", listed.join(", ")));
     }
     let failing = Vec::from_iter(campaign.failing().map(|(seed, _)| seed));
     let outcome = match (failing.as_slice(), table.kept_count(), table.rows.len()) {
@@ -146,18 +122,15 @@ pub fn text(
         _ if campaign.read_no_artefact() => {
             "no backup, restore or export was read; a whole campaign must read one, so run more seeds".to_owned()
         }
-        _ if !campaign.never_reached().is_empty() => format!(
-            "a campaign of {REACHES_ALL_FROM} seeds must reach every rare situation, so this campaign fails"
-        ),
+        _ if !campaign.never_reached().is_empty() => {
+            format!("a campaign of {REACHES_ALL_FROM} seeds must reach every rare situation, so this campaign fails")
+        }
         _ if !is_reference => "nothing was found; --system reference judges DynamoDB's six promises".to_owned(),
         (_, kept, all) if kept == all => format!("nothing was found, and all {all} promises are kept"),
         _ => "nothing was found; more --seeds judge more promises".to_owned(),
     };
     let time = elapsed.map(|it| format!(" ({:.1} s)", it.as_secs_f64()));
-    lines.line(
-        "result",
-        &format!("{seeds}: {outcome}{}", time.unwrap_or_default()),
-    );
+    lines.line("result", &format!("{seeds}: {outcome}{}", time.unwrap_or_default()));
     text + &lines.text()
 }
 
@@ -165,15 +138,9 @@ pub fn text(
 fn faults(campaign: &Campaign, injected_count: u64) -> String {
     let mut faults = Vec::from_iter(campaign.totals(|it| &it.faults_by_kind));
     faults.sort_by_key(|(_, count)| Reverse(*count));
-    match Vec::from_iter(
-        faults
-            .iter()
-            .map(|(kind, count)| format!("{count} {}", fault_name(kind))),
-    ) {
+    match Vec::from_iter(faults.iter().map(|(kind, count)| format!("{count} {}", fault_name(kind)))) {
         kinds if kinds.is_empty() => injected_count.to_string(),
-        kinds => {
-            Vec::from_iter(kinds.chunks(FAULT_KINDS_PER_LINE).map(|it| it.join(", "))).join(",\n")
-        }
+        kinds => Vec::from_iter(kinds.chunks(FAULT_KINDS_PER_LINE).map(|it| it.join(", "))).join(",\n"),
     }
 }
 
@@ -202,10 +169,7 @@ fn coverage(campaign: &Campaign) -> String {
     let (all, kinds) = (campaign.reached.len(), campaign.coverage.len());
     let mut text = format!("{} of {all} rare situations", all - unreached.len());
     if let Some(last) = campaign.coverage.values().max() {
-        let _ = write!(
-            text,
-            ", and {kinds} kinds of events, the last new one in seed {last}"
-        );
+        let _ = write!(text, ", and {kinds} kinds of events, the last new one in seed {last}");
     }
     for (name, _) in unreached {
         let _ = write!(text, "\nnever: {}", described(name));
@@ -223,10 +187,7 @@ mod tests {
     fn a_missed_situation_is_listed_on_request_or_if_it_fails_the_campaign() {
         let summary = |seed_count: usize, is_verbose| {
             let profile = "swarm".to_owned();
-            let mut campaign = Campaign::new(Kind {
-                profile,
-                mutant: None,
-            });
+            let mut campaign = Campaign::new(Kind { profile, mutant: None });
             for seed in 0..seed_count as u64 {
                 campaign.seeds.entry(seed).or_default().artefacts = 1;
             }

@@ -34,20 +34,15 @@ impl AnyBug {
         let bug = planted.or_else(|| ReferenceBug::named(name).map(Self::Reference));
         bug.ok_or_else(|| {
             let names = Vec::from_iter(Self::all().map(Self::name)).join(", ");
-            CommandError(format!(
-                "no planted bug is called {name:?}: give --bug one of {names}"
-            ))
+            CommandError(format!("no planted bug is called {name:?}: give --bug one of {names}"))
         })
     }
 
-    /// The planted bug of a campaign. `CampaignConfig::mutant` can only hold a bug of the specimen, so a bug of the reference
-    /// model is encoded in the profile name.
+    /// The planted bug of a campaign. `CampaignConfig::mutant` can only hold a bug of the specimen, so a bug of the
+    /// reference model is encoded in the profile name.
     pub fn from_campaign_config(config: &CampaignConfig) -> Option<Self> {
         let reference = ReferenceBug::all().find(|bug| bug.system_name() == config.profile);
-        config
-            .mutant
-            .map(Self::Specimen)
-            .or(reference.map(Self::Reference))
+        config.mutant.map(Self::Specimen).or(reference.map(Self::Reference))
     }
 
     pub fn name(self) -> &'static str {
@@ -74,14 +69,8 @@ impl AnyBug {
     /// The campaign that exposes the bug.
     pub fn campaign_config(self) -> CampaignConfig {
         match self {
-            Self::Specimen(bug) => CampaignConfig {
-                profile: bug.shown_by().to_owned(),
-                mutant: Some(bug),
-            },
-            Self::Reference(bug) => CampaignConfig {
-                profile: bug.system_name().to_owned(),
-                mutant: None,
-            },
+            Self::Specimen(bug) => CampaignConfig { profile: bug.shown_by().to_owned(), mutant: Some(bug) },
+            Self::Reference(bug) => CampaignConfig { profile: bug.system_name().to_owned(), mutant: None },
         }
     }
 
@@ -91,10 +80,7 @@ impl AnyBug {
             Self::Specimen(bug) => bug.shown_by(),
             Self::Reference(_) => PROFILE,
         };
-        CampaignConfig {
-            profile: profile.to_owned(),
-            mutant: None,
-        }
+        CampaignConfig { profile: profile.to_owned(), mutant: None }
     }
 
     /// Whether a finding counts as detecting this bug. For the reference model, the finding must be a violation of the
@@ -145,8 +131,7 @@ impl AnyPlan {
     }
 
     pub fn from_json(text: &str) -> Result<Self, String> {
-        let file: Value =
-            lookback_files::read(text, reference::VERSION).map_err(|error| error.to_string())?;
+        let file: Value = lookback_files::read(text, reference::VERSION).map_err(|error| error.to_string())?;
         if file.get("reference").is_none() && file.get("scenario").is_none() {
             return Ok(Self::Specimen(Box::new(Plan::from_json(text)?)));
         }
@@ -169,10 +154,7 @@ impl AnyPlan {
             Self::Specimen(plan) => (plan.profile.name.as_str(), plan.bug),
             Self::Reference(plan) => (plan.reference.name(), None),
         };
-        CampaignConfig {
-            profile: profile.to_owned(),
-            mutant,
-        }
+        CampaignConfig { profile: profile.to_owned(), mutant }
     }
 
     pub fn contract(&self) -> Contract {

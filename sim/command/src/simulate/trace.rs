@@ -35,23 +35,10 @@ pub fn render(report: &Report, stories: &[Story]) -> String {
     let mut names = Names::default();
     for entry in &report.logged.entries {
         let (at_us, actor, what, details) = match entry {
-            Logged::Event(it) => (
-                it.at_us,
-                it.actor.clone(),
-                it.kind.as_str(),
-                names.in_text(&it.details),
-            ),
-            Logged::Call(it) => (
-                it.sent_us,
-                format!("c{}", it.client),
-                it.operation.name(),
-                call(it, &mut names),
-            ),
+            Logged::Event(it) => (it.at_us, it.actor.clone(), it.kind.as_str(), names.in_text(&it.details)),
+            Logged::Call(it) => (it.sent_us, format!("c{}", it.client), it.operation.name(), call(it, &mut names)),
         };
-        let line = format!(
-            "{:>17}  {actor:ACTOR_WIDTH$}  {what:OPERATION_WIDTH$}  {details}",
-            time(at_us)
-        );
+        let line = format!("{:>17}  {actor:ACTOR_WIDTH$}  {what:OPERATION_WIDTH$}  {details}", time(at_us));
         // Writing to memory does not fail.
         let _written = writeln!(text, "{}", line.trim_end());
     }

@@ -13,10 +13,7 @@ const FOLDER: &str = env!("CARGO_TARGET_TMPDIR");
 /// followed by stderr.
 pub fn simulate(arguments: &str, status: i32) -> String {
     let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
-    command
-        .current_dir(FOLDER)
-        .arg("simulate")
-        .args(arguments.split(' '));
+    command.current_dir(FOLDER).arg("simulate").args(arguments.split(' '));
     let output = command.output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert_eq!(output.status.code(), Some(status), "{text}");
@@ -69,14 +66,8 @@ fn a_seed_gives_the_same_event_log_in_two_processes() {
 fn saved_plan_and_history_reproduce_a_shrunk_bug() {
     let printed = simulate("--bug system-backup-expires-early --save found", 1);
     assert!(printed.contains("  DeleteTable "), "{printed}");
-    assert!(
-        printed.contains("35 days        broken in 1 seed\n"),
-        "{printed}"
-    );
-    let name = printed
-        .split_whitespace()
-        .find_map(|word| word.strip_suffix(".jsonl"))
-        .unwrap();
+    assert!(printed.contains("35 days        broken in 1 seed\n"), "{printed}");
+    let name = printed.split_whitespace().find_map(|word| word.strip_suffix(".jsonl")).unwrap();
     let history = history::read(&read(&format!("{name}.jsonl"))).unwrap();
     let contract = Contract::builtin(history.header.contract.as_ref().unwrap()).unwrap();
     let verdict = judge(&history, &contract, &Options::default());
@@ -84,45 +75,22 @@ fn saved_plan_and_history_reproduce_a_shrunk_bug() {
     let clause = &verdict.violations[0].clauses[0];
     assert!(["SYSTEM-BACKUP-004", "SYSTEM-BACKUP-005"].contains(&clause.as_str()));
     assert!(name.ends_with(&clause.to_lowercase()), "{name}");
-    simulate(
-        &format!("--plan {name}.plan.json --html found/page.html"),
-        1,
-    );
+    simulate(&format!("--plan {name}.plan.json --html found/page.html"), 1);
 
     let plan: Value = serde_json::from_slice(&read(&format!("{name}.plan.json"))).unwrap();
     assert!(plan["scenario"]["steps"].as_array().unwrap().len() <= 5);
     for (pointer, value, status, message) in [
         ("/reference/bug", Value::Null, 0, "nothing was found"),
-        (
-            "/scenario/faults",
-            json!({ "per_mille": { "crash": 1_000 } }),
-            2,
-            "per_mille.crash is at most 200",
-        ),
-        (
-            "/scenario/faults",
-            json!({ "per_mille": { "fire": 1 } }),
-            2,
-            "unknown variant `fire`",
-        ),
+        ("/scenario/faults", json!({ "per_mille": { "crash": 1_000 } }), 2, "per_mille.crash is at most 200"),
+        ("/scenario/faults", json!({ "per_mille": { "fire": 1 } }), 2, "unknown variant `fire`"),
         (
             "/scenario/faults",
             json!({ "listed": [{ "step": 0, "call": "PutItem", "kind": "s3-hang" }] }),
             2,
             "listed[0].kind: s3-hang cannot strike at PutItem",
         ),
-        (
-            "/scenario/steps/0",
-            json!({"Wait": {"duration_s": u64::MAX}}),
-            2,
-            "365 days",
-        ),
-        (
-            "/scenario/steps/0",
-            json!({"Read": {"table": 77}}),
-            2,
-            "steps[0]",
-        ),
+        ("/scenario/steps/0", json!({"Wait": {"duration_s": u64::MAX}}), 2, "365 days"),
+        ("/scenario/steps/0", json!({"Read": {"table": 77}}), 2, "steps[0]"),
     ] {
         let mut plan = plan.clone();
         *plan.pointer_mut(pointer).unwrap() = value;
@@ -144,40 +112,19 @@ fn a_passing_seed_saves_a_plan_with_the_same_digest_with_and_without_a_trace() {
     let plan: Value = serde_json::from_slice(&read("passed/reference-2.plan.json")).unwrap();
     assert_ne!(plan["scenario"]["faults"]["listed"], json!([]));
     let history = history::read(&read("passed/reference-2.jsonl")).unwrap();
-    assert!(
-        judge(
-            &history,
-            &Contract::dynamodb_exclusive(),
-            &Options::default()
-        )
-        .is_pass()
-    );
+    assert!(judge(&history, &Contract::dynamodb_exclusive(), &Options::default()).is_pass());
 }
 
 #[test]
 fn a_trace_has_requests_faults_and_the_finding_in_short_lines() {
     let printed = simulate("--bug restart-loses-the-last-puts --seed 1 --trace", 1);
-    let puts = printed
-        .lines()
-        .filter(|it| it.contains(" c0       PutItem "));
-    assert!(
-        puts.inspect(|it| assert!(it.contains(" {") && it.contains(" → "), "{it}"))
-            .count()
-            > 10
-    );
-    for words in [
-        "  fault    crash  ",
-        "  service  restart\n",
-        "<backup 1 of table-",
-        "\n  expected  the item {",
-    ] {
+    let puts = printed.lines().filter(|it| it.contains(" c0       PutItem "));
+    assert!(puts.inspect(|it| assert!(it.contains(" {") && it.contains(" → "), "{it}")).count() > 10);
+    for words in ["  fault    crash  ", "  service  restart\n", "<backup 1 of table-", "\n  expected  the item {"] {
         assert!(printed.contains(words), "{words}");
     }
     for line in printed.lines() {
-        assert!(
-            line.chars().count() < 1_000 && !line.contains("arn:aws:dynamodb"),
-            "{line}"
-        );
+        assert!(line.chars().count() < 1_000 && !line.contains("arn:aws:dynamodb"), "{line}");
     }
 }
 
@@ -216,11 +163,7 @@ fn a_finding_is_kept_in_the_users_folder_and_fails_later_runs_until_it_is_fixed(
     std::fs::rename(&path, &moved).unwrap();
     std::fs::write(folder.join("notes.json"), "{}").unwrap();
     let printed = simulate(&later, 1);
-    assert!(
-        printed.contains("1 saved plan in kept: 1 with")
-            && printed.contains("leaves out notes.json"),
-        "{printed}"
-    );
+    assert!(printed.contains("1 saved plan in kept: 1 with") && printed.contains("leaves out notes.json"), "{printed}");
     std::fs::rename(&moved, &path).unwrap();
 
     let mut plan: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();

@@ -4,15 +4,8 @@ use crate::reference::simulate;
 
 /// Planted bugs of the model that its first seed catches, for each row in order.
 const BUGS_BY_ROW: [&[&str]; 6] = [
-    &[
-        "backup-before-the-band",
-        "restores-of-one-backup-differ",
-        "indexes-not-restored",
-    ],
-    &[
-        "backups-deleted-with-the-table",
-        "backups-emptied-with-the-table",
-    ],
+    &["backup-before-the-band", "restores-of-one-backup-differ", "indexes-not-restored"],
+    &["backups-deleted-with-the-table", "backups-emptied-with-the-table"],
     &[
         "system-backup-expires-late",
         "system-backup-two-seconds-old",
@@ -20,16 +13,8 @@ const BUGS_BY_ROW: [&[&str]; 6] = [
         "system-backup-reports-half-the-period",
     ],
     &["rate-limit-off-by-one", "throttling-outlasts-the-burst"],
-    &[
-        "restore-20-ms-early",
-        "restore-a-minute-early",
-        "window-of-17-days",
-    ],
-    &[
-        "export-loses-an-item",
-        "export-turns-numbers-into-strings",
-        "old-images-dropped",
-    ],
+    &["restore-20-ms-early", "restore-a-minute-early", "window-of-17-days"],
+    &["export-loses-an-item", "export-turns-numbers-into-strings", "old-images-dropped"],
 ];
 
 /// The rows of a summary, each as its text and its verdict without the details.
@@ -39,19 +24,13 @@ fn rows(printed: &str) -> Vec<(&str, &str)> {
     let rows = lines.take_while(|line| !line.is_empty()).map(|line| {
         let (text, verdict) = line.trim().split_once("   ").unwrap();
         let mut verdicts = ["kept", "broken", "not judged"].into_iter();
-        (
-            text,
-            verdicts.find(|it| verdict.trim().starts_with(it)).unwrap(),
-        )
+        (text, verdicts.find(|it| verdict.trim().starts_with(it)).unwrap())
     });
     rows.collect()
 }
 
 fn verdicts(printed: &str) -> Vec<&str> {
-    rows(printed)
-        .into_iter()
-        .map(|(_, verdict)| verdict)
-        .collect()
+    rows(printed).into_iter().map(|(_, verdict)| verdict).collect()
 }
 
 #[test]
@@ -72,10 +51,7 @@ fn a_planted_bug_breaks_its_row_and_the_others_stay_kept() {
 
 #[test]
 fn every_seed_takes_a_backup_during_a_backfill() {
-    let printed = simulate(
-        "--bug backup-during-a-backfill-empty --seeds 8 --shrink-runs 0",
-        1,
-    );
+    let printed = simulate("--bug backup-during-a-backfill-empty --seeds 8 --shrink-runs 0", 1);
     assert!(printed.contains("   broken in 8 seeds\n"), "{printed}");
     let expected = ["broken", "kept", "kept", "kept", "kept", "kept"];
     assert_eq!(verdicts(&printed), expected, "{printed}");
@@ -83,10 +59,7 @@ fn every_seed_takes_a_backup_during_a_backfill() {
 
 #[test]
 fn a_finding_outside_the_promises_breaks_no_row() {
-    let printed = simulate(
-        "--bug import-overlooks-bad-items --seeds 1 --shrink-runs 0",
-        1,
-    );
+    let printed = simulate("--bug import-overlooks-bad-items --seeds 1 --shrink-runs 0", 1);
     assert_eq!(verdicts(&printed), ["kept"; 6], "{printed}");
     assert!(!printed.contains("promises are kept"), "{printed}");
 }

@@ -25,20 +25,14 @@ impl TempDir {
     fn extensions(&self) -> Vec<String> {
         let files = std::fs::read_dir(&self.0).unwrap();
         let names = files.map(|it| it.unwrap().file_name().into_string().unwrap());
-        let mut extensions: Vec<String> = names
-            .map(|it| it.split_once('.').unwrap().1.to_owned())
-            .collect();
+        let mut extensions: Vec<String> = names.map(|it| it.split_once('.').unwrap().1.to_owned()).collect();
         extensions.sort();
         extensions
     }
 
     fn file_with_extension(&self, extension: &str) -> PathBuf {
-        let mut files = std::fs::read_dir(&self.0)
-            .unwrap()
-            .map(|it| it.unwrap().path());
-        files
-            .find(|it| it.display().to_string().ends_with(extension))
-            .unwrap()
+        let mut files = std::fs::read_dir(&self.0).unwrap().map(|it| it.unwrap().path());
+        files.find(|it| it.display().to_string().ends_with(extension)).unwrap()
     }
 }
 
@@ -68,28 +62,19 @@ fn four_merged_shards_equal_an_unsharded_run() {
     // The seeds of this profile are among the shortest.
     let run = ["simulate", "--profile", "contended", "--seeds", "6"];
     let unsharded = lookback(&[&run[..], &["--json", &whole]].concat());
-    assert_eq!(
-        unsharded.status.code(),
-        Some(0),
-        "{}",
-        text(&unsharded.stderr)
-    );
+    assert_eq!(unsharded.status.code(), Some(0), "{}", text(&unsharded.stderr));
     // These runs last less than the minute by which a backup may be off, so an empty backup would pass.
     let summary = text(&unsharded.stdout);
     assert!(!summary.contains("to within a minute"), "{summary}");
     assert!(summary.lines().count() < 15, "{summary}");
-    let shard_files: Vec<String> = (0..4)
-        .map(|k| folder.file(&format!("part-{k}.json")))
-        .collect();
+    let shard_files: Vec<String> = (0..4).map(|k| folder.file(&format!("part-{k}.json"))).collect();
     let running: Vec<_> = shard_files
         .iter()
         .enumerate()
         .map(|(k, shard_file)| {
             let shard = format!("{k}/4");
             let mut command = Command::new(env!("CARGO_BIN_EXE_lookback-simulate"));
-            command
-                .args(run)
-                .args(["--shard", &shard, "--json", shard_file]);
+            command.args(run).args(["--shard", &shard, "--json", shard_file]);
             command.stdout(Stdio::null()).spawn().unwrap()
         })
         .collect();
@@ -104,8 +89,7 @@ fn four_merged_shards_equal_an_unsharded_run() {
     assert_eq!(read(&joined), read(&whole));
     assert!(!text(&merged.stdout).contains("missing"));
     let incomplete = lookback(&["simulate", "merge", &shard_files[0], &shard_files[2]]);
-    let gap =
-        "missing or incomplete: shards 1/4, 3/4 of --from 1 --seeds 6 (3 seeds without a result)\n";
+    let gap = "missing or incomplete: shards 1/4, 3/4 of --from 1 --seeds 6 (3 seeds without a result)\n";
     assert!(text(&incomplete.stdout).starts_with(gap));
     assert_eq!(incomplete.status.code(), Some(2));
     // The seeds 3 and 4 are consecutive, so only the files' record of the planned seeds shows the gap.
@@ -134,43 +118,23 @@ fn a_planted_bug_is_shrunk_to_a_plan_that_reproduces_it() {
     ]);
     let printed = text(&found.stdout);
     assert_eq!(found.status.code(), Some(1), "{printed}");
-    assert!(
-        printed.contains("simulate --system specimen --bug deletions-lost-at-restore --seed"),
-        "{printed}"
-    );
+    assert!(printed.contains("simulate --system specimen --bug deletions-lost-at-restore --seed"), "{printed}");
     assert!(printed.starts_with("FAIL  "), "{printed}");
-    assert_eq!(
-        folder.extensions(),
-        ["case.json", "jsonl", "plan.json", "verdict.json"]
-    );
+    assert_eq!(folder.extensions(), ["case.json", "jsonl", "plan.json", "verdict.json"]);
     crate::saved_case::assert_model_passes(&folder.file_with_extension("case.json"));
-    let plan = folder
-        .file_with_extension("plan.json")
-        .display()
-        .to_string();
+    let plan = folder.file_with_extension("plan.json").display().to_string();
     let page = folder.file("page.html");
     let replayed = lookback(&["simulate", "--plan", &plan, "--html", &page]);
-    assert_eq!(
-        replayed.status.code(),
-        Some(1),
-        "{}",
-        text(&replayed.stdout)
-    );
+    assert_eq!(replayed.status.code(), Some(1), "{}", text(&replayed.stdout));
     assert!(read(&page).contains("deletions-lost-at-restore"));
     // `--meta` runs the plan in two processes and compares the event logs.
     let compared = lookback(&["simulate", "--plan", &plan, "--meta"]);
-    assert_eq!(
-        compared.status.code(),
-        Some(0),
-        "{}",
-        text(&compared.stderr)
-    );
+    assert_eq!(compared.status.code(), Some(0), "{}", text(&compared.stderr));
     assert!(text(&compared.stdout).contains("equal byte for byte"));
     // Checking the saved history gives the saved verdict.
     let lines = std::fs::read(folder.file_with_extension("jsonl")).unwrap();
     let history = lookback_checker::history::read(&lines).unwrap();
-    let expected: ExpectedVerdict =
-        serde_json::from_str(&read(folder.file_with_extension("verdict.json"))).unwrap();
+    let expected: ExpectedVerdict = serde_json::from_str(&read(folder.file_with_extension("verdict.json"))).unwrap();
     let contract = expected.contract.contract().unwrap();
     assert_eq!(expected.difference(&history, &contract), None);
     assert_eq!(expected.outcome, ExpectedOutcome::Violation);
@@ -185,10 +149,7 @@ fn trace_prints_only_the_log_in_fixed_columns() {
     assert!(lines.next().unwrap().starts_with("seed 1 of quick: "));
     let assert_columns = |line: &str| {
         // The time takes 17 characters, and the actor follows after two spaces.
-        assert!(
-            line.starts_with("     00:") && line[17..].starts_with("  "),
-            "{line}"
-        );
+        assert!(line.starts_with("     00:") && line[17..].starts_with("  "), "{line}");
         assert_ne!(line.as_bytes()[19], b' ', "{line}");
     };
     assert!(log.contains(" PutItem                    sim-0-"));
@@ -241,10 +202,7 @@ fn an_interrupted_run_of_many_seeds_reports_partial_results() {
     let written: Value = serde_json::from_str(&read(&file)).unwrap();
     let done = written["seeds"].as_object().unwrap().len();
     assert!((1..1_000).contains(&done), "{done}");
-    assert_eq!(
-        written["interrupted"],
-        serde_json::json!({ "after": done, "of": 100_000 })
-    );
+    assert_eq!(written["interrupted"], serde_json::json!({ "after": done, "of": 100_000 }));
     // The merged result is marked as incomplete, too.
     let merged = lookback(&["simulate", "merge", &file]);
     assert_eq!(merged.status.code(), Some(1));
@@ -273,10 +231,7 @@ fn merge_seeds(folder: &TempDir, files: &[&[u64]]) -> Output {
     let mut paths = Vec::new();
     for (number, seeds) in files.iter().enumerate() {
         let profile = "quick".to_owned();
-        let mut results = lookback_sim::Campaign::new(lookback_sim::campaign::Kind {
-            profile,
-            mutant: None,
-        });
+        let mut results = lookback_sim::Campaign::new(lookback_sim::campaign::Kind { profile, mutant: None });
         for seed in *seeds {
             results.seeds.entry(*seed).or_default().artefacts = 1;
         }
@@ -308,10 +263,9 @@ fn no_seed_at_all_is_an_error_except_in_one_shard_of_a_campaign() {
     assert_eq!(surplus_shard.status.code(), Some(0));
     assert!(text(&surplus_shard.stdout).ends_with("nothing was checked\n"));
     let folder = TempDir::new("empty");
-    for output in [
-        lookback(&["simulate", "--seeds", "3", "--shard", "3/4", "--meta"]),
-        merge_seeds(&folder, &[&[], &[]]),
-    ] {
+    for output in
+        [lookback(&["simulate", "--seeds", "3", "--shard", "3/4", "--meta"]), merge_seeds(&folder, &[&[], &[]])]
+    {
         assert_eq!(output.status.code(), Some(2));
         assert!(text(&output.stderr).contains("no seed: give"));
     }

@@ -3,22 +3,8 @@
 use crate::reference::simulate;
 
 /// Words of the checker, which a reader would have to look up, and the ARNs of the run.
-const JARGON: [&str; 7] = [
-    "artefact",
-    "anchor",
-    " band",
-    "witness",
-    "item-order",
-    "on demand",
-    ":111122223333:table/",
-];
-const WRITES: [&str; 5] = [
-    "PutItem",
-    "UpdateItem",
-    "DeleteItem",
-    "BatchWriteItem",
-    "TransactWriteItems",
-];
+const JARGON: [&str; 7] = ["artefact", "anchor", " band", "witness", "item-order", "on demand", ":111122223333:table/"];
+const WRITES: [&str; 5] = ["PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems"];
 
 /// The first story that the program prints for a planted bug.
 fn story(bug: &str) -> String {
@@ -36,8 +22,7 @@ fn story(bug: &str) -> String {
 fn fact<'a>(story: &'a str, label: &str) -> &'a str {
     let mut lines = story.lines();
     let line = lines.find_map(|line| line.trim_start().strip_prefix(label));
-    line.unwrap_or_else(|| panic!("no line {label}:\n{story}"))
-        .trim()
+    line.unwrap_or_else(|| panic!("no line {label}:\n{story}")).trim()
 }
 
 /// The first attribute of the first item in a text, which is a part of its key.
@@ -50,36 +35,12 @@ fn key_attribute(text: &str) -> &str {
 fn a_bug_that_damages_items_is_told_by_the_item_its_write_and_the_recovery() {
     for (bug, title, recovery) in [
         ("backup-before-the-band", "a backup ", "CreateBackup"),
-        (
-            "backup-after-the-band",
-            "a backup ",
-            "RestoreTableFromBackup",
-        ),
-        (
-            "backups-emptied-with-the-table",
-            "a backup lacks an item",
-            "DeleteTable",
-        ),
-        (
-            "system-backup-two-seconds-old",
-            "a SYSTEM backup ",
-            "DeleteTable",
-        ),
-        (
-            "restore-20-ms-early",
-            "a restore to a point in time ",
-            "RestoreTableToPointInTime",
-        ),
-        (
-            "export-loses-an-item",
-            "an export ",
-            "ExportTableToPointInTime",
-        ),
-        (
-            "export-turns-numbers-into-strings",
-            "an export ",
-            "ExportTableToPointInTime",
-        ),
+        ("backup-after-the-band", "a backup ", "RestoreTableFromBackup"),
+        ("backups-emptied-with-the-table", "a backup lacks an item", "DeleteTable"),
+        ("system-backup-two-seconds-old", "a SYSTEM backup ", "DeleteTable"),
+        ("restore-20-ms-early", "a restore to a point in time ", "RestoreTableToPointInTime"),
+        ("export-loses-an-item", "an export ", "ExportTableToPointInTime"),
+        ("export-turns-numbers-into-strings", "an export ", "ExportTableToPointInTime"),
         ("deletions-lost-at-restore", "a", "RestoreTable"),
     ] {
         let story = story(bug);
@@ -88,28 +49,18 @@ fn a_bug_that_damages_items_is_told_by_the_item_its_write_and_the_recovery() {
         let (expected, got) = (fact(&story, "expected"), fact(&story, "got"));
         let key = key_attribute(got);
         assert!(expected != got && expected.contains(key), "{story}");
-        let is_write_of_item = |line: &str| {
-            line.contains(key) && WRITES.iter().any(|it| line.contains(&format!("  {it} ")))
-        };
+        let is_write_of_item =
+            |line: &str| line.contains(key) && WRITES.iter().any(|it| line.contains(&format!("  {it} ")));
         assert!(story.lines().any(is_write_of_item), "{story}");
-        assert!(
-            fact(&story, "rule").contains(" holds each item as it was "),
-            "{story}"
-        );
+        assert!(fact(&story, "rule").contains(" holds each item as it was "), "{story}");
     }
 }
 
 #[test]
 fn a_wrong_response_is_told_by_its_calls_and_its_rule() {
     for (bug, calls) in [
-        (
-            "system-backup-expires-early",
-            ["DeleteTable", "DescribeBackup"],
-        ),
-        (
-            "backups-deleted-with-the-table",
-            ["CreateBackup", "DeleteTable"],
-        ),
+        ("system-backup-expires-early", ["DeleteTable", "DescribeBackup"]),
+        ("backups-deleted-with-the-table", ["CreateBackup", "DeleteTable"]),
     ] {
         let story = story(bug);
         for call in calls {

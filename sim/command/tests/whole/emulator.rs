@@ -17,12 +17,7 @@ impl Emulator {
     fn handle(&self, now_us: i64, operation: &str, body: &[u8]) -> (u16, Vec<u8>) {
         let target = format!("DynamoDB_20120810.{operation}");
         let mut service = self.0.borrow_mut();
-        let answer = service.answer(
-            now_us,
-            &Caller::new("111122223333", "us-east-1"),
-            Some(&target),
-            body,
-        );
+        let answer = service.answer(now_us, &Caller::new("111122223333", "us-east-1"), Some(&target), body);
         (answer.status, answer.body)
     }
 }

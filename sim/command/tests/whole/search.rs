@@ -37,13 +37,7 @@ fn a_panic_is_reported() {
 #[test]
 fn a_failure_is_reported_without_a_budget_for_shrinking() {
     let bug = lookback_sim::PlantedBug::ALL[0];
-    let plan = |seed| {
-        Plan::new(
-            seed,
-            lookback_sim::Profile::named(bug.shown_by(), seed).unwrap(),
-        )
-        .with_bug(bug)
-    };
+    let plan = |seed| Plan::new(seed, lookback_sim::Profile::named(bug.shown_by(), seed).unwrap()).with_bug(bug);
     let failure = search(&Specimen, plan, 1..=60, 0).unwrap();
     let shrunk_plan = &failure.small.plan;
     assert_eq!(*shrunk_plan, plan(failure.seed));

@@ -3,23 +3,12 @@
 use lookback_sim::{Plan, Profile, Report, RunOptions, Specimen, run, run_on};
 
 /// Asserts that the seeds pass, and returns their reports.
-fn assert_pass(
-    seeds: std::ops::RangeInclusive<u64>,
-    profile: impl Fn(u64) -> Profile,
-) -> Vec<Report> {
+fn assert_pass(seeds: std::ops::RangeInclusive<u64>, profile: impl Fn(u64) -> Profile) -> Vec<Report> {
     let reports = seeds.map(|seed| {
         let report = run(&Plan::new(seed, profile(seed))).unwrap();
         let violations = &report.verdict.violations;
-        let summaries: Vec<&str> = violations
-            .iter()
-            .map(|it| it.witness.summary.as_str())
-            .collect();
-        assert!(
-            report.is_good(),
-            "seed {seed}: {summaries:?} {:?} {:?}",
-            report.verdict.unknowns,
-            report.unfinished
-        );
+        let summaries: Vec<&str> = violations.iter().map(|it| it.witness.summary.as_str()).collect();
+        assert!(report.is_good(), "seed {seed}: {summaries:?} {:?} {:?}", report.verdict.unknowns, report.unfinished);
         report
     });
     reports.collect()
@@ -48,7 +37,8 @@ fn swarm_seeds_pass() {
     assert!(count_backups_restores_and_exports(&reports) >= 20);
 }
 
-/// In this seed a leader's disk loses synced data, so writes that the node had acknowledged are missing after its restart.
+/// In this seed a leader's disk loses synced data, so writes that the node had acknowledged are missing after its
+/// restart.
 #[test]
 fn a_leader_that_lost_synced_data_recovers() {
     assert_pass(14..=14, |seed| Profile::exporting(seed).hybrid());
@@ -69,14 +59,7 @@ fn a_node_that_missed_a_split_joins_the_children() {
 #[test]
 fn with_hybrid_time_backups_are_consistent_snapshots() {
     let reports = assert_pass(1..=10, |seed| Profile::quick(seed).hybrid());
-    let rule_names = |report: &Report| {
-        report
-            .verdict
-            .rules
-            .iter()
-            .map(|it| it.rule.name())
-            .collect()
-    };
+    let rule_names = |report: &Report| report.verdict.rules.iter().map(|it| it.rule.name()).collect();
     let rules: Vec<Vec<&str>> = reports.iter().map(rule_names).collect();
     // The rule `common-cut` checks that all items of a backup come from one instant.
     assert!(rules.iter().all(|rules| rules.contains(&"common-cut")));
@@ -85,10 +68,7 @@ fn with_hybrid_time_backups_are_consistent_snapshots() {
 
 #[test]
 fn loads_with_legacy_parameters_pass() {
-    let options = RunOptions {
-        list_steps: true,
-        ..RunOptions::default()
-    };
+    let options = RunOptions { list_steps: true, ..RunOptions::default() };
     for seed in 1..=3 {
         let mut profile = Profile::quick(seed);
         profile.load.values.legacy_per_mille = 700;

@@ -23,8 +23,6 @@ fn busy_runs_reach_rare_situations() {
         Sometimes::TornUploadSentAgain,
         Sometimes::EntriesReplaced,
     ];
-    let missed = required
-        .iter()
-        .filter(|it| counts.get(it.name()) == Some(&0));
+    let missed = required.iter().filter(|it| counts.get(it.name()) == Some(&0));
     assert_eq!(missed.count(), 0, "{counts:?}");
 }

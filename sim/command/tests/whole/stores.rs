@@ -10,8 +10,8 @@ use lookback_protocol::wire::Request;
 use lookback_protocol::wire::backup::ListBackupsOutput;
 use lookback_sim::system::{CallResult, Pace};
 use lookback_sim::{
-    Action, AdminStep, Lane, Plan, Profile, Report, RunContext, RunOptions, Specimen, Step,
-    StepList, Steps, Store, System, run_on,
+    Action, AdminStep, Lane, Plan, Profile, Report, RunContext, RunOptions, Specimen, Step, StepList, Steps, Store,
+    System, run_on,
 };
 use lookback_traffic::AdminOperationKind::{
     self, Backup, DeleteTable, RecoveryOff, RecoveryOn, RestoreToLatest, RestoreToMillisecond,
@@ -30,12 +30,7 @@ struct Altered {
 }
 
 fn always(operation: &'static str, result: fn() -> CallResult) -> Altered {
-    Altered {
-        operation,
-        calls: 0..u32::MAX,
-        applies: |_| true,
-        result,
-    }
+    Altered { operation, calls: 0..u32::MAX, applies: |_| true, result }
 }
 
 fn rejected(code: ErrorCode) -> CallResult {
@@ -56,11 +51,7 @@ impl System for Altered {
     }
 
     fn start(&self, context: &RunContext) -> Rc<dyn Store> {
-        Rc::new(AlteredStore {
-            inner: Specimen.start(context),
-            altered: self.clone(),
-            count: Cell::new(0),
-        })
+        Rc::new(AlteredStore { inner: Specimen.start(context), altered: self.clone(), count: Cell::new(0) })
     }
 }
 
@@ -74,10 +65,7 @@ impl Store for AlteredStore {
     fn call(self: Rc<Self>, client: u32, request: Request) -> LocalBoxFuture<'static, CallResult> {
         if request.operation().name() == self.altered.operation
             && (self.altered.applies)(&request)
-            && self
-                .altered
-                .calls
-                .contains(&self.count.replace(self.count.get() + 1))
+            && self.altered.calls.contains(&self.count.replace(self.count.get() + 1))
         {
             return Box::pin(std::future::ready((self.altered.result)()));
         }
@@ -115,19 +103,13 @@ fn plan(kinds: &[AdminOperationKind]) -> Plan {
         doing: Action::Deed(AdminStep {
             kind: *kind,
             table: table.clone(),
-            // This random number selects a full export, a second into the recovery window, that an incremental one follows.
+            // This random number selects a full export, a second into the recovery window, that an incremental one
+            // follows.
             draw: 1_000_002,
         }),
     });
-    let steps = StepList {
-        steps: steps.collect(),
-        tables: vec![table],
-        read_at_end: true,
-    };
-    Plan {
-        faults: Vec::new(),
-        ..Plan::new(1, profile).with_steps(steps)
-    }
+    let steps = StepList { steps: steps.collect(), tables: vec![table], read_at_end: true };
+    Plan { faults: Vec::new(), ..Plan::new(1, profile).with_steps(steps) }
 }
 
 fn run(system: &dyn System, plan: &Plan) -> Report {
@@ -136,13 +118,7 @@ fn run(system: &dyn System, plan: &Plan) -> Report {
 
 #[track_caller]
 fn assert_good(report: &Report) {
-    assert!(
-        report.is_good(),
-        "{:?} {:?} {:?}",
-        report.broken,
-        report.unfinished,
-        report.verdict
-    );
+    assert!(report.is_good(), "{:?} {:?} {:?}", report.broken, report.unfinished, report.verdict);
 }
 
 /// Asserts that the workload itself detected a violation whose description contains `text`.
@@ -191,10 +167,7 @@ fn a_table_that_cannot_be_deleted_is_a_finding() {
 
 #[test]
 fn recovery_that_cannot_be_disabled_is_a_finding() {
-    let system = Altered {
-        calls: 1..u32::MAX,
-        ..always("UpdateContinuousBackups", || None)
-    };
+    let system = Altered { calls: 1..u32::MAX, ..always("UpdateContinuousBackups", || None) };
     assert_broken_unless_unsupported(system, &plan(&[RecoveryOn, RecoveryOff]), "disable");
 }
 
@@ -219,10 +192,7 @@ fn full_exports_do_not_excuse_incremental_ones_that_always_fail() {
     assert_broken(&run(&system, &plan), "incremental");
     system.result = || rejected(ErrorCode::InternalServerError);
     assert_broken(&run(&system, &plan), "incremental");
-    let failing_once = Altered {
-        calls: 0..1,
-        ..system.clone()
-    };
+    let failing_once = Altered { calls: 0..1, ..system.clone() };
     assert_good(&run(&failing_once, &plan));
     // DynamoDB rejects a period as short as this one.
     system.result = || rejected(ErrorCode::InvalidExportTimeException);
@@ -256,10 +226,7 @@ fn a_client_operation_that_always_fails_is_a_finding() {
     let plan = Plan::new(1, profile);
     let failing = always("PutItem", || rejected(ErrorCode::InternalServerError));
     assert_broken(&run(&failing, &plan), "every call");
-    let recovering = Altered {
-        calls: 0..3,
-        ..failing
-    };
+    let recovering = Altered { calls: 0..3, ..failing };
     assert_good(&run(&recovering, &plan));
     let unsupported = always("PutItem", || rejected(ErrorCode::UnknownOperationException));
     assert_good(&run(&unsupported, &plan));
@@ -269,18 +236,11 @@ fn a_client_operation_that_always_fails_is_a_finding() {
 fn failures_with_an_explanation_or_a_later_success_are_no_finding() {
     let failing = always("CreateBackup", || None);
     let mut with_faults = plan(&[Backup, Backup]);
-    assert_good(&run(
-        &Altered {
-            calls: 0..1,
-            ..failing.clone()
-        },
-        &with_faults,
-    ));
+    assert_good(&run(&Altered { calls: 0..1, ..failing.clone() }, &with_faults));
     with_faults.faults = Plan::new(1, Profile::quick(1)).faults;
     assert_good(&run(&failing, &with_faults));
-    let recovery_off = always("RestoreTableToPointInTime", || {
-        rejected(ErrorCode::PointInTimeRecoveryUnavailableException)
-    });
+    let recovery_off =
+        always("RestoreTableToPointInTime", || rejected(ErrorCode::PointInTimeRecoveryUnavailableException));
     assert_good(&run(&recovery_off, &plan(&[RecoveryOn, RestoreToLatest])));
 }
 
@@ -293,10 +253,7 @@ fn a_missing_system_backup_is_a_finding() {
     let plan = plan(&[RecoveryOn, DeleteTable]);
     let missing = always("ListBackups", no_backups);
     assert_broken(&run(&missing, &plan), "SYSTEM-BACKUP-001");
-    let listed_late = Altered {
-        calls: 0..5,
-        ..missing
-    };
+    let listed_late = Altered { calls: 0..5, ..missing };
     for report in [run(&Specimen, &plan), run(&listed_late, &plan)] {
         assert_good(&report);
         assert_eq!(report.stats.artefacts, 1);
@@ -306,13 +263,8 @@ fn a_missing_system_backup_is_a_finding() {
 #[test]
 fn a_system_backup_that_is_not_certainly_due_may_be_missing() {
     let missing = always("ListBackups", no_backups);
-    assert_good(&run(
-        &missing,
-        &plan(&[RecoveryOn, RecoveryOff, DeleteTable]),
-    ));
-    let unsupported = always("ListBackups", || {
-        rejected(ErrorCode::UnknownOperationException)
-    });
+    assert_good(&run(&missing, &plan(&[RecoveryOn, RecoveryOff, DeleteTable])));
+    let unsupported = always("ListBackups", || rejected(ErrorCode::UnknownOperationException));
     assert_good(&run(&unsupported, &plan(&[RecoveryOn, DeleteTable])));
 }
 
@@ -323,18 +275,9 @@ fn the_final_scan_is_retried_and_must_succeed() {
     let lost_table = always("Scan", || rejected(ErrorCode::ResourceNotFoundException));
     for system in [&unanswered, &lost_table] {
         let unfinished = run(system, &plan).unfinished;
-        assert!(
-            matches!(&unfinished[..], [it] if it.starts_with("the final scan")),
-            "{unfinished:?}"
-        );
+        assert!(matches!(&unfinished[..], [it] if it.starts_with("the final scan")), "{unfinished:?}");
     }
-    let retried = run(
-        &Altered {
-            calls: 0..2,
-            ..unanswered
-        },
-        &plan,
-    );
+    let retried = run(&Altered { calls: 0..2, ..unanswered }, &plan);
     assert_good(&retried);
     assert_eq!(retried.stats.calls, run(&Specimen, &plan).stats.calls + 2);
 }

@@ -37,11 +37,7 @@ pub(super) fn required_record(world: &World, through_record: u64) -> u64 {
     }
 }
 
-pub(super) fn records(
-    reader: &PartitionReader<'_>,
-    from_snapshot: bool,
-    mut records: Vec<Record>,
-) -> Vec<Record> {
+pub(super) fn records(reader: &PartitionReader<'_>, from_snapshot: bool, mut records: Vec<Record>) -> Vec<Record> {
     let plan = &reader.world.plan;
     if plan.plants(PlantedBug::LastRecordOfASegmentSkipped)
         && let Some(last) = records.last_mut()

@@ -35,17 +35,11 @@ pub(super) async fn before_upload(world: &World) {
 }
 
 /// `None` leaves the segment out of the archive.
-pub(super) fn segment(
-    storage: &Storage,
-    group: GroupId,
-    mut records: Vec<Record>,
-) -> Option<Vec<Record>> {
+pub(super) fn segment(storage: &Storage, group: GroupId, mut records: Vec<Record>) -> Option<Vec<Record>> {
     let is_after_failover = storage.is_first_upload_after_failover(group);
     match storage.host.world.plan.bug {
         Some(PlantedBug::SegmentSkippedAfterFailover) if is_after_failover => return None,
-        Some(PlantedBug::SegmentArchivedTwice) if is_after_failover => {
-            records = duplicated(&records)
-        }
+        Some(PlantedBug::SegmentArchivedTwice) if is_after_failover => records = duplicated(&records),
         Some(PlantedBug::SegmentCutShort) => drop(records.pop()),
         _ => {}
     }
@@ -60,11 +54,7 @@ pub(super) fn end_of_segment_name(world: &World, last_record: u64) -> u64 {
 }
 
 /// `None` if the partition has left this node in the meantime.
-pub(super) async fn snapshot(
-    storage: &Storage,
-    group: GroupId,
-    mut snapshot: Snapshot,
-) -> Option<Snapshot> {
+pub(super) async fn snapshot(storage: &Storage, group: GroupId, mut snapshot: Snapshot) -> Option<Snapshot> {
     snapshot.last_record = match storage.host.world.plan.bug {
         Some(PlantedBug::SnapshotOlderThanItsName) => {
             runtime::sleep_us(3 * BATCH_DELAY_US).await;
@@ -86,17 +76,11 @@ pub(super) async fn after_snapshot(world: &World, group: GroupId, last_record: u
 
 /// Waits until a new leader has written some records, and returns the last one's number. Returns
 /// `own_last_record` if no new leader appears.
-async fn last_record_of_next_leader(
-    storage: &Storage,
-    group: GroupId,
-    own_last_record: u64,
-) -> u64 {
+async fn last_record_of_next_leader(storage: &Storage, group: GroupId, own_last_record: u64) -> u64 {
     for _ in 0..LEADER_CHANGE_POLLS_MAX {
         let last = storage.inspect_partition(group, |it| it.last_record);
         let is_follower = storage.inspect(group, Replica::is_leader) == Some(false);
-        if let Some(last) =
-            last.filter(|last| is_follower && *last > own_last_record + SUCCESSOR_RECORDS)
-        {
+        if let Some(last) = last.filter(|last| is_follower && *last > own_last_record + SUCCESSOR_RECORDS) {
             return last;
         }
         runtime::sleep_us(RETRY_US).await;
@@ -108,10 +92,7 @@ async fn last_record_of_next_leader(
 fn duplicated(records: &[Record]) -> Vec<Record> {
     let last = records.last().map_or(0, |record| record.number);
     let copies = records.iter().zip(last + 1..);
-    let copies = copies.map(|(record, number)| Record {
-        number,
-        ..record.clone()
-    });
+    let copies = copies.map(|(record, number)| Record { number, ..record.clone() });
     records.iter().cloned().chain(copies).collect()
 }
 
@@ -121,11 +102,7 @@ mod tests {
 
     #[test]
     fn duplicated_records_continue_the_numbering() {
-        let record = |number| Record {
-            number,
-            at_us: 7,
-            changes: Vec::new(),
-        };
+        let record = |number| Record { number, at_us: 7, changes: Vec::new() };
         let doubled = duplicated(&[record(4), record(5), record(6)]);
         let numbers: Vec<u64> = doubled.iter().map(|it| it.number).collect();
         assert_eq!(numbers, [4, 5, 6, 7, 8, 9]);

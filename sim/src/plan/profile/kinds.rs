@@ -1,7 +1,7 @@
 //! The profile catalogue: `quick`, `swarm`, and variants that provoke rare situations.
 //!
-//! To add a profile, add a function, an entry in `ALL`, and its description in `sim/options`. The function may use only the
-//! seed, so that name and seed reproduce a run.
+//! To add a profile, add a function, an entry in `ALL`, and its description in `sim/options`. The function may use only
+//! the seed, so that name and seed reproduce a run.
 
 use lookback_traffic::{AdminOperationKind, Family, Mix};
 
@@ -12,70 +12,22 @@ const STALLED: &str = "stalled";
 
 /// Every profile.
 pub(super) const ALL: &[Named] = &[
-    Named {
-        name: "quick",
-        build: Profile::quick,
-    },
-    Named {
-        name: "swarm",
-        build: Profile::swarm,
-    },
-    Named {
-        name: "busy",
-        build: Profile::busy,
-    },
-    Named {
-        name: "skew",
-        build: Profile::skew,
-    },
-    Named {
-        name: "storage",
-        build: Profile::storage,
-    },
-    Named {
-        name: "long",
-        build: Profile::long,
-    },
-    Named {
-        name: "contended",
-        build: Profile::contended,
-    },
-    Named {
-        name: "crossing",
-        build: Profile::crossing,
-    },
-    Named {
-        name: "expiring",
-        build: Profile::expiring,
-    },
-    Named {
-        name: "lying",
-        build: Profile::lying,
-    },
-    Named {
-        name: "torn",
-        build: Profile::torn,
-    },
-    Named {
-        name: "exporting",
-        build: Profile::exporting,
-    },
-    Named {
-        name: "deposed",
-        build: Profile::deposed,
-    },
-    Named {
-        name: "splitting",
-        build: Profile::splitting,
-    },
-    Named {
-        name: STALLED,
-        build: Profile::stalled,
-    },
-    Named {
-        name: "recreated",
-        build: Profile::recreated,
-    },
+    Named { name: "quick", build: Profile::quick },
+    Named { name: "swarm", build: Profile::swarm },
+    Named { name: "busy", build: Profile::busy },
+    Named { name: "skew", build: Profile::skew },
+    Named { name: "storage", build: Profile::storage },
+    Named { name: "long", build: Profile::long },
+    Named { name: "contended", build: Profile::contended },
+    Named { name: "crossing", build: Profile::crossing },
+    Named { name: "expiring", build: Profile::expiring },
+    Named { name: "lying", build: Profile::lying },
+    Named { name: "torn", build: Profile::torn },
+    Named { name: "exporting", build: Profile::exporting },
+    Named { name: "deposed", build: Profile::deposed },
+    Named { name: "splitting", build: Profile::splitting },
+    Named { name: STALLED, build: Profile::stalled },
+    Named { name: "recreated", build: Profile::recreated },
 ];
 
 impl Profile {
@@ -100,24 +52,16 @@ impl Profile {
             (AdminOperationKind::RestoreToLatest, 1),
             (AdminOperationKind::DeleteTable, 2),
         ];
-        Self {
-            name: "busy".to_owned(),
-            snapshot_every: 20,
-            split_after: 60,
-            load_us: 15 * SECOND_US,
-            ..profile
-        }
+        Self { name: "busy".to_owned(), snapshot_every: 20, split_after: 60, load_us: 15 * SECOND_US, ..profile }
     }
 
-    /// Slow load with an object store outage of over a minute. DynamoDB allows a backup's contents to be a minute off, so
-    /// only such a delay exposes a backup that captures the wrong time.
+    /// Slow load with an object store outage of over a minute. DynamoDB allows a backup's contents to be a minute off,
+    /// so only such a delay exposes a backup that captures the wrong time.
     fn stalled(seed: u64) -> Self {
         let mut profile = Self::quick(seed);
         let load = &mut profile.load;
         load.tables.truncate(1);
-        load.mix = Mix([(Family::Put, 5), (Family::Delete, 1)]
-            .into_iter()
-            .collect());
+        load.mix = Mix([(Family::Put, 5), (Family::Delete, 1)].into_iter().collect());
         load.pace.pause_us = (100_000, 4_000_000);
         load.deed_pause_us = (5_000_000, 16_000_000);
         load.deeds = vec![
@@ -137,8 +81,8 @@ impl Profile {
         }
     }
 
-    /// Deletes and re-creates a table. The run is long enough for the new table to outlive a backup's band, and the clock
-    /// skew is too small to explain a missing last write.
+    /// Deletes and re-creates a table. The run is long enough for the new table to outlive a backup's band, and the
+    /// clock skew is too small to explain a missing last write.
     fn recreated(seed: u64) -> Self {
         let mut profile = Self::stalled(seed);
         let load = &mut profile.load;
@@ -149,16 +93,11 @@ impl Profile {
             (AdminOperationKind::RecoveryOn, 4),
             (AdminOperationKind::DeleteTable, 1),
         ];
-        Self {
-            name: "recreated".to_owned(),
-            skew_us: 1_000,
-            load_us: 180 * SECOND_US,
-            ..profile
-        }
+        Self { name: "recreated".to_owned(), skew_us: 1_000, load_us: 180 * SECOND_US, ..profile }
     }
 
-    /// The object store outage of the profile `stalled`; `None` for other profiles. It is scheduled separately because the
-    /// faults that [`Rates`] describes last only seconds.
+    /// The object store outage of the profile `stalled`; `None` for other profiles. It is scheduled separately because
+    /// the faults that [`Rates`] describes last only seconds.
     pub(crate) fn long_outage(&self) -> Option<ScheduledFault> {
         self.name.starts_with(STALLED).then_some(ScheduledFault {
             at_us: 20 * SECOND_US,
@@ -190,10 +129,7 @@ impl Profile {
             name: "contended".to_owned(),
             partitions: 4,
             load_us: 8 * SECOND_US,
-            rates: Rates {
-                crash_us: Some(2 * SECOND_US),
-                ..Rates::default()
-            },
+            rates: Rates { crash_us: Some(2 * SECOND_US), ..Rates::default() },
             ..profile
         }
     }
@@ -203,16 +139,8 @@ impl Profile {
         let mut profile = Self::contended(seed).hybrid();
         let load = &mut profile.load;
         load.deed_pause_us = (20_000, 250_000);
-        load.deeds = vec![
-            (AdminOperationKind::RecoveryOn, 1),
-            (AdminOperationKind::RestoreToMillisecond, 20),
-        ];
-        Self {
-            name: "crossing".to_owned(),
-            latency_us: (500, 20_000),
-            rates: Rates::default(),
-            ..profile
-        }
+        load.deeds = vec![(AdminOperationKind::RecoveryOn, 1), (AdminOperationKind::RestoreToMillisecond, 20)];
+        Self { name: "crossing".to_owned(), latency_us: (500, 20_000), rates: Rates::default(), ..profile }
     }
 
     /// Clocks that are seconds off and jump, within DynamoDB's one-minute band for backups.
@@ -258,23 +186,14 @@ impl Profile {
             name: "long".to_owned(),
             load_us: 35 * day_us,
             expiry: false,
-            rates: Rates {
-                crash_us: Some(day_us),
-                leader_loss_us: Some(3 * day_us),
-                ..Rates::default()
-            },
+            rates: Rates { crash_us: Some(day_us), leader_loss_us: Some(3 * day_us), ..Rates::default() },
             ..profile
         }
     }
 
     /// A minute of load that includes a TTL table.
     pub fn expiring(seed: u64) -> Self {
-        Self {
-            name: "expiring".to_owned(),
-            expiry: true,
-            load_us: 60 * SECOND_US,
-            ..Self::swarm(seed)
-        }
+        Self { name: "expiring".to_owned(), expiry: true, load_us: 60 * SECOND_US, ..Self::swarm(seed) }
     }
 
     /// Disks that lose synced data, and crashing leaders.
@@ -283,10 +202,7 @@ impl Profile {
             rates.lying_disk_us = Some(1_500_000);
             rates.leader_loss_us = Some(2_500_000);
         });
-        Self {
-            name: "lying".to_owned(),
-            ..profile
-        }
+        Self { name: "lying".to_owned(), ..profile }
     }
 
     /// Like `swarm`, with frequent truncated uploads to the object store.
@@ -294,10 +210,7 @@ impl Profile {
         let profile = Self::swarm(seed).with_rates(|rates| {
             rates.torn_uploads_us = Some(3 * SECOND_US);
         });
-        Self {
-            name: "torn".to_owned(),
-            ..profile
-        }
+        Self { name: "torn".to_owned(), ..profile }
     }
 
     /// An export each second, most of them incremental, on one table.
@@ -313,31 +226,16 @@ impl Profile {
         load.pace.pause_us = (1_000, 120_000);
         load.deed_pause_us = (50_000, 600_000);
         // The workload replaces one restore in three with an export.
-        load.deeds = vec![
-            (AdminOperationKind::RecoveryOn, 1),
-            (AdminOperationKind::RestoreToMillisecond, 12),
-        ];
-        Self {
-            name: "exporting".to_owned(),
-            expiry: false,
-            load_us: 12 * SECOND_US,
-            ..profile
-        }
+        load.deeds = vec![(AdminOperationKind::RecoveryOn, 1), (AdminOperationKind::RestoreToMillisecond, 12)];
+        Self { name: "exporting".to_owned(), expiry: false, load_us: 12 * SECOND_US, ..profile }
     }
 
     /// Like `busy`, with frequent network partitions: replaced leaders still believe that they lead.
     pub fn deposed(seed: u64) -> Self {
         let profile = Self::busy(seed).with_rates(|rates| {
-            *rates = Rates {
-                cut_us: Some(500_000),
-                ..Rates::default()
-            };
+            *rates = Rates { cut_us: Some(500_000), ..Rates::default() };
         });
-        Self {
-            name: "deposed".to_owned(),
-            snapshot_every: 10,
-            ..profile
-        }
+        Self { name: "deposed".to_owned(), snapshot_every: 10, ..profile }
     }
 
     /// Early and frequent splits, many routers and read-heavy clients, so that cached partition maps become stale.

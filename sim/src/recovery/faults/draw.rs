@@ -83,7 +83,8 @@ impl Target {
 }
 
 impl Faults {
-    /// The rates of a seed. Each kind is absent, rare or frequent, because one kind often hides what another would reveal.
+    /// The rates of a seed. Each kind is absent, rare or frequent, because one kind often hides what another would
+    /// reveal.
     pub(in crate::recovery) fn of_seed(seed: u64) -> Self {
         let rng = SeededRng::numbered(seed, Stream::Swarm, 0);
         let is_calm = rng.chance(CALM_PER_MILLE);
@@ -114,10 +115,7 @@ pub(super) struct Dice {
 
 impl Dice {
     pub fn new(seed: u64) -> Self {
-        Self {
-            rng: SeededRng::new(seed, Stream::Faults),
-            burst_calls: Cell::new(0),
-        }
+        Self { rng: SeededRng::new(seed, Stream::Faults), burst_calls: Cell::new(0) }
     }
 
     /// The faults that strike at one call: none, one, or a pair. `tied` makes a fault of a kind at that call.
@@ -130,9 +128,7 @@ impl Dice {
         let burst_calls = self.burst_calls.get();
         self.burst_calls.set(burst_calls.saturating_sub(1));
         let factor = if burst_calls > 0 { BURST_FACTOR } else { 1 };
-        let chances = rates
-            .iter()
-            .map(|(kind, rate)| (*kind, i64::from(rate * target.weight(*kind) * factor)));
+        let chances = rates.iter().map(|(kind, rate)| (*kind, i64::from(rate * target.weight(*kind) * factor)));
         let total: i64 = chances.clone().map(|(_, chance)| chance).sum();
         if self.rng.between(0, 999) >= total.min(CHANCE_PER_MILLE_MAX.into()) {
             return Vec::new();
@@ -149,7 +145,8 @@ impl Dice {
             ..tied(kind)
         };
         let of_service = Vec::from_iter(rates.keys().filter(|it| it.is_of_service()));
-        // Faults of the network are so frequent that most pairs would otherwise begin with one, at a call that does not matter.
+        // Faults of the network are so frequent that most pairs would otherwise begin with one, at a call that does not
+        // matter.
         let may_pair = kind.is_of_service() || kind.is_of_s3() || target == Target::Change;
         let second = self.rng.pick(&of_service);
         let second = second.filter(|_| may_pair && self.rng.chance(PAIR_PER_MILLE));
@@ -227,14 +224,8 @@ mod tests {
         let rates = FaultKind::ALL.into_iter().map(|it| (it, 20)).collect();
         let (dice, mut pair_count) = (Dice::new(1), 0);
         for call in ["CreateBackup", "PutItem", "Scan", "PutObject", "GetObject"] {
-            let tied = |kind| PlannedFault {
-                step: 0,
-                call: call.to_owned(),
-                skip: 0,
-                kind,
-                size_ms: 0,
-                after_ms: None,
-            };
+            let tied =
+                |kind| PlannedFault { step: 0, call: call.to_owned(), skip: 0, kind, size_ms: 0, after_ms: None };
             for _ in 0..2_000 {
                 let faults = dice.faults_at(&rates, Target::of_call(call).unwrap(), tied);
                 pair_count += usize::from(faults.len() == 2);

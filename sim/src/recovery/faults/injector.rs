@@ -95,19 +95,11 @@ impl Injector {
         let (step, skip) = (self.step.get(), std::mem::replace(count, *count + 1));
         let faults = match &*self.faults.borrow() {
             Faults::Listed(listed) => {
-                let is_tied =
-                    |it: &&PlannedFault| (it.step, &*it.call, it.skip) == (step, call, skip);
+                let is_tied = |it: &&PlannedFault| (it.step, &*it.call, it.skip) == (step, call, skip);
                 listed.iter().filter(is_tied).cloned().collect()
             }
             Faults::PerMille(rates) => {
-                let tied = |kind| PlannedFault {
-                    step,
-                    call: call.to_owned(),
-                    skip,
-                    kind,
-                    size_ms: 0,
-                    after_ms: None,
-                };
+                let tied = |kind| PlannedFault { step, call: call.to_owned(), skip, kind, size_ms: 0, after_ms: None };
                 let target = Target::of_call(call).unwrap_or(Target::Look);
                 self.dice.faults_at(rates, target, tied)
             }
@@ -185,11 +177,7 @@ impl Injector {
         self.backlog_end_us.set(0);
         self.outages_us.update(|sum_us| sum_us + lasts_us);
         let downtime = sleep_us(lasts_us);
-        let restart = store.fault(ScheduledFault {
-            at_us: runtime::elapsed_us(),
-            lasts_us,
-            fault: Fault::Crash(0),
-        });
+        let restart = store.fault(ScheduledFault { at_us: runtime::elapsed_us(), lasts_us, fault: Fault::Crash(0) });
         let injector = Rc::clone(self);
         runtime::spawn(async move {
             restart.await;
@@ -220,17 +208,12 @@ impl Injector {
     }
 
     /// The result of work inside the service; `None` if the service is down, or crashes before the work has ended.
-    pub fn unless_crashed<T, F: Future<Output = T>>(
-        &self,
-        work: F,
-    ) -> impl Future<Output = Option<T>> + use<T, F> {
+    pub fn unless_crashed<T, F: Future<Output = T>>(&self, work: F) -> impl Future<Output = Option<T>> + use<T, F> {
         let crash = (!self.is_down()).then(|| self.next_crash.borrow().1.clone());
         async move {
             match select(crash?, std::pin::pin!(work)).await {
                 Either::Left(_) => None,
-                Either::Right((result, mut crash)) => {
-                    (&mut crash).now_or_never().is_none().then_some(result)
-                }
+                Either::Right((result, mut crash)) => (&mut crash).now_or_never().is_none().then_some(result),
             }
         }
     }
@@ -276,7 +259,8 @@ impl Injector {
     }
 }
 
-/// Steps the clock of the service, or lets it drift. A change that would leave the bound goes the other way. Returns its description.
+/// Steps the clock of the service, or lets it drift. A change that would leave the bound goes the other way. Returns
+/// its description.
 fn change_clock(kind: FaultKind, by_us: i64) -> String {
     let error_us = time::clock_error_us();
     let bound_us = CLOCK_ERROR_MS_MAX * MILLISECOND_US;

@@ -20,10 +20,7 @@ fn replica_after_data_loss() -> Replica {
 }
 
 fn position(term: u64, index: u64) -> LogPosition {
-    LogPosition {
-        term: Term::new(term),
-        index: LogIndex::new(index),
-    }
+    LogPosition { term: Term::new(term), index: LogIndex::new(index) }
 }
 
 /// The first AppendEntries message of the leader of term 5, whose entry follows `prev_position`.

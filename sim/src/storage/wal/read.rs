@@ -91,12 +91,7 @@ impl Recovery {
     }
 
     fn finish(self) -> Option<Recovered> {
-        Some(Recovered {
-            term: self.term,
-            vote: self.vote,
-            torn: self.torn,
-            ..self.recovered?
-        })
+        Some(Recovered { term: self.term, vote: self.vote, torn: self.torn, ..self.recovered? })
     }
 }
 

@@ -41,8 +41,8 @@ pub struct BenchArgs {
     /// With --peers: only these emulators, such as dynoxide,moto
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "peers")]
     pub peer: Vec<String>,
-    /// Fail if the change, or the second of two services, surely takes so much longer for any operation [default: 10% with a
-    /// baseline]
+    /// Fail if the change, or the second of two services, surely takes so much longer for any operation [default: 10%
+    /// with a baseline]
     #[arg(default_value_ifs([("baseline_cmd", ArgPredicate::IsPresent, "10%"), ("baseline_endpoint", ArgPredicate::IsPresent, "10%")]))]
     #[arg(long, value_name = "PERCENT", value_parser = percent, conflicts_with_all = ["peers", "peer", "report", "into"])]
     pub max_slowdown: Option<f64>,
@@ -53,7 +53,8 @@ pub struct BenchArgs {
     #[arg(default_value_ifs(["baseline_cmd", "baseline_endpoint", "max_slowdown"].map(|it| (it, ArgPredicate::IsPresent, "8"))))]
     #[arg(long, value_name = "N,N", value_delimiter = ',', default_value = "1,8,64", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub connections: Vec<u16>,
-    /// Time budget, which slow services can exceed; 10 with a baseline, else 2 with --max-slowdown. A gate ends once it has its verdict
+    /// Time budget, which slow services can exceed; 10 with a baseline, else 2 with --max-slowdown. A gate ends once it
+    /// has its verdict
     #[arg(default_value_ifs(["baseline_cmd", "baseline_endpoint"].map(|it| (it, ArgPredicate::IsPresent, "10"))))]
     #[arg(default_value_if("max_slowdown", ArgPredicate::IsPresent, "2"))]
     #[arg(long, value_name = "N", default_value = "9", value_parser = lookback_service::values::minutes)]
@@ -82,10 +83,7 @@ impl BenchArgs {
     /// # Errors
     /// A gate does not have two services that are treated alike.
     pub(super) fn endpoints_and_commands(&self) -> Result<[Vec<&String>; 2], CommandError> {
-        let BaselineArgs {
-            baseline_cmd,
-            baseline_endpoint,
-        } = &self.baseline;
+        let BaselineArgs { baseline_cmd, baseline_endpoint } = &self.baseline;
         let endpoints = Vec::from_iter(baseline_endpoint.iter().chain(&self.endpoints));
         let commands = Vec::from_iter(baseline_cmd.iter().chain(&self.commands));
         // The order of two different options is not known here.
@@ -98,12 +96,8 @@ impl BenchArgs {
             _ if baseline_cmd.is_some() => {
                 "--baseline-cmd needs one --start-cmd, so that both builds are started alike"
             }
-            _ if baseline_endpoint.is_some() => {
-                "--baseline-endpoint needs one --endpoint, and no --start-cmd"
-            }
-            _ => {
-                "--max-slowdown compares two services: give --start-cmd twice or --endpoint twice, the baseline first"
-            }
+            _ if baseline_endpoint.is_some() => "--baseline-endpoint needs one --endpoint, and no --start-cmd",
+            _ => "--max-slowdown compares two services: give --start-cmd twice or --endpoint twice, the baseline first",
         };
         Err(CommandError(problem.to_owned()))
     }

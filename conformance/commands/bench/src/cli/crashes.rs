@@ -1,4 +1,5 @@
-//! The crashes of the services that a comparison has started. They keep it from passing, whatever it has measured before.
+//! The crashes of the services that a comparison has started. They keep it from passing, whatever it has measured
+//! before.
 
 use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog, Incidents};
 use serde::Deserialize;
@@ -27,8 +28,8 @@ pub fn of_all(participants: &mut [Participant]) -> Incidents {
     log.incidents()
 }
 
-/// The crash of a gate's candidate, which one of the baseline excuses. Otherwise it stays unproven, because each build has only one
-/// process. The baseline is the first participant.
+/// The crash of a gate's candidate, which one of the baseline excuses. Otherwise it stays unproven, because each build
+/// has only one process. The baseline is the first participant.
 pub fn of_candidate(participants: &mut [Participant]) -> Incidents {
     let (baseline, candidate) = participants.split_at_mut(participants.len().min(1));
     of_all(candidate).beside(&of_all(baseline))

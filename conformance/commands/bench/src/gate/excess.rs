@@ -1,11 +1,12 @@
 //! Decides whether something occasional, an error or a pause, happens to the candidate more often than to the baseline.
 //!
-//! Only a round in which it happens to one service says anything. Between equal services, a fair coin picks that one, whatever the
-//! load on the machine. As in [`super::interval`], the evidence is a mean of likelihood ratios, so it may be read after every round.
+//! Only a round in which it happens to one service says anything. Between equal services, a fair coin picks that one,
+//! whatever the load on the machine. As in [`super::interval`], the evidence is a mean of likelihood ratios, so it may
+//! be read after every round.
 //!
-//! The candidate fails if it surely has more errors, and its share of failed tries is over 1.5 times the baseline's. It also
-//! fails if it surely has more pauses, and its mean time is beyond the limit. A *pause* is a turn that is behind the other by
-//! more than the baseline's usual time. What happens less than about once in 15 rounds can go unseen.
+//! The candidate fails if it surely has more errors, and its share of failed tries is over 1.5 times the baseline's. It
+//! also fails if it surely has more pauses, and its mean time is beyond the limit. A *pause* is a turn that is behind
+//! the other by more than the baseline's usual time. What happens less than about once in 15 rounds can go unseen.
 
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +43,8 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// `lead` is the number of the candidate's events in this round less the baseline's. One round counts for at most one.
+    /// `lead` is the number of the candidate's events in this round less the baseline's. One round counts for at most
+    /// one.
     pub fn record(&mut self, lead: f64, matters: bool) {
         let lead = lead.clamp(-1.0, 1.0);
         for (sum, expected) in self.log_likelihood_ratios.iter_mut().zip(ALTERNATIVES) {
@@ -68,8 +70,7 @@ impl Tally {
         let evidence = self.evidence();
         if self.matters && evidence * risk >= 1.0 {
             Excess::Sure
-        } else if self.is_suspect() && (evidence >= LIKELY_EVIDENCE || self.rounds < ROUNDS_WANTED)
-        {
+        } else if self.is_suspect() && (evidence >= LIKELY_EVIDENCE || self.rounds < ROUNDS_WANTED) {
             Excess::Likely
         } else {
             Excess::Unseen

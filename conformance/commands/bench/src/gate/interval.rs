@@ -1,9 +1,9 @@
 //! Bounds the median of ratios by a sequential sign test.
 //!
-//! The test only counts the ratios on either side of a bound, so it assumes no distribution, and a round that another program has
-//! ruined weighs no more than any other. Its evidence is a mean of likelihood ratios. If the bound is the true median, that mean
-//! ever reaches `1 / risk` with a probability of at most `risk` (Ville's inequality). So the interval may be read after every
-//! round, which the fixed-size interval of [`crate::ratio`] does not allow.
+//! The test only counts the ratios on either side of a bound, so it assumes no distribution, and a round that another
+//! program has ruined weighs no more than any other. Its evidence is a mean of likelihood ratios. If the bound is the
+//! true median, that mean ever reaches `1 / risk` with a probability of at most `risk` (Ville's inequality). So the
+//! interval may be read after every round, which the fixed-size interval of [`crate::ratio`] does not allow.
 
 /// The alternatives that the evidence averages: the probability that a ratio lies beyond the bound.
 const ALTERNATIVES: [f64; 6] = [0.55, 0.6, 0.7, 0.8, 0.9, 0.99];

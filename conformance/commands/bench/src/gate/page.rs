@@ -6,7 +6,8 @@ use maud::{Html, html};
 use super::text::change;
 use super::{Comparison, Gate, GateReport, Verdict};
 
-/// The height of one operation's drawing, in pixels. Horizontal positions are percentages, so the drawing fills any width.
+/// The height of one operation's drawing, in pixels. Horizontal positions are percentages, so the drawing fills any
+/// width.
 const ROW_HEIGHT: u32 = 28;
 
 /// The logarithmic axis that all drawings share, so that twice and half the time are equally far from no change.
@@ -19,19 +20,10 @@ impl Axis {
     /// Covers no change, the limit and every median. An interval that reaches further is cut off by the edge.
     fn of(gate: &Gate) -> Self {
         let limit = gate.ratio_max().ln().max(0.01);
-        let medians = gate
-            .comparisons
-            .iter()
-            .filter_map(|it| it.ratio)
-            .map(f64::ln);
-        let (low, high) = medians.fold((-limit, limit), |(low, high), it| {
-            (low.min(it), high.max(it))
-        });
+        let medians = gate.comparisons.iter().filter_map(|it| it.ratio).map(f64::ln);
+        let (low, high) = medians.fold((-limit, limit), |(low, high), it| (low.min(it), high.max(it)));
         let margin = (high - low) / 3.0;
-        Self {
-            low: low - margin,
-            high: high + margin,
-        }
+        Self { low: low - margin, high: high + margin }
     }
 
     fn x(&self, ratio: f64) -> String {

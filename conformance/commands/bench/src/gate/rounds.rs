@@ -19,12 +19,14 @@ use crate::service::Service;
 use crate::work::{self, Workload};
 use crate::{load, rounds};
 
-/// One service's turn under load. The shorter it is, the more alike the machine is for both, and the more rounds there are.
+/// One service's turn under load. The shorter it is, the more alike the machine is for both, and the more rounds there
+/// are.
 const TURN: Duration = Duration::from_millis(50);
 /// The size of the table that is backed up, restored and exported. A slow emulator has to get through dozens of rounds.
 const BACKED_UP_ITEMS: usize = 1_000;
 const BACKED_UP_TABLE: &str = "1000";
-/// Services keep a table DELETING for much longer than they take to restore it, and waiting for each would cost most rounds.
+/// Services keep a table DELETING for much longer than they take to restore it, and waiting for each would cost most
+/// rounds.
 const DELETING_TABLES_MAX: usize = 16;
 /// The time between two lines of progress.
 const PROGRESS_PERIOD: Duration = Duration::from_secs(15);
@@ -51,7 +53,8 @@ impl Operation {
         }
     }
 
-    /// The name and size of its table. No load writes to the one that is backed up, so it stays the same in both services.
+    /// The name and size of its table. No load writes to the one that is backed up, so it stays the same in both
+    /// services.
     fn table(&self) -> (&'static str, usize) {
         match self {
             Self::Load(workload, _) => (workload.table(), work::ITEMS),
@@ -97,11 +100,7 @@ struct Side<'p> {
 
 impl<'p> Side<'p> {
     /// Fills the tables, and tries each operation once, which also warms it up.
-    async fn prepare(
-        role: &'static str,
-        participant: &'p mut Participant,
-        operations: &[Operation],
-    ) -> Self {
+    async fn prepare(role: &'static str, participant: &'p mut Participant, operations: &[Operation]) -> Self {
         let mut filled = BTreeMap::new();
         for (name, size) in BTreeSet::from_iter(operations.iter().map(Operation::table)) {
             filled.insert(name, fill(participant, name, size).await);
@@ -128,28 +127,17 @@ impl<'p> Side<'p> {
         }
         participant.caller.is_eager = true;
         participant.deleting_max = DELETING_TABLES_MAX;
-        Self {
-            role,
-            participant,
-            prepared,
-        }
+        Self { role, participant, prepared }
     }
 
-    /// A load that gets no response in time is only known to be that slow, so it has a time only if `is_lower_bound_enough`.
-    async fn turn(
-        &mut self,
-        (index, operation): (usize, Operation),
-        is_lower_bound_enough: bool,
-    ) -> Turn {
+    /// A load that gets no response in time is only known to be that slow, so it has a time only if
+    /// `is_lower_bound_enough`.
+    async fn turn(&mut self, (index, operation): (usize, Operation), is_lower_bound_enough: bool) -> Turn {
         let (time_s, totals, failure) = match operation {
             Operation::Recovery(kind) => {
                 let took_ms = kind.once(self.participant, BACKED_UP_TABLE).await;
                 let time_s = took_ms.as_ref().ok().map(|ms| ms / 1e3);
-                let totals = Totals {
-                    tries: 1,
-                    failures: took_ms.is_err().into(),
-                    took_s: time_s.unwrap_or_default(),
-                };
+                let totals = Totals { tries: 1, failures: took_ms.is_err().into(), took_s: time_s.unwrap_or_default() };
                 (time_s, totals, took_ms.err().map(|it| it.to_string()))
             }
             Operation::Load(_, connections) => {
@@ -157,32 +145,24 @@ impl<'p> Side<'p> {
                 let requests = requests.unwrap_or_default();
                 let slice = self.participant.run_load(requests, connections, TURN).await;
                 let time_s = match slice.is_stuck {
-                    true => is_lower_bound_enough
-                        .then(|| load::TIMEOUT.as_secs_f64() / connections as f64),
+                    true => is_lower_bound_enough.then(|| load::TIMEOUT.as_secs_f64() / connections as f64),
                     false => (slice.per_s > 0.0).then(|| 1.0 / slice.per_s),
                 };
                 let totals = Totals {
                     tries: slice.answers + slice.failures,
                     failures: slice.failures,
-                    took_s: slice
-                        .latencies_us
-                        .iter()
-                        .map(|us| f64::from(*us) / 1e6)
-                        .sum(),
+                    took_s: slice.latencies_us.iter().map(|us| f64::from(*us) / 1e6).sum(),
                 };
                 (time_s, totals, slice.failure)
             }
         };
         let failure = failure.map(|why| format!("{}: {why}", self.role));
-        Turn {
-            time_s,
-            totals,
-            failure,
-        }
+        Turn { time_s, totals, failure }
     }
 }
 
-/// Repeats a step of the preparation like a request after HTTP 500, so that an occasional error does not decide for the whole run.
+/// Repeats a step of the preparation like a request after HTTP 500, so that an occasional error does not decide for the
+/// whole run.
 async fn retried<T>(mut step: impl AsyncFnMut() -> Result<T, Failure>) -> Result<T, Failure> {
     let (begun, mut backoff) = (Instant::now(), Backoff::default());
     loop {
@@ -208,23 +188,15 @@ async fn fill(participant: &mut Participant, name: &str, size: usize) -> Result<
 }
 
 /// Returns the requests of a load.
-async fn warm_up(
-    participant: &mut Participant,
-    operation: &Operation,
-) -> Result<Vec<Vec<u8>>, Failure> {
+async fn warm_up(participant: &mut Participant, operation: &Operation) -> Result<Vec<Vec<u8>>, Failure> {
     let (workload, connections) = match operation {
         Operation::Load(workload, connections) => (workload, *connections),
         Operation::Recovery(kind) => {
-            return kind
-                .once(participant, BACKED_UP_TABLE)
-                .await
-                .map(|_| Vec::new());
+            return kind.once(participant, BACKED_UP_TABLE).await.map(|_| Vec::new());
         }
     };
     let requests = rounds::requests(participant, workload).await?;
-    participant
-        .run_load(&requests, connections, rounds::WARM_UP)
-        .await;
+    participant.run_load(&requests, connections, rounds::WARM_UP).await;
     Ok(requests)
 }
 
@@ -240,33 +212,28 @@ async fn round(
     match (unready, operation.1) {
         // What the baseline cannot do either is not the candidate's fault.
         ([Some(Rejects(Failure::Lacks)), _], _) => return Round::LeftOut(None),
-        (
-            [Some(Rejects(why)), _] | [Some(Unavailable(why)), Some(Rejects(_) | Unavailable(_))],
-            _,
-        ) => return Round::LeftOut(Some(located(baseline, why))),
+        ([Some(Rejects(why)), _] | [Some(Unavailable(why)), Some(Rejects(_) | Unavailable(_))], _) => {
+            return Round::LeftOut(Some(located(baseline, why)));
+        }
         ([Some(NoTable(why) | Unavailable(why)), _], _) => {
             return Round::Unprepared(located(baseline, why));
         }
-        ([_, Some(NoTable(why))], _)
-        | ([_, Some(Rejects(why) | Unavailable(why))], Operation::Load(..)) => {
+        ([_, Some(NoTable(why))], _) | ([_, Some(Rejects(why) | Unavailable(why))], Operation::Load(..)) => {
             return Round::Unprepared(located(candidate, why));
         }
         _ => {}
     }
     // Each has its turn even if the other fails, or their errors could not be compared.
     Round::Turns(if is_baseline_first {
-        [
-            baseline.turn(operation, false).await,
-            candidate.turn(operation, true).await,
-        ]
+        [baseline.turn(operation, false).await, candidate.turn(operation, true).await]
     } else {
         let first = candidate.turn(operation, true).await;
         [baseline.turn(operation, false).await, first]
     })
 }
 
-/// Compares the second service with the first, until every operation has a verdict or the time is up. The clean-up is left to
-/// the caller. Every name begins with `run_prefix`.
+/// Compares the second service with the first, until every operation has a verdict or the time is up. The clean-up is
+/// left to the caller. Every name begins with `run_prefix`.
 pub async fn measure(
     services: [Service; 2],
     run_prefix: &str,
@@ -278,10 +245,7 @@ pub async fn measure(
     let mut participants = services.map(|service| Participant::of_run(service, run_prefix));
     let loads = plan.workloads().into_iter();
     let loads = loads.map(|(workload, connections)| Operation::Load(workload, connections));
-    let recoveries = plan
-        .backup_operations()
-        .into_iter()
-        .map(Operation::Recovery);
+    let recoveries = plan.backup_operations().into_iter().map(Operation::Recovery);
     let operations = Vec::from_iter(loads.chain(recoveries));
     let meter = CpuMeter::start(&participants);
 
@@ -320,11 +284,7 @@ pub async fn measure(
         start_ms: it.service.start_ms,
         memory: None,
     });
-    let measurements = Measurements {
-        subjects: subjects.collect(),
-        load_cpu_pct,
-        others_cpu_pct,
-        ..Measurements::default()
-    };
+    let measurements =
+        Measurements { subjects: subjects.collect(), load_cpu_pct, others_cpu_pct, ..Measurements::default() };
     (trial.gate, measurements, participants.into())
 }

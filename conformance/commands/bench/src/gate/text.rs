@@ -61,9 +61,7 @@ impl Comparison {
         let [baseline, candidate] =
             [self.baseline, self.candidate].map(|it| format!("{} of {}", it.failures, it.tries));
         let last = self.failure.as_deref().unwrap_or_default();
-        format!(
-            "{candidate} tries failed in the candidate, and {baseline} in the baseline; last in {last}"
-        )
+        format!("{candidate} tries failed in the candidate, and {baseline} in the baseline; last in {last}")
     }
 
     fn pauses_text(&self) -> String {
@@ -111,9 +109,7 @@ impl Comparison {
             Verdict::LeftOut => (BaselineStanding::LeftOut, None),
             Verdict::Within => (BaselineStanding::Unsteady, None),
             Verdict::NotJudged => (BaselineStanding::Undecided, Some("may be worse")),
-            Verdict::Slower if self.errors == Excess::Sure => {
-                (BaselineStanding::Worse, Some("more errors"))
-            }
+            Verdict::Slower if self.errors == Excess::Sure => (BaselineStanding::Worse, Some("more errors")),
             Verdict::Slower => (BaselineStanding::Worse, Some("slower")),
         };
         let title = format!("{}: {}", self.operation, kind.unwrap_or(&problem));
@@ -122,17 +118,11 @@ impl Comparison {
             return Some(entry);
         }
         let sides = Sides {
-            expected: format!(
-                "at most {} % longer, and no more errors",
-                gate.slowdown_pct_max
-            ),
+            expected: format!("at most {} % longer, and no more errors", gate.slowdown_pct_max),
             baseline: self.baseline.text(),
             change: self.candidate.text(),
         };
-        Some(Entry {
-            sides: Some(sides),
-            ..entry.with("evidence", problem)
-        })
+        Some(Entry { sides: Some(sides), ..entry.with("evidence", problem) })
     }
 }
 
@@ -142,9 +132,7 @@ impl GateReport {
         let mut evidence = self.gate.evidence();
         evidence.add_incidents(crashes);
         let ranked = self.gate.ranked();
-        let entries = ranked
-            .iter()
-            .map(|(verdict, it)| it.entry(*verdict, &self.gate));
+        let entries = ranked.iter().map(|(verdict, it)| it.entry(*verdict, &self.gate));
         let mut entries = Vec::from_iter(entries.flatten());
         let compared = ranked.iter().filter(|it| it.0 != Verdict::LeftOut).count();
         if compared == 0 {
@@ -176,12 +164,7 @@ impl GateReport {
         let row = |(verdict, it): (Verdict, &Comparison)| {
             vec![
                 it.operation.clone(),
-                if it.errors == Excess::Sure {
-                    MORE_ERRORS
-                } else {
-                    verdict.label()
-                }
-                .to_owned(),
+                if it.errors == Excess::Sure { MORE_ERRORS } else { verdict.label() }.to_owned(),
                 it.baseline.mean_text(),
                 it.candidate.mean_text(),
                 it.ratio.map(change).unwrap_or_default(),
@@ -193,7 +176,9 @@ impl GateReport {
             title: format!("The candidate {} against the baseline {}", self.name(1), self.name(0)),
             about: "The mean time of each operation on each service, and the median change of its time in the rounds."
                 .to_owned(),
-            head: ["operation", "verdict", "baseline", "candidate", "change", "interval", "rounds"].map(str::to_owned).into(),
+            head: ["operation", "verdict", "baseline", "candidate", "change", "interval", "rounds"]
+                .map(str::to_owned)
+                .into(),
             rows: self.gate.ranked().into_iter().map(row).collect(),
         }
     }

@@ -69,8 +69,7 @@ impl Series {
         let common_tries = baseline.tries.min(candidate.tries) as f64;
         self.errors.record(
             (candidate.failure_share() - baseline.failure_share()) * common_tries,
-            comparison.candidate.failure_share()
-                > FAILURE_RATIO_MAX * comparison.baseline.failure_share(),
+            comparison.candidate.failure_share() > FAILURE_RATIO_MAX * comparison.baseline.failure_share(),
         );
     }
 
@@ -79,17 +78,11 @@ impl Series {
         let [Some(baseline_s), Some(candidate_s)] = turns.map(Totals::mean_s) else {
             return;
         };
-        let usual_s = median(&self.sorted_baseline_means_s)
-            .unwrap_or(baseline_s.min(candidate_s / ratio_max));
+        let usual_s = median(&self.sorted_baseline_means_s).unwrap_or(baseline_s.min(candidate_s / ratio_max));
         insert_sorted(&mut self.sorted_baseline_means_s, baseline_s);
         let behind_s = candidate_s / ratio_max - baseline_s;
-        let lead = if behind_s.abs() > usual_s {
-            behind_s.signum()
-        } else {
-            0.0
-        };
-        self.pauses
-            .record(lead, comparison.mean_ratio() > Some(ratio_max));
+        let lead = if behind_s.abs() > usual_s { behind_s.signum() } else { 0.0 };
+        self.pauses.record(lead, comparison.mean_ratio() > Some(ratio_max));
     }
 }
 
@@ -102,16 +95,10 @@ pub struct Trial {
 
 impl Trial {
     pub fn new(operations: impl Iterator<Item = String>, slowdown_pct_max: f64) -> Self {
-        let comparisons = Vec::from_iter(operations.map(|operation| Comparison {
-            operation,
-            ..Comparison::default()
-        }));
+        let comparisons = Vec::from_iter(operations.map(|operation| Comparison { operation, ..Comparison::default() }));
         Self {
             series: comparisons.iter().map(|_| Series::default()).collect(),
-            gate: Gate {
-                slowdown_pct_max,
-                comparisons,
-            },
+            gate: Gate { slowdown_pct_max, comparisons },
         }
     }
 
@@ -130,8 +117,8 @@ impl Trial {
         })
     }
 
-    /// The number of operations that still need rounds. An alarm has to last for as many rounds again, because other load can
-    /// hold up one service for several rounds in a row.
+    /// The number of operations that still need rounds. An alarm has to last for as many rounds again, because other
+    /// load can hold up one service for several rounds in a row.
     pub fn open_count(&self) -> usize {
         let open = self.in_doubt().filter(|(_, verdict, series)| {
             *verdict != Verdict::Slower || series.rounds_to_alarm > Some(series.rounds / 2)
@@ -139,8 +126,8 @@ impl Trial {
         open.count()
     }
 
-    /// The operation in doubt that has had the least of its share, as long as any is open. So the rounds of each are spread over
-    /// the whole run, and a burst of other load takes few of them.
+    /// The operation in doubt that has had the least of its share, as long as any is open. So the rounds of each are
+    /// spread over the whole run, and a burst of other load takes few of them.
     pub fn next_operation(&self) -> Option<usize> {
         let (index, ..) = self.in_doubt().min_by_key(|(.., series)| series.spent)?;
         (self.open_count() > 0).then_some(index)
@@ -155,11 +142,7 @@ impl Trial {
         };
         let is_suspect = (comparison.ratio > Some(ratio_max) || series.has_suspect_events())
             && comparison.verdict(ratio_max) != Verdict::Slower;
-        series.spent += if is_suspect {
-            took / SUSPECT_SHARE
-        } else {
-            took
-        };
+        series.spent += if is_suspect { took / SUSPECT_SHARE } else { took };
         let [baseline, candidate] = match round {
             Round::Turns(turns) => turns,
             Round::LeftOut(why) => {
@@ -174,10 +157,7 @@ impl Trial {
         series.rounds += 1;
         series.failures_in_a_row = baseline.time_s.map_or(series.failures_in_a_row + 1, |_| 0);
         series.is_given_up = series.failures_in_a_row >= FAILURES_IN_A_ROW_MAX;
-        comparison.failure = candidate
-            .failure
-            .or(baseline.failure)
-            .or(comparison.failure.take());
+        comparison.failure = candidate.failure.or(baseline.failure).or(comparison.failure.take());
         comparison.baseline.add(baseline.totals);
         comparison.candidate.add(candidate.totals);
         series.record_errors(comparison, [baseline.totals, candidate.totals]);
@@ -208,16 +188,8 @@ mod tests {
 
     /// A turn of one try, which fails without a time.
     fn turn(time_s: Option<f64>) -> Turn {
-        let totals = Totals {
-            tries: 1,
-            failures: time_s.is_none().into(),
-            took_s: time_s.unwrap_or_default(),
-        };
-        Turn {
-            time_s,
-            totals,
-            failure: None,
-        }
+        let totals = Totals { tries: 1, failures: time_s.is_none().into(), took_s: time_s.unwrap_or_default() };
+        Turn { time_s, totals, failure: None }
     }
 
     fn timed(baseline_s: f64, candidate_s: f64) -> Round {
@@ -260,8 +232,9 @@ mod tests {
         assert_eq!(gate.verdict(), Verdict::Within);
     }
 
-    /// The exit statuses of 20 gates on a simulated machine. Its speed jumps by up to four times between rounds, each turn
-    /// varies by up to the factor `jitter`, and one turn in ten stalls. `ratio` gives the truth for each operation.
+    /// The exit statuses of 20 gates on a simulated machine. Its speed jumps by up to four times between rounds, each
+    /// turn varies by up to the factor `jitter`, and one turn in ten stalls. `ratio` gives the truth for each
+    /// operation.
     fn statuses(jitter: f64, ratio: impl Fn(usize) -> f64) -> Vec<u8> {
         let status = |seed| {
             let mut random = Rand64::new(seed);
@@ -282,10 +255,7 @@ mod tests {
     fn on_a_busy_machine_the_same_speed_passes_and_one_slower_operation_fails() {
         assert_eq!(statuses(1.3, |_| 1.0), [0; 20]);
         assert_eq!(statuses(1.3, |_| 0.5), [0; 20]);
-        assert_eq!(
-            statuses(1.3, |index| if index == 7 { 1.3 } else { 1.0 }),
-            [1; 20]
-        );
+        assert_eq!(statuses(1.3, |index| if index == 7 { 1.3 } else { 1.0 }), [1; 20]);
     }
 
     #[test]
@@ -316,15 +286,13 @@ mod tests {
         assert_eq!(status(unprepared, same), 3);
         assert_eq!(status(unprepared, || timed(1.0, 2.0)), 1);
         assert_eq!(status(|| Round::Turns([None, None].map(turn)), same), 3);
-        assert_eq!(
-            status(|| Round::Turns([Some(1.0), None].map(turn)), same),
-            1
-        );
+        assert_eq!(status(|| Round::Turns([Some(1.0), None].map(turn)), same), 1);
         assert_eq!(status(|| Round::LeftOut(Some(String::new())), same), 0);
         assert_eq!(status(|| Round::LeftOut(None), || Round::LeftOut(None)), 3);
     }
 
-    /// The distinct exit statuses of 200 gates. `first` gives a turn at the first operation from the service's number and a draw.
+    /// The distinct exit statuses of 200 gates. `first` gives a turn at the first operation from the service's number
+    /// and a draw.
     fn statuses_with(first: impl Fn(usize, f64) -> Turn) -> Vec<u8> {
         let status = |seed| {
             let mut random = Rand64::new(seed);
@@ -339,9 +307,7 @@ mod tests {
 
     #[test]
     fn more_errors_fail_and_the_same_errors_pass() {
-        let failing = |shares: [f64; 2]| {
-            statuses_with(|side, draw| turn((draw >= shares[side]).then_some(1.0)))
-        };
+        let failing = |shares: [f64; 2]| statuses_with(|side, draw| turn((draw >= shares[side]).then_some(1.0)));
         assert_eq!(failing([0.0, 12.0 / 19.0]), [1]);
         assert_eq!(failing([0.05, 0.6]), [1]);
         for shares in [[0.01; 2], [0.05; 2], [0.3; 2], [0.3, 0.0]] {
@@ -353,16 +319,8 @@ mod tests {
     fn a_faster_service_is_not_blamed_for_the_errors_of_its_further_tries() {
         let statuses = statuses_with(|side, draw| {
             let tries = [50, 500][side];
-            let totals = Totals {
-                tries,
-                failures: (draw < tries as f64 / 1e3).into(),
-                took_s: 1.0,
-            };
-            Turn {
-                time_s: totals.mean_s(),
-                totals,
-                failure: None,
-            }
+            let totals = Totals { tries, failures: (draw < tries as f64 / 1e3).into(), took_s: 1.0 };
+            Turn { time_s: totals.mean_s(), totals, failure: None }
         });
         assert_eq!(statuses, [0]);
     }
@@ -370,11 +328,7 @@ mod tests {
     #[test]
     fn pauses_that_raise_the_mean_fail_and_others_pass() {
         let pausing = |usual_s: [f64; 2], shares: [f64; 2]| {
-            statuses_with(|side, draw| {
-                turn(Some(
-                    usual_s[side] + if draw < shares[side] { 10.0 } else { 0.0 },
-                ))
-            })
+            statuses_with(|side, draw| turn(Some(usual_s[side] + if draw < shares[side] { 10.0 } else { 0.0 })))
         };
         assert_eq!(pausing([1.0; 2], [0.0, 0.3]), [1]);
         assert_eq!(pausing([1.0, 0.2], [0.0, 0.3]), [1]);

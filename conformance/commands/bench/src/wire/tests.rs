@@ -27,10 +27,7 @@ pub(crate) async fn start_scripted_server(connections: Vec<Vec<&'static str>>) -
 async fn receive_status_and_body(answer: &'static str) -> (u16, String) {
     let mut connection = Connection::new(start_scripted_server(vec![vec![answer]]).await);
     let status = connection.send(b"x").await.unwrap();
-    (
-        status,
-        String::from_utf8(connection.body().to_vec()).unwrap(),
-    )
+    (status, String::from_utf8(connection.body().to_vec()).unwrap())
 }
 
 #[tokio::test]
@@ -43,11 +40,7 @@ async fn all_body_framings_are_read() {
         "HTTP/1.1 100 Continue\r\n\r\n|HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello",
         "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello",
     ] {
-        assert_eq!(
-            receive_status_and_body(answer).await,
-            (200, "hello".to_owned()),
-            "{answer}"
-        );
+        assert_eq!(receive_status_and_body(answer).await, (200, "hello".to_owned()), "{answer}");
     }
 }
 
@@ -55,12 +48,7 @@ async fn all_body_framings_are_read() {
 async fn a_connection_is_reused_and_reopened() {
     const KEEP_ALIVE: &str = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
     const CLOSING: &str = "HTTP/1.1 400 No\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
-    let address = start_scripted_server(vec![
-        vec![KEEP_ALIVE, CLOSING],
-        vec![KEEP_ALIVE],
-        vec![KEEP_ALIVE],
-    ])
-    .await;
+    let address = start_scripted_server(vec![vec![KEEP_ALIVE, CLOSING], vec![KEEP_ALIVE], vec![KEEP_ALIVE]]).await;
     let mut connection = Connection::new(address);
     let mut statuses = Vec::new();
     for _ in 0..4 {
@@ -71,10 +59,7 @@ async fn a_connection_is_reused_and_reopened() {
 
 #[tokio::test]
 async fn an_invalid_or_truncated_response_is_an_error() {
-    for answer in [
-        "SSH-2.0\r\n\r\n",
-        "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nhello",
-    ] {
+    for answer in ["SSH-2.0\r\n\r\n", "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nhello"] {
         let mut connection = Connection::new(start_scripted_server(vec![vec![answer]]).await);
         connection.send(b"x").await.unwrap_err();
     }

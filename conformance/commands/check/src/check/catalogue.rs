@@ -16,8 +16,8 @@ use replacements::Replacements;
 pub use rounds::PathQuestion;
 use rounds::{Round, Rounds};
 
-/// This many cheap cases run first, for early findings. Then come those that may wait for a real timer, so that their waits
-/// overlap with the rest.
+/// This many cheap cases run first, for early findings. Then come those that may wait for a real timer, so that their
+/// waits overlap with the rest.
 const FIRST_CASES: usize = 40;
 
 /// Which cases a run on a started service may leave out.
@@ -52,8 +52,7 @@ impl<'a> Catalogue<'a> {
         }
         Self {
             rounds: Rounds::new(sparing.question, &cases, pool.is_shared()),
-            replacements: (!pool.is_shared())
-                .then(|| Replacements::new(&sparing.replacements, &cases)),
+            replacements: (!pool.is_shared()).then(|| Replacements::new(&sparing.replacements, &cases)),
             cases,
         }
     }

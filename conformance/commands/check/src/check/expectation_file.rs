@@ -1,5 +1,5 @@
-//! Locates, reads and updates the expectation file of a run, which lists the cases that the target is known not to pass. It is a
-//! user's file, or one of `corpus/targets`.
+//! Locates, reads and updates the expectation file of a run, which lists the cases that the target is known not to
+//! pass. It is a user's file, or one of `corpus/targets`.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -33,7 +33,8 @@ pub struct ExpectationFile {
 }
 
 impl ExpectationFile {
-    /// Reads `file`, or else the corpus's file for `target`. With `for_update` the file may be missing, but must be writable.
+    /// Reads `file`, or else the corpus's file for `target`. With `for_update` the file may be missing, but must be
+    /// writable.
     ///
     /// # Errors
     /// The file is missing or invalid, or could not be written at the end of the run.
@@ -44,11 +45,7 @@ impl ExpectationFile {
         for_update: bool,
     ) -> Result<Self, CommandError> {
         let (path, display_path, mut known) = match (file, target) {
-            (Some(path), _) => (
-                Some(path.to_owned()),
-                path.display().to_string(),
-                Expectations::read(path)?,
-            ),
+            (Some(path), _) => (Some(path.to_owned()), path.display().to_string(), Expectations::read(path)?),
             (None, Some(name)) => {
                 let relative = Expectations::path(name);
                 let path = match source {
@@ -59,17 +56,13 @@ impl ExpectationFile {
                 (path, source.display(&relative), known)
             }
             (None, None) if for_update => {
-                return Err(CommandError(format!(
-                    "--update-expectations has nothing to write to; {GIVE_FILE}"
-                )));
+                return Err(CommandError(format!("--update-expectations has nothing to write to; {GIVE_FILE}")));
             }
             (None, None) => return Ok(Self::default()),
         };
         if for_update {
             let Some(path) = &path else {
-                return Err(CommandError(format!(
-                    "{display_path} is built in and cannot be rewritten; {GIVE_FILE}"
-                )));
+                return Err(CommandError(format!("{display_path} is built in and cannot be rewritten; {GIVE_FILE}")));
             };
             ensure_updatable(path)?;
             known.get_or_insert_with(|| Expectations::empty(path, target));
@@ -110,8 +103,8 @@ impl ExpectationFile {
         self.known.as_ref()
     }
 
-    /// Records the results if the file was opened for update, and returns a line for the user. `versions` are the target's
-    /// software versions, and `prefix` starts the names of this run's resources.
+    /// Records the results if the file was opened for update, and returns a line for the user. `versions` are the
+    /// target's software versions, and `prefix` starts the names of this run's resources.
     ///
     /// # Errors
     /// The file cannot be written.
@@ -158,9 +151,7 @@ impl ExpectationFile {
     /// The file cannot be written.
     pub fn record_rows(&mut self, report: &Report) -> Result<(), CommandError> {
         let rows = promises::expected_rows(report);
-        let (Some(destination), Some(known), false) =
-            (&self.destination, &mut self.known, rows.is_empty())
-        else {
+        let (Some(destination), Some(known), false) = (&self.destination, &mut self.known, rows.is_empty()) else {
             return Ok(());
         };
         update(destination, || {
@@ -192,9 +183,8 @@ impl ExpectationFile {
             ));
         }
         let failed = runs.iter().filter(|run| run.failure.is_some());
-        let without_differences = failed.filter(|run| {
-            !known.differences.contains_key(&run.id) && known.expects(&run.id, run.verdict, None)
-        });
+        let without_differences =
+            failed.filter(|run| !known.differences.contains_key(&run.id) && known.expects(&run.id, run.verdict, None));
         if let count @ 1.. = without_differences.count() {
             lookback_command::warn(&format!(
                 "{file} does not say what fails in {count} of its cases, so a new loss of data there is accepted; --update-expectations records it"
@@ -228,12 +218,7 @@ mod tests {
         assert_eq!(file.known.unwrap().target, "lookback");
         assert!(!path.exists());
         let error = open_file(&path, false).unwrap_err();
-        assert!(
-            error
-                .to_string()
-                .contains("--update-expectations makes one"),
-            "{error}"
-        );
+        assert!(error.to_string().contains("--update-expectations makes one"), "{error}");
     }
 
     #[test]
@@ -243,9 +228,7 @@ mod tests {
         let text = r#"{"target": "t", "expectations": {"gone/x": {"verdict": "fail"}}}"#;
         std::fs::write(&path, text).unwrap();
         let mut file = open_file(&path, true).unwrap();
-        let message = file
-            .record(&[], &[], &[], &BTreeSet::new(), "lb-r")
-            .unwrap();
+        let message = file.record(&[], &[], &[], &BTreeSet::new(), "lb-r").unwrap();
         assert!(message.contains("do not exist: gone/x\n"), "{message}");
     }
 

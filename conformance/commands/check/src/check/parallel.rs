@@ -1,5 +1,5 @@
-//! Divides a run between two embedded servers. Cases that share a movable (simulated) clock run one at a time, which would leave
-//! a core idle.
+//! Divides a run between two embedded servers. Cases that share a movable (simulated) clock run one at a time, which
+//! would leave a core idle.
 
 use std::sync::Arc;
 
@@ -11,8 +11,8 @@ use lookback_engine::{Engine, RerunPolicy};
 use lookback_in_process::reference;
 use lookback_reference::Settings;
 
-/// The typical running time of a case with many or large generated items ("bulk data"), relative to a case without generated
-/// data.
+/// The typical running time of a case with many or large generated items ("bulk data"), relative to a case without
+/// generated data.
 const BULK_COST: usize = 100;
 /// The relative running time of a case with other generated data.
 const GENERATED_COST: usize = 35;
@@ -38,16 +38,7 @@ pub async fn judge_on_two_servers(
     let second_thread = tokio::task::spawn_blocking({
         let identities = first_server.describe().identities.clone();
         let (options, reruns, send_result) = (options.clone(), reruns.clone(), send_result.clone());
-        move || {
-            run_on_fresh_servers(
-                &settings,
-                &identities,
-                &second_cases,
-                &options,
-                &reruns,
-                send_result,
-            )
-        }
+        move || run_on_fresh_servers(&settings, &identities, &second_cases, &options, &reruns, send_result)
     });
     let progress = async {
         while let Some(run) = finished.recv().await {
@@ -55,11 +46,8 @@ pub async fn judge_on_two_servers(
         }
     };
     let engine = engine_on(first_server, options, reruns);
-    let (runs, second_runs, ()) = tokio::join!(
-        engine.results(first_cases.as_slice(), send_result),
-        second_thread,
-        progress
-    );
+    let (runs, second_runs, ()) =
+        tokio::join!(engine.results(first_cases.as_slice(), send_result), second_thread, progress);
     let mut runs = runs?;
     runs.extend(second_runs.map_err(|error| TargetLost(error.to_string()))??);
     runs.sort_by(|a, b| a.id.cmp(&b.id));
@@ -73,10 +61,10 @@ fn engine_on(server: Arc<dyn Target>, options: &Options, reruns: &RerunPolicy) -
 
 /// Divides the cases into two lists of about equal running time.
 ///
-/// All cases with bulk data go to the second list, so that no two of them run at once and each reuses the memory of the last.
+/// All cases with bulk data go to the second list, so that no two of them run at once and each reuses the memory of the
+/// last.
 fn divide<'a>(cases: &[&'a Case]) -> [Vec<&'a Case>; 2] {
-    let (mut second, rest): (Vec<&Case>, Vec<&Case>) =
-        cases.iter().partition(|case| case.has_bulk_data());
+    let (mut second, rest): (Vec<&Case>, Vec<&Case>) = cases.iter().partition(|case| case.has_bulk_data());
     let (mut first, mut first_cost, mut second_cost) = (Vec::new(), 0, second.len() * BULK_COST);
     for case in rest {
         let (list, cost) = match first_cost <= second_cost {
@@ -84,17 +72,13 @@ fn divide<'a>(cases: &[&'a Case]) -> [Vec<&'a Case>; 2] {
             false => (&mut second, &mut second_cost),
         };
         list.push(case);
-        *cost += if case.has_generated_data() {
-            GENERATED_COST
-        } else {
-            1
-        };
+        *cost += if case.has_generated_data() { GENERATED_COST } else { 1 };
     }
     [first, second]
 }
 
-/// Runs cases one at a time on the current thread. The server is replaced after each case with bulk data, to free memory: it
-/// keeps the items of a deleted table in a SYSTEM backup.
+/// Runs cases one at a time on the current thread. The server is replaced after each case with bulk data, to free
+/// memory: it keeps the items of a deleted table in a SYSTEM backup.
 fn run_on_fresh_servers(
     settings: &Settings,
     identities: &Identities,
@@ -103,9 +87,7 @@ fn run_on_fresh_servers(
     reruns: &RerunPolicy,
     mut on_result: impl FnMut(&CaseResult),
 ) -> Result<Vec<CaseResult>, TargetLost> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| TargetLost(error.to_string()))?;
     let cases: Vec<&Case> = cases.iter().collect();
     runtime.block_on(async {

@@ -1,7 +1,7 @@
 //! The rules of one recovery path in the order in which one would build them, each with its cases.
 //!
-//! A case that takes several paths belongs to the one that is built last, so no path waits for a later one. It is about the first clause
-//! that it cites.
+//! A case that takes several paths belongs to the one that is built last, so no path waits for a later one. It is about
+//! the first clause that it cites.
 
 use std::collections::BTreeMap;
 
@@ -19,14 +19,7 @@ use super::Promise;
 const PATHS: [(RecoveryPath, &[&str]); 6] = [
     (
         RecoveryPath::Backup,
-        &[
-            "BACKUP-CREATE",
-            "BACKUP-DESCRIBE",
-            "RESTORE",
-            "RESTORED-SETTINGS",
-            "LIST-BACKUPS",
-            "BACKUP-DELETE",
-        ],
+        &["BACKUP-CREATE", "BACKUP-DESCRIBE", "RESTORE", "RESTORED-SETTINGS", "LIST-BACKUPS", "BACKUP-DELETE"],
     ),
     (RecoveryPath::PointInTime, &["PITR-CFG", "PITR-RESTORE"]),
     (RecoveryPath::SystemBackup, &["SYSTEM-BACKUP"]),
@@ -94,10 +87,10 @@ fn own_groups(path: RecoveryPath) -> &'static [&'static str] {
     row.map_or(&[], |(_, groups)| groups)
 }
 
-/// The path whose operation a step calls. The settings of point-in-time recovery are left out, because several paths need them.
+/// The path whose operation a step calls. The settings of point-in-time recovery are left out, because several paths
+/// need them.
 pub(crate) fn path_of_step(case: &Case, step: &Action) -> Option<RecoveryPath> {
-    let leaves_system_backup =
-        || case.has_call("UpdateContinuousBackups") && case.has_call("DeleteTable");
+    let leaves_system_backup = || case.has_call("UpdateContinuousBackups") && case.has_call("DeleteTable");
     match step.operation() {
         Some("DeleteBackup") => Some(RecoveryPath::Backup),
         Some("ListExports") => Some(RecoveryPath::Export),
@@ -155,19 +148,13 @@ pub(crate) fn of(corpus: &Corpus, path: RecoveryPath) -> Vec<Rule<'_>> {
     let own_clauses = corpus.clauses.values();
     for clause in own_clauses.filter(|it| groups.contains(&&*it.group)) {
         let citing = cases.iter().filter(|it| it.clauses.contains(&clause.id));
-        by_clause
-            .entry(&clause.id)
-            .or_insert_with(|| citing.copied().collect());
+        by_clause.entry(&clause.id).or_insert_with(|| citing.copied().collect());
     }
     let mut rules = Vec::new();
     for (id, cases) in by_clause {
         if let Some(clause) = corpus.clauses.get(id).filter(|_| !cases.is_empty()) {
             let stage = stage(clause, path, &cases);
-            rules.push(Rule {
-                clause,
-                stage,
-                cases,
-            });
+            rules.push(Rule { clause, stage, cases });
         }
     }
     rules.sort_by_key(|rule| {
@@ -196,23 +183,11 @@ mod tests {
         let corpus = lookback_cases::corpus::shared().unwrap();
         for (id, path) in [
             ("validation/export-arn", Some(RecoveryPath::Export)),
-            (
-                "export-format/lines-of-changes",
-                Some(RecoveryPath::Incremental),
-            ),
+            ("export-format/lines-of-changes", Some(RecoveryPath::Incremental)),
             ("import/export-then-import", Some(RecoveryPath::Import)),
-            (
-                "backup-describe/refuses-a-missing-arn",
-                Some(RecoveryPath::Backup),
-            ),
-            (
-                "system-backup/gone-after-36-days",
-                Some(RecoveryPath::SystemBackup),
-            ),
-            (
-                "validation/recovery-specification-empty",
-                Some(RecoveryPath::PointInTime),
-            ),
+            ("backup-describe/refuses-a-missing-arn", Some(RecoveryPath::Backup)),
+            ("system-backup/gone-after-36-days", Some(RecoveryPath::SystemBackup)),
+            ("validation/recovery-specification-empty", Some(RecoveryPath::PointInTime)),
             ("table/deletion-protection-by-update", None),
         ] {
             let case = corpus.cases.iter().find(|it| it.id == id).unwrap();

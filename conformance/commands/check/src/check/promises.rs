@@ -1,7 +1,7 @@
 //! DynamoDB's promises, and what `--profile promises` runs.
 //!
-//! The cases of `corpus/promises.json` come first, because they tell a failure best. Generated programs then try to break the promises
-//! that still stand. `conformance/tests/promises` has the defects that the cases must show.
+//! The cases of `corpus/promises.json` come first, because they tell a failure best. Generated programs then try to
+//! break the promises that still stand. `conformance/tests/promises` has the defects that the cases must show.
 //!
 //! | module | job |
 //! | --- | --- |
@@ -43,7 +43,8 @@ pub struct Sampled {
     pub case: String,
     /// What is not tested if the case is left out.
     pub about: String,
-    /// Whether the promise can be called kept if the service does not offer what the case needs, or the run has no time for it.
+    /// Whether the promise can be called kept if the service does not offer what the case needs, or the run has no time
+    /// for it.
     #[serde(default)]
     pub is_optional: bool,
     /// What a failure of the case means, unless its step or its wrong items say that.
@@ -60,7 +61,8 @@ pub struct Sampled {
 pub struct Question {
     pub pass: String,
     pub unspecified: String,
-    /// Whether they are the reason of a promise that is kept, and not a line of their own. `--strict` then demands a pass.
+    /// Whether they are the reason of a promise that is kept, and not a line of their own. `--strict` then demands a
+    /// pass.
     #[serde(default)]
     pub is_reason: bool,
 }

@@ -26,8 +26,8 @@ pub struct Selection {
     pub level: Option<Level>,
     /// Whether the cases of the levels that `level` builds on are selected too.
     pub has_lower_levels: bool,
-    /// The least severe kind of difference (data, behaviour or wording) that counts. Cases that check only less severe kinds
-    /// are excluded.
+    /// The least severe kind of difference (data, behaviour or wording) that counts. Cases that check only less severe
+    /// kinds are excluded.
     pub tier: Tier,
     /// If set, the case must belong to this profile.
     pub smoke: Option<SmokeProfile>,
@@ -48,10 +48,7 @@ impl Selection {
         for id in &self.ids {
             find_case(cases, id)?;
         }
-        if let Some(filter) = self
-            .unused_filters(&Vec::from_iter(Case::ids(cases)))
-            .next()
-        {
+        if let Some(filter) = self.unused_filters(&Vec::from_iter(Case::ids(cases))).next() {
             return Err(CommandError(format!("--filter {filter}: {NO_MATCH}")));
         }
         let selected: Vec<&Case> = cases.iter().filter(|case| self.includes(case)).collect();
@@ -75,18 +72,14 @@ impl Selection {
     /// Whether a case meets the criteria.
     pub fn includes(&self, case: &Case) -> bool {
         let is_of_level = |asked: Level| {
-            Level::of(case).is_some_and(|own| {
-                own == asked || (self.has_lower_levels && asked.builds_on(own.name))
-            })
+            Level::of(case).is_some_and(|own| own == asked || (self.has_lower_levels && asked.builds_on(own.name)))
         };
         (self.ids.is_empty() || self.ids.contains(&case.id))
             && self.level.is_none_or(is_of_level)
             && self.smoke.as_ref().is_none_or(|it| it.includes(&case.id))
             && self.path.is_none_or(|it| it.includes(case))
             && self.gate.as_ref().is_none_or(|it| it.gate_includes(case))
-            && (!self.is_of_promises
-                || Promise::is_sampled(&case.id)
-                || case.id.starts_with(GENERATED))
+            && (!self.is_of_promises || Promise::is_sampled(&case.id) || case.id.starts_with(GENERATED))
             && Tier::of_case(case) <= self.tier
             && self.passes_filters(&case.id)
     }
@@ -113,9 +106,7 @@ impl Selection {
 
     /// The filters that match none of these ids.
     pub(crate) fn unused_filters(&self, ids: &[&str]) -> impl Iterator<Item = &String> {
-        self.filters
-            .iter()
-            .filter(|filter| !ids.iter().any(|id| filter_matches(filter, id)))
+        self.filters.iter().filter(|filter| !ids.iter().any(|id| filter_matches(filter, id)))
     }
 
     /// Whether cases are chosen by their ids or by patterns.
@@ -128,15 +119,11 @@ impl Selection {
 ///
 /// # Errors
 /// The file is unreadable or invalid.
-pub fn add_case_file(
-    corpus: &mut Corpus,
-    path: &Path,
-    id: &str,
-) -> Result<Vec<String>, CommandError> {
+pub fn add_case_file(corpus: &mut Corpus, path: &Path, id: &str) -> Result<Vec<String>, CommandError> {
     let text = lookback_command::read(path)
         .map_err(|error| CommandError(format!("--case-file {}: {error}", path.display())))?;
-    let cases = load::parse_all(id, &path.display().to_string(), &text)
-        .map_err(|error| CorpusError::Cases(vec![*error]))?;
+    let cases =
+        load::parse_all(id, &path.display().to_string(), &text).map_err(|error| CorpusError::Cases(vec![*error]))?;
     let ids = cases.iter().map(|case| case.id.clone()).collect();
     corpus.cases.extend(cases);
     Ok(ids)
@@ -145,10 +132,7 @@ pub fn add_case_file(
 /// The id of the case in a user's file.
 pub fn case_file_id(path: &Path) -> String {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    format!(
-        "{OWN}{}",
-        name.trim_end_matches(".json").trim_end_matches(".case")
-    )
+    format!("{OWN}{}", name.trim_end_matches(".json").trim_end_matches(".case"))
 }
 
 /// The case with this id.
@@ -172,18 +156,12 @@ pub fn find_case<'a>(cases: &'a [Case], id: &str) -> Result<&'a Case, CommandErr
         _ if id == id.to_uppercase() => format!("; for the cases of a clause, use --explain {id}"),
         _ => String::new(),
     };
-    Err(CommandError(format!(
-        "there is no case {id}{suggestion} (`lookback cases` lists them)"
-    )))
+    Err(CommandError(format!("there is no case {id}{suggestion} (`lookback cases` lists them)")))
 }
 
 /// A filter with `*` or `?` must match the whole id; any other filter matches a substring.
 pub fn filter_matches(filter: &str, id: &str) -> bool {
-    if filter.contains(['*', '?']) {
-        WildMatch::new(filter).matches(id)
-    } else {
-        id.contains(filter)
-    }
+    if filter.contains(['*', '?']) { WildMatch::new(filter).matches(id) } else { id.contains(filter) }
 }
 
 #[cfg(test)]
@@ -206,9 +184,6 @@ mod tests {
 
     #[test]
     fn many_wildcards_do_not_backtrack_exponentially() {
-        assert!(!filter_matches(
-            &format!("{}b", "*a".repeat(40)),
-            &"a".repeat(80)
-        ));
+        assert!(!filter_matches(&format!("{}b", "*a".repeat(40)), &"a".repeat(80)));
     }
 }

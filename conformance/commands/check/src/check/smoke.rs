@@ -1,8 +1,8 @@
 //! The cases of `--profile smoke`.
 //!
-//! They are those of the promises, the stories, and the cheapest further cases that catch each kind of damage on every path and in every format, a
-//! path that returns the items of the wrong time, and a retention that does not last 35 days. None waits for a real timer, and
-//! none makes an incremental export of the largest items.
+//! They are those of the promises, the stories, and the cheapest further cases that catch each kind of damage on every
+//! path and in every format, a path that returns the items of the wrong time, and a retention that does not last 35
+//! days. None waits for a real timer, and none makes an incremental export of the largest items.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Promise;
 
-/// The cases of smoke that `--profile gate` leaves out. They are among the costliest on an emulator, and catch no mutant that the
-/// rest of the gate misses, which the mutation tests check. Smoke runs either them or the cases that they overlap with.
+/// The cases of smoke that `--profile gate` leaves out. They are among the costliest on an emulator, and catch no
+/// mutant that the rest of the gate misses, which the mutation tests check. Smoke runs either them or the cases that
+/// they overlap with.
 const NOT_IN_GATE: [&str; 12] = [
     "data-chain/a-minute-after-a-backup-numbers",
     "data-chain/after-an-import-documents",
@@ -41,7 +42,8 @@ impl SmokeProfile {
     /// Its file in the corpus.
     pub const PATH: &str = "profiles/smoke.json";
 
-    /// Reads the profile of a corpus. A folder without one, such as that of an earlier release, gets the built-in profile.
+    /// Reads the profile of a corpus. A folder without one, such as that of an earlier release, gets the built-in
+    /// profile.
     ///
     /// # Errors
     /// The file is unreadable or malformed.
@@ -50,10 +52,8 @@ impl SmokeProfile {
             Some(text) => text,
             None => Source::BuiltIn.file(Self::PATH)?.unwrap_or_default(),
         };
-        serde_json::from_str(&text).map_err(|error| CorpusError::Malformed {
-            path: source.display(Self::PATH),
-            reason: error.to_string(),
-        })
+        serde_json::from_str(&text)
+            .map_err(|error| CorpusError::Malformed { path: source.display(Self::PATH), reason: error.to_string() })
     }
 
     /// Whether the case with this id belongs to the profile.
@@ -61,7 +61,8 @@ impl SmokeProfile {
         self.cases.contains_key(id) || Promise::is_sampled(id)
     }
 
-    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only some of smoke's.
+    /// Whether a case belongs to `--profile gate`. Generated data takes most of an emulator's time, so it has only some
+    /// of smoke's.
     pub fn gate_includes(&self, case: &Case) -> bool {
         let is_cheap = !(case.has_generated_data() || case.is_slow());
         is_cheap || (self.includes(&case.id) && !NOT_IN_GATE.contains(&case.id.as_str()))

@@ -80,12 +80,7 @@ pub struct CheckArgs {
     #[command(flatten)]
     pub names: BuildNames,
     /// With a baseline: allow a regression, named by its id in the report or by its case; may be repeated
-    #[arg(
-        long,
-        value_name = "NAME",
-        value_delimiter = ',',
-        requires = "baseline_build"
-    )]
+    #[arg(long, value_name = "NAME", value_delimiter = ',', requires = "baseline_build")]
     #[arg(conflicts_with = "without_baseline")]
     pub accept: Vec<String>,
     /// Run this case; may be repeated
@@ -94,8 +89,9 @@ pub struct CheckArgs {
     /// Run the cases whose id matches a pattern with * and ?, or contains a word; may be repeated
     #[arg(long = "filter", value_name = "GLOB")]
     pub filters: Vec<String>,
-    /// promises shows which of DynamoDB's promises are kept; smoke, which recovery paths bring back the right data; gate is a cheap
-    /// part of quick, for pull requests; quick leaves out the largest datasets, and on a real clock long waits; full runs all [default: full]
+    /// promises shows which of DynamoDB's promises are kept; smoke, which recovery paths bring back the right data;
+    /// gate is a cheap part of quick, for pull requests; quick leaves out the largest datasets, and on a real clock
+    /// long waits; full runs all [default: full]
     #[arg(
         long,
         value_name = "PROFILE",
@@ -108,8 +104,8 @@ pub struct CheckArgs {
     pub profile: Profile,
     /// List the broken rules of one recovery path; with a baseline, gate it
     ///
-    /// The paths are backup, point-in-time, system-backup, export, incremental and import. --verbose tells the story of every defect.
-    /// With another profile than gate, or with --filter, the option only selects cases.
+    /// The paths are backup, point-in-time, system-backup, export, incremental and import. --verbose tells the story of
+    /// every defect. With another profile than gate, or with --filter, the option only selects cases.
     #[arg(long, value_name = "NAME", value_parser = super::cases::path_parser(), hide_possible_values = true)]
     pub path: Option<RecoveryPath>,
     /// Without a baseline: fail only where a verdict differs from those in this file (docs/ci.md)
@@ -131,8 +127,8 @@ pub struct CheckArgs {
     pub explain: Option<String>,
     /// Shrink each failure to a test that needs only pytest and boto3
     ///
-    /// Failures with the same cause share a test, but each case that you name gets its own. All shrinking ends after ten
-    /// minutes. No file is replaced (docs/cases.md).
+    /// Failures with the same cause share a test, but each case that you name gets its own. All shrinking ends after
+    /// ten minutes. No file is replaced (docs/cases.md).
     #[arg(long, value_name = "DIR")]
     #[arg(conflicts_with_all = ["baseline_build", "aws", "resume", "replay", "persistent", "explain"])]
     pub pytest: Option<PathBuf>,
@@ -141,15 +137,16 @@ pub struct CheckArgs {
     pub verbose: bool,
     /// Run the cases in these files, or in the JSON files of a folder and its subfolders
     ///
-    /// Links are followed, and FOLDER/backup/nightly.json gets the id file/backup/nightly. Hidden folders, backups of editors,
-    /// disabled files, schemas, JSON without steps or title, and other files are named in a note and left out. An invalid case,
-    /// a case with another ending such as .jsonc, and a broken link give status 2.
+    /// Links are followed, and FOLDER/backup/nightly.json gets the id file/backup/nightly. Hidden folders, backups of
+    /// editors, disabled files, schemas, JSON without steps or title, and other files are named in a note and left out.
+    /// An invalid case, a case with another ending such as .jsonc, and a broken link give status 2.
     #[arg(long = "case-file", value_name = "FILE", num_args = 1.., help_heading = CASES)]
     pub case_files: Vec<PathBuf>,
     /// Rerun the failures in this JSON report; if it has regressions from a baseline, only those
     #[arg(long, value_name = "FILE", help_heading = CASES)]
     pub failed: Option<PathBuf>,
-    /// Restart the service of --start-cmd during cases, and check that its data survives; it is killed unless you give --clean-stops (docs/services.md)
+    /// Restart the service of --start-cmd during cases, and check that its data survives; it is killed unless you give
+    /// --clean-stops (docs/services.md)
     #[arg(long, requires = "start_cmd", help_heading = CASES)]
     #[arg(conflicts_with_all = NO_SERVICE, conflicts_with_all = ["endpoint", "clock_url", "resume", "aws"])]
     pub persistent: bool,
@@ -162,31 +159,31 @@ pub struct CheckArgs {
     /// Let only the level decide the exit status: 0 it is reached, 1 a case that counts fails, 3 one was not judged
     #[arg(long, requires = "level", help_heading = CASES)]
     pub gate_on_level: bool,
-    /// The lowest severity to check: data (the highest), behaviour or wording (docs/reference/verdicts.md) [default: wording]
+    /// The lowest severity to check: data (the highest), behaviour or wording (docs/reference/verdicts.md) [default:
+    /// wording]
     #[arg(long = "tier", value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub tiers: Vec<Tier>,
-    /// What the service does not offer, so that cases that use it are not judged: a feature such as pitr, an operation, a
-    /// group of cases or one case (docs/reports.md); may be repeated
+    /// What the service does not offer, so that cases that use it are not judged: a feature such as pitr, an operation,
+    /// a group of cases or one case (docs/reports.md); may be repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = CASES)]
     pub lacks: Vec<String>,
-    /// The longest real wait of a case, in seconds; a movable clock skips waits, but not work that the service is still doing
-    /// (docs/services.md) [default: depends on the profile]
+    /// The longest real wait of a case, in seconds; a movable clock skips waits, but not work that the service is still
+    /// doing (docs/services.md) [default: depends on the profile]
     #[arg(long, value_name = "S", value_parser = seconds, help_heading = CASES)]
     pub max_wait: Option<Seconds>,
-    /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command, run
-    /// again, finishes those that are due. For services whose clock cannot be moved (docs/aws.md)
+    /// Spread cases that wait longer than --max-wait over several runs: FILE keeps their state, and the same command,
+    /// run again, finishes those that are due. For services whose clock cannot be moved (docs/aws.md)
     ///
-    /// A case may be resumed late by 30 s or 1 % of its wait, whichever is longer. After that a pass still counts, but a failing case is
-    /// not judged, and starts again. Once everything is judged, the command only repeats the report.
+    /// A case may be resumed late by 30 s or 1 % of its wait, whichever is longer. After that a pass still counts, but
+    /// a failing case is not judged, and starts again. Once everything is judged, the command only repeats the report.
     ///
-    /// FILE survives a crash, after which the case that was running starts again. What it had found still counts, and a table
-    /// that is gone fails its case. Only one process can use it at a time. It is
-    /// rejected and left as it is if it is damaged, belongs to another service, region or account, or has a case that has
-    /// changed.
+    /// FILE survives a crash, after which the case that was running starts again. What it had found still counts, and a
+    /// table that is gone fails its case. Only one process can use it at a time. It is rejected and left as it is if it
+    /// is damaged, belongs to another service, region or account, or has a case that has changed.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["in_process", "clock_url"], help_heading = CASES)]
     pub resume: Option<PathBuf>,
-    /// Concurrent cases; with --start-cmd and a movable clock, each has an instance of its own [default: 8; up to 16 instances; 1 on
-    /// the movable clock of --endpoint, which all cases share]
+    /// Concurrent cases; with --start-cmd and a movable clock, each has an instance of its own [default: 8; up to 16
+    /// instances; 1 on the movable clock of --endpoint, which all cases share]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), help_heading = CASES)]
     pub jobs: Option<u16>,
     /// The folder with cases/ and clauses/ [default: as built in, or corpus/ in Lookback's own checkout]
@@ -195,10 +192,12 @@ pub struct CheckArgs {
     /// The name of the service; the default of --expectations is then corpus/targets/NAME.json
     #[arg(long, value_name = "NAME", help_heading = EXPECTED)]
     pub target: Option<String>,
-    /// The name and version that reports and --update-expectations give the service, such as "moto 5.1.0"; may be repeated
+    /// The name and version that reports and --update-expectations give the service, such as "moto 5.1.0"; may be
+    /// repeated
     #[arg(long, value_name = "TEXT", conflicts_with = "baseline_build", help_heading = EXPECTED)]
     pub target_version: Vec<String>,
-    /// Failures on inferred, ambiguous or single-source evidence count, too, and so do cases that are newer than the expectations, and the notes of a comparison with a baseline. A service without rate limits breaks their promise
+    /// Failures on inferred, ambiguous or single-source evidence count, too, and so do cases that are newer than the
+    /// expectations, and the notes of a comparison with a baseline. A service without rate limits breaks their promise
     #[arg(long, help_heading = EXPECTED)]
     pub strict: bool,
     /// Write the report as JUnit XML
@@ -218,16 +217,18 @@ pub struct CheckArgs {
     /// The most that the run may cost
     #[command(flatten)]
     pub budget: BudgetArgs,
-    /// Keep every request and response of the cases, without secrets, account numbers or the names of other tables; FILE.gz is compressed (docs/aws.md)
+    /// Keep every request and response of the cases, without secrets, account numbers or the names of other tables;
+    /// FILE.gz is compressed (docs/aws.md)
     ///
-    /// This works on any service, but not together with --resume. The file is JSON Lines, with a header and one line of at most
-    /// 1 GiB for each case. It omits retried throttles, checks of the connection and the final sweep.
+    /// This works on any service, but not together with --resume. The file is JSON Lines, with a header and one line of
+    /// at most 1 GiB for each case. It omits retried throttles, checks of the connection and the final sweep.
     #[arg(long, value_name = "FILE", conflicts_with = "resume", help_heading = REPORTS)]
     pub record: Option<PathBuf>,
     /// Check a file of --record again, offline; list where the model disagrees and which open questions it settles
     ///
-    /// To settle a case, write the response as its expectation and replay it with --case. If its requests or waits have changed,
-    /// the case that the file carries judges instead. A case that had not ended when the run stopped is not judged.
+    /// To settle a case, write the response as its expectation and replay it with --case. If its requests or waits have
+    /// changed, the case that the file carries judges instead. A case that had not ended when the run stopped is not
+    /// judged.
     #[arg(long, value_name = "FILE", help_heading = REPORTS)]
     #[arg(conflicts_with_all = ["endpoint", "aws", "in_process", "choices", "seed", "record", "resume", "lacks", "max_wait"])]
     pub replay: Option<PathBuf>,
@@ -258,7 +259,8 @@ pub struct CasesArgs {
     /// The folder with cases/ and clauses/
     #[arg(long, value_name = "DIR")]
     pub corpus: Option<PathBuf>,
-    /// Print the clauses of this path in the order of building, with their cases and samples of its files. Its feature in --lacks, such as pitr, does too
+    /// Print the clauses of this path in the order of building, with their cases and samples of its files. Its feature
+    /// in --lacks, such as pitr, does too
     #[arg(long, value_name = "NAME", value_parser = super::cases::path_parser(), conflicts_with = "filters")]
     pub path: Option<RecoveryPath>,
 }
@@ -283,7 +285,8 @@ pub struct TableArgs {
     /// Only the share of passes, divergence and coverage, a row for each service
     #[arg(long)]
     pub totals: bool,
-    /// Write the tables into this file, between <!-- table:begin --> and <!-- table:end -->, and the same marks for paths
+    /// Write the tables into this file, between <!-- table:begin --> and <!-- table:end -->, and the same marks for
+    /// paths
     #[arg(long, value_name = "FILE", hide = true)]
     pub into: Option<PathBuf>,
     /// The folder with cases/ and targets/ [default: as built in, or corpus/ in Lookback's own checkout]

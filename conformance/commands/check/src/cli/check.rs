@@ -29,9 +29,7 @@ use lookback_cases::corpus::{Corpus, Source};
 use lookback_cases::program::GENERATED;
 use lookback_cases::resume::{ResumeStore, invocation};
 use lookback_cases::run::{CaseResult, Options, UnsupportedCapabilities};
-use lookback_command::{
-    CommandError, INTERRUPTED, Signals, columns, listen, print, print_diagnostic,
-};
+use lookback_command::{CommandError, INTERRUPTED, Signals, columns, listen, print, print_diagnostic};
 use lookback_gate::baseline::publish_error;
 use lookback_reporting::incidents::IncidentLog;
 use lookback_reporting::losses::LossRecord;
@@ -49,10 +47,7 @@ use output::RequestedReports;
 ///
 /// # Errors
 /// An option or a file is invalid, or the target is unreachable.
-pub async fn run(
-    args: &CheckArgs,
-    soak: impl Future<Output = Result<u8, CommandError>>,
-) -> Result<u8, CommandError> {
+pub async fn run(args: &CheckArgs, soak: impl Future<Output = Result<u8, CommandError>>) -> Result<u8, CommandError> {
     args.check_seed()?;
     let case_files = case_files::find(&args.case_files)?;
     let corpus_source = Source::find(args.corpus.as_deref())?;
@@ -72,14 +67,7 @@ pub async fn run(
     }
 
     let resume_store = args.resume_store(&mut corpus)?;
-    let mut check = CheckCommand::prepare(
-        args,
-        &corpus_source,
-        &corpus,
-        &selection,
-        &case_files,
-        resume_store,
-    )?;
+    let mut check = CheckCommand::prepare(args, &corpus_source, &corpus, &selection, &case_files, resume_store)?;
     if args.against.name().is_some() {
         let ended = Box::pin(check.run_against_baseline()).await;
         return ended.inspect_err(|error| publish_error("check", args.junit.as_ref(), error));
@@ -101,10 +89,7 @@ pub async fn run(
         Err(error) => return check.end_early(error, check.incidents.incidents()),
     };
     let corpus = generated::added_to(&corpus, std::mem::take(&mut results.generated));
-    let mut check = CheckCommand {
-        corpus: &corpus,
-        ..check
-    };
+    let mut check = CheckCommand { corpus: &corpus, ..check };
     let status = check.report(&setup, results, soak).await;
     if let Some(server) = setup.embedded_server {
         server.shutdown().await;
@@ -140,13 +125,9 @@ impl<'a> CheckCommand<'a> {
         case_files: &'a [OwnCaseFile],
         resume_store: Option<Arc<ResumeStore>>,
     ) -> Result<Self, CommandError> {
-        setup::require_address(
-            args.target.as_deref(),
-            args.is_external() || args.in_process,
-        )?;
-        let declared_unsupported =
-            UnsupportedCapabilities::declare_among(&args.lacks, &corpus.ids())
-                .map_err(|why| CommandError(format!("--lacks: {why}")))?;
+        setup::require_address(args.target.as_deref(), args.is_external() || args.in_process)?;
+        let declared_unsupported = UnsupportedCapabilities::declare_among(&args.lacks, &corpus.ids())
+            .map_err(|why| CommandError(format!("--lacks: {why}")))?;
         let output = RequestedReports::new(args, selection, case_files)?;
         let mut expectation_file = args.expectation_file(corpus_source)?;
         if !selection.is_by_name() && selection.path.is_none() && args.is_external() {
@@ -165,13 +146,9 @@ impl<'a> CheckCommand<'a> {
         }
         let is_excluded = |id: &&String| cases.iter().all(|case| case.id != **id);
         for id in selection.ids.iter().filter(is_excluded) {
-            lookback_command::warn(&format!(
-                "{id} is not run, because --filter, --level or --tier excludes it"
-            ));
+            lookback_command::warn(&format!("{id} is not run, because --filter, --level or --tier excludes it"));
         }
-        for filter in
-            selection.unused_filters(&Vec::from_iter(cases.iter().map(|it| it.id.as_str())))
-        {
+        for filter in selection.unused_filters(&Vec::from_iter(cases.iter().map(|it| it.id.as_str()))) {
             lookback_command::warn(&format!("--filter {filter} selects no case"));
         }
         if args.aws.aws || args.resume.is_some() {
@@ -199,7 +176,8 @@ impl<'a> CheckCommand<'a> {
         })
     }
 
-    /// Reports a run of `--resume` whose cases all have their verdicts. The service is not contacted: it may no longer exist.
+    /// Reports a run of `--resume` whose cases all have their verdicts. The service is not contacted: it may no longer
+    /// exist.
     fn report_if_complete(&mut self) -> Result<Option<u8>, CommandError> {
         let Some(store) = &self.resume_store.clone() else {
             return Ok(None);
@@ -213,14 +191,9 @@ impl<'a> CheckCommand<'a> {
         let mut update_message = self.update_expectations(&runs, &Options::new());
         let mut report = self.report_of(&runs, None, 0.0);
         promises::add_throttles(&mut report.promises, &store.state().throttles);
-        update_message = self
-            .expectation_file
-            .record_rows(&report)
-            .and(update_message);
+        update_message = self.expectation_file.record_rows(&report).and(update_message);
         self.expectation_file.compare_rows(&mut report, self.corpus);
-        let mut evidence = self
-            .args
-            .evidence(self.selection, self.corpus, &report, &runs);
+        let mut evidence = self.args.evidence(self.selection, self.corpus, &report, &runs);
         evidence.add_found(store.state().found);
         let outcome = self.output.outcome(&report, evidence);
         self.output.print(&report, &outcome, self.corpus);
@@ -232,17 +205,10 @@ impl<'a> CheckCommand<'a> {
     }
 
     /// Connects to the target, or starts it. Returns `None` if a signal comes first.
-    async fn connect(
-        &mut self,
-        signals: &mut Signals,
-    ) -> Result<Option<TargetSetup>, CommandError> {
+    async fn connect(&mut self, signals: &mut Signals) -> Result<Option<TargetSetup>, CommandError> {
         let expectations = self.expectation_file.expectations().into_iter();
         let known_to_lack = expectations.flat_map(|file| file.lacks.iter().copied());
-        let missing_capabilities: Vec<_> = self
-            .declared_unsupported
-            .needs()
-            .chain(known_to_lack)
-            .collect();
+        let missing_capabilities: Vec<_> = self.declared_unsupported.needs().chain(known_to_lack).collect();
         let setup = tokio::select! {
             setup = self.args.set_up_target(missing_capabilities, &self.incidents) => setup?,
             () = signals.next() => {
@@ -257,14 +223,9 @@ impl<'a> CheckCommand<'a> {
         Ok(Some(setup))
     }
 
-    fn update_expectations(
-        &mut self,
-        runs: &[CaseResult],
-        options: &Options,
-    ) -> Result<String, CommandError> {
+    fn update_expectations(&mut self, runs: &[CaseResult], options: &Options) -> Result<String, CommandError> {
         let (versions, cases) = (&self.args.target_version, &self.corpus.cases);
-        self.expectation_file
-            .record(versions, runs, cases, &self.corpus.ids(), &options.prefix)
+        self.expectation_file.record(versions, runs, cases, &self.corpus.ids(), &options.prefix)
     }
 
     /// `setup` is absent if the target was not contacted.

@@ -13,10 +13,6 @@ use super::load_corpus;
 /// The corpus cannot be read.
 pub fn run(args: &ClausesArgs) -> Result<(), CommandError> {
     let (_, corpus) = load_corpus(args.corpus.as_deref())?;
-    print(&if args.open {
-        coverage::open_clauses(&corpus)
-    } else {
-        coverage::table(&corpus)
-    });
+    print(&if args.open { coverage::open_clauses(&corpus) } else { coverage::table(&corpus) });
     Ok(())
 }

@@ -32,7 +32,8 @@ pub struct CompareArgs {
     /// Write the later report as one page of HTML, which begins with the changes
     #[arg(long, value_name = "FILE")]
     pub html: Option<PathBuf>,
-    /// With --html: the folder with the cases that were run [default: as built in, or corpus/ in Lookback's own checkout]
+    /// With --html: the folder with the cases that were run [default: as built in, or corpus/ in Lookback's own
+    /// checkout]
     #[arg(long, value_name = "DIR", requires = "html")]
     pub corpus: Option<PathBuf>,
 }
@@ -46,11 +47,7 @@ pub fn run(args: &CompareArgs) -> Result<u8, CommandError> {
     let newer = ReportFile::read(&args.now)?.report;
     let older = ReportFile::read_judged_baseline(&args.before, newer.tier())?;
     let outcome = changes::outcome_between(&older, &newer);
-    print(&format!(
-        "{}result: {}\n",
-        changes::render(&older, &newer),
-        outcome.text
-    ));
+    print(&format!("{}result: {}\n", changes::render(&older, &newer), outcome.text));
     if let Some(path) = &args.html {
         let (_, corpus) = load_corpus(args.corpus.as_deref())?;
         let gate = page::PageGate::None;

@@ -9,17 +9,18 @@ use lookback_engine::pool::Pool;
 use super::args::CheckArgs;
 use crate::check::{Promise, Selection};
 
-/// The longest total wait of a case in the quick profile, in seconds. A backup or an export may include writes within a minute of
-/// its request (CONSISTENCY-001), so its content cannot be checked with a shorter wait.
+/// The longest total wait of a case in the quick profile, in seconds. A backup or an export may include writes within a
+/// minute of its request (CONSISTENCY-001), so its content cannot be checked with a shorter wait.
 const QUICK_WAITS_S: f64 = 61.0;
 /// The quick profile's time limit for polling a status, in seconds.
 const QUICK_POLLS_S: f64 = 15.0;
 
-/// The longest total wait of a case in the profile of the promises, in seconds: a minute before and after one backup, and some. It also limits the wait for a job.
+/// The longest total wait of a case in the profile of the promises, in seconds: a minute before and after one backup,
+/// and some. It also limits the wait for a job.
 const PROMISES_WAITS_S: f64 = 200.0;
 
-/// The set of cases to run. Each has all cases of the one before it, except that a real clock leaves only the promises time for long waits,
-/// and that the gate leaves out some costly cases of smoke.
+/// The set of cases to run. Each has all cases of the one before it, except that a real clock leaves only the promises
+/// time for long waits, and that the gate leaves out some costly cases of smoke.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Profile {
     /// The sample of cases that shows which promises are kept.
@@ -50,8 +51,8 @@ impl CheckArgs {
         }
     }
 
-    /// Whether `--profile` includes a case. With a movable clock waits are free: at `--endpoint` all cases are included, and
-    /// with `--start-cmd` those that wait are included if their data is small, or serves several paths.
+    /// Whether `--profile` includes a case. With a movable clock waits are free: at `--endpoint` all cases are
+    /// included, and with `--start-cmd` those that wait are included if their data is small, or serves several paths.
     pub fn has_time_for(&self, case: &Case, has_movable_clock: bool) -> bool {
         // With these options a wait for the lag would take place, instead of ending its case as unsupported.
         let waits_s = match self.aws.aws || self.resume.is_some() || case.has_bulk_data() {
@@ -63,11 +64,7 @@ impl CheckArgs {
             Profile::Promises => true,
             _ if has_movable_clock && Promise::is_sampled(&case.id) => true,
             // On AWS a restore alone takes minutes, and without such waits three paths would not be judged.
-            _ if self.aws.aws
-                && self.is_smoke()
-                && case.kind().is_fixed()
-                && !case.has_bulk_data() =>
-            {
+            _ if self.aws.aws && self.is_smoke() && case.kind().is_fixed() && !case.has_bulk_data() => {
                 waits_s <= self.wait_s_max()
             }
             Profile::Full => true,
@@ -91,7 +88,8 @@ impl CheckArgs {
     /// The longest real wait of a case, in seconds.
     pub fn wait_s_max(&self) -> f64 {
         let default = match self.profile {
-            // Some incremental exports need two hours. With --resume, such cases are suspended until a later run instead.
+            // Some incremental exports need two hours. With --resume, such cases are suspended until a later run
+            // instead.
             _ if self.aws.aws && self.resume.is_none() => 7200.0,
             // On AWS a restore takes minutes, and up to half an hour under load.
             _ if self.aws.aws => 1800.0,
@@ -102,16 +100,18 @@ impl CheckArgs {
         self.max_wait.as_ref().map_or(default, |seconds| seconds.0)
     }
 
-    /// The quick profile's shorter time limit for polling a status, in seconds: on emulators a status changes either quickly or
-    /// never. `None` in the full profile, with `--aws` and with `--max-wait`; then [`Self::wait_s_max`] applies.
+    /// The quick profile's shorter time limit for polling a status, in seconds: on emulators a status changes either
+    /// quickly or never. `None` in the full profile, with `--aws` and with `--max-wait`; then [`Self::wait_s_max`]
+    /// applies.
     pub fn poll_s_max(&self) -> Option<f64> {
         let is_quick = self.profile != Profile::Full && !self.aws.aws;
         (is_quick && self.max_wait.is_none()).then_some(QUICK_POLLS_S)
     }
 }
 
-/// The last line of a smoke run: what it has left out of the selection, and how to run that. `spared_count` cases of the profile
-/// have not run: `replaced_count` because others have shown the same, and the rest because their paths were already wrong.
+/// The last line of a smoke run: what it has left out of the selection, and how to run that. `spared_count` cases of
+/// the profile have not run: `replaced_count` because others have shown the same, and the rest because their paths were
+/// already wrong.
 pub(super) fn left_out_by_smoke(
     selection: &Selection,
     corpus: &Corpus,
@@ -121,17 +121,12 @@ pub(super) fn left_out_by_smoke(
     let mut whole = selection.clone();
     whole.smoke = None;
     let is_left_out = |case: &&Case| whole.includes(case) && !selection.includes(case);
-    let unloaded = corpus
-        .unloaded
-        .iter()
-        .filter(|it| whole.passes_filters(&it.id));
+    let unloaded = corpus.unloaded.iter().filter(|it| whole.passes_filters(&it.id));
     let outside_count = corpus.cases.iter().filter(is_left_out).count() + unloaded.count();
     let mut parts = Vec::new();
     if outside_count > 0 {
         let cases = counted(outside_count, "case");
-        parts.push(format!(
-            "{cases} (errors, settings, real timers, more data)"
-        ));
+        parts.push(format!("{cases} (errors, settings, real timers, more data)"));
     }
     if let count @ 1.. = spared_count.saturating_sub(replaced_count) {
         let cases = counted(count, "case");

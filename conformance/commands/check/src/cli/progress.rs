@@ -35,8 +35,7 @@ impl Progress {
         let bar = Bar::new(cases as u64, "cases", "0 fail");
         if !is_shown {
             bar.finish();
-            bar.progress_bar
-                .set_draw_target(ProgressDrawTarget::hidden());
+            bar.progress_bar.set_draw_target(ProgressDrawTarget::hidden());
         }
         let (progress_bar, shared) = (bar.progress_bar.clone(), options.shared.clone());
         let long_steps = tokio::spawn(async move {
@@ -53,27 +52,16 @@ impl Progress {
                 };
                 let message = progress_bar.message();
                 let failed = message.split(',').next().unwrap_or_default();
-                let state =
-                    lookback_command::sanitised(&lookback_cases::words::plain_names(&state));
+                let state = lookback_command::sanitised(&lookback_cases::words::plain_names(&state));
                 progress_bar.set_message(format!("{failed}, {state}"));
             }
         });
-        Self {
-            bar,
-            long_steps,
-            failed: 0,
-            shared: options.shared.clone(),
-            reruns: None,
-            suggested: BTreeSet::new(),
-        }
+        Self { bar, long_steps, failed: 0, shared: options.shared.clone(), reruns: None, suggested: BTreeSet::new() }
     }
 
     #[must_use]
     pub fn hinting(self, reruns: RerunPolicy) -> Self {
-        Self {
-            reruns: Some(reruns),
-            ..self
-        }
+        Self { reruns: Some(reruns), ..self }
     }
 
     /// Adds cases that were not known at the start.
@@ -84,8 +72,7 @@ impl Progress {
     /// Counts a finished case.
     pub fn record_finished_case(&mut self, run: &CaseResult) {
         self.failed += usize::from(run.verdict == Verdict::Fail);
-        self.bar
-            .advance(1, format!("{} fail, last {}", self.failed, run.id));
+        self.bar.advance(1, format!("{} fail, last {}", self.failed, run.id));
         // A result that needs no rerun, such as an expected verdict, needs no hint either.
         let deserves_hint = |it: &RerunPolicy| it.expectations.is_none() || it.questions(run);
         // Generated programs find out by themselves what they have to do without.
@@ -95,9 +82,9 @@ impl Progress {
         // The hint is printed early, because on a real clock each case may wait a minute for the missing capability.
         for (name, suggestion) in self.shared.lacks().suggestions(REJECTIONS_MIN) {
             if self.suggested.insert(name) {
-                self.bar.progress_bar.suspend(|| {
-                    lookback_command::print_diagnostic(&format!("hint: so far {suggestion}"))
-                });
+                self.bar
+                    .progress_bar
+                    .suspend(|| lookback_command::print_diagnostic(&format!("hint: so far {suggestion}")));
             }
         }
     }

@@ -10,10 +10,11 @@ use crate::report::paths::PathsRow;
 use crate::report::table::{Column, MARKS, markdown, replace_section, totals};
 use crate::report::{paths, promises};
 
-const NO_MARKS: &str = "has no place for a table; put <!-- table:begin --> and <!-- table:end --> on lines of their own";
+const NO_MARKS: &str =
+    "has no place for a table; put <!-- table:begin --> and <!-- table:end --> on lines of their own";
 
-/// Tabulates the given reports or, without any, the known results of every service in the corpus. The tables are printed,
-/// or with `--into` replace the marked sections of a file.
+/// Tabulates the given reports or, without any, the known results of every service in the corpus. The tables are
+/// printed, or with `--into` replace the marked sections of a file.
 ///
 /// # Errors
 /// A file is unreadable or not a report, or the output file has no table markers.
@@ -38,11 +39,7 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
             }
         }
     }
-    let results_table = if args.totals {
-        totals(&result_columns)
-    } else {
-        markdown(&result_columns)
-    };
+    let results_table = if args.totals { totals(&result_columns) } else { markdown(&result_columns) };
     // Shows, for each service and each kind of backup, export or import, whether the right data comes back.
     let recovery_table = paths::markdown(&recovery_rows);
     let Some(path) = &args.into else {
@@ -55,19 +52,14 @@ pub fn run(args: &TableArgs) -> Result<(), CommandError> {
         return Ok(());
     };
     let to_error = |reason: String| CommandError(format!("{}: {reason}", path.display()));
-    let tables = [
-        (MARKS, Some(results_table)),
-        (paths::MARKS, Some(recovery_table)),
-        (promises::MARKS, promises_table),
-    ];
+    let tables =
+        [(MARKS, Some(results_table)), (paths::MARKS, Some(recovery_table)), (promises::MARKS, promises_table)];
     lookback_command::update(path, || {
         let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
         let mut updated = None;
         for (marks, table) in tables {
             let current = updated.as_ref().unwrap_or(&text);
-            updated = table
-                .and_then(|it| replace_section(current, marks, &it))
-                .or(updated);
+            updated = table.and_then(|it| replace_section(current, marks, &it)).or(updated);
         }
         updated.ok_or_else(|| to_error(NO_MARKS.to_owned()))
     })

@@ -36,7 +36,8 @@ pub struct TriageArgs {
     pub expectations: PathBuf,
 }
 
-/// Prompts for each group of unexpected verdicts and returns the exit status. The file is saved after each of the user's choices.
+/// Prompts for each group of unexpected verdicts and returns the exit status. The file is saved after each of the
+/// user's choices.
 ///
 /// # Errors
 /// A file cannot be read or written.
@@ -60,10 +61,7 @@ pub fn run(args: &TriageArgs) -> Result<u8, CommandError> {
         let Some(case) = cases.first() else { continue };
         position += 1;
         let case_text = terminal::of_case(case, columns());
-        print(&format!(
-            "\n[{position} of {}] {title}\n{case_text}",
-            position + groups.len()
-        ));
+        print(&format!("\n[{position} of {}] {title}\n{case_text}", position + groups.len()));
         for other_case in cases.iter().skip(1) {
             print(&format!("  also      {}\n", other_case.id));
         }
@@ -127,17 +125,9 @@ fn unlisted<'f>(file: &'f ReportFile, expectations: &Expectations) -> Vec<&'f Ca
     cases.collect()
 }
 
-fn with_known(
-    mut expectations: Expectations,
-    file: &ReportFile,
-    cases: &[&CaseReport],
-    reason: &str,
-) -> Expectations {
+fn with_known(mut expectations: Expectations, file: &ReportFile, cases: &[&CaseReport], reason: &str) -> Expectations {
     for case in cases {
-        let expected = Expected {
-            verdict: case.verdict,
-            reason: reason.to_owned(),
-        };
+        let expected = Expected { verdict: case.verdict, reason: reason.to_owned() };
         expectations.expect(&case.id, expected, whole_failure(file, case));
     }
     expectations

@@ -18,9 +18,7 @@ pub fn path(pointer: &str, variables: &Variables) -> String {
 
 fn field(path: &str, name: &str, variables: &Variables) -> String {
     let is_identifier = name.starts_with(|letter: char| !letter.is_ascii_digit())
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
     if is_identifier {
         format!("{}.{name}", path.trim_end_matches('.'))
     } else {
@@ -54,9 +52,7 @@ fn alternative(expectation: &Expectation, is_error: bool, variables: &Variables)
     }
     if !expectation.any_of.is_empty() {
         let variants = expectation.any_of.iter();
-        terms.push(any_of(
-            variants.map(|variant| alternative(variant, is_error, variables)),
-        ));
+        terms.push(any_of(variants.map(|variant| alternative(variant, is_error, variables))));
     }
     terms.join(" and ")
 }
@@ -64,24 +60,18 @@ fn alternative(expectation: &Expectation, is_error: bool, variables: &Variables)
 fn for_pattern(pattern: &Value, at: &str, variables: &Variables) -> String {
     match pattern {
         Value::Object(fields) if fields.is_empty() => format!("{at} != null"),
-        Value::Object(fields) => {
-            match operator(pattern) {
-                Some((name, argument)) => for_operator(name, argument, at, variables),
-                None => all_of(fields.iter().map(|(name, inner)| {
-                    for_pattern(inner, &field(at, name, variables), variables)
-                })),
+        Value::Object(fields) => match operator(pattern) {
+            Some((name, argument)) => for_operator(name, argument, at, variables),
+            None => {
+                all_of(fields.iter().map(|(name, inner)| for_pattern(inner, &field(at, name, variables), variables)))
             }
-        }
+        },
         Value::Array(patterns) if !patterns.is_empty() => {
             let elements = patterns
                 .iter()
                 .enumerate()
                 .map(|(index, inner)| for_pattern(inner, &format!("{at}[{index}]"), variables));
-            format!(
-                "{} and {}",
-                has_length(at, patterns.len()),
-                all_of(elements)
-            )
+            format!("{} and {}", has_length(at, patterns.len()), all_of(elements))
         }
         other => format!("{at} == {}", variables.json(other)),
     }
@@ -90,8 +80,7 @@ fn for_pattern(pattern: &Value, at: &str, variables: &Variables) -> String {
 fn for_operator(name: &str, argument: &Value, at: &str, variables: &Variables) -> String {
     let list = elements(argument);
     let here = |pattern: &Value| for_pattern(pattern, at, variables);
-    let in_list =
-        |pattern: &Value| format!("any({at}[]?; {})", for_pattern(pattern, ".", variables));
+    let in_list = |pattern: &Value| format!("any({at}[]?; {})", for_pattern(pattern, ".", variables));
     let json = variables.json(argument);
     match name {
         "$one_of" => any_of(list.iter().map(here)),
@@ -99,11 +88,7 @@ fn for_operator(name: &str, argument: &Value, at: &str, variables: &Variables) -
         "$not" => format!("({} | not)", here(argument)),
         "$contains" => all_of(list.iter().map(in_list)),
         "$lacks" => format!("({} | not)", in_list(argument)),
-        "$unordered" => format!(
-            "{} and {}",
-            has_length(at, list.len()),
-            all_of(list.iter().map(in_list))
-        ),
+        "$unordered" => format!("{} and {}", has_length(at, list.len()), all_of(list.iter().map(in_list))),
         "$exactly" => {
             let count = argument.as_object().map_or(0, serde_json::Map::len);
             format!("{} and {}", has_length(at, count), here(argument))

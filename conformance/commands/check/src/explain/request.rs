@@ -26,22 +26,13 @@ pub fn for_step(step: &CallStep, variables: &Variables) -> String {
 }
 
 /// The command that sends `input` to an operation.
-pub fn command(
-    operation: &str,
-    input: &Value,
-    expectation: Option<&Expectation>,
-    variables: &Variables,
-) -> String {
+pub fn command(operation: &str, input: &Value, expectation: Option<&Expectation>, variables: &Variables) -> String {
     let arguments = format!("{} {}", quote(operation), variables.json_word(input));
     // The AWS CLI silently repairs invalid base64, and with it a request that is meant to be rejected.
-    let may_be_repaired =
-        expectation.is_some_and(Expectation::wants_error) && has_field(input, is_binary);
+    let may_be_repaired = expectation.is_some_and(Expectation::wants_error) && has_field(input, is_binary);
     if expectation.is_some_and(Expectation::looks_at_http) {
         format!("call_with_curl {arguments} --dump-header -")
-    } else if may_be_repaired
-        || has_field(input, is_time)
-        || expectation.is_some_and(is_hidden_by_cli)
-    {
+    } else if may_be_repaired || has_field(input, is_time) || expectation.is_some_and(is_hidden_by_cli) {
         format!("call_with_curl {arguments}")
     } else {
         format!("call {arguments}")
@@ -72,24 +63,15 @@ fn is_hidden_by_cli(expectation: &Expectation) -> bool {
 }
 
 fn raw_command(step: &CallStep, raw: &Raw, variables: &Variables) -> String {
-    let body = raw
-        .body
-        .as_deref()
-        .map_or_else(|| variables.json_word(&step.input), text_word);
-    let mut words = vec![
-        format!("http {}", text_word(raw.path.as_deref().unwrap_or("/"))),
-        body,
-        "--dump-header -".to_owned(),
-    ];
+    let body = raw.body.as_deref().map_or_else(|| variables.json_word(&step.input), text_word);
+    let mut words =
+        vec![format!("http {}", text_word(raw.path.as_deref().unwrap_or("/"))), body, "--dump-header -".to_owned()];
     words.extend(raw.method.iter().map(|it| format!("-X {}", quote(it))));
     let standard_target = format!("DynamoDB_20120810.{}", step.call);
     let target = raw.target.clone().unwrap_or(Some(standard_target));
     let mut headers = vec![
         ("X-Amz-Target".to_owned(), target),
-        (
-            "Content-Type".to_owned(),
-            Some("application/x-amz-json-1.0".to_owned()),
-        ),
+        ("Content-Type".to_owned(), Some("application/x-amz-json-1.0".to_owned())),
     ];
     for (name, value) in &raw.headers {
         headers.retain(|(known, _)| !known.eq_ignore_ascii_case(name));

@@ -1,6 +1,8 @@
-//! Quotes the texts of a case for a shell. A *binding* is a `${name}` variable of the case, which becomes a shell variable.
+//! Quotes the texts of a case for a shell. A *binding* is a `${name}` variable of the case, which becomes a shell
+//! variable.
 //!
-//! A *template* is a text in which each shell expansion stands between two NUL characters, which no shell word can contain.
+//! A *template* is a text in which each shell expansion stands between two NUL characters, which no shell word can
+//! contain.
 
 use std::collections::BTreeMap;
 
@@ -90,9 +92,7 @@ impl Variables {
     pub fn json(&self, value: &Value) -> String {
         match value {
             Value::String(text) => match pieces(text).as_slice() {
-                [Piece::Name(name)]
-                    if matches!(self.kind(name), VariableKind::Number | VariableKind::Json) =>
-                {
+                [Piece::Name(name)] if matches!(self.kind(name), VariableKind::Number | VariableKind::Json) => {
                     format!("\0{}\0", expansion(name))
                 }
                 _ => self.json_string(text),
@@ -133,11 +133,7 @@ fn json_escape(text: &str) -> String {
 }
 
 fn literal_kind(text: &str) -> VariableKind {
-    if json_escape(text) == text {
-        VariableKind::Plain
-    } else {
-        VariableKind::Text
-    }
+    if json_escape(text) == text { VariableKind::Plain } else { VariableKind::Text }
 }
 
 /// The shell variable of a binding. Upper case is left to the shell and to the script's functions.
@@ -146,11 +142,7 @@ pub fn variable(name: &str) -> String {
         return "CASE".to_owned();
     }
     let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
-    if name.starts_with(|letter: char| letter.is_ascii_lowercase()) {
-        name
-    } else {
-        format!("v_{name}")
-    }
+    if name.starts_with(|letter: char| letter.is_ascii_lowercase()) { name } else { format!("v_{name}") }
 }
 
 /// A text as one shell word, with its bindings as shell variables.

@@ -1,13 +1,12 @@
-//! Translates the steps of a case into lines of a shell script, which call the [functions](super::functions) of the script.
+//! Translates the steps of a case into lines of a shell script, which call the [functions](super::functions) of the
+//! script.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use lookback_cases::bind::mentions;
 use lookback_cases::case::files::Compress;
 use lookback_cases::case::step::OtherCaller;
-use lookback_cases::case::{
-    CallStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity,
-};
+use lookback_cases::case::{CallStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity};
 use lookback_cases::json::only_field;
 use lookback_cases::program::{Action, Each};
 use lookback_cases::run;
@@ -17,9 +16,7 @@ use super::shell::{VariableKind, Variables, quote, text_word, variable, word};
 use super::{condition, request};
 
 /// The endings of the pointers at which responses have strings that need no escapes.
-const PLAIN_ENDINGS: [&str; 9] = [
-    "Arn", "Id", "Name", "Status", "Token", "S3Key", "Manifest", "/__type", "/folder",
-];
+const PLAIN_ENDINGS: [&str; 9] = ["Arn", "Id", "Name", "Status", "Token", "S3Key", "Manifest", "/__type", "/folder"];
 /// The fields of an export that the function `show_export` provides.
 const EXPORT_FIELDS: [&str; 4] = ["description", "folder", "summary", "files"];
 
@@ -120,9 +117,7 @@ impl ShellScript {
 
     fn call(&mut self, step: &CallStep) {
         if ["$rates", "$burst"].contains(&step.call.as_str()) {
-            return self.print_note(
-                "Lookback now sends calls at a set rate, which this script cannot do.",
-            );
+            return self.print_note("Lookback now sends calls at a set rate, which this script cannot do.");
         }
         let caller = request::caller_prefix(step.caller);
         if step.call == "ExportTableToPointInTime" {
@@ -152,14 +147,8 @@ impl ShellScript {
             self.expected("of each earlier answer of the poll: ", Some(always));
         }
         // These fields mark a precondition of the test, and behaviour that AWS does not guarantee.
-        if let Some(reason) = step
-            .else_unspecified
-            .as_ref()
-            .or(step.not_promised.as_ref())
-        {
-            self.print_note(&format!(
-                "Any other answer ends the case without a failure: {reason}"
-            ));
+        if let Some(reason) = step.else_unspecified.as_ref().or(step.not_promised.as_ref()) {
+            self.print_note(&format!("Any other answer ends the case without a failure: {reason}"));
         }
     }
 
@@ -196,9 +185,7 @@ impl ShellScript {
     fn items(&mut self, step: &ItemsStep) {
         let options = match &step.index {
             Some(index) => {
-                self.comment(
-                    "An index may lag: the case repeats this scan until it is as expected.",
-                );
+                self.comment("An index may lag: the case repeats this scan until it is as expected.");
                 format!("--index-name {}", text_word(index))
             }
             None => "--consistent-read".to_owned(),
@@ -210,11 +197,7 @@ impl ShellScript {
                 None => "GetItem has to return each of these items, and no other.",
             });
         }
-        for (field, list) in [
-            ("are", &step.are),
-            ("contain", &step.contain),
-            ("lack", &step.lack),
-        ] {
+        for (field, list) in [("are", &step.are), ("contain", &step.contain), ("lack", &step.lack)] {
             if let Some(list) = list {
                 self.expected_value(list_label(field), &Value::Array(list.clone()));
             }
@@ -321,8 +304,7 @@ impl ShellScript {
             let text = self.variables.value_word(value);
             return (text, self.variables.kind_of(value));
         };
-        let (words, kinds): (Vec<String>, Vec<VariableKind>) =
-            arguments.iter().map(|it| self.computed(it)).unzip();
+        let (words, kinds): (Vec<String>, Vec<VariableKind>) = arguments.iter().map(|it| self.computed(it)).unzip();
         let text_kind = if kinds.iter().all(|kind| *kind == VariableKind::Plain) {
             VariableKind::Plain
         } else {
@@ -371,9 +353,7 @@ fn computed_export_fields(expectation: &Expectation) -> BTreeSet<&str> {
 fn kind_at(pointer: &str) -> VariableKind {
     if pointer.ends_with("Time") {
         VariableKind::Number
-    } else if PLAIN_ENDINGS.iter().any(|ending| pointer.ends_with(ending))
-        || pointer.starts_with("/TableNames/")
-    {
+    } else if PLAIN_ENDINGS.iter().any(|ending| pointer.ends_with(ending)) || pointer.starts_with("/TableNames/") {
         VariableKind::Plain
     } else if pointer.ends_with("/S") || pointer.ends_with("/N") {
         VariableKind::Text

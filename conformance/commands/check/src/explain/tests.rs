@@ -10,21 +10,13 @@ fn script_of(text: &str) -> String {
 
 /// The script without its settings, functions and clean-up.
 fn body(text: &str) -> String {
-    script_of(text)
-        .split("trap clean_up EXIT\n\n")
-        .nth(1)
-        .unwrap()
-        .to_owned()
+    script_of(text).split("trap clean_up EXIT\n\n").nth(1).unwrap().to_owned()
 }
 
 #[test]
 fn the_example_of_the_documentation() {
     let document = include_str!("../../../../../docs/cases.md");
-    let example = document
-        .split("```json\n")
-        .nth(1)
-        .and_then(|rest| rest.split("```").next())
-        .unwrap();
+    let example = document.split("```json\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
     insta::assert_snapshot!(body(example));
 }
 
@@ -57,10 +49,7 @@ fn quotes_are_escaped() {
 
 #[test]
 fn a_nul_in_a_repeated_text_does_not_end_its_quotes() {
-    assert_eq!(
-        text_word("${repeat:\0$(id):100}"),
-        r#""$(repeated '$(id)' 100)""#
-    );
+    assert_eq!(text_word("${repeat:\0$(id):100}"), r#""$(repeated '$(id)' 100)""#);
 }
 
 /// Checks that the script of a case with these steps has each of the lines.
@@ -80,10 +69,7 @@ fn a_binding_keeps_its_type_in_json() {
     variables.set("key", VariableKind::Json);
     variables.set("policy", VariableKind::Text);
     let value = json!(["${at}", "${key}", "${name}", "${policy}"]);
-    assert_eq!(
-        variables.json_word(&value),
-        r#"'['"${at}"','"${key}"',"'"${name}"'","'"$(escaped "${policy}")"'"]'"#
-    );
+    assert_eq!(variables.json_word(&value), r#"'['"${at}"','"${key}"',"'"${name}"'","'"$(escaped "${policy}")"'"]'"#);
 }
 
 #[test]
@@ -140,9 +126,7 @@ fn s3_steps_use_the_s3_command() {
 
 /// The notes that the script of a case with these steps prints.
 fn notes(steps: &str) -> Vec<String> {
-    let script = script_of(&format!(
-        r#"{{ "title": "t", "clauses": ["WIRE-001"], "steps": [{steps}] }}"#
-    ));
+    let script = script_of(&format!(r#"{{ "title": "t", "clauses": ["WIRE-001"], "steps": [{steps}] }}"#));
     let lines = script.lines();
     let notes = lines.filter_map(|line| line.strip_prefix("print_note "));
     notes.map(str::to_owned).collect()
@@ -174,20 +158,14 @@ fn only_a_case_that_relies_on_a_short_lived_status_names_the_manual_clock() {
 #[test]
 fn a_script_prints_that_a_precondition_cannot_fail() {
     assert_eq!(
-        notes(
-            r#"{ "call": "ListTables", "expect": { "body": {} }, "else_unspecified": "no list" }"#
-        ),
+        notes(r#"{ "call": "ListTables", "expect": { "body": {} }, "else_unspecified": "no list" }"#),
         ["'Any other answer ends the case without a failure: no list'"]
     );
 }
 
 #[test]
 fn a_script_names_the_fields_of_an_export_that_it_does_not_compute() {
-    let notes_of = |body: &str| {
-        notes(&format!(
-            r#"{{ "export": "arn", "expect": {{ "body": {body} }} }}"#
-        ))
-    };
+    let notes_of = |body: &str| notes(&format!(r#"{{ "export": "arn", "expect": {{ "body": {body} }} }}"#));
     let notes = notes_of(r#"{ "summary": {}, "sums": {}, "wrong": {} }"#).concat();
     assert!(notes.contains("computes `sums`, `wrong` from"), "{notes}");
     assert!(notes_of(r#"{ "summary": {} }"#).is_empty());
@@ -218,20 +196,10 @@ fn a_file_is_explained_with_its_generated_writes_unless_they_are_many() {
             { "items": "${t}", "are": [{ "$data": "${full}" }] },
         ] });
         std::fs::write(&path, case.to_string()).unwrap();
-        super::script_by_name(
-            &mut Default::default(),
-            path.to_str().unwrap(),
-            &[],
-            None,
-            false,
-        )
-        .unwrap()
+        super::script_by_name(&mut Default::default(), path.to_str().unwrap(), &[], None, false).unwrap()
     };
     let script = explain(2);
-    assert!(
-        script.contains("call BatchWriteItem") && !script.contains("$write"),
-        "{script}"
-    );
+    assert!(script.contains("call BatchWriteItem") && !script.contains("$write"), "{script}");
     let command = format!("--case-file {}", super::quote(path.to_str().unwrap()));
     assert!(explain(2_000).contains(&command));
 }
@@ -240,11 +208,7 @@ fn a_file_is_explained_with_its_generated_writes_unless_they_are_many() {
 fn printed_by(script: &str) -> Vec<u8> {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, lookback_command::sanitised(script)).unwrap();
-    std::process::Command::new("bash")
-        .arg(file.path())
-        .output()
-        .unwrap()
-        .stdout
+    std::process::Command::new("bash").arg(file.path()).output().unwrap().stdout
 }
 
 #[test]
@@ -258,12 +222,8 @@ fn a_printed_script_has_the_bytes_of_its_case() {
 #[test]
 #[cfg(unix)]
 fn a_verbose_script_saves_the_generated_objects_of_an_import() {
-    let mut corpus = lookback_cases::corpus::shared()
-        .unwrap()
-        .part(|it| it.id == "data-import/ion-many");
-    let script =
-        super::script_by_name(&mut corpus, "data-import/ion-many", &[], None, true).unwrap();
-    let script =
-        format!("lookback() {{ gzip -dcf \"$objects/0\"; rm -r \"$objects\"; }}\n{script}");
+    let mut corpus = lookback_cases::corpus::shared().unwrap().part(|it| it.id == "data-import/ion-many");
+    let script = super::script_by_name(&mut corpus, "data-import/ion-many", &[], None, true).unwrap();
+    let script = format!("lookback() {{ gzip -dcf \"$objects/0\"; rm -r \"$objects\"; }}\n{script}");
     assert!(String::from_utf8_lossy(&printed_by(&script)).contains("{Item:"));
 }

@@ -1,9 +1,7 @@
 //! Output for GitHub Actions: collapsible log groups, annotations, and a job summary in Markdown.
 
 use lookback_command::{counted, sanitised};
-use lookback_gate::actions::{
-    ANNOTATIONS_MAX, SUMMARY_BYTES_MAX, annotation, escape_workflow_command,
-};
+use lookback_gate::actions::{ANNOTATIONS_MAX, SUMMARY_BYTES_MAX, annotation, escape_workflow_command};
 
 use super::changes::{CaseChange, worse_and_gained};
 use lookback_cases::expectations::Standing;
@@ -22,18 +20,13 @@ const CAUSES_MAX: usize = 10;
 fn unexpected_cases(report: &Report) -> impl Iterator<Item = &CaseReport> {
     let mut cases = causes::cases_in_fix_order(report);
     cases.sort_by_key(|case| case.is_repair());
-    cases
-        .into_iter()
-        .filter(|case| matches!(case.standing, Standing::Unexpected | Standing::Unsettled))
+    cases.into_iter().filter(|case| matches!(case.standing, Standing::Unexpected | Standing::Unsettled))
 }
 
 /// Wraps `lines` in a collapsible log group with this title.
 pub fn group(title: &str, lines: &str) -> String {
     let lines = sanitised(lines);
-    format!(
-        "::group::{}\n{lines}::endgroup::\n",
-        escape_workflow_command(title)
-    )
+    format!("::group::{}\n{lines}::endgroup::\n", escape_workflow_command(title))
 }
 
 /// An `::error` annotation for each unexpected or inconclusive verdict, up to GitHub's limit for one step.
@@ -64,15 +57,11 @@ fn verdict_label(case: &CaseReport) -> &'static str {
     }
 }
 
-/// The job summary: conformance levels, totals, changes since the baseline, and each unexpected verdict with its rerun command.
-pub fn render_summary(
-    report: &Report,
-    changes: Option<&[CaseChange]>,
-    outcome: &Outcome,
-) -> String {
+/// The job summary: conformance levels, totals, changes since the baseline, and each unexpected verdict with its rerun
+/// command.
+pub fn render_summary(report: &Report, changes: Option<&[CaseChange]>, outcome: &Outcome) -> String {
     let (name, figures) = (&report.target.name, &report.figures);
-    let (repairs, unexpected): (Vec<_>, Vec<_>) =
-        unexpected_cases(report).partition(|case| case.is_repair());
+    let (repairs, unexpected): (Vec<_>, Vec<_>) = unexpected_cases(report).partition(|case| case.is_repair());
     let mut text = format!(
         "### Lookback: {}\n\n**Result: {}.** {} of {} {}; divergence {:.1} %, coverage {:.1} %.\n\n",
         escape_html(name),
@@ -175,9 +164,7 @@ mod tests {
         let text = render_annotations(&report(&Rules::default()));
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines.len(), 2, "{text}");
-        assert!(
-            lines[0].starts_with("::error title=fail backup/creating::FAIL  backup/creating: ")
-        );
+        assert!(lines[0].starts_with("::error title=fail backup/creating::FAIL  backup/creating: "));
         assert!(lines[0].ends_with("--case backup/creating"));
     }
 
@@ -202,9 +189,6 @@ mod tests {
 
     #[test]
     fn a_log_group_wraps_its_lines_and_escapes_its_title() {
-        assert_eq!(
-            group("fail a: 5 %", "  x\n"),
-            "::group::fail a: 5 %25\n  x\n::endgroup::\n"
-        );
+        assert_eq!(group("fail a: 5 %", "  x\n"), "::group::fail a: 5 %25\n  x\n::endgroup::\n");
     }
 }

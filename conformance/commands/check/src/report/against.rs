@@ -49,9 +49,7 @@ impl Sources<'_> {
             named.push(format!("and {}", counted(more, "more case")));
         }
         if !named.is_empty() {
-            entry
-                .facts
-                .insert(0, ("also in".to_owned(), named.join(", ")));
+            entry.facts.insert(0, ("also in".to_owned(), named.join(", ")));
         }
         let mut cases = self.report.cases.iter();
         if let Some(first) = cases.find(|it| Some(&it.id) == ids.first()) {
@@ -71,8 +69,9 @@ pub struct Troubles<'a> {
     pub losses: LossRecords<'a>,
 }
 
-/// Adds the entries, the changed rows, the `troubles` and the `evidence` about the change to `comparison`. `reports` are those of the baseline and of the change, and `command`
-/// repeats the whole run. In the report that is returned, only the cases of failing entries are unexpected or unsettled.
+/// Adds the entries, the changed rows, the `troubles` and the `evidence` about the change to `comparison`. `reports`
+/// are those of the baseline and of the change, and `command` repeats the whole run. In the report that is returned,
+/// only the cases of failing entries are unexpected or unsettled.
 pub fn conclude(
     suspects: &CaseSuspects<'_>,
     corpus: &Corpus,
@@ -83,11 +82,7 @@ pub fn conclude(
     evidence: impl FnOnce(&Report) -> Evidence,
 ) -> (Report, Outcome) {
     let of_change = with_repetitions(report.clone(), suspects, |it| &it.change);
-    let sources = Sources {
-        suspects,
-        corpus,
-        report: &report,
-    };
+    let sources = Sources { suspects, corpus, report: &report };
     let mut entries = sources.defects(command);
     entries.extend(sources.gaps(command, &of_change));
     let listed_count = entries.len();
@@ -97,11 +92,7 @@ pub fn conclude(
         entries.push(sources.listed(entry, ids));
     }
     let is_accepted = |id: &str| suspects.rules.accepted.contains(id);
-    entries.extend(promises::unexplained(
-        [&of_baseline, &report],
-        &entries,
-        is_accepted,
-    ));
+    entries.extend(promises::unexplained([&of_baseline, &report], &entries, is_accepted));
     comparison.promises = promises::rows([&of_baseline, &report], &entries);
     entries.sort_by_key(|it| it.standing);
     let mut standings = BTreeMap::new();
@@ -118,7 +109,8 @@ pub fn conclude(
     }
     let of_baseline = with_repetitions(of_baseline, suspects, |it| &it.baseline);
     comparison.changed_rows = changed_rows(corpus, [&of_baseline, &of_change]);
-    // The row of the live table counts the rejections of recovery cases only, so it could call a table right that has got worse.
+    // The row of the live table counts the rejections of recovery cases only, so it could call a table right that has
+    // got worse.
     if suspects.sightings().iter().any(is_new_rejection) {
         comparison.changed_rows.retain(|it| it.path != LIVE_TABLE);
     }
@@ -138,8 +130,8 @@ pub fn conclude(
     (report, outcome)
 }
 
-/// What one `build` has shown of the paths. A case that a crash or a time-out has ended before any wrong item counts by a repetition
-/// that has come to its end.
+/// What one `build` has shown of the paths. A case that a crash or a time-out has ended before any wrong item counts by
+/// a repetition that has come to its end.
 fn with_repetitions(
     mut report: Report,
     suspects: &CaseSuspects<'_>,
@@ -157,19 +149,16 @@ fn with_repetitions(
 
 fn is_new_rejection(sighting: &CaseSighting<'_>) -> bool {
     let mut defects = sighting.difference.defects.iter();
-    sighting.standing == BaselineStanding::Worse
-        && defects.any(|it| it.finding.is_wrong_rejection())
+    sighting.standing == BaselineStanding::Worse && defects.any(|it| it.finding.is_wrong_rejection())
 }
 
 fn changed_rows(corpus: &Corpus, reports: [&Report; 2]) -> Vec<ChangedRow> {
     let [before, now] = reports.map(|it| PathsRow::of_judged(corpus, it));
     let cells = before.cells.iter().zip(&now.cells);
-    let rows = cells
-        .filter(|(before, now)| now.differs_from(before))
-        .map(|(before, now)| ChangedRow {
-            path: now.name.to_owned(),
-            baseline: before.in_words_of_build(),
-            change: now.in_words_of_build(),
-        });
+    let rows = cells.filter(|(before, now)| now.differs_from(before)).map(|(before, now)| ChangedRow {
+        path: now.name.to_owned(),
+        baseline: before.in_words_of_build(),
+        change: now.in_words_of_build(),
+    });
     rows.filter(|it| it.baseline != it.change).collect()
 }

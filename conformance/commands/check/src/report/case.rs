@@ -61,11 +61,10 @@ impl DerefMut for CaseReport {
     }
 }
 
-/// How to run the case with this id, in few words. `--case` knows only the catalogue, so a user's case gets its whole command.
+/// How to run the case with this id, in few words. `--case` knows only the catalogue, so a user's case gets its whole
+/// command.
 pub(super) fn selector<'a>(cases: impl IntoIterator<Item = &'a CaseReport>, id: &str) -> String {
-    let own = cases
-        .into_iter()
-        .find(|it| it.id == id && id.starts_with(OWN));
+    let own = cases.into_iter().find(|it| it.id == id && id.starts_with(OWN));
     own.map_or_else(|| format!("--case {id}"), |it| it.repeat.clone())
 }
 
@@ -124,9 +123,7 @@ impl CaseReport {
 
     fn news(&self) -> impl Iterator<Item = (&Finding, Option<CountsAtPlace>)> {
         self.changes.iter().filter_map(|change| match change {
-            Change::New { position, counts } => {
-                Some((self.failure.as_ref()?.0.get(*position)?, *counts))
-            }
+            Change::New { position, counts } => Some((self.failure.as_ref()?.0.get(*position)?, *counts)),
             Change::Gone { .. } => None,
         })
     }
@@ -158,11 +155,9 @@ impl CaseReport {
         let new = self.news().map(|(it, counts)| {
             let counts = counts.map(|it| format!("; differences here: {}", counts_in_words(it)));
             let (step, difference) = (words::step(it), words::difference(it));
-            format!("new: {step}: {difference}{}", counts.unwrap_or_default())
-                .replace(['\n', '\r'], " ")
+            format!("new: {step}: {difference}{}", counts.unwrap_or_default()).replace(['\n', '\r'], " ")
         });
-        new.chain(self.gone().map(|it| format!("gone: {it}")))
-            .collect()
+        new.chain(self.gone().map(|it| format!("gone: {it}"))).collect()
     }
 
     /// Why there is neither pass nor fail, or what else happened to the case.
@@ -175,10 +170,6 @@ impl CaseReport {
 fn counts_in_words(counts: CountsAtPlace) -> String {
     let (before, now) = (counts.before, counts.now);
     let bound = if counts.is_rounded { "at most " } else { "" };
-    let others = if before == now {
-        ", but other ones"
-    } else {
-        ""
-    };
+    let others = if before == now { ", but other ones" } else { "" };
     format!("{bound}{before} before, {now} now{others}")
 }

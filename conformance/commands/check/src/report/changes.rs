@@ -1,7 +1,7 @@
 //! `lookback compare`: the changes between two runs of the same target.
 //!
-//! Both need the same `--tier`. A new difference in the data makes a case worse even if it did not pass before. Missing a
-//! short-lived status such as CREATING is no change, because that depends on latency.
+//! Both need the same `--tier`. A new difference in the data makes a case worse even if it did not pass before. Missing
+//! a short-lived status such as CREATING is no change, because that depends on latency.
 
 use std::collections::BTreeMap;
 
@@ -26,23 +26,20 @@ pub struct CaseChange {
 }
 
 impl CaseChange {
-    /// Whether this is a regression: a pass became a failure or unsupported, or a failing case has a new data difference. An
-    /// indeterminate or omitted case is not one.
+    /// Whether this is a regression: a pass became a failure or unsupported, or a failing case has a new data
+    /// difference. An indeterminate or omitted case is not one.
     pub fn is_loss(&self) -> bool {
         matches!(
             (self.from, self.to),
-            (
-                Some(Verdict::Pass),
-                Some(Verdict::Fail | Verdict::Unsupported)
-            ) | (Some(Verdict::Fail), Some(Verdict::Fail))
+            (Some(Verdict::Pass), Some(Verdict::Fail | Verdict::Unsupported))
+                | (Some(Verdict::Fail), Some(Verdict::Fail))
         )
     }
 
-    /// Whether the case got worse in the run `now`: it is a regression, or has wrong data and was not judged before. A new
-    /// feature may start with failures, but wrong items are worse than no feature.
+    /// Whether the case got worse in the run `now`: it is a regression, or has wrong data and was not judged before. A
+    /// new feature may start with failures, but wrong items are worse than no feature.
     pub(super) fn is_worse(&self, now: &Report) -> bool {
-        let has_wrong_data =
-            |case: &CaseReport| case.id == self.id && case.tier() == Some(Tier::Data);
+        let has_wrong_data = |case: &CaseReport| case.id == self.id && case.tier() == Some(Tier::Data);
         self.is_loss()
             || (self.from.is_some_and(is_unjudged)
                 && self.to == Some(Verdict::Fail)
@@ -66,11 +63,9 @@ pub fn between(before: &Report, now: &Report) -> Vec<CaseChange> {
     }
     let changes = cases.into_iter().filter_map(|(id, (from, to))| {
         let title = to.or(from).map(|case| case.title.clone());
-        // Latency decides whether a case misses a short-lived status such as CREATING, so that is no change in the service.
-        let mut reasons = from
-            .into_iter()
-            .chain(to)
-            .filter_map(|case| case.reason.as_ref());
+        // Latency decides whether a case misses a short-lived status such as CREATING, so that is no change in the
+        // service.
+        let mut reasons = from.into_iter().chain(to).filter_map(|case| case.reason.as_ref());
         // Wrong data is a change all the same.
         if from.and(to).is_some()
             && to.and_then(CaseReport::tier) != Some(Tier::Data)
@@ -78,16 +73,9 @@ pub fn between(before: &Report, now: &Report) -> Vec<CaseChange> {
         {
             return None;
         }
-        let is_worse = from
-            .zip(to)
-            .is_some_and(|(from, to)| has_new_data_difference(from, to));
+        let is_worse = from.zip(to).is_some_and(|(from, to)| has_new_data_difference(from, to));
         let (from, to) = (from.map(|case| case.verdict), to.map(|case| case.verdict));
-        (from != to || is_worse).then(|| CaseChange {
-            id: id.to_owned(),
-            title: title.unwrap_or_default(),
-            from,
-            to,
-        })
+        (from != to || is_worse).then(|| CaseChange { id: id.to_owned(), title: title.unwrap_or_default(), from, to })
     });
     changes.collect()
 }
@@ -97,10 +85,7 @@ fn has_new_data_difference(before: &CaseReport, now: &CaseReport) -> bool {
     let differences = |case: &CaseReport| case.failure.as_ref().map(KnownDifferences::of);
     differences(before)
         .zip(differences(now))
-        .is_some_and(|(before, now)| {
-            now.not_covered_by(&before)
-                .any(|it| it.tier == Some(Tier::Data))
-        })
+        .is_some_and(|(before, now)| now.not_covered_by(&before).any(|it| it.tier == Some(Tier::Data)))
 }
 
 /// The verdict counts of both runs over the cases that they have in common.
@@ -117,37 +102,27 @@ fn is_unjudged(verdict: Verdict) -> bool {
 }
 
 /// The outcome of a comparison. It fails on a regression, or on wrong data in a case that was not judged before. It is
-/// inconclusive if an earlier pass is now indeterminate, unspecified or pending, or if no case of both runs passed or failed in
-/// the later one. Cases that only one run has are ignored.
+/// inconclusive if an earlier pass is now indeterminate, unspecified or pending, or if no case of both runs passed or
+/// failed in the later one. Cases that only one run has are ignored.
 pub fn outcome_between(before: &Report, now: &Report) -> Outcome {
     let changes = between(before, now);
     let regressions = changes.iter().filter(|change| change.is_loss()).count();
     let now_unjudged = changes
         .iter()
-        .filter(|change| {
-            change.from == Some(Verdict::Pass)
-                && change.to.is_some_and(is_unjudged)
-                && !change.is_loss()
-        })
+        .filter(|change| change.from == Some(Verdict::Pass) && change.to.is_some_and(is_unjudged) && !change.is_loss())
         .count();
     let newly_wrong = changes.iter().filter(|change| change.is_worse(now)).count() - regressions;
     let (_, common) = common_figures(before, now);
     let mut evidence = Evidence::default();
     evidence.add_judged("the two reports", true);
-    let success = format!(
-        "nothing is worse in {}",
-        counted(common.cases, "common case")
-    );
+    let success = format!("nothing is worse in {}", counted(common.cases, "common case"));
     let mut outcome = Outcome::decided(evidence, &success);
     let cases = |count| counted(count, "case");
     if regressions > 0 {
         outcome = outcome.and(FAILED, &format!("{} got worse", cases(regressions)));
     }
     if newly_wrong > 0 {
-        let text = format!(
-            "wrong data in {} without a verdict before",
-            cases(newly_wrong)
-        );
+        let text = format!("wrong data in {} without a verdict before", cases(newly_wrong));
         outcome = outcome.and(FAILED, &text);
     }
     if now_unjudged > 0 {
@@ -172,8 +147,7 @@ pub fn render(before: &Report, now: &Report) -> String {
         if !entries.is_empty() {
             lines.push(format!("{name} ({})", entries.len()));
             lines.extend(entries.iter().map(|change| {
-                let verdict_name =
-                    |verdict: Option<Verdict>| verdict.map_or("not run", Verdict::label);
+                let verdict_name = |verdict: Option<Verdict>| verdict.map_or("not run", Verdict::label);
                 format!(
                     "  {}: {} -> {}  {}",
                     change.id,
@@ -185,15 +159,11 @@ pub fn render(before: &Report, now: &Report) -> String {
         }
     };
     let [worse, gained] = worse_and_gained(&changes, now);
-    let (regressions, wrong_data) = worse
-        .into_iter()
-        .partition(|change| change.from == Some(Verdict::Pass));
+    let (regressions, wrong_data) = worse.into_iter().partition(|change| change.from == Some(Verdict::Pass));
     section("new difference in the data", wrong_data);
     section("no longer passes", regressions);
     section("passes now", gained);
-    let others = changes
-        .iter()
-        .filter(|change| !change.is_worse(now) && !change.is_gain());
+    let others = changes.iter().filter(|change| !change.is_worse(now) && !change.is_gain());
     let in_both = others.filter(|it| it.from.is_some() && it.to.is_some());
     section("another verdict", in_both.collect());
     if let count @ 1.. = changes.iter().filter(|it| it.from.is_none()).count() {
@@ -216,10 +186,7 @@ pub fn render(before: &Report, now: &Report) -> String {
 }
 
 /// The cases that got worse, and those that pass now.
-pub(super) fn worse_and_gained<'a>(
-    changes: &'a [CaseChange],
-    now: &Report,
-) -> [Vec<&'a CaseChange>; 2] {
+pub(super) fn worse_and_gained<'a>(changes: &'a [CaseChange], now: &Report) -> [Vec<&'a CaseChange>; 2] {
     let worse = changes.iter().filter(|change| change.is_worse(now));
     let gained = changes.iter().filter(|change| change.is_gain());
     [worse.collect(), gained.collect()]

@@ -1,8 +1,8 @@
-//! Counts of verdicts, and two ratios over the cases whose correct result is known ("specified"): *divergence*, the share that
-//! fail on strong evidence, and *coverage*, the share that pass or fail.
+//! Counts of verdicts, and two ratios over the cases whose correct result is known ("specified"): *divergence*, the
+//! share that fail on strong evidence, and *coverage*, the share that pass or fail.
 //!
-//! A case has *weak evidence* if its expected behaviour is inferred, disputed or reported by only one source. All other evidence
-//! is *strong*.
+//! A case has *weak evidence* if its expected behaviour is inferred, disputed or reported by only one source. All other
+//! evidence is *strong*.
 
 use lookback_cases::run::Verdict;
 use lookback_cases::verdict::NOT_JUDGED;
@@ -53,10 +53,7 @@ impl Figures {
             ("pass", self.pass),
             ("fail", self.fail),
             ("weak fail", self.fail_weak),
-            (
-                NOT_JUDGED,
-                self.unsupported + self.indeterminate + self.unspecified,
-            ),
+            (NOT_JUDGED, self.unsupported + self.indeterminate + self.unspecified),
             ("pending", self.pending),
         ]
     }
@@ -93,9 +90,5 @@ impl Figures {
 
 /// A ratio, rounded to four decimals for reproducible reports; 0 if `whole` is 0.
 fn share(part: usize, whole: usize) -> f64 {
-    if whole == 0 {
-        0.0
-    } else {
-        (part as f64 / whole as f64 * 1e4).round() / 1e4
-    }
+    if whole == 0 { 0.0 } else { (part as f64 / whole as f64 * 1e4).round() / 1e4 }
 }

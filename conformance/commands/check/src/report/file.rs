@@ -24,10 +24,7 @@ impl ReportFile {
     /// The file is unreadable or not a report.
     pub fn read(path: &Path) -> Result<Self, CommandError> {
         let invalid = |reason: String| {
-            CommandError(format!(
-                "{}: {reason}; give what `lookback check --json FILE` wrote",
-                path.display()
-            ))
+            CommandError(format!("{}: {reason}; give what `lookback check --json FILE` wrote", path.display()))
         };
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
         let fields: serde_json::Value = text.parse().unwrap_or_default();
@@ -40,16 +37,12 @@ impl ReportFile {
             }
             None => {}
         }
-        let mut report: Report =
-            lookback_files::read(&text, 1).map_err(|error| invalid(error.to_string()))?;
+        let mut report: Report = lookback_files::read(&text, 1).map_err(|error| invalid(error.to_string()))?;
         // Findings of a kind that only a later release knows are read from their `failure`.
-        let found = fields
-            .get("found")
-            .and_then(|it| serde::Deserialize::deserialize(it).ok());
+        let found = fields.get("found").and_then(|it| serde::Deserialize::deserialize(it).ok());
         stored::restore_found(&mut report.cases, found.unwrap_or_default());
-        let rows: Option<Vec<StoredRow>> = fields
-            .get("promises")
-            .and_then(|it| serde::Deserialize::deserialize(it).ok());
+        let rows: Option<Vec<StoredRow>> =
+            fields.get("promises").and_then(|it| serde::Deserialize::deserialize(it).ok());
         let rows = rows.into_iter().flatten();
         report.promises = rows.filter_map(StoredRow::into_row).collect();
         Ok(Self {
@@ -59,8 +52,8 @@ impl ReportFile {
         })
     }
 
-    /// The report, without its failure details if they may be incomplete (see [`Self::is_complete`]). A difference that an old
-    /// report merely omitted would otherwise look new.
+    /// The report, without its failure details if they may be incomplete (see [`Self::is_complete`]). A difference that
+    /// an old report merely omitted would otherwise look new.
     pub(crate) fn judged_if_complete(mut self) -> Report {
         if !self.is_complete {
             for case in &mut self.report.cases {

@@ -26,9 +26,7 @@ fn summary(case: &Case) -> CaseSummary {
         title: case.title.clone(),
         clause: case.clause().to_owned(),
         level: level.map(|it| it.name.to_owned()),
-        paths: columns
-            .map(|it| (it, it.and_then(|path| Dimension::of(case, path))))
-            .collect(),
+        paths: columns.map(|it| (it, it.and_then(|path| Dimension::of(case, path)))).collect(),
         replaces: case.replaces().map(str::to_owned).collect(),
     }
 }
@@ -76,37 +74,17 @@ fn reported(corpus: &Corpus, part: &str) -> String {
         trail: Default::default(),
     }));
     assert!(!runs.is_empty(), "{part}");
-    let target = TargetReport {
-        name: String::new(),
-        url: None,
-        versions: Vec::new(),
-        movable_clock: true,
-    };
-    let info = RunInfo {
-        target,
-        profile: "selection".to_owned(),
-        took_s: 0.0,
-        repeat: String::new(),
-    };
+    let target = TargetReport { name: String::new(), url: None, versions: Vec::new(), movable_clock: true };
+    let info = RunInfo { target, profile: "selection".to_owned(), took_s: 0.0, repeat: String::new() };
     let criteria = Criteria::new(corpus, &Rules::default(), Tier::Wording);
     let report = Report::of_results(corpus, &runs, &criteria, info);
-    format!(
-        "{:?} {:?}",
-        report.levels,
-        PathsRow::of_judged(corpus, &report)
-    )
+    format!("{:?} {:?}", report.levels, PathsRow::of_judged(corpus, &report))
 }
 
 #[test]
 fn a_selection_is_reported_as_if_every_case_were_loaded() {
     let whole = lookback_cases::corpus::shared().unwrap();
-    for part in [
-        CASE,
-        "survival/",
-        "/story-short",
-        "/shared-table",
-        "-numbers",
-    ] {
+    for part in [CASE, "survival/", "/story-short", "/shared-table", "-numbers"] {
         let partial = Corpus::load_selected(&Source::BuiltIn, &|id| id.contains(part)).unwrap();
         assert!(partial.cases.len() < partial.unloaded.len(), "{part}");
         assert_eq!(partial.ids(), whole.ids(), "{part}");

@@ -96,9 +96,6 @@ mod tests {
     #[test]
     fn the_checked_in_schema_is_current() {
         let file = include_str!("../../../../../docs/schemas/report.schema.json");
-        assert!(
-            file == super::schema(),
-            "run `cargo run -- schema report > docs/schemas/report.schema.json`"
-        );
+        assert!(file == super::schema(), "run `cargo run -- schema report > docs/schemas/report.schema.json`");
     }
 }

@@ -1,8 +1,8 @@
 //! Conformance levels: named sets of cases, and a target's progress towards each.
 //!
-//! A level needs all its cases to be attempted. As exceptions, `restores` needs no movable clock, neither it nor `exports`
-//! needs a second region, and no level needs encrypted tables: such cases count only where they run. Cases that need a KMS key
-//! never count. The soak under faults runs only with `--level survives`, and never with `--aws`.
+//! A level needs all its cases to be attempted. As exceptions, `restores` needs no movable clock, neither it nor
+//! `exports` needs a second region, and no level needs encrypted tables: such cases count only where they run. Cases
+//! that need a KMS key never count. The soak under faults runs only with `--level survives`, and never with `--aws`.
 
 mod essential;
 
@@ -57,13 +57,7 @@ pub(crate) const LEVELS: [Level; 5] = [
     Level {
         name: "rewinds",
         about: "a table comes back as it was at a time",
-        capabilities: &[
-            "data-pitr",
-            "data-system-backup",
-            "pitr-cfg",
-            "pitr-restore",
-            "system-backup",
-        ],
+        capabilities: &["data-pitr", "data-system-backup", "pitr-cfg", "pitr-restore", "system-backup"],
         soak: false,
     },
     Level {
@@ -102,17 +96,14 @@ impl Level {
         let program = case.program();
         let uses = |operations: [&str; 2]| operations.iter().any(|it| program.has_call(it));
         match level.name {
-            "restores" if uses(["ExportTableToPointInTime", "ImportTable"]) => {
-                Self::named("exports")
-            }
-            "restores" if uses(["RestoreTableToPointInTime", "UpdateContinuousBackups"]) => {
-                Self::named("rewinds")
-            }
+            "restores" if uses(["ExportTableToPointInTime", "ImportTable"]) => Self::named("exports"),
+            "restores" if uses(["RestoreTableToPointInTime", "UpdateContinuousBackups"]) => Self::named("rewinds"),
             _ => Some(level),
         }
     }
 
-    /// Whether this level is reached only together with `other`: `survives` says that the levels of data hold under faults.
+    /// Whether this level is reached only together with `other`: `survives` says that the levels of data hold under
+    /// faults.
     pub(crate) fn builds_on(&self, other: &str) -> bool {
         self.soak && ["restores", "rewinds", "exports"].contains(&other)
     }
@@ -152,8 +143,8 @@ pub struct LevelReport {
 }
 
 impl LevelReport {
-    /// Whether every case that counts towards the level or one that it builds on, and any required soak test, passed. Omitted
-    /// and unsupported cases are not passes.
+    /// Whether every case that counts towards the level or one that it builds on, and any required soak test, passed.
+    /// Omitted and unsupported cases are not passes.
     pub fn is_reached(&self) -> bool {
         self.is_reached_but_for_soak() && !self.needs_soak
     }
@@ -188,15 +179,11 @@ impl LevelReport {
 
     /// The progress towards every level, given the case results of a run.
     pub(super) fn of_cases(corpus: &Corpus, cases: &[CaseReport]) -> Vec<Self> {
-        let results_by_id: BTreeMap<&str, &CaseReport> =
-            cases.iter().map(|case| (case.id.as_str(), case)).collect();
+        let results_by_id: BTreeMap<&str, &CaseReport> = cases.iter().map(|case| (case.id.as_str(), case)).collect();
         let replacements = corpus.replacements();
         let is_replaced = |id: &String| {
             let has_run = |id: &String| results_by_id.contains_key(id.as_str());
-            !has_run(id)
-                && replacements
-                    .get(id)
-                    .is_some_and(|it| it.iter().all(has_run))
+            !has_run(id) && replacements.get(id).is_some_and(|it| it.iter().all(has_run))
         };
         let level_report = |level: Level| {
             let mut report = Self {
@@ -205,10 +192,7 @@ impl LevelReport {
                 needs_soak: level.soak,
                 ..Self::default()
             };
-            let own = corpus
-                .cases
-                .iter()
-                .filter(|it| Level::of(it) == Some(level));
+            let own = corpus.cases.iter().filter(|it| Level::of(it) == Some(level));
             for case in own.filter(|it| !is_replaced(&it.id)) {
                 match level.verdict(case, results_by_id.get(case.id.as_str()).copied()) {
                     None => continue,
@@ -233,13 +217,8 @@ impl LevelReport {
         };
         let mut reports: Vec<Self> = Vec::new();
         for level in LEVELS {
-            let missing = reports
-                .iter()
-                .filter(|it| level.builds_on(&it.name) && !it.is_reached());
-            reports.push(Self {
-                needs_levels: missing.map(|it| it.name.clone()).collect(),
-                ..level_report(level)
-            });
+            let missing = reports.iter().filter(|it| level.builds_on(&it.name) && !it.is_reached());
+            reports.push(Self { needs_levels: missing.map(|it| it.name.clone()).collect(), ..level_report(level) });
         }
         reports
     }
@@ -247,11 +226,8 @@ impl LevelReport {
 
 /// The levels as JSON for a Shields badge: `https://img.shields.io/endpoint?url=...`.
 pub fn badge(levels: &[LevelReport]) -> String {
-    let reached: Vec<&str> = levels
-        .iter()
-        .filter(|level| level.is_reached())
-        .map(|level| level.name.as_str())
-        .collect();
+    let reached: Vec<&str> =
+        levels.iter().filter(|level| level.is_reached()).map(|level| level.name.as_str()).collect();
     // A soak test is a separate run, so its absence does not affect the colour.
     let awaits_soak = |level: &&LevelReport| level.needs_soak && level.failed == 0;
     let measured = levels.iter().filter(|level| level.is_measured());
@@ -279,13 +255,7 @@ mod tests {
 
     /// The progress towards a level that needs no soak test.
     fn level(name: &str, cases: usize, passed: usize, failed: usize) -> LevelReport {
-        LevelReport {
-            name: name.to_owned(),
-            cases,
-            passed,
-            failed,
-            ..LevelReport::default()
-        }
+        LevelReport { name: name.to_owned(), cases, passed, failed, ..LevelReport::default() }
     }
 
     #[test]
@@ -318,10 +288,7 @@ mod tests {
 
     #[test]
     fn a_level_with_a_soak_is_not_reached_by_its_cases_alone() {
-        let survives = LevelReport {
-            needs_soak: true,
-            ..level("survives", 9, 9, 0)
-        };
+        let survives = LevelReport { needs_soak: true, ..level("survives", 9, 9, 0) };
         assert!(!survives.is_reached());
         assert_eq!(survives.distance(), "all cases pass, no soak yet");
     }
@@ -335,10 +302,7 @@ mod tests {
         report.levels = LevelReport::of_cases(&corpus, &report.cases);
         report.record_passed_soak(LEVELS[4]);
         assert!(!report.levels[4].is_reached());
-        assert_eq!(
-            report.levels[4].distance(),
-            "its cases pass, but it needs restores, rewinds, exports"
-        );
+        assert_eq!(report.levels[4].distance(), "its cases pass, but it needs restores, rewinds, exports");
     }
 
     #[test]
@@ -357,11 +321,7 @@ mod tests {
 
     #[test]
     fn a_badge_lists_the_reached_levels() {
-        let levels = [
-            level("restores", 9, 9, 0),
-            level("rewinds", 9, 6, 3),
-            level("exports", 9, 0, 0),
-        ];
+        let levels = [level("restores", 9, 9, 0), level("rewinds", 9, 6, 3), level("exports", 9, 0, 0)];
         assert_eq!(
             badge(&levels),
             "{\"color\":\"yellow\",\"label\":\"lookback\",\"message\":\"restores\",\"schemaVersion\":1}\n"
@@ -372,10 +332,7 @@ mod tests {
 
     #[test]
     fn omitted_cases_do_not_turn_a_badge_red() {
-        let without_soak = LevelReport {
-            needs_soak: true,
-            ..level("survives", 9, 9, 0)
-        };
+        let without_soak = LevelReport { needs_soak: true, ..level("survives", 9, 9, 0) };
         assert!(badge(&[level("restores", 9, 9, 0), without_soak]).contains("\"brightgreen\""));
         let json = badge(&[level("restores", 9, 8, 0), level("rewinds", 9, 0, 0)]);
         assert!(json.contains("\"lightgrey\""), "{json}");

@@ -1,7 +1,7 @@
 //! The overall outcome of a run, from which its exit status and the result line of every report are taken.
 //!
-//! A run is inconclusive if all its `data-*` cases, which send generated items through backups, exports and imports, are
-//! unsupported and the target's expectation file lists none of them.
+//! A run is inconclusive if all its `data-*` cases, which send generated items through backups, exports and imports,
+//! are unsupported and the target's expectation file lists none of them.
 
 use lookback_cases::expectations::Standing;
 use lookback_cases::run::Verdict;
@@ -22,8 +22,8 @@ const PENDING: &str = "pending";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Outcome {
-    /// The exit status: 0 nothing unexpected, 1 something unexpected, 2 an error prevented part of the run, 3 inconclusive,
-    /// 130 interrupted.
+    /// The exit status: 0 nothing unexpected, 1 something unexpected, 2 an error prevented part of the run, 3
+    /// inconclusive, 130 interrupted.
     pub status: u8,
     /// A description of the outcome.
     pub text: String,
@@ -45,14 +45,10 @@ impl Outcome {
     pub(crate) fn of_cases(report: &Report, mut evidence: Evidence) -> Self {
         let cases = || report.cases.iter();
         let cases_with = |standing| cases().filter(move |it| it.standing == standing);
-        let known_deviations = cases_with(Standing::Expected).filter(|case| {
-            case.expected.is_some() && case.verdict != Verdict::Pass && !case.is_new()
-        });
-        let mut success = nothing_unexpected(
-            known_deviations.count(),
-            "verdict other than pass",
-            "verdicts other than pass",
-        );
+        let known_deviations = cases_with(Standing::Expected)
+            .filter(|case| case.expected.is_some() && case.verdict != Verdict::Pass && !case.is_new());
+        let mut success =
+            nothing_unexpected(known_deviations.count(), "verdict other than pass", "verdicts other than pass");
         if let new @ 1.. = report.cases.iter().filter(|case| case.is_new()).count() {
             success += &format!("; not counted: {}", counted(new, "new case"));
         }
@@ -72,13 +68,11 @@ impl Outcome {
         Self::of_report(report, evidence, &success, |it| report.tells(it))
     }
 
-    /// The outcome of a run that only has to reach `level`. The status of a soak that the level requires is added by the caller.
+    /// The outcome of a run that only has to reach `level`. The status of a soak that the level requires is added by
+    /// the caller.
     pub(crate) fn of_level(report: &Report, level: Level, mut evidence: Evidence) -> Self {
         let name = level.name;
-        let required = report
-            .levels
-            .iter()
-            .filter(|it| it.name == name || level.builds_on(&it.name));
+        let required = report.levels.iter().filter(|it| it.name == name || level.builds_on(&it.name));
         for it in required {
             let missed = format!("the level {} is not reached: {}", it.name, it.distance());
             match (it.is_reached_but_for_soak(), it.failed) {
@@ -94,19 +88,11 @@ impl Outcome {
     /// The outcome of a run that is about the promises.
     pub(super) fn of_promises(report: &Report, mut evidence: Evidence, success: &str) -> Self {
         evidence.add_inconclusive(pending_cases(report));
-        Self {
-            is_of_promises: true,
-            ..Self::of_report(report, evidence, success, |it| promises::tells(report, it))
-        }
+        Self { is_of_promises: true, ..Self::of_report(report, evidence, success, |it| promises::tells(report, it)) }
     }
 
     /// Whatever the question of a run is, its losses count. `is_told` says which of them its report shows anyway.
-    fn of_report(
-        report: &Report,
-        mut evidence: Evidence,
-        success: &str,
-        is_told: impl Fn(&Loss) -> bool,
-    ) -> Self {
+    fn of_report(report: &Report, mut evidence: Evidence, success: &str, is_told: impl Fn(&Loss) -> bool) -> Self {
         let mut losses = report.losses.clone();
         losses.mark_told(is_told);
         evidence.add_losses(&losses);
@@ -143,8 +129,8 @@ impl Outcome {
         self.evidence.losses()
     }
 
-    /// Merges in the exit status and message of another phase of the run, such as its soak test. Status 0 changes nothing; of
-    /// two other statuses the more severe one is kept.
+    /// Merges in the exit status and message of another phase of the run, such as its soak test. Status 0 changes
+    /// nothing; of two other statuses the more severe one is kept.
     #[must_use]
     pub fn and(mut self, status: u8, text: &str) -> Self {
         if status == 0 {
@@ -177,7 +163,8 @@ impl Outcome {
         }
     }
 
-    /// A short label for the run, such as `failed`, and its style. A run that exits with 0 beside failures is not called good.
+    /// A short label for the run, such as `failed`, and its style. A run that exits with 0 beside failures is not
+    /// called good.
     pub(super) fn label(&self, report: &Report) -> (String, &'static str) {
         let (word, style) = match self.status {
             NOT_JUDGED if report.figures.pending > 0 => (PENDING, "quiet"),
@@ -209,8 +196,7 @@ fn is_newly_unsupported(case: &CaseReport) -> bool {
 /// Why a run of `--resume` is not over, if it is not.
 fn pending_cases(report: &Report) -> Option<String> {
     let cases = counted(report.figures.pending, "case");
-    (report.figures.pending > 0)
-        .then(|| format!("{PENDING}: {cases} to be judged by a later start"))
+    (report.figures.pending > 0).then(|| format!("{PENDING}: {cases} to be judged by a later start"))
 }
 
 /// A warning about the unsupported cases that no expectation lists, if they are at least half of the run.

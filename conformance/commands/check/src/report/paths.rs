@@ -1,10 +1,10 @@
-//! A table that shows, for each service, whether its live table is right, and whether each recovery path brings back what the
-//! live table showed.
+//! A table that shows, for each service, whether its live table is right, and whether each recovery path brings back
+//! what the live table showed.
 //!
 //! The `data-*` cases send generated edge-case items through each path: unusual keys, extreme values and large sizes.
 //!
-//! The row `several paths` counts the cases that take more than one path, whichever of them they blame. Their wrong items also count
-//! in the row of the path that is blamed.
+//! The row `several paths` counts the cases that take more than one path, whichever of them they blame. Their wrong
+//! items also count in the row of the path that is blamed.
 
 mod counts;
 pub(crate) mod coverage;
@@ -63,8 +63,8 @@ pub struct PathsRow {
     blocked: Vec<(&'static str, String)>,
     /// The cases that have shown the live table to be wrong.
     live_ids: Vec<String>,
-    /// For a report: what is wrong with the live table, the worst first, each with a case that shows it. A path may have more to
-    /// answer for in that case, so the causes of a report need not name it.
+    /// For a report: what is wrong with the live table, the worst first, each with a case that shows it. A path may
+    /// have more to answer for in that case, so the causes of a report need not name it.
     live_defects: Vec<String>,
 }
 
@@ -101,17 +101,14 @@ pub(super) fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
         return None;
     }
     if case.kind().is_data_case() {
-        return columns()
-            .find(|it| case.capability() == it.map_or("data-chain", RecoveryPath::group));
+        return columns().find(|it| case.capability() == it.map_or("data-chain", RecoveryPath::group));
     }
     let mut paths = RecoveryPath::all_of(case);
     // An incremental export is applied to a full one, so a case with both counts for incremental exports alone.
     if paths.contains(&RecoveryPath::Incremental) {
         paths.remove(&RecoveryPath::Export);
     }
-    paths
-        .first()
-        .map(|path| (paths.len() == 1).then_some(*path))
+    paths.first().map(|path| (paths.len() == 1).then_some(*path))
 }
 
 /// Whether a case counts for this column because its table serves several paths.
@@ -123,18 +120,15 @@ pub(super) fn shares(case: &Case, column: Option<RecoveryPath>) -> bool {
 type PlacedCase<'c, 'e> = (&'c Case, Option<Option<RecoveryPath>>, Option<CaseEnding>);
 
 /// The cases that have a say in a column, each with what it shows there.
-fn shown_in<'c>(
-    corpus: &Corpus,
-    cases: &[PlacedCase<'c, '_>],
-    column: Option<RecoveryPath>,
-) -> Vec<(&'c Case, Shows)> {
+fn shown_in<'c>(corpus: &Corpus, cases: &[PlacedCase<'c, '_>], column: Option<RecoveryPath>) -> Vec<(&'c Case, Shows)> {
     let shown = cases.iter().filter_map(|(case, own, ending)| {
         if *own != Some(column) && !shares(case, column) {
             let shows = against_path(corpus, case, column?, ending.as_ref()?);
             return shows.map(|shows| (*case, shows));
         }
         let shows = match ending.as_ref().map(|it| of_path(corpus, case, column, it)) {
-            // A case with a shared table may end at any of its paths. The cases that it replaces then say what is left open.
+            // A case with a shared table may end at any of its paths. The cases that it replaces then say what is left
+            // open.
             Some(Shows::NotCompared | Shows::NotOffered) if case.has_shared_table() => None,
             shows => shows,
         };
@@ -186,11 +180,7 @@ impl PathsRow {
                 Some(run) if row.live_ids.contains(&case.id) => run.findings(),
                 _ => continue,
             };
-            let entries = Vec::from_iter(
-                findings
-                    .iter()
-                    .filter_map(|it| KnownFinding::all_of(it).pop()),
-            );
+            let entries = Vec::from_iter(findings.iter().filter_map(|it| KnownFinding::all_of(it).pop()));
             let all = Vec::from_iter(&entries);
             for (finding, entry) in findings.iter().zip(&entries) {
                 // Items that a wrong response explains are listed as that response.
@@ -203,13 +193,13 @@ impl PathsRow {
             }
         }
         let defects = defects.into_iter();
-        row.live_defects = defects
-            .map(|((_, cause), id)| format!("{cause} ({})", selector(&report.cases, id)))
-            .collect();
+        row.live_defects =
+            defects.map(|((_, cause), id)| format!("{cause} ({})", selector(&report.cases, id))).collect();
         row
     }
 
-    /// The row for a file of expected verdicts. Unlisted cases count as passes, unless the file shows that they have not run.
+    /// The row for a file of expected verdicts. Unlisted cases count as passes, unless the file shows that they have
+    /// not run.
     pub fn of_expectations(corpus: &Corpus, file: &Expectations) -> Self {
         Self::new(title(&file.target, &file.versions), corpus, |case| {
             let listed = file.expectations.get(&case.id);
@@ -247,21 +237,14 @@ impl PathsRow {
                 .or(ending.map(|(_, why)| words::plain_names(&why)))
                 .or_else(|| most_important(&findings).map(words::cause))
                 .or_else(|| case.why())?;
-            Some(format!(
-                "{} ({})",
-                shortened(&why, REASON_CHARS_MAX),
-                selector(&report.cases, id)
-            ))
+            Some(format!("{} ({})", shortened(&why, REASON_CHARS_MAX), selector(&report.cases, id)))
         });
         Vec::from_iter(remark)
     }
 
     /// A selection of cases shows only what it has tried, and a run that has tried no path shows nothing.
     pub(super) fn cells_to_show(&self, report: &Report) -> Vec<&Cell> {
-        let has_tried_a_path = self
-            .cells
-            .iter()
-            .any(|it| it.was_tried && it.name != LIVE_TABLE);
+        let has_tried_a_path = self.cells.iter().any(|it| it.was_tried && it.name != LIVE_TABLE);
         let is_selection = report.profile.starts_with("selection");
         let is_shown = |it: &&Cell| has_tried_a_path && (it.was_tried || !is_selection);
         self.cells.iter().filter(is_shown).collect()
@@ -279,52 +262,36 @@ impl PathsRow {
             }
             live.push(shows.unwrap_or(Shows::NotRun));
         }
-        let has_own_case = cases
-            .iter()
-            .any(|(_, column, ending)| column.is_none() && ending.is_some());
+        let has_own_case = cases.iter().any(|(_, column, ending)| column.is_none() && ending.is_some());
         let (mut cells, mut blocked) = (vec![live_cell(&live, has_own_case)], Vec::new());
         let mut are_exports_offered = true;
         for column in columns() {
             let shown = shown_in(corpus, &cases, column);
             let unloaded = corpus.unloaded.iter().flat_map(|it| &it.paths);
-            let unloaded = Vec::from_iter(
-                unloaded
-                    .filter(|(own, _)| *own == column)
-                    .map(|(_, it)| *it),
-            );
+            let unloaded = Vec::from_iter(unloaded.filter(|(own, _)| *own == column).map(|(_, it)| *it));
             let mut cell = path_cell(column, &shown, !unloaded.is_empty());
             if let Some(path) = column.filter(|_| cell.answer == PathAnswer::RightData) {
-                let has_ended_early = |case: &Case| {
-                    !case.has_shared_table() && ending(case).is_some_and(|it| it.is_early())
-                };
+                let has_ended_early =
+                    |case: &Case| !case.has_shared_table() && ending(case).is_some_and(|it| it.is_early());
                 cell.unjudged = seen::unjudged(path, &shown, &unloaded, has_ended_early);
             }
-            // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same operation,
-            // so a service without full exports has no incremental ones either.
+            // Cases of incremental exports are skipped without a simulated clock. Both kinds of export use the same
+            // operation, so a service without full exports has no incremental ones either.
             match (column, cell.answer) {
                 (Some(RecoveryPath::Export), PathAnswer::NotOffered) => are_exports_offered = false,
-                (Some(RecoveryPath::Incremental), PathAnswer::NotJudged)
-                    if !are_exports_offered =>
-                {
+                (Some(RecoveryPath::Incremental), PathAnswer::NotJudged) if !are_exports_offered => {
                     cell.answer = PathAnswer::NotOffered;
                 }
                 _ => {}
             }
             if let PathAnswer::NotJudged | PathAnswer::NotProved(_) = cell.answer {
-                let has_failed =
-                    |case: &Case| ending(case).is_some_and(|it| it.verdict == Verdict::Fail);
+                let has_failed = |case: &Case| ending(case).is_some_and(|it| it.verdict == Verdict::Fail);
                 let ids = blocking_ids(shown, has_failed);
                 blocked.extend(ids.into_iter().map(|id| (cell.name, id)));
             }
             cells.push(cell);
         }
-        Self {
-            title,
-            cells,
-            blocked,
-            live_ids,
-            live_defects: Vec::new(),
-        }
+        Self { title, cells, blocked, live_ids, live_defects: Vec::new() }
     }
 }
 
@@ -348,8 +315,7 @@ impl Cell {
 
     /// Whether two cells differ in more than how many cases were compared.
     pub fn differs_from(&self, other: &Self) -> bool {
-        let [own, other] =
-            [self, other].map(|it| (it.answer, it.wrong_count, it.no_data_count, &it.unjudged));
+        let [own, other] = [self, other].map(|it| (it.answer, it.wrong_count, it.no_data_count, &it.unjudged));
         own != other
     }
 
@@ -425,14 +391,9 @@ fn live_cell(shown: &[Shows], has_own_case: bool) -> Cell {
 }
 
 /// If the path has `data-*` cases, only they can establish "right data".
-fn path_cell(
-    column: Option<RecoveryPath>,
-    cases: &[(&Case, Shows)],
-    has_unloaded_data_case: bool,
-) -> Cell {
+fn path_cell(column: Option<RecoveryPath>, cases: &[(&Case, Shows)], has_unloaded_data_case: bool) -> Cell {
     let shown = Vec::from_iter(cases.iter().map(|(_, it)| *it));
-    let has_data_case =
-        has_unloaded_data_case || cases.iter().any(|(case, _)| case.kind().is_data_case());
+    let has_data_case = has_unloaded_data_case || cases.iter().any(|(case, _)| case.kind().is_data_case());
     let deciding_case_shows = |wanted| {
         let mut cases = cases.iter();
         cases.any(|(case, it)| *it == wanted && case.kind().is_data_case() == has_data_case)
@@ -443,8 +404,7 @@ fn path_cell(
         PathAnswer::NotJudged
     } else if deciding_case_shows(Shows::RightData) && !deciding_case_shows(Shows::NotCompared) {
         let right = cases.iter().filter(|(_, it)| *it == Shows::RightData);
-        proof::missing(column, right.map(|(case, _)| *case))
-            .map_or(PathAnswer::RightData, PathAnswer::NotProved)
+        proof::missing(column, right.map(|(case, _)| *case)).map_or(PathAnswer::RightData, PathAnswer::NotProved)
     } else if shown.contains(&Shows::NotOffered) && !shown.contains(&Shows::RightData) {
         PathAnswer::NotOffered
     } else {
@@ -456,8 +416,7 @@ fn path_cell(
 /// The table for a terminal, from the name of each row and its lines.
 pub(super) fn table(rows: impl IntoIterator<Item = (&'static str, String)>) -> String {
     let mut lines = lookback_reporting::lines::Lines::new(2, 19, None);
-    rows.into_iter()
-        .for_each(|(name, text)| lines.line(name, &text));
+    rows.into_iter().for_each(|(name, text)| lines.line(name, &text));
     match lines.text() {
         text if text.is_empty() => text,
         text => format!("what comes back\n{text}\n"),
@@ -476,9 +435,6 @@ pub fn markdown(rows: &[PathsRow]) -> String {
         _ if !cell.unjudged.is_empty() => "right data, in part",
         _ => cell.word(),
     };
-    table.extend(
-        rows.iter()
-            .map(|row| line(&row.title, &Vec::from_iter(row.cells.iter().map(marked_up)))),
-    );
+    table.extend(rows.iter().map(|row| line(&row.title, &Vec::from_iter(row.cells.iter().map(marked_up)))));
     table
 }

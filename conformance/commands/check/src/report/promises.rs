@@ -9,10 +9,11 @@
 //! | was stopped by another defect or a time-out, other than an optional one or a long history whose set-up was rejected | not judged, which gives status 3 |
 //! | that is not optional needs what the test setup lacks, such as a movable clock | not judged, which gives status 3 if no other case has judged a part of it |
 //!
-//! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the same answer, the
-//! plainest gives the reason. A row that is left standing then depends on the [`generated`] programs, and a failure of a long history
-//! gets its reason from [shrinking](Shrunk). At last, no row stays kept beside a [loss](losses) on its path, whichever case has seen that.
-//! With [expectations](expected), only the rows that they do not list fail the run.
+//! Otherwise the promise is kept, and its row names the optional cases that were left out. Of several cases with the
+//! same answer, the plainest gives the reason. A row that is left standing then depends on the [`generated`] programs,
+//! and a failure of a long history gets its reason from [shrinking](Shrunk). At last, no row stays kept beside a
+//! [loss](losses) on its path, whichever case has seen that. With [expectations](expected), only the rows that they do
+//! not list fail the run.
 
 mod breach;
 mod expected;
@@ -117,10 +118,7 @@ impl StoredRow {
     /// `None` if this release does not know the promise.
     pub(super) fn into_row(self) -> Option<PromiseRow> {
         let promise = Promise::all().iter().find(|it| it.id == self.id)?;
-        Some(PromiseRow {
-            shown: self.shown,
-            ..PromiseRow::new(promise, self.answer, self.reason)
-        })
+        Some(PromiseRow { shown: self.shown, ..PromiseRow::new(promise, self.answer, self.reason) })
     }
 }
 
@@ -171,9 +169,7 @@ impl PromiseRow {
     /// Whether it gives status 3.
     fn is_inconclusive(&self) -> bool {
         let was_judged = self.expected_answer == Some(Answer::Kept);
-        self.answer == Answer::NotJudged
-            && !self.is_expected
-            && (was_judged || !self.is_partly_kept)
+        self.answer == Answer::NotJudged && !self.is_expected && (was_judged || !self.is_partly_kept)
     }
 
     /// Whether it gives status 1.
@@ -187,12 +183,7 @@ impl PromiseRow {
 }
 
 /// The row of each promise, from all cases and generated programs of a report.
-pub fn whole_rows(
-    corpus: &Corpus,
-    report: &Report,
-    shrunk: &[Shrunk],
-    is_strict: bool,
-) -> Vec<PromiseRow> {
+pub fn whole_rows(corpus: &Corpus, report: &Report, shrunk: &[Shrunk], is_strict: bool) -> Vec<PromiseRow> {
     let mut rows = rows(corpus, report);
     generated::add(&mut rows, corpus, report, shrunk);
     losses::add(&mut rows, report);
@@ -229,25 +220,15 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     let mut sample = Vec::from_iter(&promise.sample);
     // A short case tells a failure best.
     sample.sort_by_key(|it| is_long(it));
-    let signs = sample
-        .into_iter()
-        .map(|it| (it, shown(corpus, report, promise, it)));
+    let signs = sample.into_iter().map(|it| (it, shown(corpus, report, promise, it)));
     let signs = Vec::from_iter(signs);
-    let has_kept_history = signs
-        .iter()
-        .any(|(sampled, sign)| *sign == PromiseSign::Kept && is_long(sampled));
+    let has_kept_history = signs.iter().any(|(sampled, sign)| *sign == PromiseSign::Kept && is_long(sampled));
     for (sampled, sign) in signs {
         match sign {
-            shown if sampled.is_optional && shown.has_not_run() => {
-                left_out.push(sampled.about.clone())
-            }
-            PromiseSign::LacksSetting | PromiseSign::WeakFailure => {
-                left_out.push(sampled.about.clone())
-            }
+            shown if sampled.is_optional && shown.has_not_run() => left_out.push(sampled.about.clone()),
+            PromiseSign::LacksSetting | PromiseSign::WeakFailure => left_out.push(sampled.about.clone()),
             // The path works, so this case lacks something else.
-            PromiseSign::NotOffered(why) if has_kept_history => {
-                left_out.push(format!("{} ({why})", sampled.about))
-            }
+            PromiseSign::NotOffered(why) if has_kept_history => left_out.push(format!("{} ({why})", sampled.about)),
             PromiseSign::Broken(mut how)
                 if let Some(when) = &sampled.when
                     && counted.iter().all(|(_, it)| *it == PromiseSign::Kept) =>
@@ -260,9 +241,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     }
     // A short case may only count its wrong items, where the ordinary history says what they have in common.
     let cause = counted.iter().find_map(|(sampled, shown)| match shown {
-        PromiseSign::Broken(how)
-            if !how.is_count && !is_of_manifests(&how.finding) && sampled.when.is_none() =>
-        {
+        PromiseSign::Broken(how) if !how.is_count && !is_of_manifests(&how.finding) && sampled.when.is_none() => {
             Some(how.words.clone())
         }
         _ => None,
@@ -289,9 +268,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
             shown = has_kept_history.then(|| "kept for the first minutes".to_owned());
             (Answer::NotJudged, Some(why), None)
         }
-        Some((_, PromiseSign::LeftOut(why) | PromiseSign::Hurried(why))) => {
-            (Answer::NotJudged, Some(why), None)
-        }
+        Some((_, PromiseSign::LeftOut(why) | PromiseSign::Hurried(why))) => (Answer::NotJudged, Some(why), None),
         Some((_, PromiseSign::NotOffered(why))) => (Answer::NotOffered, Some(why), None),
         Some((_, PromiseSign::Kept | PromiseSign::LacksSetting | PromiseSign::WeakFailure)) => {
             let choice = choices(report, promise, true).pop();
@@ -302,9 +279,7 @@ fn row(corpus: &Corpus, report: &Report, promise: &'static Promise) -> PromiseRo
     if answer != Answer::Kept && shown.is_none() {
         left_out.clear();
     }
-    let choices = choices(report, promise, false)
-        .into_iter()
-        .map(str::to_owned);
+    let choices = choices(report, promise, false).into_iter().map(str::to_owned);
     let mut seen = Vec::from_iter(choices);
     seen.extend(further_defect(report, promise, answer, breach.as_deref()));
     PromiseRow {
@@ -324,24 +299,20 @@ fn is_of_manifests(finding: &Finding) -> bool {
     finding.wanted == Wanted::Manifests
 }
 
-/// What the cases of a row have found, and its cell does not say: manifests that lead nowhere, or a defect that they have got past.
-fn further_defect(
-    report: &Report,
-    promise: &Promise,
-    answer: Answer,
-    breach: Option<&Finding>,
-) -> Option<String> {
+/// What the cases of a row have found, and its cell does not say: manifests that lead nowhere, or a defect that they
+/// have got past.
+fn further_defect(report: &Report, promise: &Promise, answer: Answer, breach: Option<&Finding>) -> Option<String> {
     let runs = promise.sample.iter().filter_map(|it| run_of(report, it));
     let mut findings = runs.flat_map(CaseReport::findings);
     let further = match breach {
         Some(breach) => findings.find(|it| is_of_manifests(it) && !is_of_manifests(breach)),
-        None => findings
-            .find(|it| answer == Answer::Kept && it.tier().is_some() && !breach::is_harmless(it)),
+        None => findings.find(|it| answer == Answer::Kept && it.tier().is_some() && !breach::is_harmless(it)),
     };
     further.map(words::cause)
 }
 
-/// What the service has chosen where a promise leaves it a choice: those that are the reason of its row, or else the others.
+/// What the service has chosen where a promise leaves it a choice: those that are the reason of its row, or else the
+/// others.
 fn choices(report: &Report, promise: &'static Promise, are_reasons: bool) -> Vec<&'static str> {
     let choices = promise.sample.iter().filter_map(|sampled| {
         let question = sampled.asks.as_ref()?;
@@ -379,20 +350,10 @@ pub fn outcome(report: &Report, mut evidence: Evidence) -> Outcome {
     let count = |answer| rows.iter().filter(|it| it.answer == answer).count();
     let share = |count: usize, state: &str| {
         let verb = if count == 1 { "is" } else { "are" };
-        format!(
-            "{count} of {} {verb} {state}",
-            counted(rows.len(), "promise")
-        )
+        format!("{count} of {} {verb} {state}", counted(rows.len(), "promise"))
     };
-    let expected_count = rows
-        .iter()
-        .filter(|it| it.answer == Answer::Broken && it.is_expected)
-        .count();
-    let failing = |answer| {
-        rows.iter()
-            .filter(|it| it.answer == answer && it.fails())
-            .count()
-    };
+    let expected_count = rows.iter().filter(|it| it.answer == Answer::Broken && it.is_expected).count();
+    let failing = |answer| rows.iter().filter(|it| it.answer == answer && it.fails()).count();
     if let broken @ 1.. = failing(Answer::Broken) {
         evidence.add_found([match expected_count {
             0 => share(broken, "broken"),

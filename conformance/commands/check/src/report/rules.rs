@@ -7,8 +7,9 @@
 //! | holds | neither is so, and one of its cases has shown it |
 //! | is not judged | none of its cases has |
 //!
-//! A finding counts against the rule that it [cites](rule_of_finding). Wrong items cite the guarantee of their path, and some findings cite
-//! nothing, so those count against the rule of their own case. A plain recovery that is refused counts against that guarantee too. A finding that only repeats an earlier one counts as that one does.
+//! A finding counts against the rule that it [cites](rule_of_finding). Wrong items cite the guarantee of their path,
+//! and some findings cite nothing, so those count against the rule of their own case. A plain recovery that is refused
+//! counts against that guarantee too. A finding that only repeats an earlier one counts as that one does.
 
 mod text;
 
@@ -31,15 +32,8 @@ use crate::check::path_rules::{self, Rule, Stage};
 pub use text::text;
 
 /// The fields of a request that only say what is recovered, and where to.
-const NAMING_FIELDS: [&str; 7] = [
-    "BackupArn",
-    "ClientToken",
-    "S3Prefix",
-    "SourceTableArn",
-    "SourceTableName",
-    "TableArn",
-    "TargetTableName",
-];
+const NAMING_FIELDS: [&str; 7] =
+    ["BackupArn", "ClientToken", "S3Prefix", "SourceTableArn", "SourceTableName", "TableArn", "TargetTableName"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
@@ -129,18 +123,13 @@ impl<'a> Judge<'a> {
         let clause = match self.is_of_prerequisite(case, finding) {
             true => cited.or_else(|| rule_of_operation(finding.operation())),
             false if finding.shows_wrong_items() => rule_of_files(finding),
-            // An option that is rejected has a rule of its own. Without one, it is the path that does not bring the items back.
+            // An option that is rejected has a rule of its own. Without one, it is the path that does not bring the
+            // items back.
             false if refuses_plain_recovery(case, finding) => Some(self.path.guarantee_clause()),
             // A wrong field has a rule of its own, even if that is none of this path.
             false => cited.filter(|it| self.rule(it).is_some() || finding.pointer().is_some()),
         };
-        Defect {
-            case,
-            run,
-            finding,
-            clause: clause.unwrap_or(case.clause()),
-            is_repetition: false,
-        }
+        Defect { case, run, finding, clause: clause.unwrap_or(case.clause()), is_repetition: false }
     }
 
     /// All defects, in the order of the rules and of their cases.
@@ -181,8 +170,7 @@ impl<'a> Judge<'a> {
         let why = match runs.first() {
             Some(run) => {
                 let why = run.why().unwrap_or_default();
-                why.trim_start_matches(ReasonKind::StateNotReached.prefix())
-                    .to_owned()
+                why.trim_start_matches(ReasonKind::StateNotReached.prefix()).to_owned()
             }
             None => {
                 let id = rule.cases.first().map_or("", |it| &it.id);
@@ -210,9 +198,7 @@ fn is_last(case: &Case, finding: &Finding) -> bool {
 fn options(case: &Case) -> BTreeSet<&str> {
     let steps = flattened(&case.steps).into_iter();
     let starts = steps.filter(|it| RecoveryPath::started_by(case, it).is_some());
-    let fields = starts
-        .filter_map(|it| it.request()?.1.as_object())
-        .flatten();
+    let fields = starts.filter_map(|it| it.request()?.1.as_object()).flatten();
     let names = fields.map(|(name, _)| name.as_str());
     names.filter(|it| !NAMING_FIELDS.contains(it)).collect()
 }
@@ -235,9 +221,7 @@ impl Defect<'_> {
 
     /// Whether it leaves open what its case is about, which the last step and the comparisons of items show.
     fn hides_its_case(&self) -> bool {
-        is_last(self.case, self.finding)
-            || !self.run.trail.calls.is_complete
-            || self.run.tier() == Some(Tier::Data)
+        is_last(self.case, self.finding) || !self.run.trail.calls.is_complete || self.run.tier() == Some(Tier::Data)
     }
 
     /// Whether `other` can be the same defect, so that its repair may well repair that too.
@@ -304,11 +288,7 @@ fn broken(corpus: &Corpus, clause: &str, stage: Stage, mut all: Vec<&Defect<'_>>
 /// A row for each rule of the path, after one for each broken rule that the path builds on.
 pub fn rows(corpus: &Corpus, report: &Report, path: RecoveryPath) -> Vec<RuleRow> {
     let rules = path_rules::of(corpus, path);
-    let judge = Judge {
-        path,
-        rules: &rules,
-        runs: report.cases.iter().map(|it| (&*it.id, it)).collect(),
-    };
+    let judge = Judge { path, rules: &rules, runs: report.cases.iter().map(|it| (&*it.id, it)).collect() };
     let defects = judge.defects();
     let mut by_clause = BTreeMap::<&str, Vec<&Defect<'_>>>::new();
     for defect in &defects {

@@ -1,5 +1,5 @@
-//! A case as the file of a report holds it. Its `reason` has the changes of a known failure, one on each line. Reports of earlier
-//! releases lack `found`, so their findings are read back from that wording.
+//! A case as the file of a report holds it. Its `reason` has the changes of a known failure, one on each line. Reports
+//! of earlier releases lack `found`, so their findings are read back from that wording.
 
 use std::collections::BTreeMap;
 
@@ -169,9 +169,7 @@ pub(super) fn restore_found(cases: &mut [CaseReport], mut found: BTreeMap<String
 fn new_line(finding: &Finding) -> String {
     let mut difference = wording::difference(finding);
     if let Kind::Listed { .. } = finding.kind {
-        difference
-            .got
-            .truncate(difference.got.rfind(" [id ").unwrap_or(usize::MAX));
+        difference.got.truncate(difference.got.rfind(" [id ").unwrap_or(usize::MAX));
     }
     difference.expected = shortened(&difference.expected, VALUE_CHARS_MAX);
     difference.got = shortened(&difference.got, VALUE_CHARS_MAX);
@@ -188,21 +186,14 @@ pub(super) fn reason_of(findings: &Findings, changes: &[Change]) -> Option<Strin
             });
             Some(new_line(findings.0.get(*position)?) + &counts.unwrap_or_default())
         }
-        Change::Gone { step, pointer } => Some(
-            format!("{GONE}{step}{WRONG_ITEMS} {pointer}")
-                .trim_end()
-                .to_owned(),
-        ),
+        Change::Gone { step, pointer } => Some(format!("{GONE}{step}{WRONG_ITEMS} {pointer}").trim_end().to_owned()),
     });
     (!changes.is_empty()).then(|| FAILURE_CHANGED.to_owned() + &Vec::from_iter(lines).join("\n"))
 }
 
 /// Undoes [`reason_of`].
 fn changes_in(reason: &str, findings: &Findings) -> Vec<Change> {
-    let lines = reason
-        .strip_prefix(FAILURE_CHANGED)
-        .unwrap_or_default()
-        .lines();
+    let lines = reason.strip_prefix(FAILURE_CHANGED).unwrap_or_default().lines();
     lines.map(|line| change_of(line, findings)).collect()
 }
 
@@ -214,17 +205,13 @@ fn change_of(line: &str, findings: &Findings) -> Change {
     }
     let mut all = findings.0.iter().enumerate();
     // A line that no finding fits still says that something is new.
-    let (position, rest) = all
-        .find_map(|(position, it)| Some((position, line.strip_prefix(&new_line(it))?)))
-        .unwrap_or((usize::MAX, ""));
+    let (position, rest) =
+        all.find_map(|(position, it)| Some((position, line.strip_prefix(&new_line(it))?))).unwrap_or((usize::MAX, ""));
     let mut numbers = rest.split(' ').filter_map(|it| it.parse().ok());
-    let counts = numbers
-        .next()
-        .zip(numbers.next())
-        .map(|(before, now)| CountsAtPlace {
-            before,
-            is_rounded: rest.contains("at most"),
-            now,
-        });
+    let counts = numbers.next().zip(numbers.next()).map(|(before, now)| CountsAtPlace {
+        before,
+        is_rounded: rest.contains("at most"),
+        now,
+    });
     Change::New { position, counts }
 }

@@ -35,7 +35,8 @@ impl From<&Report> for Column {
 }
 
 impl Column {
-    /// The verdict counts that a target's file of known failures implies. An unlisted case counts only if the file shows that it has run.
+    /// The verdict counts that a target's file of known failures implies. An unlisted case counts only if the file
+    /// shows that it has run.
     pub fn of_expectations(corpus: &Corpus, known: &Expectations) -> Self {
         let verdicts: Vec<_> = corpus
             .cases
@@ -48,27 +49,19 @@ impl Column {
                     None if case.unspecified.is_some() => Verdict::Unspecified,
                     None => Verdict::Pass,
                 };
-                (
-                    case.capability(),
-                    (verdict, corpus.strength(case).is_weak()),
-                )
+                (case.capability(), (verdict, corpus.strength(case).is_weak()))
             })
             .collect();
         let names: BTreeSet<&str> = verdicts.iter().map(|(name, _)| *name).collect();
         let figures_for = |name: Option<&str>| {
-            let chosen = verdicts
-                .iter()
-                .filter(|(capability, _)| name.is_none_or(|name| name == *capability));
+            let chosen = verdicts.iter().filter(|(capability, _)| name.is_none_or(|name| name == *capability));
             Figures::count(chosen.map(|(_, verdict)| *verdict))
         };
         Self {
             title: title(&known.target, &known.versions),
             capabilities: names
                 .iter()
-                .map(|name| Capability {
-                    name: (*name).to_owned(),
-                    figures: figures_for(Some(name)),
-                })
+                .map(|name| Capability { name: (*name).to_owned(), figures: figures_for(Some(name)) })
                 .collect(),
             figures: figures_for(None),
         }
@@ -77,13 +70,11 @@ impl Column {
 
 /// A Markdown table: a row for each capability, a column for each target.
 ///
-/// A cell shows the passes out of the cases whose correct result is known, as in `7/9`, followed by the counts of other verdicts.
+/// A cell shows the passes out of the cases whose correct result is known, as in `7/9`, followed by the counts of other
+/// verdicts.
 pub fn markdown(columns: &[Column]) -> String {
-    let names: BTreeSet<&str> = columns
-        .iter()
-        .flat_map(|column| &column.capabilities)
-        .map(|capability| capability.name.as_str())
-        .collect();
+    let names: BTreeSet<&str> =
+        columns.iter().flat_map(|column| &column.capabilities).map(|capability| capability.name.as_str()).collect();
     let mut table = String::new();
     let mut line = |first: &str, cell: &dyn Fn(&Column) -> String| {
         let cells = columns.iter().map(|it| format!(" {} |", cell(it)));
@@ -98,16 +89,14 @@ pub fn markdown(columns: &[Column]) -> String {
             found.map_or_else(String::new, |capability| cell(&capability.figures))
         });
     }
-    line("**divergence**", &|column| {
-        percent(column.figures.divergence)
-    });
+    line("**divergence**", &|column| percent(column.figures.divergence));
     line("**coverage**", &|column| percent(column.figures.coverage));
     table
 }
 
-/// A Markdown table of each target's share of cases that pass, that fail on strong evidence (divergence), and that pass or fail
-/// rather than being skipped (coverage). All leave out cases whose correct result is unknown. The rows are ranked by the first,
-/// because a target with few features has a low divergence.
+/// A Markdown table of each target's share of cases that pass, that fail on strong evidence (divergence), and that pass
+/// or fail rather than being skipped (coverage). All leave out cases whose correct result is unknown. The rows are
+/// ranked by the first, because a target with few features has a low divergence.
 pub fn totals(columns: &[Column]) -> String {
     let passed = |it: &Column| it.figures.pass as f64 / it.figures.specified.max(1) as f64;
     let mut ranked = Vec::from_iter(columns);
@@ -122,20 +111,13 @@ pub fn totals(columns: &[Column]) -> String {
 
 /// A column heading: the target's software versions, or its name if none are known.
 pub(super) fn title(name: &str, versions: &[String]) -> String {
-    if versions.is_empty() {
-        name.to_owned()
-    } else {
-        versions.join(", ")
-    }
+    if versions.is_empty() { name.to_owned() } else { versions.join(", ") }
 }
 
 fn cell(figures: &Figures) -> String {
     let mut parts = vec![format!("{}/{}", figures.pass, figures.specified)];
     // A case whose right result is unknown counts for no service.
-    let specified = Figures {
-        unspecified: 0,
-        ..figures.clone()
-    };
+    let specified = Figures { unspecified: 0, ..figures.clone() };
     for (verdict, count) in specified.by_verdict() {
         if count > 0 && verdict != "pass" {
             parts.push(format!("{count} {verdict}"));

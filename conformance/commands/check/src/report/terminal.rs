@@ -1,6 +1,7 @@
 //! The terminal report, which shows what to do next. The page and the JSON hold everything.
 //!
-//! [`stories`]: the failures in short; [`case`]: one case in full; [`summary`]: the last lines; [`lines`]: two-column layout.
+//! [`stories`]: the failures in short; [`case`]: one case in full; [`summary`]: the last lines; [`lines`]: two-column
+//! layout.
 
 mod case;
 pub(super) mod stories;
@@ -88,8 +89,8 @@ pub(super) fn render(
     if layout.verbose {
         let mut body = String::new();
         for case in cases {
-            let details = stories::as_preface(case, layout.columns)
-                + &case::render(case, SHOWN_CHARS_MAX, layout.columns);
+            let details =
+                stories::as_preface(case, layout.columns) + &case::render(case, SHOWN_CHARS_MAX, layout.columns);
             body += &(entry(&headline(case), &details) + "\n");
         }
         let table = sanitised(&format!("{}\n\n", table(report)));
@@ -99,9 +100,7 @@ pub(super) fn render(
     // No fix of a failure explains the cases without a finding, so they are never left out.
     let stories = stories::of(&cases, &blocked_ids);
     let lists = [stories.failures, stories.without_finding].map(|stories| {
-        story::listing(&stories, "--verbose and --html FILE show all", |it| {
-            entry(&it.title, &it.body(layout.columns))
-        })
+        story::listing(&stories, "--verbose and --html FILE show all", |it| entry(&it.title, &it.body(layout.columns)))
     });
     head + &lists.concat() + &foot
 }
@@ -117,11 +116,8 @@ fn table_of_paths(paths: &PathsRow, report: &Report, remarks_max: usize) -> Stri
 
 /// Counts the `cases` that are worse than the expectations say.
 fn what_got_worse(report: &Report, cases: &[&CaseReport], layout: Layout) -> String {
-    let unexpected = cases
-        .iter()
-        .filter(|it| it.standing == Standing::Unexpected && !it.is_repair());
-    let (listed, unlisted): (Vec<&&CaseReport>, Vec<_>) =
-        unexpected.partition(|it| it.expected.is_some());
+    let unexpected = cases.iter().filter(|it| it.standing == Standing::Unexpected && !it.is_repair());
+    let (listed, unlisted): (Vec<&&CaseReport>, Vec<_>) = unexpected.partition(|it| it.expected.is_some());
     let mut lines = Lines::new(0, 11, layout.columns);
     let mut label = "got worse";
     if !unlisted.is_empty() {
@@ -135,10 +131,7 @@ fn what_got_worse(report: &Report, cases: &[&CaseReport], layout: Layout) -> Str
         lines.line(std::mem::take(&mut label), &text);
     }
     if !listed.is_empty() {
-        let text = format!(
-            "{} that did not pass before either",
-            counted(listed.len(), "case")
-        );
+        let text = format!("{} that did not pass before either", counted(listed.len(), "case"));
         lines.line(label, &text);
     }
     match lines.text() {
@@ -168,14 +161,11 @@ pub fn table(report: &Report) -> Table {
         row.push(figures.cases.to_string());
         row
     };
-    let headings = totals
-        .cells(totals)
-        .into_iter()
-        .map(|(verdict, _)| match verdict {
-            "weak fail" => "weak\nfail",
-            NOT_JUDGED => "not\njudged",
-            _ => verdict,
-        });
+    let headings = totals.cells(totals).into_iter().map(|(verdict, _)| match verdict {
+        "weak fail" => "weak\nfail",
+        NOT_JUDGED => "not\njudged",
+        _ => verdict,
+    });
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
     table.set_header([vec!["group"], headings.collect(), vec!["cases"]].concat());

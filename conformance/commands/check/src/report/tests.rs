@@ -31,21 +31,14 @@ pub(super) fn corpus() -> Corpus {
     Corpus {
         cases: vec![
             case("backup/creating", "B-001", r#", "records": ["1.4"]"#),
-            case(
-                "backup/hidden",
-                "B-001",
-                r#", "unspecified": "sources disagree""#,
-            ),
+            case("backup/hidden", "B-001", r#", "unspecified": "sources disagree""#),
             case("backup/weak", "B-002", ""),
             case("restore/away", "B-001", ""),
             case("restore/passes", "B-001", ""),
             case("restore/slow", "B-001", ""),
             case("wire/fine", "B-001", ""),
         ],
-        clauses: BTreeMap::from([
-            clause("B-001", "documented-and-observed"),
-            clause("B-002", "observed-by-one"),
-        ]),
+        clauses: BTreeMap::from([clause("B-001", "documented-and-observed"), clause("B-002", "observed-by-one")]),
         records: BTreeMap::from([("1.4".to_owned(), serde_json::from_str(record).unwrap())]),
         ..Corpus::default()
     }
@@ -53,22 +46,13 @@ pub(super) fn corpus() -> Corpus {
 
 /// The findings that a stored report would have with this wording.
 pub(super) fn findings(step: &str, differences: Vec<Difference>) -> Findings {
-    Findings::from(&Failure {
-        step: step.to_owned(),
-        differences,
-        request: None,
-        answer: None,
-    })
+    Findings::from(&Failure { step: step.to_owned(), differences, request: None, answer: None })
 }
 
 pub(super) fn run(id: &str, verdict: Verdict) -> CaseResult {
     let failure = Findings::from(&Failure {
         step: "steps/0 CreateBackup".to_owned(),
-        differences: vec![Difference::words(
-            "/BackupDetails/BackupStatus",
-            "\"CREATING\"",
-            "\"AVAILABLE\"",
-        )],
+        differences: vec![Difference::words("/BackupDetails/BackupStatus", "\"CREATING\"", "\"AVAILABLE\"")],
         request: Some("CreateBackup {}".to_owned()),
         answer: Some("HTTP 200 {\"BackupDetails\":{\"BackupStatus\":\"AVAILABLE\"}}".to_owned()),
     });
@@ -108,10 +92,7 @@ pub(super) fn report(rules: &Rules) -> Report {
     };
     let criteria = Criteria::new(&corpus(), rules, Tier::Wording);
     let report = Report::of_results(&corpus(), &runs, &criteria, info);
-    Report {
-        tool: "lookback".to_owned(),
-        ..report
-    }
+    Report { tool: "lookback".to_owned(), ..report }
 }
 
 /// The report as it is read back from a file without the member `found`.
@@ -120,19 +101,13 @@ fn read_back(report: &Report) -> Report {
 }
 
 fn printed(report: &Report, verbose: bool) -> String {
-    let layout = terminal::Layout {
-        verbose,
-        ..Default::default()
-    };
+    let layout = terminal::Layout { verbose, ..Default::default() };
     let is_gate = report.cases.iter().any(|case| case.expected.is_some());
     terminal::render(report, layout, &Outcome::of(report), is_gate, false, None)
 }
 
 fn rules_with_known_failures() -> Rules {
-    let expected = |verdict| Expected {
-        verdict,
-        reason: "known defect".to_owned(),
-    };
+    let expected = |verdict| Expected { verdict, reason: "known defect".to_owned() };
     let expectations = Expectations {
         expectations: BTreeMap::from([
             ("backup/creating".to_owned(), expected(Verdict::Fail)),
@@ -141,11 +116,7 @@ fn rules_with_known_failures() -> Rules {
         ]),
         ..Expectations::default()
     };
-    Rules {
-        expectations: Some(expectations),
-        wants_everything: true,
-        strict: false,
-    }
+    Rules { expectations: Some(expectations), wants_everything: true, strict: false }
 }
 
 #[test]
@@ -161,13 +132,7 @@ fn the_terminal_report_of_a_known_target() {
 #[test]
 fn the_json_report() {
     let report = report(&rules_with_known_failures());
-    insta::assert_snapshot!(json::render(
-        &report,
-        &Outcome::of(&report),
-        None,
-        None,
-        None
-    ));
+    insta::assert_snapshot!(json::render(&report, &Outcome::of(&report), None, None, None));
 }
 
 #[test]
@@ -179,23 +144,14 @@ fn the_junit_report() {
 #[test]
 fn targets_side_by_side() {
     let first = report(&Rules::default());
-    let second = Report {
-        target: TargetReport {
-            versions: Vec::new(),
-            ..first.target.clone()
-        },
-        ..first.clone()
-    };
+    let second = Report { target: TargetReport { versions: Vec::new(), ..first.target.clone() }, ..first.clone() };
     insta::assert_snapshot!(table::markdown(&[(&first).into(), (&second).into()]));
 }
 
 #[test]
 fn divergence_and_coverage_share_a_denominator() {
     let figures = report(&Rules::default()).figures;
-    assert_eq!(
-        (figures.cases, figures.specified, figures.attempted),
-        (7, 6, 4)
-    );
+    assert_eq!((figures.cases, figures.specified, figures.attempted), (7, 6, 4));
     assert_eq!((figures.divergence, figures.coverage), (0.1667, 0.6667));
     assert_eq!(Figures::of([]).divergence, 0.0);
 }
@@ -227,11 +183,7 @@ fn a_comparison_that_finds_a_change_does_not_say_that_nothing_was_compared() {
         let outcome = outcome_between(&all(before), &all(now));
         let text = &outcome.text;
         assert_eq!(outcome.status, status, "{text}");
-        assert_eq!(
-            !text.contains("nothing was compared"),
-            was_compared,
-            "{text}"
-        );
+        assert_eq!(!text.contains("nothing was compared"), was_compared, "{text}");
     }
 }
 
@@ -250,11 +202,7 @@ fn a_comparison_does_not_succeed_if_a_pass_has_become_any_other_verdict() {
             Verdict::Indeterminate | Verdict::Unspecified | Verdict::Pending => 3,
         };
         let other = with_verdict(verdict);
-        assert_eq!(
-            outcome_between(&passed, &other).status,
-            status,
-            "{verdict:?}"
-        );
+        assert_eq!(outcome_between(&passed, &other).status, status, "{verdict:?}");
         assert_eq!(outcome_between(&other, &other).status, 0, "{verdict:?}");
         assert_eq!(outcome_between(&other, &passed).status, 0, "{verdict:?}");
     }
@@ -262,10 +210,7 @@ fn a_comparison_does_not_succeed_if_a_pass_has_become_any_other_verdict() {
 
 #[test]
 fn strict_makes_weak_failures_count() {
-    let strict = Rules {
-        strict: true,
-        ..rules_with_known_failures()
-    };
+    let strict = Rules { strict: true, ..rules_with_known_failures() };
     let mut report = report(&strict);
     report.cases.retain(|case| case.id == "backup/weak");
     assert_eq!(report.exit_status(), 1);
@@ -274,15 +219,10 @@ fn strict_makes_weak_failures_count() {
 #[test]
 fn a_run_of_mostly_unsupported_cases_warns() {
     let mut report = report(&Rules::default());
-    report
-        .cases
-        .retain(|case| ["restore/away", "restore/passes"].contains(&&*case.id));
+    report.cases.retain(|case| ["restore/away", "restore/passes"].contains(&&*case.id));
     assert_eq!(report.exit_status(), 0);
     let text = printed(&report, false);
-    assert!(
-        text.contains("warning: 1 of 2 cases were not judged"),
-        "{text}"
-    );
+    assert!(text.contains("warning: 1 of 2 cases were not judged"), "{text}");
 }
 
 #[test]
@@ -298,10 +238,7 @@ fn repairs_are_counted_and_regressions_shown_in_full() {
     let report = read_back(&report);
     let text = printed(&report, false);
     let summary = "1 passing case now, and 1 failure with fewer differences (1 a, 1 restore)";
-    assert!(
-        text.contains(summary) && text.contains("FAIL  a/worse"),
-        "{text}"
-    );
+    assert!(text.contains(summary) && text.contains("FAIL  a/worse"), "{text}");
     assert!(!text.contains("GOT BETTER") && !text.contains("FAIL  a/better"));
     assert!(printed(&report, true).contains("GOT BETTER"));
 }
@@ -311,10 +248,8 @@ fn an_example_of_generated_data_says_what_its_numbers_count() {
     let mut case = report(&Rules::default()).cases.remove(0);
     let got = "nothing (54 missing, 301 expected in all)";
     let missing = Difference::words("/Items/missing", "the item a", got);
-    case.failure = Some(findings(
-        "steps/3 items of ${case}-copy (backup)",
-        vec![missing],
-    ));
-    let words = "steps/3 items of copy (backup)\n  expected  the item a\n  got       no such item (54 missing; 301 expected)";
+    case.failure = Some(findings("steps/3 items of ${case}-copy (backup)", vec![missing]));
+    let words =
+        "steps/3 items of copy (backup)\n  expected  the item a\n  got       no such item (54 missing; 301 expected)";
     assert!(terminal::details_of(&case).contains(words));
 }

@@ -1,5 +1,6 @@
-//! One [`Build`] of the service, and how a [`Sample`] runs on it. `explore` can compare two builds: the *change*, which is under test, and
-//! the *baseline*, which it must not be worse than. That comparison sends each sample to both builds through this module.
+//! One [`Build`] of the service, and how a [`Sample`] runs on it. `explore` can compare two builds: the *change*, which
+//! is under test, and the *baseline*, which it must not be worse than. That comparison sends each sample to both builds
+//! through this module.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -55,10 +56,7 @@ impl Sample {
 
     /// The sample of a recovery program that has already run.
     pub fn of_execution(execution: &Execution) -> Self {
-        Self::Recovery {
-            drawn: execution.program.clone(),
-            program: Box::new(execution.case.clone()),
-        }
+        Self::Recovery { drawn: execution.program.clone(), program: Box::new(execution.case.clone()) }
     }
 
     pub fn of_drawn(drawn: Drawn) -> Self {
@@ -74,18 +72,15 @@ impl Sample {
         }
     }
 
-    /// The sample, truncated after `last_step` if that is given. A saved case stays whole, and so does a program that would become
-    /// invalid.
+    /// The sample, truncated after `last_step` if that is given. A saved case stays whole, and so does a program that
+    /// would become invalid.
     pub fn up_to(&self, last_step: Option<usize>) -> Self {
         match self {
             Self::Saved(_) => self.clone(),
             Self::Recovery { drawn, .. } => {
                 let drawn = drawn.ending_at(last_step);
                 match drawn.runnable_if_valid() {
-                    Some(program) => Self::Recovery {
-                        drawn,
-                        program: Box::new(program),
-                    },
+                    Some(program) => Self::Recovery { drawn, program: Box::new(program) },
                     None => self.clone(),
                 }
             }
@@ -145,12 +140,9 @@ impl SampleResult {
 
     pub fn of_items(result: &ProgramResult) -> Self {
         let was_throttled = result.indeterminate > 0;
-        let of_call =
-            was_throttled.then(|| "a call was throttled, or the service was gone".to_owned());
+        let of_call = was_throttled.then(|| "a call was throttled, or the service was gone".to_owned());
         Self {
-            results: result
-                .results
-                .map(|it| Defect::OfItems(Box::new(it.clone()))),
+            results: result.results.map(|it| Defect::OfItems(Box::new(it.clone()))),
             case: None,
             why_unjudged: result.timed_out.clone().or(of_call),
         }
@@ -158,10 +150,7 @@ impl SampleResult {
 
     /// The same result, in which one wrong value in a place is another defect than a different one.
     pub fn by_symptoms(self) -> Self {
-        Self {
-            results: self.results.by_symptoms(Defect::symptom),
-            ..self
-        }
+        Self { results: self.results.by_symptoms(Defect::symptom), ..self }
     }
 
     /// `None` for an item program.
@@ -225,9 +214,7 @@ impl SampleRun for SampleResult {
 
     fn has_same_value_as(&self, wrong: &Self, defect: &Defect) -> bool {
         match (&self.case, &wrong.case, defect) {
-            (Some(run), Some(wrong), Defect::OfCase(defect)) => {
-                run.has_same_value_as(wrong, defect)
-            }
+            (Some(run), Some(wrong), Defect::OfCase(defect)) => run.has_same_value_as(wrong, defect),
             _ => false,
         }
     }
@@ -238,20 +225,17 @@ impl Build {
         CommandError(format!("{}: {why}", self.name))
     }
 
-    /// The same build in a new process, or in its present one if Lookback cannot start another. Reruns use this so that behaviour which
-    /// varies between processes is not mistaken for a difference between the builds. `scope` says whether the process will rerun one sample
-    /// or the whole search.
+    /// The same build in a new process, or in its present one if Lookback cannot start another. Reruns use this so that
+    /// behaviour which varies between processes is not mistaken for a difference between the builds. `scope` says
+    /// whether the process will rerun one sample or the whole search.
     pub(super) async fn renewed(&self, scope: Scope) -> Result<Self, CommandError> {
         let explorer = self.explorer.renewed(scope).await;
-        Ok(Self {
-            name: self.name,
-            explorer: explorer.map_err(|why| self.error(why))?,
-            pair: self.pair.clone(),
-        })
+        Ok(Self { name: self.name, explorer: explorer.map_err(|why| self.error(why))?, pair: self.pair.clone() })
     }
 
-    /// How many samples run at once. If Lookback starts a process of the service for each running program, `count_max` is the limit on
-    /// those processes. Otherwise all programs share one process, and the configured number of jobs applies.
+    /// How many samples run at once. If Lookback starts a process of the service for each running program, `count_max`
+    /// is the limit on those processes. Otherwise all programs share one process, and the configured number of jobs
+    /// applies.
     pub(super) fn jobs(&self) -> usize {
         let processes = self.explorer.pool.count_max;
         processes.unwrap_or(self.explorer.settings().jobs).max(1)
@@ -267,19 +251,13 @@ impl Build {
     }
 
     /// The results, in the order of the samples.
-    pub(super) async fn run_each(
-        &self,
-        samples: &[Sample],
-    ) -> Result<Vec<SampleResult>, CommandError> {
+    pub(super) async fn run_each(&self, samples: &[Sample]) -> Result<Vec<SampleResult>, CommandError> {
         let runs = Vec::from_iter(samples.iter().map(|it| self.run(it)));
-        futures::stream::iter(runs)
-            .buffered(self.jobs())
-            .try_collect()
-            .await
+        futures::stream::iter(runs).buffered(self.jobs()).try_collect().await
     }
 
-    /// `wait_s_max` is how many seconds of real time a single wait may take. `None` means the value of `--max-wait`, which item programs
-    /// always use.
+    /// `wait_s_max` is how many seconds of real time a single wait may take. `None` means the value of `--max-wait`,
+    /// which item programs always use.
     pub(super) async fn run_waiting(
         &self,
         sample: &Sample,
@@ -288,44 +266,28 @@ impl Build {
         match sample {
             Sample::Saved(program) | Sample::Recovery { program, .. } => {
                 let wait_s_max = wait_s_max.unwrap_or(self.explorer.settings().wait_s_max);
-                Ok(SampleResult::of_case(
-                    self.run_case(program, wait_s_max).await?,
-                ))
+                Ok(SampleResult::of_case(self.run_case(program, wait_s_max).await?))
             }
             Sample::Items(program) => Ok(SampleResult::of_items(&self.run_items(program).await?)),
         }
     }
 
-    async fn run_case(
-        &self,
-        program: &Program,
-        wait_s_max: u64,
-    ) -> Result<CaseResult, CommandError> {
-        let running = self
-            .explorer
-            .run_cases(std::slice::from_ref(program), wait_s_max);
+    async fn run_case(&self, program: &Program, wait_s_max: u64) -> Result<CaseResult, CommandError> {
+        let running = self.explorer.run_cases(std::slice::from_ref(program), wait_s_max);
         let mut results = Box::pin(running).await.map_err(|why| self.error(why))?;
-        results
-            .pop()
-            .ok_or_else(|| self.error("a case has no result"))
+        results.pop().ok_or_else(|| self.error("a case has no result"))
     }
 
-    /// Runs an item program. If the build becomes unreachable and then responds again, the result is marked as indeterminate. If it stays
-    /// unreachable, that is an error.
-    pub(super) async fn run_items(
-        &self,
-        program: &ItemProgram,
-    ) -> Result<ProgramResult, CommandError> {
+    /// Runs an item program. If the build becomes unreachable and then responds again, the result is marked as
+    /// indeterminate. If it stays unreachable, that is an error.
+    pub(super) async fn run_items(&self, program: &ItemProgram) -> Result<ProgramResult, CommandError> {
         // Table names have a fixed length, so that sizes which include the name are equal on both builds.
         static NEXT_ID: AtomicU64 = AtomicU64::new(0);
         let name = format!("b{:07}", NEXT_ID.fetch_add(1, Ordering::Relaxed));
         // The lease gives this program a process of the build, its own or the shared one, until this function returns.
         let lease = self.explorer.pool.lease().await;
         let lease = lease.map_err(|it| self.error(it))?;
-        let pair = ServicePair {
-            target: lease.factory(),
-            ..self.pair.clone()
-        };
+        let pair = ServicePair { target: lease.factory(), ..self.pair.clone() };
         let wait_max = std::time::Duration::from_secs(self.explorer.settings().wait_s_max);
         let mut result = Box::pin(pair.run_within(program, &name, wait_max)).await;
         result.log_incidents(&self.explorer.settings.shared.incidents);

@@ -1,8 +1,9 @@
-//! Compares two builds of a service: the *change*, which is under test, and the *baseline*, which it must not be worse than. Each
-//! [`Sample`], a program or a saved case, runs first on the change and then on the baseline. The search calls this as its programs end.
+//! Compares two builds of a service: the *change*, which is under test, and the *baseline*, which it must not be worse
+//! than. Each [`Sample`], a program or a saved case, runs first on the change and then on the baseline. The search
+//! calls this as its programs end.
 //!
-//! A result that is worse on the change may be chance, so the driver keeps its sample for [reruns](super::repeat). The differences of
-//! any other sample go into the report at once.
+//! A result that is worse on the change may be chance, so the driver keeps its sample for [reruns](super::repeat). The
+//! differences of any other sample go into the report at once.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,18 +35,11 @@ struct HalfRun {
 impl HalfRun {
     /// The half run of a recovery program, a random program of backups, restores, exports and imports.
     fn of_execution(execution: &Execution, wait_s_max: u64) -> Self {
-        // If the time limit has cut off the run on the change, run the baseline only up to the last step that failed on the change.
-        let last_step = if execution.is_cut_off {
-            last_failed_step(execution)
-        } else {
-            None
-        };
+        // If the time limit has cut off the run on the change, run the baseline only up to the last step that failed on
+        // the change.
+        let last_step = if execution.is_cut_off { last_failed_step(execution) } else { None };
         let cut = move |sample: Sample| {
-            if last_step.is_some() {
-                sample.up_to(last_step)
-            } else {
-                sample
-            }
+            if last_step.is_some() { sample.up_to(last_step) } else { sample }
         };
         let redraw = execution.redraw.clone();
         Self {
@@ -73,17 +67,11 @@ impl Builds<'_> {
     ///
     /// # Errors
     /// A build cannot be reached.
-    pub async fn replay(
-        &self,
-        cases: &[Case],
-        summary: &mut RecoverySummary,
-    ) -> Result<(), CommandError> {
-        let samples: Vec<Sample> = cases
-            .iter()
-            .map(|case| Sample::saved(case.program().clone()))
-            .collect();
+    pub async fn replay(&self, cases: &[Case], summary: &mut RecoverySummary) -> Result<(), CommandError> {
+        let samples: Vec<Sample> = cases.iter().map(|case| Sample::saved(case.program().clone())).collect();
         let runs = self.change.run_each(&samples).await?;
-        // A case that restarts the service cannot run unless Lookback has started that itself. It does not count as replayed.
+        // A case that restarts the service cannot run unless Lookback has started that itself. It does not count as
+        // replayed.
         let needs_restarts = Some(Prerequisite::Restarts.reason());
         for result in runs.iter().filter_map(SampleResult::case_result) {
             if result.reason == needs_restarts {
@@ -103,34 +91,33 @@ impl Builds<'_> {
         self.compare(half_runs).await
     }
 
-    /// Runs on the baseline the recovery programs that have run on the change, with the same wait timeout, and compares the results.
+    /// Runs on the baseline the recovery programs that have run on the change, with the same wait timeout, and compares
+    /// the results.
     pub(crate) async fn compare_executions(
         &self,
         executions: &[&Execution],
         wait_s_max: u64,
     ) -> Result<(), CommandError> {
-        let half_runs = executions
-            .iter()
-            .map(|it| HalfRun::of_execution(it, wait_s_max));
+        let half_runs = executions.iter().map(|it| HalfRun::of_execution(it, wait_s_max));
         self.compare(half_runs.collect()).await
     }
 
-    /// Runs item programs on both builds and compares them. Returns the results of the change against the reference service.
+    /// Runs item programs on both builds and compares them. Returns the results of the change against the reference
+    /// service.
     ///
     /// # Errors
     /// A build cannot be reached.
     pub async fn explore_items(&self, shard: Shard) -> Result<CampaignResult, CommandError> {
         let mut result = CampaignResult::default();
         let is_done = AtomicBool::new(false);
-        let goes_on = || {
-            !is_done.load(Ordering::Relaxed) && !self.must_stop_search() && !self.control.is_late()
-        };
+        let goes_on = || !is_done.load(Ordering::Relaxed) && !self.must_stop_search() && !self.control.is_late();
         let mut programs = futures::stream::iter(shard.numbers())
             .take_while(|_| std::future::ready(goes_on()))
             .map(|number| async move { (number, self.compare_item_program(number).await) })
             .buffered(self.change.item_jobs(self.plan));
         while let Some((number, outcome)) = programs.next().await {
-            // Setting `is_done` only keeps further programs from starting. The loop goes on until those that have started have ended.
+            // Setting `is_done` only keeps further programs from starting. The loop goes on until those that have
+            // started have ended.
             let on_change = match outcome {
                 // A build has no running process left. Report that as not judged, and keep the results so far.
                 Err(CommandError(why)) if self.has_failed_start() => {
@@ -171,21 +158,15 @@ impl Builds<'_> {
 
     /// Runs the samples on the baseline, and records how the builds differ.
     async fn compare(&self, mut half_runs: Vec<HalfRun>) -> Result<(), CommandError> {
-        // Of two services, the second may have a clock that moves although the first has none. That is no difference between them.
+        // Of two services, the second may have a clock that moves although the first has none. That is no difference
+        // between them.
         if self.service.is_some() {
             let needs_clock = Some(Prerequisite::MovableClock.reason());
-            half_runs.retain(|it| {
-                it.on_change
-                    .case_result()
-                    .is_none_or(|it| it.reason != needs_clock)
-            });
+            half_runs.retain(|it| it.on_change.case_result().is_none_or(|it| it.reason != needs_clock));
         }
         let mut running = Vec::new();
         for half_run in &half_runs {
-            running.push(
-                self.baseline
-                    .run_waiting(&half_run.sample, half_run.wait_s_max),
-            );
+            running.push(self.baseline.run_waiting(&half_run.sample, half_run.wait_s_max));
         }
         let running = futures::stream::iter(running).buffered(self.baseline.jobs());
         let baseline_runs: Vec<SampleResult> = running.try_collect().await?;
@@ -206,14 +187,10 @@ impl Builds<'_> {
             self.count_compared(&pair, &half_run.sample);
             // Before blaming the change, check that the reference model passes the generated program.
             if let Sample::Recovery { program, .. } = &half_run.sample
-                && (self.may_be_worse(&pair)
-                    || reversed
-                        .iter()
-                        .any(|(reverse, it)| reverse.may_be_worse(it)))
+                && (self.may_be_worse(&pair) || reversed.iter().any(|(reverse, it)| reverse.may_be_worse(it)))
                 && let Some(why) = model_failure(program, Default::default()).await
             {
-                let title =
-                    "a program that the reference model fails too, which is a defect of Lookback";
+                let title = "a program that the reference model fails too, which is a defect of Lookback";
                 self.state().add_undecided(title, why);
                 continue;
             }
@@ -225,7 +202,8 @@ impl Builds<'_> {
         Ok(())
     }
 
-    /// Returns the id of the sample. Every recipe is kept, because a later suspect may need a rerun of the whole search.
+    /// Returns the id of the sample. Every recipe is kept, because a later suspect may need a rerun of the whole
+    /// search.
     fn keep_recipe(&self, half_run: &HalfRun) -> String {
         let id = match &half_run.sample {
             Sample::Saved(case) => case.id.clone(),
@@ -256,7 +234,8 @@ impl Builds<'_> {
         pair.change.is_behind(&pair.baseline) || worse.iter().any(|it| !suspects.accepts(it))
     }
 
-    /// Gives a pair to the driver. Unless that needs it for reruns, reports it at once, so that a long search does not fill the memory.
+    /// Gives a pair to the driver. Unless that needs it for reruns, reports it at once, so that a long search does not
+    /// fill the memory.
     fn add(&self, pair: RunPair<SampleResult>) {
         let id = pair.sample.clone();
         self.driver.add(pair);

@@ -1,4 +1,5 @@
-//! Describes each difference between the runs of one [`Sample`] as a [`Discrepancy`], and words that as an entry of the report.
+//! Describes each difference between the runs of one [`Sample`] as a [`Discrepancy`], and words that as an entry of the
+//! report.
 //!
 //! A *check* is one judged result, such as the response to a step, and a [`Tier`] is the severity of a wrong one.
 
@@ -53,11 +54,7 @@ impl Discrepancy {
             title,
             place: String::new(),
             clause: None,
-            sides: Sides {
-                expected: truncate(expected),
-                baseline: String::new(),
-                change: truncate(found),
-            },
+            sides: Sides { expected: truncate(expected), baseline: String::new(), change: truncate(found) },
             events: Vec::new(),
             difference: None,
         }
@@ -78,12 +75,7 @@ impl Discrepancy {
         let title = words::cause(&finding);
         // The name for `--accept` comes from the cause that `check` would give the finding.
         let lost_check = None;
-        let cause = DefectCause::of(
-            &finding,
-            lost_check,
-            mask_volatile(&title),
-            clause.unwrap_or_default(),
-        );
+        let cause = DefectCause::of(&finding, lost_check, mask_volatile(&title), clause.unwrap_or_default());
         let expected = story::expected(&finding);
         Self {
             step: finding.step.index,
@@ -109,9 +101,7 @@ impl Discrepancy {
             headline: cause.heading(),
             events: cause.events(&difference.request),
             place: truncate(&format!("{} {}", cause.operation, difference.request)),
-            clause: cause
-                .rule(&difference.request, difference.clause)
-                .map(str::to_owned),
+            clause: cause.rule(&difference.request, difference.clause).map(str::to_owned),
             difference: Some(difference.clone()),
             ..Self::new(title, &difference.expected, &difference.found)
         };
@@ -135,9 +125,7 @@ impl Discrepancy {
         discrepancy.tier = difference.tier;
         let runs = sighting.other.of_case().zip(sighting.wrong.of_case());
         let response = match (runs, difference.defects.first()?) {
-            (Some((other, wrong)), Defect::OfCase(defect)) => {
-                other.response_beside(wrong, &defect.example())
-            }
+            (Some((other, wrong)), Defect::OfCase(defect)) => other.response_beside(wrong, &defect.example()),
             _ => None,
         };
         discrepancy.sides.baseline = match difference.other {
@@ -145,47 +133,32 @@ impl Discrepancy {
             None => format!("not reached: {}", sighting.other.why_ended()),
             Some(checked) => match checked.defects().first() {
                 None => "as expected".to_owned(),
-                Some(defect) => format!(
-                    "wrong in other places: {}",
-                    Self::of_defect(defect).headline
-                ),
+                Some(defect) => format!("wrong in other places: {}", Self::of_defect(defect).headline),
             },
         };
         Some(discrepancy)
     }
 
-    /// `saved_case` is the id of its sample, if that is one. `evidence` says how often it has recurred, if it was a suspect.
-    fn entry(
-        self,
-        standing: BaselineStanding,
-        saved_case: Option<&str>,
-        evidence: Option<String>,
-    ) -> Entry {
+    /// `saved_case` is the id of its sample, if that is one. `evidence` says how often it has recurred, if it was a
+    /// suspect.
+    fn entry(self, standing: BaselineStanding, saved_case: Option<&str>, evidence: Option<String>) -> Entry {
         let mut sides = self.sides;
         // An improvement is a defect of the baseline, so its two sides are reversed.
         if standing == BaselineStanding::Better {
             std::mem::swap(&mut sides.baseline, &mut sides.change);
         }
         let clause = self.clause.as_deref().and_then(knowledge::clause);
-        let keeps_from_passing = matches!(
-            standing,
-            BaselineStanding::Worse | BaselineStanding::Undecided
-        );
+        let keeps_from_passing = matches!(standing, BaselineStanding::Worse | BaselineStanding::Undecided);
         let facts = [
             ("case", saved_case.map(str::to_owned)),
             ("step", Some(self.place).filter(|it| !it.is_empty())),
             ("clause", clause.map(|it| it.citation())),
             ("evidence", evidence),
-            (
-                "accept",
-                keeps_from_passing.then(|| format!("--accept {}", self.name)),
-            ),
+            ("accept", keeps_from_passing.then(|| format!("--accept {}", self.name))),
         ];
         let facts = facts.into_iter();
         Entry {
-            facts: facts
-                .filter_map(|(label, text)| Some((label.to_owned(), text?)))
-                .collect(),
+            facts: facts.filter_map(|(label, text)| Some((label.to_owned(), text?))).collect(),
             headline: Some(self.headline),
             sides: Some(sides),
             events: self.events,
@@ -199,7 +172,8 @@ pub(super) fn name_of(sighting: &Sighting<'_, SampleResult>) -> Option<String> {
     Some(Discrepancy::of_defect(sighting.difference.defects.first()?).name)
 }
 
-/// Whether a defect fails the gate if the baseline lacks it. Any defect of a saved case does, because the user has kept that case.
+/// Whether a defect fails the gate if the baseline lacks it. Any defect of a saved case does, because the user has kept
+/// that case.
 pub(super) fn does_harm(sighting: &Sighting<'_, SampleResult>, defect: &Defect) -> bool {
     match defect {
         Defect::OfCase(_) if is_saved(sighting.wrong, sighting.sample) => true,
@@ -255,10 +229,7 @@ fn is_saved(run: &SampleResult, sample: &str) -> bool {
 }
 
 /// An entry for each difference in the sample of this `first` pair, with its tier. Earlier steps come first.
-pub(super) fn entries_of(
-    suspects: &Suspects<'_, SampleResult>,
-    first: &RunPair<SampleResult>,
-) -> Vec<(Tier, Entry)> {
+pub(super) fn entries_of(suspects: &Suspects<'_, SampleResult>, first: &RunPair<SampleResult>) -> Vec<(Tier, Entry)> {
     let id = first.sample.as_str();
     let is_saved = is_saved(&first.change, id);
     let trial = suspects.trial();
@@ -288,8 +259,8 @@ pub(super) fn entries_of(
     entries
 }
 
-/// How many checks that count as coverage were judged in both runs. For a recovery program those are the comparisons of recovered
-/// items, and for an item program its calls after the creation of the tables. A saved case has none.
+/// How many checks that count as coverage were judged in both runs. For a recovery program those are the comparisons of
+/// recovered items, and for an item program its calls after the creation of the tables. A saved case has none.
 pub(super) fn count_of_common_checks(pair: &RunPair<SampleResult>, sample: &Sample) -> u64 {
     let baseline = &pair.baseline.results;
     let change = &pair.change.results;
@@ -297,23 +268,18 @@ pub(super) fn count_of_common_checks(pair: &RunPair<SampleResult>, sample: &Samp
         Sample::Saved(_) => 0,
         Sample::Recovery { drawn, .. } => {
             let checks = checks_of_recovered_items(drawn).into_iter();
-            checks
-                .filter(|it| change.is_comparable(it, baseline))
-                .count()
+            checks.filter(|it| change.is_comparable(it, baseline)).count()
         }
         Sample::Items(program) => {
-            let common = change
-                .checks
-                .keys()
-                .filter(|it| baseline.checks.contains_key(it));
+            let common = change.checks.keys().filter(|it| baseline.checks.contains_key(it));
             common.count().saturating_sub(program.tables.len())
         }
     };
     count as u64
 }
 
-/// The checks of a program that compare recovered items. A check is left out if a result without items may pass it, because a service
-/// that loses everything would pass it too.
+/// The checks of a program that compare recovered items. A check is left out if a result without items may pass it,
+/// because a service that loses everything would pass it too.
 fn checks_of_recovered_items(program: &Drawn) -> Vec<CheckId> {
     let mut checks = Vec::new();
     for (index, origin) in program.origins().enumerate() {

@@ -1,5 +1,5 @@
-//! Runs the turns that the engine's driver asks for, to tell regressions from chance. In each, both builds start in new processes and
-//! run the same samples. Suppose that a restore of program 7 lacked an item:
+//! Runs the turns that the engine's driver asks for, to tell regressions from chance. In each, both builds start in new
+//! processes and run the same samples. Suppose that a restore of program 7 lacked an item:
 //!
 //! - A turn first runs only program 7, up to that restore.
 //! - If the loss does not recur alone, it may depend on what ran before. A turn then runs programs 0 to 7.
@@ -40,17 +40,12 @@ impl Renewed {
             self.baseline.run_waiting(&sample, recipe.wait_s_max),
             self.change.run_waiting(&sample, recipe.wait_s_max)
         )?;
-        Ok(RunPair {
-            sample: recipe.id.clone(),
-            baseline,
-            change,
-        })
+        Ok(RunPair { sample: recipe.id.clone(), baseline, change })
     }
 
     /// Whether the clock of either build no longer advances as told, which makes correct results look wrong.
     async fn has_clock_error(&self) -> bool {
-        self.baseline.explorer.clock_error().await.is_some()
-            || self.change.explorer.clock_error().await.is_some()
+        self.baseline.explorer.clock_error().await.is_some() || self.change.explorer.clock_error().await.is_some()
     }
 }
 
@@ -100,19 +95,12 @@ impl Repeater<SampleResult> for Builds<'_> {
         1
     }
 
-    async fn repeat(
-        &self,
-        turns: &[Vec<Job>],
-    ) -> Result<Vec<Vec<RunPair<SampleResult>>>, CommandError> {
+    async fn repeat(&self, turns: &[Vec<Job>]) -> Result<Vec<Vec<RunPair<SampleResult>>>, CommandError> {
         let mut results = Vec::new();
         for jobs in turns {
             let recipes = Vec::from_iter(jobs.iter().filter_map(|job| {
                 let sample = self.sample(&job.sample, job.last_step)?;
-                Some(Recipe {
-                    id: job.sample.clone(),
-                    draw: Arc::new(move || sample.clone()),
-                    wait_s_max: None,
-                })
+                Some(Recipe { id: job.sample.clone(), draw: Arc::new(move || sample.clone()), wait_s_max: None })
             }));
             let mut pairs = Vec::new();
             let turn = self.run_turn(Scope::Alone, &recipes, |it| pairs.push(it));
@@ -144,7 +132,8 @@ impl Repeater<SampleResult> for Builds<'_> {
     async fn stop(&self) {
         for build in [self.change, self.baseline] {
             let pool = &build.explorer.pool;
-            // A regression fails the run anyway, and shrinking it needs both builds. The reverse direction leaves that decision to the other.
+            // A regression fails the run anyway, and shrinking it needs both builds. The reverse direction leaves that
+            // decision to the other.
             if self.has_regression() || self.is_reverse {
                 pool.look_for_crashes().await;
             } else {

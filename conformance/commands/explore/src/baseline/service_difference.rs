@@ -107,10 +107,7 @@ fn decision(defect: &Defect) -> (Decider, &'static str) {
             Decider::Model,
             "the model: its generator knows which items have to come back; the live table may be to blame",
         ),
-        _ if is_about_items => (
-            Decider::Model,
-            "the model: its generator knows what the program has written",
-        ),
+        _ if is_about_items => (Decider::Model, "the model: its generator knows what the program has written"),
         _ => (Decider::Model, "the model's rule for this step"),
     }
 }
@@ -129,9 +126,7 @@ fn evidence(trial: &Trial<Suspect>, suspect: &Suspect) -> String {
 /// Describes crashes of `service`, or its work that never ends.
 pub(super) fn of_incidents(service: Service, group: &Group<'_>) -> ServiceDifference {
     let first = group.first;
-    let own = [group.summary()]
-        .into_iter()
-        .chain(first.printed.last().cloned());
+    let own = [group.summary()].into_iter().chain(first.printed.last().cloned());
     let own = Vec::from_iter(own).join(": ");
     let (endpoint, against) = in_order(service, own, "not so, or less often".to_owned());
     ServiceDifference {

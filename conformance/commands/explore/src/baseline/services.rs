@@ -1,8 +1,9 @@
 //! Compares two services of which neither is the baseline, for `--against URL`.
 //!
-//! Each sample runs once on each service. Its pair goes to two [`Builds`], the second with the services exchanged, so that the engine's
-//! trial rules out chance in both directions. Results are [told apart by their symptoms](SampleResult::by_symptoms), so whatever only
-//! one service gets wrong is "worse" in its direction, and two wrong values in one place are worse in both.
+//! Each sample runs once on each service. Its pair goes to two [`Builds`], the second with the services exchanged, so
+//! that the engine's trial rules out chance in both directions. Results are [told apart by their
+//! symptoms](SampleResult::by_symptoms), so whatever only one service gets wrong is "worse" in its direction, and two
+//! wrong values in one place are worse in both.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,8 +30,8 @@ pub(super) struct Tally {
 }
 
 impl<'a> Builds<'a> {
-    /// The programs are drawn for `leader`, which is the given `service`. Only differences of `tier` or a more severe one count, and of those
-    /// only the firm ones unless the run `is_strict`.
+    /// The programs are drawn for `leader`, which is the given `service`. Only differences of `tier` or a more severe
+    /// one count, and of those only the firm ones unless the run `is_strict`.
     pub(crate) fn of_services(
         [leader, follower]: [&'a Build; 2],
         service: Service,
@@ -49,10 +50,7 @@ impl<'a> Builds<'a> {
         };
         let mut reverse = direction(follower, leader, service.other());
         reverse.is_reverse = true;
-        Self {
-            reverse: Some(Box::new(reverse)),
-            ..direction(leader, follower, service)
-        }
+        Self { reverse: Some(Box::new(reverse)), ..direction(leader, follower, service) }
     }
 
     /// Notes what `service` gets wrong in the sample of this `first` pair.
@@ -77,8 +75,7 @@ impl<'a> Builds<'a> {
                 _ => true,
             };
             if counts
-                && let Some((key, example)) =
-                    service_difference::of_sighting(service, &sighting, suspects.trial())
+                && let Some((key, example)) = service_difference::of_sighting(service, &sighting, suspects.trial())
             {
                 let entry = tally.examples.entry((sighting.standing, key));
                 entry.or_insert(example);
@@ -93,7 +90,8 @@ impl<'a> Builds<'a> {
         }
     }
 
-    /// Adds all that both directions have found to `comparison`. The other arguments are those of [`Self::entries`] and [`Self::incidents`].
+    /// Adds all that both directions have found to `comparison`. The other arguments are those of [`Self::entries`] and
+    /// [`Self::incidents`].
     pub(crate) async fn conclude_services(
         &self,
         comparison: &mut ServiceComparison,
@@ -136,9 +134,7 @@ impl<'a> Builds<'a> {
         // The proven ones come first.
         for ((standing, _), example) in examples {
             let proven = &comparison.differences;
-            let is_told = proven
-                .iter()
-                .any(|it| it.cause == example.cause && it.seen_on == example.seen_on);
+            let is_told = proven.iter().any(|it| it.cause == example.cause && it.seen_on == example.seen_on);
             match standing {
                 BaselineStanding::Worse => comparison.differences.push(example),
                 _ if is_told => {}
@@ -186,8 +182,5 @@ impl<'a> Builds<'a> {
 
 /// The logs as the reverse direction needs them.
 pub(super) fn exchanged(logs: Logs<'_>) -> Logs<'_> {
-    Logs {
-        baseline: logs.change,
-        change: logs.baseline,
-    }
+    Logs { baseline: logs.change, change: logs.baseline }
 }

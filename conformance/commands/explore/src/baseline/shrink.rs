@@ -1,9 +1,9 @@
-//! Shrinks each confirmed regression to a small case that the baseline passes and the change fails, and saves it. `cli/baseline.rs`
-//! calls this after it has printed the comparison.
+//! Shrinks each confirmed regression to a small case that the baseline passes and the change fails, and saves it.
+//! `cli/baseline.rs` calls this after it has printed the comparison.
 //!
-//! Two builds of the service are compared: the *change* is the one under test, and the *baseline* is the one that it must not be worse
-//! than. The shrinker knows only one service. So each of its candidates runs on both builds here, and it is told of a failure only if
-//! the change is worse.
+//! Two builds of the service are compared: the *change* is the one under test, and the *baseline* is the one that it
+//! must not be worse than. The shrinker knows only one service. So each of its candidates runs on both builds here, and
+//! it is told of a failure only if the change is worse.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -29,8 +29,8 @@ use crate::save::{FailingProgram, SaveOptions, ShrinkProgress, clauses, internal
 use crate::shrink::ShrunkItemProgram;
 use crate::shrink::assertion::Gaps;
 
-/// The least severe tier, so that defects of every severity count while shrinking. The tier of the regression would be too strict a
-/// filter, because a difference may get another tier once its item program is converted to a case.
+/// The least severe tier, so that defects of every severity count while shrinking. The tier of the regression would be
+/// too strict a filter, because a difference may get another tier once its item program is converted to a case.
 const ANY_TIER: Tier = Tier::Wording;
 
 /// A result that reruns have shown to be worse on the change.
@@ -63,14 +63,13 @@ impl Builds<'_> {
         progress: &ShrinkProgress,
     ) -> Result<Vec<Saved>, CommandError> {
         let regressions = self.regressions(options.findings_max, |_| true);
-        let shrinks = regressions
-            .iter()
-            .map(|it| self.save_one(it, source, options, command, progress));
+        let shrinks = regressions.iter().map(|it| self.save_one(it, source, options, command, progress));
         let saved = futures::future::join_all(shrinks).await;
         saved.into_iter().filter_map(Result::transpose).collect()
     }
 
-    /// Like [`Self::save`], for the first of the `differences` between two services. Each case comes with the service that fails it.
+    /// Like [`Self::save`], for the first of the `differences` between two services. Each case comes with the service
+    /// that fails it.
     pub(crate) async fn save_differences(
         &self,
         differences: &[ServiceDifference],
@@ -97,8 +96,8 @@ impl Builds<'_> {
         saved.into_iter().filter_map(Result::transpose).collect()
     }
 
-    /// One regression for each title that `is_wanted`, the most severe first. Those that show only when the whole search is repeated are left out, because
-    /// their program alone does not fail.
+    /// One regression for each title that `is_wanted`, the most severe first. Those that show only when the whole
+    /// search is repeated are left out, because their program alone does not fail.
     fn regressions(&self, count_max: usize, is_wanted: impl Fn(&str) -> bool) -> Vec<Regression> {
         let suspects = self.driver.suspects();
         let mut worse = suspects.sightings();
@@ -154,35 +153,24 @@ impl Builds<'_> {
         let saved = match shrunk {
             Ok(shrunk) => {
                 let paths = entry.write(&shrunk, &folder, &clauses(source)?, command)?;
-                Saved {
-                    title,
-                    path: paths.case,
-                    test: paths.test.map(|test| (shrunk, test)),
-                }
+                Saved { title, path: paths.case, test: paths.test.map(|test| (shrunk, test)) }
             }
             Err(NotReproduced::Internal(why)) => return Err(internal_error(&why, self.plan.seed)),
             // The case is saved whole if it cannot be shrunk.
-            Err(_) => Saved {
-                title,
-                path: entry.write_case(&folder)?,
-                test: None,
-            },
+            Err(_) => Saved { title, path: entry.write_case(&folder)?, test: None },
         };
         Ok(Some(saved))
     }
 
-    /// Runs a candidate of the shrinker and returns its result on the change. Failures of the last step are removed unless they are
-    /// worse than on the baseline, so that shrinking cannot drift to a defect that both builds have.
+    /// Runs a candidate of the shrinker and returns its result on the change. Failures of the last step are removed
+    /// unless they are worse than on the baseline, so that shrinking cannot drift to a defect that both builds have.
     async fn run_on_both(&self, candidate: Program, regression: &Regression) -> Option<CaseResult> {
         let last_step = candidate.steps.len().checked_sub(1);
         let sample = Sample::saved(candidate);
         let on_change = self.comparable(self.change.run(&sample).await.ok()?);
         let mut is_worse = false;
         // Every defect is a difference from a run that has no results.
-        let has_defect = !on_change
-            .results
-            .differences(&CheckResults::default(), ANY_TIER)
-            .is_empty();
+        let has_defect = !on_change.results.differences(&CheckResults::default(), ANY_TIER).is_empty();
         if has_defect {
             let on_baseline = self.comparable(self.baseline.run(&sample).await.ok()?);
             is_worse = is_worse_at(last_step, &on_change, &on_baseline, regression);
@@ -194,26 +182,17 @@ impl Builds<'_> {
         Some(result)
     }
 
-    /// The unshrunk program of a regression as an [`FailingProgram`], the form in which a failure is shrunk and saved. `None` if no case can show it.
-    async fn entry_of(
-        &self,
-        regression: &Regression,
-        options: &SaveOptions,
-        command: &str,
-    ) -> Option<FailingProgram> {
+    /// The unshrunk program of a regression as an [`FailingProgram`], the form in which a failure is shrunk and saved.
+    /// `None` if no case can show it.
+    async fn entry_of(&self, regression: &Regression, options: &SaveOptions, command: &str) -> Option<FailingProgram> {
         let Sample::Items(program) = &regression.sample else {
             return FailingProgram::of_finding(&finding_of(regression)?, command);
         };
-        let whole = ShrunkItemProgram::as_found(
-            regression.discrepancy.difference.clone()?,
-            program.clone(),
-        );
-        // The case that is made from an item program is tried at once, with its waits (`Gaps::Kept`). So reserve a process of the change.
+        let whole = ShrunkItemProgram::as_found(regression.discrepancy.difference.clone()?, program.clone());
+        // The case that is made from an item program is tried at once, with its waits (`Gaps::Kept`). So reserve a
+        // process of the change.
         let lease = self.change.explorer.pool.lease().await.ok()?;
-        let pair = ServicePair {
-            target: lease.factory(),
-            ..self.change.pair.clone()
-        };
+        let pair = ServicePair { target: lease.factory(), ..self.change.pair.clone() };
         FailingProgram::of_difference(&pair, &whole, options.target(), command, Gaps::Kept).await
     }
 }
@@ -230,8 +209,9 @@ fn is_worse_at(
     if first_defects.any(|it| SampleResult::step_of(it) == step) {
         return true;
     }
-    // An item program compares responses in finer detail than the case made from it. Both builds may therefore fail the same step of the
-    // case, although the item program has shown the change to be worse. So the change also counts as worse if its wrong values differ.
+    // An item program compares responses in finer detail than the case made from it. Both builds may therefore fail the
+    // same step of the case, although the item program has shown the change to be worse. So the change also counts as
+    // worse if its wrong values differ.
     let is_from_item_program = matches!(regression.sample, Sample::Items(_));
     is_from_item_program && wrong_values(on_change, step) != wrong_values(on_baseline, step)
 }
@@ -241,11 +221,7 @@ fn wrong_values(run: &SampleResult, step: Option<usize>) -> Vec<&Got> {
     let Some(Findings(findings)) = run.case_result().and_then(|it| it.failure.as_ref()) else {
         return Vec::new();
     };
-    findings
-        .iter()
-        .filter(|it| it.step.index == step)
-        .map(|it| &it.got)
-        .collect()
+    findings.iter().filter(|it| it.step.index == step).map(|it| &it.got).collect()
 }
 
 /// Converts a regression of a recovery program to the finding that a run without a baseline would report.
@@ -253,15 +229,13 @@ fn finding_of(regression: &Regression) -> Option<FailureGroup> {
     let discrepancy = &regression.discrepancy;
     let program = regression.sample.drawn()?;
     let failure = failure_of(discrepancy, &regression.on_baseline, &regression.on_change)?;
-    // Cite the rule of DynamoDB that the generator has given for this step (its `origin`), or else that of the discrepancy, or else none.
+    // Cite the rule of DynamoDB that the generator has given for this step (its `origin`), or else that of the
+    // discrepancy, or else none.
     let clause = match discrepancy.step.and_then(|step| program.origin(step)) {
         Some(origin) if !origin.clause.is_empty() => origin.clause,
         _ => discrepancy.clause.as_deref().unwrap_or_default(),
     };
-    let detail = format!(
-        "expected {}, got {}",
-        discrepancy.sides.expected, discrepancy.sides.change
-    );
+    let detail = format!("expected {}, got {}", discrepancy.sides.expected, discrepancy.sides.change);
     Some(FailureGroup {
         clause: clause.to_owned(),
         whole: Some(program.clone()),
@@ -270,8 +244,8 @@ fn finding_of(regression: &Regression) -> Option<FailureGroup> {
     })
 }
 
-/// How badly a failure matches a discrepancy. The derived order compares the fields from the top, and `false` is less than `true`, so the
-/// least distance is the best match.
+/// How badly a failure matches a discrepancy. The derived order compares the fields from the top, and `false` is less
+/// than `true`, so the least distance is the best match.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Distance {
     is_of_other_step: bool,
@@ -280,23 +254,18 @@ struct Distance {
     has_other_cause: bool,
 }
 
-/// The failure on the change that matches a discrepancy best. The shrinker needs a [`TrackedFailure`], and a discrepancy does not keep one.
+/// The failure on the change that matches a discrepancy best. The shrinker needs a [`TrackedFailure`], and a
+/// discrepancy does not keep one.
 fn failure_of(
     discrepancy: &Discrepancy,
     on_baseline: &SampleResult,
     on_change: &SampleResult,
 ) -> Option<TrackedFailure> {
     let baseline_failures = failures(on_baseline);
-    failures(on_change)
-        .into_iter()
-        .min_by_key(|failure| distance(failure, discrepancy, &baseline_failures))
+    failures(on_change).into_iter().min_by_key(|failure| distance(failure, discrepancy, &baseline_failures))
 }
 
-fn distance(
-    failure: &TrackedFailure,
-    discrepancy: &Discrepancy,
-    baseline_failures: &[TrackedFailure],
-) -> Distance {
+fn distance(failure: &TrackedFailure, discrepancy: &Discrepancy, baseline_failures: &[TrackedFailure]) -> Distance {
     let finding = failure.finding();
     let mut on_baseline = baseline_failures.iter().map(TrackedFailure::finding);
     // A finding has an `assertion` only if it is about a response field that differs from the reference model's.
@@ -304,9 +273,8 @@ fn distance(
     Distance {
         is_of_other_step: finding.step.index != discrepancy.step,
         is_of_other_field: field_title.is_some_and(|title| *title != discrepancy.title),
-        is_also_on_baseline: on_baseline.any(|it| {
-            it.step == finding.step && it.wanted == finding.wanted && it.got == finding.got
-        }),
+        is_also_on_baseline: on_baseline
+            .any(|it| it.step == finding.step && it.wanted == finding.wanted && it.got == finding.got),
         has_other_cause: words::cause(finding) != discrepancy.title,
     }
 }
@@ -320,7 +288,8 @@ fn failures(run: &SampleResult) -> Vec<TrackedFailure> {
     if let Some(of_steps) = &result.failure {
         failures.extend(TrackedFailure::all_of(of_steps));
     }
-    // No step asserts those fields, so they are not in `failure`. They are the further findings that have an `assertion`.
+    // No step asserts those fields, so they are not in `failure`. They are the further findings that have an
+    // `assertion`.
     let mut wrong_fields = result.trail.further_findings.clone();
     wrong_fields.retain(|it| it.assertion.is_some());
     failures.extend(TrackedFailure::all_of(&Findings(wrong_fields)));

@@ -1,11 +1,9 @@
-//! Runs `lookback explore --against URL`: opens both services, compares them in both directions with [`crate::baseline`], and writes the
-//! reports. The search is that of a run with a baseline.
+//! Runs `lookback explore --against URL`: opens both services, compares them in both directions with
+//! [`crate::baseline`], and writes the reports. The search is that of a run with a baseline.
 
 use std::sync::atomic::Ordering;
 
-use lookback_command::{
-    CommandError, INTERRUPTED, Signals, columns, listen, print, print_diagnostic,
-};
+use lookback_command::{CommandError, INTERRUPTED, Signals, columns, listen, print, print_diagnostic};
 use lookback_engine::baseline::Logs;
 use lookback_service::owned::supervise;
 
@@ -34,7 +32,8 @@ impl Services {
         }
     }
 
-    /// The service for which the programs are drawn. Those for a real clock run on a movable one too, but not the other way round.
+    /// The service for which the programs are drawn. Those for a real clock run on a movable one too, but not the other
+    /// way round.
     fn leader(&self) -> Service {
         if self.endpoint.has_movable_clock() && !self.against.has_movable_clock() {
             Service::Against
@@ -52,11 +51,9 @@ impl Services {
 }
 
 impl ExploreCommand<'_> {
-    /// Compares the two services, and returns the exit status. Afterwards it deletes the run's resources from those that keep running.
-    pub(super) async fn explore_against_service(
-        &mut self,
-        inputs: Inputs,
-    ) -> Result<u8, CommandError> {
+    /// Compares the two services, and returns the exit status. Afterwards it deletes the run's resources from those
+    /// that keep running.
+    pub(super) async fn explore_against_service(&mut self, inputs: Inputs) -> Result<u8, CommandError> {
         let services = self.open_both(inputs.seed).await?;
         let both = [&services.endpoint, &services.against];
         let owned: Vec<_> = both.iter().filter_map(|it| it.owned.as_ref()).collect();
@@ -64,7 +61,8 @@ impl ExploreCommand<'_> {
             run.check_clock().await?;
         }
         print_diagnostic(&format!("seed {}", inputs.seed));
-        // The first Ctrl-C reaches the search, which stops in good order. The supervisor acts on the second, and ends everything.
+        // The first Ctrl-C reaches the search, which stops in good order. The supervisor acts on the second, and ends
+        // everything.
         let signals = listen()?;
         let supervisor_signals = listen()?;
         let work = async {
@@ -102,8 +100,7 @@ impl ExploreCommand<'_> {
         signals: Signals,
     ) -> Result<u8, CommandError> {
         let (args, seed, leader) = (self.args, inputs.seed, services.leader());
-        let (pair, plan) =
-            self.plan_item_programs(services.get(leader), &services.model, inputs.matchers, seed)?;
+        let (pair, plan) = self.plan_item_programs(services.get(leader), &services.model, inputs.matchers, seed)?;
         let build = |service| {
             let name = match service {
                 Service::Endpoint => "the explored service",
@@ -118,15 +115,11 @@ impl ExploreCommand<'_> {
         let mut monitor = Monitor::new(signals, &control, shared.into(), settings.ends_at);
         let builds = Builds::of_services(both, leader, args.tier, args.strict, &plan, &control);
 
-        let searched = self
-            .search_both(&builds, &inputs.saved_cases, &mut monitor)
-            .await?;
+        let searched = self.search_both(&builds, &inputs.saved_cases, &mut monitor).await?;
         let deciding = builds.decide_incidents(services.logs());
         let progress = || "repeating what may have crashed a service".to_owned();
         monitor.watch(progress, deciding).await?;
-        let mut comparison = self
-            .service_comparison(&builds, services, &searched, seed)
-            .await?;
+        let mut comparison = self.service_comparison(&builds, services, &searched, seed).await?;
         print(&comparison.opening(columns(), args.verbose));
 
         for build in both {
@@ -177,9 +170,7 @@ impl ExploreCommand<'_> {
         }
         let has_recovery = searched.recovery.programs > 0;
         let has_items = self.args.focus()? != Focus::Recovery;
-        builds
-            .conclude_services(&mut comparison, has_recovery, has_items, services.logs())
-            .await;
+        builds.conclude_services(&mut comparison, has_recovery, has_items, services.logs()).await;
         // A difference may have ended the search, so that whatever is missing is no news.
         if comparison.differences.is_empty() {
             let evidence = Builds::evidence(&searched.recovery, searched.items.programs);
@@ -196,12 +187,7 @@ impl ExploreCommand<'_> {
     }
 
     /// Prints a case that `service` fails, and gives its difference the commands that run it there.
-    fn add_saved_difference(
-        &self,
-        comparison: &mut ServiceComparison,
-        service: Service,
-        saved: &Saved,
-    ) {
+    fn add_saved_difference(&self, comparison: &mut ServiceComparison, service: Service, saved: &Saved) {
         let args = self.args.of_service(service);
         let story = args.story_of_saved(saved).text(columns());
         let name = comparison.name_of(service);
@@ -213,12 +199,7 @@ impl ExploreCommand<'_> {
         }
     }
 
-    fn run_of_comparison(
-        &self,
-        comparison: ServiceComparison,
-        mut searched: Searched,
-        seed: u64,
-    ) -> Exploration {
+    fn run_of_comparison(&self, comparison: ServiceComparison, mut searched: Searched, seed: u64) -> Exploration {
         let info = ItemRunInfo {
             target: &comparison.endpoint,
             against: &comparison.against,
@@ -227,7 +208,8 @@ impl ExploreCommand<'_> {
             command: &self.args.repeat_command(seed),
         };
         let mut items = ItemReport::new(info, searched.items);
-        // These are the differences of one service from the model, which readers would take for those between the services.
+        // These are the differences of one service from the model, which readers would take for those between the
+        // services.
         items.causes.clear();
         items.differences = 0;
         searched.recovery.findings.clear();

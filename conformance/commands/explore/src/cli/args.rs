@@ -1,10 +1,12 @@
 //! The options of `lookback explore`. The doc comments of the options are their `--help` text.
 //!
-//! The module `meaning` derives the settings of a run from the options, and `commands` turns them back into command lines for reports.
+//! The module `meaning` derives the settings of a run from the options, and `commands` turns them back into command
+//! lines for reports.
 //!
-//! Some words of the help: *recovery programs* are random sequences around backups, restores, exports and imports. *Item programs* are
-//! random reads and writes, whose responses are compared with those of the model. A *cause* is a class of differences with the same
-//! symptom. A *baseline* is another build of the service, usually that of the main branch, with which a change is compared.
+//! Some words of the help: *recovery programs* are random sequences around backups, restores, exports and imports.
+//! *Item programs* are random reads and writes, whose responses are compared with those of the model. A *cause* is a
+//! class of differences with the same symptom. A *baseline* is another build of the service, usually that of the main
+//! branch, with which a change is compared.
 
 mod commands;
 mod meaning;
@@ -86,8 +88,8 @@ const CONFLICTS_WITH_FAULTS: [&str; 3] = ["aws", "report", "sdk"];
 /// The options of `lookback explore`. Hidden ones are for maintainers: docs/maintainers.md.
 #[derive(Clone, Debug, Args)]
 #[group(skip)]
-// The flattened options are shared with other commands, so they are adapted here. For example, `--access-key` and `--secret-key` require
-// `--endpoint` elsewhere, and `Reset` removes that requirement.
+// The flattened options are shared with other commands, so they are adapted here. For example, `--access-key` and
+// `--secret-key` require `--endpoint` elsewhere, and `Reset` removes that requirement.
 #[command(
     mut_arg("endpoint", |arg| arg.value_parser(url_or_model).help("The service to explore: a URL, or model [default: a reference server on a free loopback port]")),
     mut_group("baseline_build", |group| group.conflicts_with_all(["expectations", "aws", "choices", "report", "target", "sdk", "known", "agree"])),
@@ -127,7 +129,8 @@ pub struct ExploreArgs {
     pub(crate) faults: bool,
     /// Stop and restart the service, and check that it keeps its data
     ///
-    /// It gets SIGTERM or SIGKILL at rest, under writes and during jobs. Give each process a folder of its own, such as data/{port}.
+    /// It gets SIGTERM or SIGKILL at rest, under writes and during jobs. Give each process a folder of its own, such as
+    /// data/{port}.
     #[arg(long, requires = "start_cmd", conflicts_with_all = CONFLICTS_WITH_FAULTS, conflicts_with_all = ["baseline_endpoint", "clock_url", "choices"])]
     pub(crate) persistent: bool,
     /// With --persistent: never kill the service, because it saves its data when it gets SIGTERM
@@ -135,29 +138,32 @@ pub struct ExploreArgs {
     pub(crate) clean_stops: bool,
     /// Run the programs on this service too, and report where the two differ: a URL, or model for no second service
     ///
-    /// Either service may be the wrong one. Each difference says which, and what has decided that: the model, the live table or the
-    /// other service. What both get wrong alike is listed, and fails nothing.
+    /// Either service may be the wrong one. Each difference says which, and what has decided that: the model, the live
+    /// table or the other service. What both get wrong alike is listed, and fails nothing.
     #[arg(long, value_name = "URL", default_value = "model", value_parser = url_or_model)]
     pub against: String,
     /// The seed of the programs [default: that of --expectations, else the time]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
-    /// Run about N steps; with --focus all, recovery programs get N/10 more [default: 10000; for recovery, 3334 with faults and 1000 on a real clock]
+    /// Run about N steps; with --focus all, recovery programs get N/10 more [default: 10000; for recovery, 3334 with
+    /// faults and 1000 on a real clock]
     #[arg(long, value_name = "N")]
     pub steps: Option<u64>,
     /// Run for about this time, including shrinking, or until --steps; without a baseline, continue after a failure
     ///
-    /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. When the time is up, a
-    /// run still checks each kind of recovery once and confirms its failures. It gives up when it has waited 30 s for one job or
-    /// start, and at the latest after N more minutes, or 10 if that is longer. What is left is not judged. Shrinking then has N
-    /// minutes of its own, at least one, and on a real clock three times --max-wait more; its last try ends by the same rule.
-    /// The first start of a service, and its first restart, always have 180 s each.
+    /// The last fifth is for shrinking. With --focus all, recovery programs get three quarters of the rest. When the
+    /// time is up, a run still checks each kind of recovery once and confirms its failures. It gives up when it has
+    /// waited 30 s for one job or start, and at the latest after N more minutes, or 10 if that is longer. What is left
+    /// is not judged. Shrinking then has N minutes of its own, at least one, and on a real clock three times --max-wait
+    /// more; its last try ends by the same rule. The first start of a service, and its first restart, always have 180 s
+    /// each.
     #[arg(long, value_name = "N", value_parser = lookback_service::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause
     #[arg(long)]
     pub keep_going: bool,
-    /// Concurrent programs; those that share a movable clock always take turns [default: 8 item programs, 16 recovery programs; with --start-cmd, up to 4 processes for each core]
+    /// Concurrent programs; those that share a movable clock always take turns [default: 8 item programs, 16 recovery
+    /// programs; with --start-cmd, up to 4 processes for each core]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256), help_heading = "Parallel jobs")]
     pub jobs: Option<u16>,
     /// Allow the known differences of this emulator, such as moto: corpus/exploration/NAME.json
@@ -167,9 +173,10 @@ pub struct ExploreArgs {
     ///
     /// `outcome` is the verdict of the whole run, and `not_compared` says why it was not judged.
     /// `excused` has the differences from the model that fail only with --strict, by their reasons.
-    /// There are no totals: the counts at the top level are those of item programs, whose differences are under `differences`
-    /// and `causes`. Those of recovery programs and saved cases are under `findings`. With a baseline, `against_baseline` has
-    /// the comparison, which alone decides the outcome. With --against URL, `against_service` has it.
+    /// There are no totals: the counts at the top level are those of item programs, whose differences are under
+    /// `differences` and `causes`. Those of recovery programs and saved cases are under `findings`. With a baseline,
+    /// `against_baseline` has the comparison, which alone decides the outcome. With --against URL, `against_service`
+    /// has it.
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
     /// Run part K of N of the programs, with K from 0; needs --seed
@@ -202,16 +209,19 @@ pub struct ExploreArgs {
     /// The lowest severity to check: data (the highest), behaviour or wording
     #[arg(long, value_name = "NAME", default_value = "wording", help_heading = KNOWN_HEADING)]
     pub tier: Tier,
-    /// Also fail for the differences from the model that have weak evidence, or that a doubt allows, and for the notes of a comparison with a baseline
+    /// Also fail for the differences from the model that have weak evidence, or that a doubt allows, and for the notes
+    /// of a comparison with a baseline
     #[arg(long, help_heading = KNOWN_HEADING)]
     pub(crate) strict: bool,
     /// Print every cause with its raw request and responses, and what the run has reached
     #[arg(long, short)]
     pub(crate) verbose: bool,
-    /// A feature or operation that the service does not offer, such as system-backups (docs/reports.md); may be repeated
+    /// A feature or operation that the service does not offer, such as system-backups (docs/reports.md); may be
+    /// repeated
     #[arg(long, value_name = "NAME", value_delimiter = ',', help_heading = RECOVERY_HEADING)]
     pub lacks: Vec<String>,
-    /// On a real clock: the limit in seconds on a program's total sleep, and on each wait for a status [default: 75; 7200 with --aws]
+    /// On a real clock: the limit in seconds on a program's total sleep, and on each wait for a status [default: 75;
+    /// 7200 with --aws]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = RECOVERY_HEADING)]
     pub max_wait: Option<u64>,
     /// Use only tables of a few items: faster, but misses defects that need much data
@@ -219,24 +229,26 @@ pub struct ExploreArgs {
     pub small_data: bool,
     /// Send recovery programs through aws-sdk-dynamodb; needs a build with --features sdk
     ///
-    /// The SDK builds and retries the requests, and the report names the responses that it cannot parse. A request of a saved
-    /// case bypasses the SDK if it has a field that recovery programs do not use.
+    /// The SDK builds and retries the requests, and the report names the responses that it cannot parse. A request of a
+    /// saved case bypasses the SDK if it has a field that recovery programs do not use.
     #[arg(long, help_heading = RECOVERY_HEADING)]
     pub sdk: bool,
     /// How the explored model or reference server decides what the documentation leaves open
     #[arg(long, value_enum, help_heading = RECOVERY_HEADING)]
     pub choices: Option<ChoiceMode>,
-    /// Shrink at most N causes [default: 8 with --regressions; else 3 with --minutes, faults, a baseline or --against URL, 0 with --keep-going, or 1]
+    /// Shrink at most N causes [default: 8 with --regressions; else 3 with --minutes, faults, a baseline or --against
+    /// URL, 0 with --keep-going, or 1]
     ///
-    /// Without this option, only one cause is shrunk for each kind of backup, restore or export. --regressions saves the
-    /// other failures as cases, and later runs shrink them; with 0, it writes their tests as they are. Without --minutes, all
-    /// shrinking ends after ten minutes.
+    /// Without this option, only one cause is shrunk for each kind of backup, restore or export. --regressions saves
+    /// the other failures as cases, and later runs shrink them; with 0, it writes their tests as they are. Without
+    /// --minutes, all shrinking ends after ten minutes.
     #[arg(long, value_name = "N", help_heading = SHRINKING_HEADING)]
     pub shrink: Option<usize>,
     /// Maximum number of attempts to shrink one program [default: 1500; 0 with --aws, because each is billed]
     #[arg(long, value_name = "N", default_value = "1500", hide_default_value = true, default_value_if("aws", "true", "0"), help_heading = SHRINKING_HEADING)]
     pub shrink_tries: u32,
-    /// Where shrunk programs are written, as cases and pytest files [default: traces/ here or in --corpus, where pytest collects nothing by itself]
+    /// Where shrunk programs are written, as cases and pytest files [default: traces/ here or in --corpus, where pytest
+    /// collects nothing by itself]
     #[arg(long, value_name = "DIR", help_heading = SHRINKING_HEADING)]
     pub traces: Option<PathBuf>,
     /// Write the figures of this run into corpus/exploration/NAME.json
@@ -248,8 +260,8 @@ pub struct ExploreArgs {
     /// Reclassify the --json report of an earlier run, and run nothing
     #[arg(long, value_name = "FILE", help_heading = KNOWN_HEADING)]
     pub report: Option<PathBuf>,
-    /// Print the responses on which at least three targets (or both, if there are two) agree and the model differs, and run
-    /// nothing; repeat --agree with the --json report of each target
+    /// Print the responses on which at least three targets (or both, if there are two) agree and the model differs, and
+    /// run nothing; repeat --agree with the --json report of each target
     #[arg(
         long,
         value_name = "FILE",

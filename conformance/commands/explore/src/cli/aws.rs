@@ -1,5 +1,5 @@
-//! `lookback explore --aws`, which explores real DynamoDB once the user has accepted the estimated cost. The estimate comes from a dry
-//! run of the same programs on the reference model.
+//! `lookback explore --aws`, which explores real DynamoDB once the user has accepted the estimated cost. The estimate
+//! comes from a dry run of the same programs on the reference model.
 
 use std::sync::Arc;
 
@@ -27,34 +27,24 @@ impl ExploreCommand<'_> {
         let args = self.args;
         let mut connection = args.at.clone();
         let is_aws = true;
-        connection
-            .resolve_defaults(is_aws, args.aws.profile_name.as_deref())
-            .await?;
+        connection.resolve_defaults(is_aws, args.aws.profile_name.as_deref()).await?;
         let estimate = self.estimate(inputs.seed, &inputs.saved_cases);
         confirm_cost(&args.aws, args.budget, &connection.region, false, estimate).await?;
         let start_cmd = None;
-        let service =
-            OpenedService::open(start_cmd, connection, args, inputs.seed, &self.incidents).await?;
+        let service = OpenedService::open(start_cmd, connection, args, inputs.seed, &self.incidents).await?;
         self.explore_and_clean_up(service, inputs).await
     }
 
-    /// Runs the same programs on a reference model that prices each call. Returns a description of the run, and its cost.
-    async fn estimate(
-        &self,
-        seed: u64,
-        saved_cases: &[Case],
-    ) -> Result<(String, Estimate), CommandError> {
+    /// Runs the same programs on a reference model that prices each call. Returns a description of the run, and its
+    /// cost.
+    async fn estimate(&self, seed: u64, saved_cases: &[Case]) -> Result<(String, Estimate), CommandError> {
         let args = self.args;
         let estimate = Estimate::default();
         let metered = metered_model(estimate.clone());
 
         let prefix = None;
-        let mut settings = args.base_recovery_settings(
-            seed,
-            metered.has_movable_clock(),
-            prefix,
-            &metered.setup.incidents,
-        )?;
+        let mut settings =
+            args.base_recovery_settings(seed, metered.has_movable_clock(), prefix, &metered.setup.incidents)?;
         // Price the whole run, even if the real one may stop at a finding.
         settings.keeps_going = true;
         self.apply_expectations(&mut settings);
@@ -66,8 +56,7 @@ impl ExploreCommand<'_> {
             explorer.explore(&mut summary).await;
         }
         if args.focus()? != Focus::Recovery {
-            self.estimate_item_programs(&metered, seed, &estimate)
-                .await?;
+            self.estimate_item_programs(&metered, seed, &estimate).await?;
         }
         Ok((format!("an exploration with --seed {seed}"), estimate))
     }

@@ -1,8 +1,9 @@
-//! Runs `lookback explore` with a baseline: opens both builds, compares them with [`crate::baseline`], and writes the reports.
+//! Runs `lookback explore` with a baseline: opens both builds, compares them with [`crate::baseline`], and writes the
+//! reports.
 //!
-//! The *change* is the build under test, and the *baseline* is the build that it must not be worse than. Both run the saved cases and two
-//! kinds of random program. A *recovery program* tests backups, restores, exports and imports. An *item program* sends item and table
-//! requests, and takes its expected responses from the model, the *reference*.
+//! The *change* is the build under test, and the *baseline* is the build that it must not be worse than. Both run the
+//! saved cases and two kinds of random program. A *recovery program* tests backups, restores, exports and imports. An
+//! *item program* sends item and table requests, and takes its expected responses from the model, the *reference*.
 
 use std::sync::atomic::Ordering;
 use std::time::Instant;
@@ -10,8 +11,7 @@ use std::time::Instant;
 use lookback_cases::case::Case;
 use lookback_cases::corpus::Corpus;
 use lookback_command::{
-    CommandError, INTERRUPTED, Signals, columns, counted, listen, print, print_diagnostic,
-    print_verbatim,
+    CommandError, INTERRUPTED, Signals, columns, counted, listen, print, print_diagnostic, print_verbatim,
 };
 use lookback_engine::baseline::Logs;
 use lookback_gate::baseline::{BaselineStanding, Comparison, Entry, Files};
@@ -47,11 +47,9 @@ pub(super) struct Searched {
 }
 
 impl ExploreCommand<'_> {
-    /// Compares the two builds, and returns the exit status. Afterwards it deletes the run's resources from the services that keep running.
-    pub(super) async fn explore_against_baseline(
-        &self,
-        inputs: Inputs,
-    ) -> Result<u8, CommandError> {
+    /// Compares the two builds, and returns the exit status. Afterwards it deletes the run's resources from the
+    /// services that keep running.
+    pub(super) async fn explore_against_baseline(&self, inputs: Inputs) -> Result<u8, CommandError> {
         let services = self.open_services(inputs.seed).await?;
         let all = [&services.change, &services.baseline];
         let owned: Vec<_> = all.iter().filter_map(|it| it.owned.as_ref()).collect();
@@ -59,7 +57,8 @@ impl ExploreCommand<'_> {
             run.check_clock().await?;
         }
         print_diagnostic(&format!("seed {}", inputs.seed));
-        // The first Ctrl-C reaches the search, which stops in good order. The supervisor acts on the second, and ends everything.
+        // The first Ctrl-C reaches the search, which stops in good order. The supervisor acts on the second, and ends
+        // everything.
         let signals = listen()?;
         let supervisor_signals = listen()?;
         let work = self.compare(&services, inputs, signals);
@@ -70,10 +69,7 @@ impl ExploreCommand<'_> {
     }
 
     pub(super) fn logs(&self) -> Logs<'_> {
-        Logs {
-            baseline: &self.baseline_incidents,
-            change: &self.incidents,
-        }
+        Logs { baseline: &self.baseline_incidents, change: &self.incidents }
     }
 
     /// Starts or connects to both builds at once, and then to the reference.
@@ -82,20 +78,12 @@ impl ExploreCommand<'_> {
         // The baseline is reached like the change, except that its own start command or endpoint is put in.
         let (command, at) = args.baseline.in_place_of(&args.start_cmd, &args.at)?;
         let baseline = async {
-            let service =
-                OpenedService::open(command.as_deref(), at, args, seed, &self.baseline_incidents)
-                    .await;
+            let service = OpenedService::open(command.as_deref(), at, args, seed, &self.baseline_incidents).await;
             service.map_err(of_baseline)
         };
-        let change = OpenedService::open(
-            args.start_cmd.as_deref(),
-            args.at.clone(),
-            args,
-            seed,
-            &self.incidents,
-        );
-        // Wait for both starts even if one fails, and report the baseline's error first. That the change does not start counts against it
-        // only if the baseline does.
+        let change = OpenedService::open(args.start_cmd.as_deref(), args.at.clone(), args, seed, &self.incidents);
+        // Wait for both starts even if one fails, and report the baseline's error first. That the change does not start
+        // counts against it only if the baseline does.
         let (baseline, change) = tokio::join!(baseline, change);
         let baseline = baseline?;
         let change = change?;
@@ -106,15 +94,11 @@ impl ExploreCommand<'_> {
             ));
         }
         let reference = OpenedService::model(&args.at, &change.prefix).await?;
-        Ok(Services {
-            change,
-            baseline,
-            reference,
-        })
+        Ok(Services { change, baseline, reference })
     }
 
-    /// Wraps a service as one of the two builds. The build gets a copy of `pair` in which it is the target, so that the item programs of
-    /// both builds are compared with the same reference.
+    /// Wraps a service as one of the two builds. The build gets a copy of `pair` in which it is the target, so that the
+    /// item programs of both builds are compared with the same reference.
     pub(super) fn build(
         &self,
         name: &'static str,
@@ -123,7 +107,8 @@ impl ExploreCommand<'_> {
         seed: u64,
     ) -> Result<Build, CommandError> {
         let mut settings = self.recovery_settings(seed, service)?;
-        // Keep judging after the first wrong data, so that a defect of both builds cannot hide a later one that only the change has.
+        // Keep judging after the first wrong data, so that a defect of both builds cannot hide a later one that only
+        // the change has.
         settings.gate.judges_whole_programs = true;
         let pair = ServicePair {
             target: service.item_factory(),
@@ -131,45 +116,34 @@ impl ExploreCommand<'_> {
             tears_down: !service.is_in_process(),
             ..pair.clone()
         };
-        Ok(Build {
-            name,
-            explorer: service.explorer(self.args, settings),
-            pair,
-        })
+        Ok(Build { name, explorer: service.explorer(self.args, settings), pair })
     }
 
     /// Searches, prints the comparison, shrinks what is worse, and writes the reports.
-    async fn compare(
-        &self,
-        services: &Services,
-        inputs: Inputs,
-        signals: Signals,
-    ) -> Result<u8, CommandError> {
+    async fn compare(&self, services: &Services, inputs: Inputs, signals: Signals) -> Result<u8, CommandError> {
         let args = self.args;
         let seed = inputs.seed;
-        let (pair, mut plan) =
-            self.plan_item_programs(&services.change, &services.reference, inputs.matchers, seed)?;
-        // `--minutes` does not imply `--keep-going` here. Once a regression has failed the run, the time is better spent on shrinking.
+        let (pair, mut plan) = self.plan_item_programs(&services.change, &services.reference, inputs.matchers, seed)?;
+        // `--minutes` does not imply `--keep-going` here. Once a regression has failed the run, the time is better
+        // spent on shrinking.
         plan.keeps_going = args.keep_going;
         let change = self.build("the change", &services.change, &pair, seed)?;
         let baseline = self.build("the baseline", &services.baseline, &pair, seed)?;
         let settings = self.recovery_settings(seed, &services.change)?;
         let control = self.item_control(&settings, &services.change);
-        // The monitor shows progress, and passes a signal on to the item programs (`control`) and to both builds (`shared`).
+        // The monitor shows progress, and passes a signal on to the item programs (`control`) and to both builds
+        // (`shared`).
         let shared = [&change, &baseline].map(|build| build.explorer.settings().shared.clone());
         let mut monitor = Monitor::new(signals, &control, shared.into(), settings.ends_at);
         let builds = Builds::new(&change, &baseline, args.tier, args.strict, &plan, &control);
 
-        let searched = self
-            .search_both(&builds, &inputs.saved_cases, &mut monitor)
-            .await?;
-        // If nothing could be compared, find out whether the baseline can create a table at all, and fail with that reason if it cannot.
+        let searched = self.search_both(&builds, &inputs.saved_cases, &mut monitor).await?;
+        // If nothing could be compared, find out whether the baseline can create a table at all, and fail with that
+        // reason if it cannot.
         if let Some(probe) = builds.failed_table_probe().await? {
             return Err(creates_no_table(probe));
         }
-        let mut comparison = self
-            .comparison(&builds, &searched, seed, &mut monitor)
-            .await?;
+        let mut comparison = self.comparison(&builds, &searched, seed, &mut monitor).await?;
         print_verbatim(&comparison.text(columns()));
 
         self.restart_time_limit_for_shrinking(&change.explorer);
@@ -177,7 +151,8 @@ impl ExploreCommand<'_> {
         let saved = self.shrink_regressions(&builds, seed, &mut monitor).await;
         // The reports are written even if a case could not be saved.
         self.add_saved(&mut comparison, saved.as_deref().unwrap_or_default());
-        // The service may have crashed during shrinking. That cannot change the status: shrinking runs only after a regression.
+        // The service may have crashed during shrinking. That cannot change the status: shrinking runs only after a
+        // regression.
         let incidents = builds.incidents(self.logs());
         let status = self.write_reports(comparison, incidents, services, searched, seed)?;
         saved?;
@@ -202,15 +177,9 @@ impl ExploreCommand<'_> {
         if args.focus()? != Focus::Recovery {
             let total = args.shard.share(builds.plan.steps);
             let search = builds.search_and_confirm(builds.explore_items(args.shard));
-            items = monitor
-                .watch_count("item steps", &builds.control.steps, total, search)
-                .await?;
+            items = monitor.watch_count("item steps", &builds.control.steps, total, search).await?;
         }
-        Ok(Searched {
-            recovery,
-            items,
-            items_took_s: started.elapsed().as_secs_f64(),
-        })
+        Ok(Searched { recovery, items, items_took_s: started.elapsed().as_secs_f64() })
     }
 
     /// Shrinks the programs in which the change is worse, and saves them as cases.
@@ -224,9 +193,7 @@ impl ExploreCommand<'_> {
         let origin = origin(seed);
         let progress = ShrinkProgress::default();
         let saving = builds.save(&self.corpus_source, &options, &origin, &progress);
-        monitor
-            .watch(|| format!("shrinking, {}", progress.text()), saving)
-            .await
+        monitor.watch(|| format!("shrinking, {}", progress.text()), saving).await
     }
 
     /// Compares the builds in the saved cases and in recovery programs, and returns what has run on the change.
@@ -238,7 +205,8 @@ impl ExploreCommand<'_> {
     ) -> Result<RecoverySummary, CommandError> {
         let args = self.args;
         let mut summary = RecoverySummary::default();
-        // Start by marking every way to recover items (*path*) as left out by `--focus`. If recovery programs run, they overwrite that.
+        // Start by marking every way to recover items (*path*) as left out by `--focus`. If recovery programs run, they
+        // overwrite that.
         summary.leave_out_paths("--focus");
         // `search_and_confirm` runs this search, and beside it the reruns that tell a regression from chance.
         let search = builds.search_and_confirm(async {
@@ -270,15 +238,11 @@ impl ExploreCommand<'_> {
             return Ok(Vec::new());
         }
         let corpus = Corpus::load_selected(&self.corpus_source, &is_named)?;
-        Ok(corpus
-            .cases
-            .into_iter()
-            .filter(|it| is_named(&it.id))
-            .collect())
+        Ok(corpus.cases.into_iter().filter(|it| is_named(&it.id)).collect())
     }
 
-    /// The result of the search. Each of its entries has a [`BaselineStanding`], which says how the change compares with the baseline in one
-    /// respect, such as worse or better.
+    /// The result of the search. Each of its entries has a [`BaselineStanding`], which says how the change compares
+    /// with the baseline in one respect, such as worse or better.
     async fn comparison(
         &self,
         builds: &Builds<'_>,
@@ -287,7 +251,8 @@ impl ExploreCommand<'_> {
         monitor: &mut Monitor,
     ) -> Result<Comparison, CommandError> {
         let args = self.args;
-        // A service may offer no way to recover items. As in a run without a baseline, the item programs alone then judge it.
+        // A service may offer no way to recover items. As in a run without a baseline, the item programs alone then
+        // judge it.
         let has_recovery = searched.recovery.programs > 0;
         let has_item_programs = args.focus()? != Focus::Recovery;
         let mut entries = builds.entries(has_recovery, has_item_programs).await;
@@ -296,9 +261,7 @@ impl ExploreCommand<'_> {
         monitor.watch(progress, deciding).await?;
         let losses = builds.conclude_losses(&mut entries);
         let total_s = self.started.elapsed().as_secs_f64();
-        let [baseline, change] = args
-            .names
-            .of(&args.baseline, args.start_cmd.as_ref(), &args.at);
+        let [baseline, change] = args.names.of(&args.baseline, args.start_cmd.as_ref(), &args.at);
         let comparison = Comparison {
             baseline,
             change,
@@ -309,8 +272,9 @@ impl ExploreCommand<'_> {
             entries,
             ..Comparison::default()
         };
-        // The evidence says what was judged, and lists incidents such as crashes. `resting_on` adds entries for those incidents and for
-        // whatever was asked for but not judged, so that a run which has compared too little cannot pass.
+        // The evidence says what was judged, and lists incidents such as crashes. `resting_on` adds entries for those
+        // incidents and for whatever was asked for but not judged, so that a run which has compared too little cannot
+        // pass.
         let mut evidence = Builds::evidence(&searched.recovery, searched.items.programs);
         evidence.add_incidents(builds.incidents(self.logs()));
         evidence.add_losses(&losses);
@@ -324,17 +288,13 @@ impl ExploreCommand<'_> {
         Ok(comparison)
     }
 
-    /// Prints each saved case with the commands that run it. Adds the same to the regression's entry in `comparison`, from which the JUnit,
-    /// HTML and JSON reports are written.
+    /// Prints each saved case with the commands that run it. Adds the same to the regression's entry in `comparison`,
+    /// from which the JUnit, HTML and JSON reports are written.
     fn add_saved(&self, comparison: &mut Comparison, saved: &[Saved]) {
         for case in saved {
-            print(&format!(
-                "\nsaved: {}",
-                self.args.story_of_saved(case).text(columns())
-            ));
-            let is_its_entry = |entry: &&mut Entry| {
-                entry.standing == BaselineStanding::Worse && entry.title == case.title
-            };
+            print(&format!("\nsaved: {}", self.args.story_of_saved(case).text(columns())));
+            let is_its_entry =
+                |entry: &&mut Entry| entry.standing == BaselineStanding::Worse && entry.title == case.title;
             if let Some(entry) = comparison.entries.iter_mut().find(is_its_entry) {
                 self.add_saved_to_entry(entry, case);
             }
@@ -349,15 +309,9 @@ impl ExploreCommand<'_> {
         if let Some((shrunk, test_path)) = &saved.test {
             let calls = counted(shrunk.call_count(), "call");
             let unindented = shrunk.outline().replace("\n    ", "\n");
-            let shrunk_to = format!(
-                "{calls}, saved as {}\n{}",
-                saved.path.display(),
-                unindented.trim()
-            );
+            let shrunk_to = format!("{calls}, saved as {}\n{}", saved.path.display(), unindented.trim());
             entry.facts.push(("shrunk to".to_owned(), shrunk_to));
-            entry
-                .facts
-                .push(("test".to_owned(), self.args.pytest_command(test_path)));
+            entry.facts.push(("test".to_owned(), self.args.pytest_command(test_path)));
         }
         entry.repeat = Some(self.args.check_command(&saved.path));
     }
@@ -372,10 +326,7 @@ impl ExploreCommand<'_> {
         seed: u64,
     ) -> Result<u8, CommandError> {
         let args = self.args;
-        let files = Files {
-            junit: args.junit.as_ref(),
-            html: args.html.as_ref(),
-        };
+        let files = Files { junit: args.junit.as_ref(), html: args.html.as_ref() };
         self.has_report.store(true, Ordering::Relaxed);
         let status = comparison.write("explore", files, self.started.elapsed().as_secs_f64())?;
         if let Some(path) = &args.json {
@@ -386,8 +337,7 @@ impl ExploreCommand<'_> {
                 took_s: searched.items_took_s,
                 command: &args.repeat_command(seed),
             };
-            let mut run =
-                Exploration::new(ItemReport::new(info, searched.items), searched.recovery);
+            let mut run = Exploration::new(ItemReport::new(info, searched.items), searched.recovery);
             run.incidents = incidents;
             run.against_baseline = Some(comparison);
             lookback_command::write_report(path, &run.json())?;

@@ -1,7 +1,8 @@
 //! Shows the progress of `lookback explore` on standard error, and handles Ctrl-C.
 //!
-//! The search runs each of its phases through a [`Monitor`]: recovery programs, item programs and shrinking. A *phase* is a
-//! future. The monitor returns its result, also after Ctrl-C, which only sets flags that ask the phase to stop early.
+//! The search runs each of its phases through a [`Monitor`]: recovery programs, item programs and shrinking. A *phase*
+//! is a future. The monitor returns its result, also after Ctrl-C, which only sets flags that ask the phase to stop
+//! early.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,7 +19,8 @@ use crate::settings::CampaignControl;
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 /// The interval of progress lines where standard error is not a terminal.
 const LOG_INTERVAL: Duration = Duration::from_secs(10);
-/// A larger total is not shown. It only occurs if `--minutes` limits the run, which then gets a step count that it cannot reach.
+/// A larger total is not shown. It only occurs if `--minutes` limits the run, which then gets a step count that it
+/// cannot reach.
 const SHOWN_TOTAL_MAX: u64 = u32::MAX as u64;
 
 /// Watches the phases of a run, and holds their stop flags.
@@ -39,15 +41,11 @@ impl Monitor {
         recovery_states: Vec<Arc<Shared>>,
         ends_at: Option<Instant>,
     ) -> Self {
-        Self {
-            signals,
-            item_control: Arc::clone(item_control),
-            recovery_states,
-            ends_at,
-        }
+        Self { signals, item_control: Arc::clone(item_control), recovery_states, ends_at }
     }
 
-    /// Like [`Self::watch`], for a phase that counts `done` up to `total`. `unit` names what is counted, such as "item steps".
+    /// Like [`Self::watch`], for a phase that counts `done` up to `total`. `unit` names what is counted, such as "item
+    /// steps".
     pub async fn watch_count<T>(
         &mut self,
         unit: &'static str,
@@ -59,21 +57,13 @@ impl Monitor {
     }
 
     /// Runs a phase, and shows the line of `progress` meanwhile. A signal asks the phase to stop.
-    pub async fn watch<T>(
-        &mut self,
-        progress: impl Fn() -> String,
-        phase: impl Future<Output = T>,
-    ) -> T {
+    pub async fn watch<T>(&mut self, progress: impl Fn() -> String, phase: impl Future<Output = T>) -> T {
         let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
         if let Ok(style) = ProgressStyle::with_template("{spinner} {wide_msg}") {
             bar.set_style(style);
         }
         // The bar is hidden if standard error is not a terminal.
-        let interval = if bar.is_hidden() {
-            LOG_INTERVAL
-        } else {
-            REDRAW_INTERVAL
-        };
+        let interval = if bar.is_hidden() { LOG_INTERVAL } else { REDRAW_INTERVAL };
         let mut phase = Box::pin(phase);
         let mut ticks = tokio::time::interval_at(tokio::time::Instant::now() + interval, interval);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -112,10 +102,11 @@ impl Monitor {
     }
 }
 
-/// The progress line of the recovery programs. Steps are counted only when their program ends, which may take a minute, so the line
-/// also has the number of requests to show that the run is not stuck.
+/// The progress line of the recovery programs. Steps are counted only when their program ends, which may take a minute,
+/// so the line also has the number of requests to show that the run is not stuck.
 pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
-    // The run begins by probing which features the service offers. Until a program ends, the remaining features are the only progress.
+    // The run begins by probing which features the service offers. Until a program ends, the remaining features are the
+    // only progress.
     let untested_count = explorer.untested_count.load(Ordering::Relaxed);
     let has_finished_steps = explorer.progress.load(Ordering::Relaxed) > 0;
     let mut line = if untested_count > 0 && !has_finished_steps {
@@ -124,7 +115,8 @@ pub fn recovery_progress(explorer: &Explorer, total: u64) -> String {
         count_text("recovery steps", &explorer.progress, total)
     };
     line += &format!(", {}", counted(explorer.pool.request_count(), "request"));
-    // A path is a way to recover items, such as a backup. Omit the count until one is judged, because the service may offer none.
+    // A path is a way to recover items, such as a backup. Omit the count until one is judged, because the service may
+    // offer none.
     let judged = lock(&explorer.judged_paths).len();
     if judged > 0 {
         line += &format!(", {judged} of {} paths judged", RecoveryPath::ALL.len());

@@ -1,8 +1,8 @@
 //! Takes a run of `lookback explore` apart, so that a test can run one of its programs alone on a service of its own.
 //!
-//! The caller is `conformance/tests/defects`, which has thousands of services with one generated defect each. It gets the programs of a
-//! [`PlannedRun`] once, from the reference model, and then runs on each service only the few that can show its defect. Programs are drawn,
-//! judged and reported as in the command, but nothing is shrunk or saved.
+//! The caller is `conformance/tests/defects`, which has thousands of services with one generated defect each. It gets
+//! the programs of a [`PlannedRun`] once, from the reference model, and then runs on each service only the few that can
+//! show its defect. Programs are drawn, judged and reported as in the command, but nothing is shrunk or saved.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -45,17 +45,13 @@ pub struct PlannedRun {
 }
 
 impl PlannedRun {
-    /// The run that these options ask for. They have to name the endpoint `model`, for which other services will stand in.
-    /// `is_persistent` sets `--persistent`. It is a separate parameter because the command line allows that option only for a service
-    /// that Lookback starts.
+    /// The run that these options ask for. They have to name the endpoint `model`, for which other services will stand
+    /// in. `is_persistent` sets `--persistent`. It is a separate parameter because the command line allows that option
+    /// only for a service that Lookback starts.
     ///
     /// # Errors
     /// An option or the corpus is unusable.
-    pub async fn new(
-        mut args: ExploreArgs,
-        seed: u64,
-        is_persistent: bool,
-    ) -> Result<Self, CommandError> {
+    pub async fn new(mut args: ExploreArgs, seed: u64, is_persistent: bool) -> Result<Self, CommandError> {
         args.persistent = is_persistent;
         let corpus_source = Source::find(args.corpus.as_deref())?;
         // Without the name of a target, no difference counts as known.
@@ -75,21 +71,14 @@ impl PlannedRun {
             has_report: AtomicBool::new(false),
             started: tokio::time::Instant::now().into_std(),
         };
-        let target =
-            OpenedService::open(None, args.at.clone(), &args, seed, &session.incidents).await?;
+        let target = OpenedService::open(None, args.at.clone(), &args, seed, &session.incidents).await?;
         let reference = OpenedService::model(&session.args.at, &target.prefix).await?;
         let (pair, plan) = session.plan_item_programs(&target, &reference, matchers, seed)?;
         let settings = session.recovery_settings(seed, &target)?;
         let control = session.item_control(&settings, &target);
         // The session borrows `args`, which moves into the result.
         drop(session);
-        Ok(Self {
-            args,
-            settings,
-            pair,
-            plan,
-            control,
-        })
+        Ok(Self { args, settings, pair, plan, control })
     }
 
     /// Runs the recovery programs on the model, and returns them. They have to run, because they depend on the probes.
@@ -103,17 +92,15 @@ impl PlannedRun {
         started.into_iter().map(RecoveryProgram).collect()
     }
 
-    /// Runs the item programs on the model, and returns them. They have to run, because their number depends on which request
-    /// parameters the earlier ones have covered.
+    /// Runs the item programs on the model, and returns them. They have to run, because their number depends on which
+    /// request parameters the earlier ones have covered.
     pub async fn item_programs(&self) -> Vec<Program> {
         let result = explore(&self.pair, &self.plan, &self.control).await;
-        (0..result.programs)
-            .map(|number| self.plan.program(number))
-            .collect()
+        (0..result.programs).map(|number| self.plan.program(number)).collect()
     }
 
-    /// Runs one recovery program. An interruption of `shared` ends it with what it has found. Its findings are not confirmed by a
-    /// second run, so the service has to be deterministic.
+    /// Runs one recovery program. An interruption of `shared` ends it with what it has found. Its findings are not
+    /// confirmed by a second run, so the service has to be deterministic.
     ///
     /// # Errors
     /// The service cannot be reached.
@@ -123,10 +110,7 @@ impl PlannedRun {
         target: TargetFactory,
         shared: Arc<Shared>,
     ) -> Result<Exploration, CommandError> {
-        let settings = Settings {
-            shared,
-            ..self.settings.clone()
-        };
+        let settings = Settings { shared, ..self.settings.clone() };
         let explorer = Explorer::new(target, settings);
         let summary = explorer.run_unconfirmed(program.0.clone()).await?;
         Ok(self.exploration(CampaignResult::default(), summary))
@@ -141,21 +125,16 @@ impl PlannedRun {
         program: &RecoveryProgram,
         target: TargetFactory,
     ) -> Result<Exploration, CommandError> {
-        let settings = Settings {
-            shared: Arc::default(),
-            ..self.settings.clone()
-        };
+        let settings = Settings { shared: Arc::default(), ..self.settings.clone() };
         let explorer = Explorer::new(target, settings);
         let summary = explorer.run_confirmed(program.0.clone()).await?;
         Ok(self.exploration(CampaignResult::default(), summary))
     }
 
-    /// Runs one item program on `target` and on the reference, and returns the differences as the result of a whole run.
+    /// Runs one item program on `target` and on the reference, and returns the differences as the result of a whole
+    /// run.
     pub async fn run_items(&self, program: &Program, target: TargetFactory) -> Exploration {
-        let pair = ServicePair {
-            target,
-            ..self.pair.clone()
-        };
+        let pair = ServicePair { target, ..self.pair.clone() };
         // The program is the first and only one of its run. Its number also goes into the names of its tables.
         let number = 0;
         let mut result = CampaignResult::default();
@@ -173,7 +152,8 @@ impl PlannedRun {
         Some(told.text(self.args.verbose))
     }
 
-    /// Combines the results of item programs and of recovery programs into that of a whole run. The caller leaves one of them empty.
+    /// Combines the results of item programs and of recovery programs into that of a whole run. The caller leaves one
+    /// of them empty.
     fn exploration(&self, items: CampaignResult, recovery: RecoverySummary) -> Exploration {
         let seed = self.plan.seed;
         let info = ItemRunInfo {

@@ -1,10 +1,11 @@
 //! Prints the report of a run without a baseline, and writes the files that its options name.
 //!
-//! The report has two parts. [`ExploreCommand::report`] says what has run, and comes before shrinking, which may take minutes.
-//! [`ExploreCommand::conclude`] comes afterwards, with the failures and the verdict.
+//! The report has two parts. [`ExploreCommand::report`] says what has run, and comes before shrinking, which may take
+//! minutes. [`ExploreCommand::conclude`] comes afterwards, with the failures and the verdict.
 //!
-//! `Session::gate_files` collects what CI needs: the JUnit report, the updated file of `--expectations`, and the last lines of the output.
-//! It writes the files only when the command ends. It is not the filter of `Expectations::gate`, which says which differences fail the run.
+//! `Session::gate_files` collects what CI needs: the JUnit report, the updated file of `--expectations`, and the last
+//! lines of the output. It writes the files only when the command ends. It is not the filter of `Expectations::gate`,
+//! which says which differences fail the run.
 
 use std::sync::atomic::Ordering;
 
@@ -20,13 +21,9 @@ use crate::report::corpus;
 use crate::save::{Saver, clauses};
 
 impl ExploreCommand<'_> {
-    /// Prints what has run, and writes the files. With `--update-expectations`, this also reclassifies the differences in `run`, which are
-    /// then expected. `location` is set on AWS.
-    pub(super) fn report(
-        &mut self,
-        run: &mut Exploration,
-        location: Option<&Location>,
-    ) -> Result<(), CommandError> {
+    /// Prints what has run, and writes the files. With `--update-expectations`, this also reclassifies the differences
+    /// in `run`, which are then expected. `location` is set on AWS.
+    pub(super) fn report(&mut self, run: &mut Exploration, location: Option<&Location>) -> Result<(), CommandError> {
         let args = self.args;
         run.has_outdated_expectations = self.has_outdated_expectations();
         // An incomplete run would drop the expected failures that it has not reached.
@@ -35,32 +32,21 @@ impl ExploreCommand<'_> {
             self.update_expectations(run)?;
         }
 
-        // This table counts the right and wrong results of each path, that is, of each kind of backup, restore and export.
+        // This table counts the right and wrong results of each path, that is, of each kind of backup, restore and
+        // export.
         let table = (self.table_of_paths)(&run.recovery);
-        let opening = if args.verbose {
-            run.detailed_opening(&self.known)
-        } else {
-            run.brief_opening()
-        };
+        let opening = if args.verbose { run.detailed_opening(&self.known) } else { run.brief_opening() };
         print(&(table + &opening));
         self.publish(run, location)?;
         if self.should_update_corpus(run) {
-            corpus::update(
-                &self.corpus_source,
-                &mut self.known,
-                &run.items,
-                &args.target_version,
-            )?;
+            corpus::update(&self.corpus_source, &mut self.known, &run.items, &args.target_version)?;
         }
         Ok(())
     }
 
-    /// Writes the JSON, and prepares the JUnit report and the last lines. A later call replaces what an earlier one has published.
-    pub(super) fn publish(
-        &mut self,
-        run: &Exploration,
-        location: Option<&Location>,
-    ) -> Result<(), CommandError> {
+    /// Writes the JSON, and prepares the JUnit report and the last lines. A later call replaces what an earlier one has
+    /// published.
+    pub(super) fn publish(&mut self, run: &Exploration, location: Option<&Location>) -> Result<(), CommandError> {
         // From now on, a later error must not replace these results with an empty report.
         self.has_report.store(true, Ordering::Relaxed);
         self.pass_results_to_gate_files(run);
@@ -109,15 +95,16 @@ impl ExploreCommand<'_> {
         if !self.args.update || run.items.programs == 0 {
             return false;
         }
-        // The counts of an interrupted run are written only if the user asks for that, by passing its JSON to `--report`.
+        // The counts of an interrupted run are written only if the user asks for that, by passing its JSON to
+        // `--report`.
         !run.items.interrupted || self.args.report.is_some()
     }
 
-    /// Passes the updated expectations to `gate_files`, which writes them later, and reclassifies the run's differences against them.
+    /// Passes the updated expectations to `gate_files`, which writes them later, and reclassifies the run's differences
+    /// against them.
     fn update_expectations(&mut self, run: &mut Exploration) -> Result<(), CommandError> {
         let updated = self.expectations.updated(run);
-        self.gate_files
-            .set_update(updated.text(), updated.cause_count());
+        self.gate_files.set_update(updated.text(), updated.cause_count());
         let (_, matchers) = corpus::load(&self.corpus_source, self.args.target.as_deref())?;
         run.classify(&matchers.with_gate(self.args.gate(&updated)));
         Ok(())

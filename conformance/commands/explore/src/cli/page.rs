@@ -1,4 +1,5 @@
-//! The HTML page that `--html` writes for a run without a baseline: its verdict, every failure in full, and what has run.
+//! The HTML page that `--html` writes for a run without a baseline: its verdict, every failure in full, and what has
+//! run.
 
 use lookback_command::counted;
 use maud::html;
@@ -6,8 +7,8 @@ use maud::html;
 use super::saved::ToldFailures;
 use crate::judge::exploration::Exploration;
 
-/// Renders a self-contained page. `recovery_table` is the table of backups, restores and exports, as the terminal shows it. `told` has the
-/// failures, already put into words.
+/// Renders a self-contained page. `recovery_table` is the table of backups, restores and exports, as the terminal shows
+/// it. `told` has the failures, already put into words.
 pub(super) fn render(run: &Exploration, recovery_table: &str, told: &ToldFailures) -> String {
     let (class, headline) = match (run.exit_status(), told.stories.len()) {
         (0, _) => ("good", "No new failure was found".to_owned()),

@@ -1,9 +1,9 @@
-//! Formats the failures of a run, with their shrunk cases and the commands that rerun them. A run that is compared with a baseline has a
-//! report of its own.
+//! Formats the failures of a run, with their shrunk cases and the commands that rerun them. A run that is compared with
+//! a baseline has a report of its own.
 //!
-//! [`Failures::of`] lists the failures before shrinking, [`Failures::note`] adds what became of each while it was shrunk and saved, and
-//! [`Failures::tell`] words them for `cli/output.rs`. Each is printed as a [`Story`]: a title, the calls, and the expected and actual
-//! results.
+//! [`Failures::of`] lists the failures before shrinking, [`Failures::note`] adds what became of each while it was
+//! shrunk and saved, and [`Failures::tell`] words them for `cli/output.rs`. Each is printed as a [`Story`]: a title,
+//! the calls, and the expected and actual results.
 
 use std::path::PathBuf;
 
@@ -54,8 +54,8 @@ pub struct Failures {
 }
 
 impl Failures {
-    /// Lists what fails the run: first the findings of programs of backups, restores, exports and imports, and then the differences in
-    /// programs of item operations.
+    /// Lists what fails the run: first the findings of programs of backups, restores, exports and imports, and then the
+    /// differences in programs of item operations.
     pub fn of(run: &Exploration) -> Self {
         let mut failures = Self::default();
         for finding in run.recovery.new_findings() {
@@ -94,8 +94,8 @@ impl Failures {
         failure.note(event.outcome);
     }
 
-    /// Words the failures, the most important first. Of several with the same title only the first is kept, except with `--verbose`.
-    /// `command` is the command line that repeats this run.
+    /// Words the failures, the most important first. Of several with the same title only the first is kept, except with
+    /// `--verbose`. `command` is the command line that repeats this run.
     pub fn tell(
         mut self,
         args: &ExploreArgs,
@@ -111,9 +111,7 @@ impl Failures {
             }
             let story = failure.into_story(args, corpus, command);
             // One response may differ in several places, such as its Items and its Count.
-            let is_repeated = |it: &Story| {
-                it.title == story.title && (!args.verbose || it.events == story.events)
-            };
+            let is_repeated = |it: &Story| it.title == story.title && (!args.verbose || it.events == story.events);
             if !stories.iter().any(is_repeated) {
                 stories.push(story);
             }
@@ -136,14 +134,9 @@ pub struct ToldFailures {
 impl ToldFailures {
     pub fn text(&self, is_verbose: bool) -> String {
         let stories: String = if is_verbose {
-            self.stories
-                .iter()
-                .map(|it| it.text(columns()) + "\n")
-                .collect()
+            self.stories.iter().map(|it| it.text(columns()) + "\n").collect()
         } else {
-            story::listing(&self.stories, "--verbose shows all", |it| {
-                it.text(columns())
-            })
+            story::listing(&self.stories, "--verbose shows all", |it| it.text(columns()))
         };
         stories + &self.notes
     }
@@ -151,11 +144,7 @@ impl ToldFailures {
 
 impl FailingCause {
     fn new(cause: String, story: Story) -> Self {
-        Self {
-            cause,
-            story,
-            ..Self::default()
-        }
+        Self { cause, story, ..Self::default() }
     }
 
     /// Records the pytest file that shrinking has produced, or else why there is none.
@@ -234,10 +223,7 @@ fn unconfirmed_line(cases: &[PathBuf]) -> String {
         return String::new();
     };
     let count = counted(cases.len(), "case");
-    format!(
-        "saved apart, since a doubt excuses them: {count} in {}\n",
-        folder.display()
-    )
+    format!("saved apart, since a doubt excuses them: {count} in {}\n", folder.display())
 }
 
 /// Says in one line which failures a later run can shrink or save; empty if there are none.

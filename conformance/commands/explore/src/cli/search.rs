@@ -1,4 +1,5 @@
-//! `lookback explore` on one service: replays saved cases, runs recovery programs and item programs, reports, and shrinks.
+//! `lookback explore` on one service: replays saved cases, runs recovery programs and item programs, reports, and
+//! shrinks.
 //!
 //! `cli.rs` and `cli/aws.rs` call this when there is neither a baseline nor another service.
 
@@ -45,11 +46,13 @@ impl ExploreCommand<'_> {
         target: OpenedService,
         inputs: Inputs,
     ) -> Result<u8, CommandError> {
-        // The first Ctrl-C reaches the search, which stops in good order. The supervisor acts on the second, and ends everything.
+        // The first Ctrl-C reaches the search, which stops in good order. The supervisor acts on the second, and ends
+        // everything.
         let signals = listen()?;
         let supervisor_signals = listen()?;
         let reference = OpenedService::model(&self.args.at, &target.prefix).await?;
-        // A service has `owned` if it outlives the run. That records what the run creates there, for `supervise` to delete at the end.
+        // A service has `owned` if it outlives the run. That records what the run creates there, for `supervise` to
+        // delete at the end.
         let owned: Vec<_> = target.owned.iter().collect();
         if let Some(run) = &target.owned {
             run.check_clock().await?;
@@ -69,7 +72,8 @@ impl ExploreCommand<'_> {
         Ok(completion.status(status))
     }
 
-    /// Runs the phases in turn: recovery programs, item programs, the first part of the report, shrinking, and the rest of the report.
+    /// Runs the phases in turn: recovery programs, item programs, the first part of the report, shrinking, and the rest
+    /// of the report.
     async fn explore_service(
         &mut self,
         target: &OpenedService,
@@ -88,27 +92,18 @@ impl ExploreCommand<'_> {
         let explorer = self.explorer(target, &sdk, settings.clone())?;
         // `control` has the limits and the progress of the item programs, and the flag `ended`, which Ctrl-C sets.
         let control = self.item_control(&settings, target);
-        let mut monitor = Monitor::new(
-            signals,
-            &control,
-            vec![Arc::clone(&settings.shared)],
-            settings.ends_at,
-        );
+        let mut monitor = Monitor::new(signals, &control, vec![Arc::clone(&settings.shared)], settings.ends_at);
 
         let recovery = self.search_recovery(&explorer, &inputs.saved_cases, drafts, &sdk);
         let total = args.shard.share(settings.steps);
-        let summary = monitor
-            .watch(|| recovery_progress(&explorer, total), recovery)
-            .await?;
+        let summary = monitor.watch(|| recovery_progress(&explorer, total), recovery).await?;
 
         let started = Instant::now();
         let mut item_results = CampaignResult::default();
         if args.focus()? != Focus::Recovery && may_continue(&explorer, &summary) {
             let items = explore_saving(&pair, &plan, args.shard, &control, drafts);
             let total = args.shard.share(plan.steps);
-            item_results = monitor
-                .watch_count("item steps", &control.steps, total, items)
-                .await;
+            item_results = monitor.watch_count("item steps", &control.steps, total, items).await;
         }
         let run_info = ItemRunInfo {
             target: args.target.as_deref().unwrap_or(&target.name),
@@ -123,18 +118,12 @@ impl ExploreCommand<'_> {
         run.incidents = self.incidents_of(&run);
         self.report(&mut run, location)?;
 
-        let runners = Runners {
-            explorer,
-            pair,
-            plan,
-            control,
-            monitor,
-        };
-        self.shrink_and_conclude(&run, target, &save_options, runners)
-            .await
+        let runners = Runners { explorer, pair, plan, control, monitor };
+        self.shrink_and_conclude(&run, target, &save_options, runners).await
     }
 
-    /// Shrinks and saves the failures of `run`, stops the service, and prints the rest of the report. Returns the exit status.
+    /// Shrinks and saves the failures of `run`, stops the service, and prints the rest of the report. Returns the exit
+    /// status.
     async fn shrink_and_conclude(
         &mut self,
         run: &Exploration,
@@ -142,13 +131,7 @@ impl ExploreCommand<'_> {
         save_options: &save::SaveOptions,
         mut runners: Runners,
     ) -> Result<u8, CommandError> {
-        let Runners {
-            explorer,
-            pair,
-            plan,
-            control,
-            monitor,
-        } = &mut runners;
+        let Runners { explorer, pair, plan, control, monitor } = &mut runners;
         let location = target.owned.as_ref().and_then(|it| it.location.as_ref());
         let saver = Saver::new(save_options, &self.corpus_source, run);
         let failures = RefCell::new(Failures::of(run));
@@ -161,8 +144,8 @@ impl ExploreCommand<'_> {
             save_result = monitor.watch(|| saver.progress(), saving).await;
         }
         let clock_error = clock_error(target, explorer).await;
-        // The service may also have crashed during shrinking, or during the test of its clock just now, or may abort at its stop. If so,
-        // the results that `report` has published are out of date, and are replaced.
+        // The service may also have crashed during shrinking, or during the test of its clock just now, or may abort at
+        // its stop. If so, the results that `report` has published are out of date, and are replaced.
         target.setup.stop().await;
         let mut run = run.clone();
         let incidents = self.incidents_of(&run);
@@ -178,12 +161,7 @@ impl ExploreCommand<'_> {
     }
 
     /// The exit status of `run`, unless the service's clock has failed or the user has interrupted.
-    fn final_status(
-        &mut self,
-        clock_error: Option<String>,
-        control: &CampaignControl,
-        run: &Exploration,
-    ) -> u8 {
+    fn final_status(&mut self, clock_error: Option<String>, control: &CampaignControl, run: &Exploration) -> u8 {
         // A broken clock makes all other results unreliable, but a crash of the service still fails the run.
         let has_crashed = run.incidents.outage_count() > 0 && run.incidents.fail_run();
         if let Some(why) = clock_error.filter(|_| !has_crashed) {
@@ -197,27 +175,19 @@ impl ExploreCommand<'_> {
         run.exit_status()
     }
 
-    /// The options for saving. With `--regressions`, each finding is saved at once as a *draft*, a case that is not shrunk yet.
+    /// The options for saving. With `--regressions`, each finding is saved at once as a *draft*, a case that is not
+    /// shrunk yet.
     fn options_with_drafts(&self, seed: u64) -> save::SaveOptions {
         let mut options = self.args.save_options();
         if let Some(folder) = &self.args.regressions {
-            let drafts = Drafts::new(
-                folder.clone(),
-                self.args.target.as_deref(),
-                save::origin(seed),
-            );
+            let drafts = Drafts::new(folder.clone(), self.args.target.as_deref(), save::origin(seed));
             options.drafts = Some(Arc::new(drafts));
         }
         options
     }
 
     /// The explorer of the recovery programs. With `--sdk`, it sends their requests through `sdk`.
-    fn explorer(
-        &self,
-        target: &OpenedService,
-        sdk: &SdkCheck,
-        settings: Settings,
-    ) -> Result<Explorer, CommandError> {
+    fn explorer(&self, target: &OpenedService, sdk: &SdkCheck, settings: Settings) -> Result<Explorer, CommandError> {
         if !self.args.sdk {
             return Ok(target.explorer(self.args, settings));
         }
@@ -239,17 +209,16 @@ impl ExploreCommand<'_> {
         sdk: &SdkCheck,
     ) -> Result<RecoverySummary, CommandError> {
         let mut summary = RecoverySummary::default();
-        // The report says why a way to recover items (a *path*) was not tested. Give `--focus` as the reason for all of them now. If the
-        // recovery programs do run, they overwrite that.
+        // The report says why a way to recover items (a *path*) was not tested. Give `--focus` as the reason for all of
+        // them now. If the recovery programs do run, they overwrite that.
         summary.leave_out_paths("--focus");
-        explorer
-            .replay_noting(saved_cases, &mut summary, drafts)
-            .await;
+        explorer.replay_noting(saved_cases, &mut summary, drafts).await;
         if self.args.focus()? != Focus::Items && may_continue(explorer, &summary) {
             explorer.explore_saving(&mut summary, drafts).await;
         }
         let settings = explorer.settings();
-        // A search that ends at its first finding has dropped the programs that were still running, so that its report is repeatable.
+        // A search that ends at its first finding has dropped the programs that were still running, so that its report
+        // is repeatable.
         if settings.keeps_going || !summary.has_new_findings() {
             summary.add_untold_losses(&settings.shared.losses, &settings.gate);
         }
@@ -257,8 +226,8 @@ impl ExploreCommand<'_> {
             summary.not_compared.push(GIVEN_UP.to_owned());
         }
         sdk.report(&mut summary, &explorer.settings().gate);
-        // On AWS, the programs that test for features end before their restores finish, so their tables are not really left over. The
-        // final clean-up waits for them, and reports anything that it cannot delete.
+        // On AWS, the programs that test for features end before their restores finish, so their tables are not really
+        // left over. The final clean-up waits for them, and reports anything that it cannot delete.
         if self.args.aws.aws {
             summary.leftovers.clear();
         }
@@ -279,7 +248,8 @@ fn may_continue(explorer: &Explorer, summary: &RecoverySummary) -> bool {
     explorer.settings().keeps_going || !summary.ends_search()
 }
 
-/// Returns an error message if the clock of any process of the service no longer advances as told. No result can be trusted then.
+/// Returns an error message if the clock of any process of the service no longer advances as told. No result can be
+/// trusted then.
 async fn clock_error(target: &OpenedService, explorer: &Explorer) -> Option<String> {
     let of_first_process = match target.instance() {
         Some(instance) => instance.prove_clock_again().await.err(),

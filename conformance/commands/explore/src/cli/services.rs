@@ -23,8 +23,8 @@ use crate::settings;
 pub struct OpenedService {
     /// The connection, or the started process, with what the service can do.
     pub setup: TargetSetup,
-    /// Creates the [`Target`] through which one program sends its requests. If `owned` is set, that target refuses to change what the
-    /// run did not create.
+    /// Creates the [`Target`] through which one program sends its requests. If `owned` is set, that target refuses to
+    /// change what the run did not create.
     pub factory: TargetFactory,
     pub name: String,
     /// The prefix of the names of all resources of the run.
@@ -48,8 +48,8 @@ struct Connection<'a> {
 }
 
 impl OpenedService {
-    /// Opens a service under test: the one that `command` starts, or else the one at the endpoint in `at`. With `--persistent`, this also
-    /// restarts it once. Its crashes are recorded in `incidents`.
+    /// Opens a service under test: the one that `command` starts, or else the one at the endpoint in `at`. With
+    /// `--persistent`, this also restarts it once. Its crashes are recorded in `incidents`.
     pub async fn open(
         command: Option<&str>,
         at: At,
@@ -65,20 +65,14 @@ impl OpenedService {
         let model = args.model_settings(seed);
         // Each new `Options` has a fresh prefix for the names of resources.
         let prefix = Options::new().prefix;
-        let connection = Connection {
-            aws: &args.aws,
-            start_cmd: command,
-            at,
-            lacks,
-            model,
-            incidents,
-        };
+        let connection = Connection { aws: &args.aws, start_cmd: command, at, lacks, model, incidents };
         let mut service = Self::connect(connection, &prefix).await?;
         if args.persistent
             && let Some((launcher, first)) = &mut service.setup.started
         {
             launcher.allow_restarts(first, args.clean_stops);
-            // Try one restart now, so that a service that cannot restart ends the run at once, and does not fail every program.
+            // Try one restart now, so that a service that cannot restart ends the run at once, and does not fail every
+            // program.
             first.crash_and_restart().await?;
         }
         Ok(service)
@@ -86,12 +80,7 @@ impl OpenedService {
 
     /// The model, with which item programs are compared. It has the account and the region of `at`.
     pub async fn model(at: &At, prefix: &str) -> Result<Self, CommandError> {
-        let at = At {
-            endpoint: Some(MODEL.to_owned()),
-            clock_url: None,
-            s3_endpoint: None,
-            ..at.clone()
-        };
+        let at = At { endpoint: Some(MODEL.to_owned()), clock_url: None, s3_endpoint: None, ..at.clone() };
         let aws = AwsArgs::default();
         let connection = Connection {
             aws: &aws,
@@ -105,14 +94,7 @@ impl OpenedService {
     }
 
     async fn connect(connection: Connection<'_>, prefix: &str) -> Result<Self, CommandError> {
-        let Connection {
-            aws,
-            start_cmd,
-            mut at,
-            lacks,
-            model,
-            incidents,
-        } = connection;
+        let Connection { aws, start_cmd, mut at, lacks, model, incidents } = connection;
         let is_aws = aws.aws;
         // For AWS, the defaults were resolved before the user was asked about the cost.
         if !is_aws {
@@ -126,17 +108,8 @@ impl OpenedService {
             at.endpoint = None;
         }
         let name = endpoint.as_deref().unwrap_or_default();
-        let setup = TargetSetup::open(Named {
-            aws,
-            start_cmd,
-            at: &at,
-            name,
-            lacks,
-            model,
-            in_process,
-            incidents,
-        })
-        .await?;
+        let setup =
+            TargetSetup::open(Named { aws, start_cmd, at: &at, name, lacks, model, in_process, incidents }).await?;
         // A request may crash a started service, which is then started again.
         if let Some((_, instance)) = &setup.started {
             instance.keep_running();
@@ -155,8 +128,8 @@ impl OpenedService {
         Ok(service)
     }
 
-    /// If the service outlives the run, makes all programs send their requests through `owned`. Except on AWS, they also pass through a
-    /// new `table_watch`.
+    /// If the service outlives the run, makes all programs send their requests through `owned`. Except on AWS, they
+    /// also pass through a new `table_watch`.
     fn route_through_owned_run(&mut self) {
         let Some(run) = &self.owned else {
             return;
@@ -180,7 +153,8 @@ impl OpenedService {
         }
     }
 
-    /// Completes with an error message if `table_watch` finds that the service creates no table at all. Otherwise it never does.
+    /// Completes with an error message if `table_watch` finds that the service creates no table at all. Otherwise it
+    /// never does.
     pub async fn until_no_table_is_created(&self) -> String {
         match &self.table_watch {
             Some(watch) => watch.problem().await,
@@ -204,7 +178,8 @@ impl OpenedService {
         self.setup.description.movable_clock
     }
 
-    /// The prefix of the table names of item programs. Recovery programs append a number from 1 upwards to `prefix`, so the 0 is free.
+    /// The prefix of the table names of item programs. Recovery programs append a number from 1 upwards to `prefix`, so
+    /// the 0 is free.
     pub fn item_prefix(&self) -> String {
         format!("{}-0", self.prefix)
     }
@@ -218,13 +193,11 @@ impl OpenedService {
         }
     }
 
-    /// Creates the [`Explorer`] that runs recovery programs on this service. If Lookback has started the service, the explorer can start
-    /// further processes of it.
+    /// Creates the [`Explorer`] that runs recovery programs on this service. If Lookback has started the service, the
+    /// explorer can start further processes of it.
     pub fn explorer(&self, args: &ExploreArgs, settings: settings::Settings) -> Explorer {
         match self.setup.started.clone() {
-            Some((launcher, first)) => {
-                Explorer::started(launcher, first, args.jobs.map(usize::from), settings)
-            }
+            Some((launcher, first)) => Explorer::started(launcher, first, args.jobs.map(usize::from), settings),
             None => Explorer::new(self.factory.clone(), settings),
         }
     }

@@ -1,7 +1,8 @@
-//! Makes the settings of a run from its options, from what its services can do, and from its `--expectations`, the file of known
-//! failures. Runs with and without a baseline both use this.
+//! Makes the settings of a run from its options, from what its services can do, and from its `--expectations`, the file
+//! of known failures. Runs with and without a baseline both use this.
 //!
-//! The *target* is the service under test. Item programs compare its responses with those of the model, their *reference*.
+//! The *target* is the service under test. Item programs compare its responses with those of the model, their
+//! *reference*.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,11 +24,7 @@ const ITEM_JOBS: usize = 8;
 
 impl ExploreCommand<'_> {
     /// The settings of the recovery programs that run on `target`.
-    pub(super) fn recovery_settings(
-        &self,
-        seed: u64,
-        target: &OpenedService,
-    ) -> Result<Settings, CommandError> {
+    pub(super) fn recovery_settings(&self, seed: u64, target: &OpenedService) -> Result<Settings, CommandError> {
         let mut settings = self.args.base_recovery_settings(
             seed,
             target.has_movable_clock(),
@@ -36,14 +33,12 @@ impl ExploreCommand<'_> {
         )?;
         self.apply_expectations(&mut settings);
         if let Some(budget) = self.args.time_budget() {
-            // With `--minutes`, the run should end at `end`. It may overrun that by `excess_max` for work that its verdict needs.
+            // With `--minutes`, the run should end at `end`. It may overrun that by `excess_max` for work that its
+            // verdict needs.
             let end = self.started + budget.whole;
             settings.searches_until = Some(self.started + budget.for_recovery);
             settings.ends_at = Some(end);
-            settings
-                .shared
-                .time_limit
-                .set(end.into(), budget.excess_max);
+            settings.shared.time_limit.set(end.into(), budget.excess_max);
         }
         Ok(settings)
     }
@@ -60,7 +55,8 @@ impl ExploreCommand<'_> {
         }
     }
 
-    /// With `--minutes`, restarts the time limit for shrinking, so that a search that overran does not take time from it.
+    /// With `--minutes`, restarts the time limit for shrinking, so that a search that overran does not take time from
+    /// it.
     pub(super) fn restart_time_limit_for_shrinking(&self, explorer: &Explorer) {
         let Some(budget) = self.args.time_budget() else {
             return;
@@ -73,11 +69,7 @@ impl ExploreCommand<'_> {
     }
 
     /// The progress and the limits of the item programs.
-    pub(super) fn item_control(
-        &self,
-        settings: &Settings,
-        target: &OpenedService,
-    ) -> Arc<CampaignControl> {
+    pub(super) fn item_control(&self, settings: &Settings, target: &OpenedService) -> Arc<CampaignControl> {
         let budget = self.args.time_budget();
         Arc::new(CampaignControl {
             wait_max: Some(Duration::from_secs(settings.wait_s_max)),
@@ -89,7 +81,8 @@ impl ExploreCommand<'_> {
         })
     }
 
-    /// The two services to compare and the plan for the item programs. `matchers` recognise the differences that are already known.
+    /// The two services to compare and the plan for the item programs. `matchers` recognise the differences that are
+    /// already known.
     pub(super) fn plan_item_programs(
         &self,
         target: &OpenedService,
@@ -101,9 +94,7 @@ impl ExploreCommand<'_> {
         let shares_movable_clock = target.has_movable_clock() && !target.is_in_process();
         // Beside a baseline, a timer that stands still does so on both builds.
         let has_unmoved_timers = !self.args.has_baseline()
-            && target
-                .instance()
-                .is_some_and(|it| it.has_moved_clock() && it.monotonic() != Monotonic::Moved);
+            && target.instance().is_some_and(|it| it.has_moved_clock() && it.monotonic() != Monotonic::Moved);
         let pair = ServicePair {
             target: target.item_factory(),
             reference: reference.factory.clone(),
@@ -115,11 +106,7 @@ impl ExploreCommand<'_> {
             has_unmoved_timers,
         };
         // A wait of one program would move the service's clock for all, and so end the tokens of the others too early.
-        let jobs = if shares_movable_clock {
-            1
-        } else {
-            self.args.jobs.map_or(ITEM_JOBS, usize::from)
-        };
+        let jobs = if shares_movable_clock { 1 } else { self.args.jobs.map_or(ITEM_JOBS, usize::from) };
         let plan = ItemSettings {
             seed,
             steps: self.args.item_steps(),

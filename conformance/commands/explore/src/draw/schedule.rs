@@ -1,11 +1,11 @@
-//! Decides which recovery programs a run takes, and gives each its number. The search calls [`Schedule::next`] whenever it can start a
-//! program.
+//! Decides which recovery programs a run takes, and gives each its number. The search calls [`Schedule::next`] whenever
+//! it can start a program.
 //!
-//! First comes a *probe* of each feature, which tests whether the service offers it, and then random programs. A [queue](super::queue)
-//! holds them until they can start.
+//! First comes a *probe* of each feature, which tests whether the service offers it, and then random programs. A
+//! [queue](super::queue) holds them until they can start.
 //!
-//! With `--shard`, each job numbers all programs and adds up all their steps, but runs only its share. So the shards together run the
-//! programs of an unsharded run.
+//! With `--shard`, each job numbers all programs and adds up all their steps, but runs only its share. So the shards
+//! together run the programs of an unsharded run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,8 +31,8 @@ impl<'a> Schedule<'a> {
         Self::of_queue(settings, Queue::on_movable_clock(settings))
     }
 
-    /// The schedule for a service on which waits take real time. The caller has already run quick probes, which have shown the `support`
-    /// of each feature. `open_paths` are the ways to recover items that still have to be judged.
+    /// The schedule for a service on which waits take real time. The caller has already run quick probes, which have
+    /// shown the `support` of each feature. `open_paths` are the ways to recover items that still have to be judged.
     pub fn on_real_clock(
         settings: &'a Settings,
         support: BTreeMap<Feature, Support>,
@@ -55,15 +55,11 @@ impl<'a> Schedule<'a> {
             queue.add(next_number, plan);
             next_number += 1;
         }
-        Self {
-            settings,
-            queue,
-            next_number,
-            planned_steps: 0,
-        }
+        Self { settings, queue, next_number, planned_steps: 0 }
     }
 
-    /// Ends the search when its time is up. The probes of the *paths*, the ways to recover items, still run, as the verdict needs them.
+    /// Ends the search when its time is up. The probes of the *paths*, the ways to recover items, still run, as the
+    /// verdict needs them.
     pub fn drop_all_but_paths(&mut self) {
         // With the steps used up, no further program is planned.
         self.planned_steps = u64::MAX;
@@ -109,7 +105,8 @@ impl<'a> Schedule<'a> {
         let plan = self.queue.plan(self.settings, number);
         self.next_number += 1;
         self.planned_steps += plan.length as u64;
-        // A program that aims at goals is drawn in every shard, because the later ones depend on the goals that it takes.
+        // A program that aims at goals is drawn in every shard, because the later ones depend on the goals that it
+        // takes.
         if self.settings.shard.contains(number) || plan.group().is_some() {
             self.queue.add(number, plan);
         }

@@ -1,9 +1,10 @@
-//! Reads, applies and updates the file of `--expectations`. It lists the *causes* (classes of differences from the model) that a service
-//! is known to have, so that only other causes fail a run. `cli` reads the file before the search, and gets from it the [`FailingCauses`], the
-//! filter that decides which differences fail.
+//! Reads, applies and updates the file of `--expectations`. It lists the *causes* (classes of differences from the
+//! model) that a service is known to have, so that only other causes fail a run. `cli` reads the file before the
+//! search, and gets from it the [`FailingCauses`], the filter that decides which differences fail.
 //!
-//! The file does not change how a run works. It supplies the inputs from which the programs are drawn, which are the seed and the avoided
-//! features, and it says which results are no news. Those inputs hold within one [release](lookback_gate::release).
+//! The file does not change how a run works. It supplies the inputs from which the programs are drawn, which are the
+//! seed and the avoided features, and it says which results are no news. Those inputs hold within one
+//! [release](lookback_gate::release).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -67,8 +68,7 @@ impl ExpectedCauses {
     pub fn read(path: &Path) -> Result<Self, CommandError> {
         let invalid = |why: String| lookback_gate::files::invalid(path, "explore", &why);
         let text = lookback_command::read(path).map_err(|error| invalid(error.to_string()))?;
-        let expectations: Self =
-            lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))?;
+        let expectations: Self = lookback_files::read(&text, VERSION).map_err(|error| invalid(error.to_string()))?;
         // Without a seed, every run would compare different programs with the expectations.
         if expectations.seed.is_none() {
             return Err(invalid("`seed` has no value".to_owned()));
@@ -107,17 +107,14 @@ impl ExpectedCauses {
             tier,
             expected: self.causes(),
             intermittent: self.intermittent.clone(),
-            passed_steps: if self.is_outdated() {
-                BTreeMap::new()
-            } else {
-                self.passed_steps.clone()
-            },
+            passed_steps: if self.is_outdated() { BTreeMap::new() } else { self.passed_steps.clone() },
             missing_features: self.missing_features(),
             ..FailingCauses::default()
         }
     }
 
-    /// The features that the service did not offer. `left_out` lacks those that were not even tried, for want of another.
+    /// The features that the service did not offer. `left_out` lacks those that were not even tried, for want of
+    /// another.
     fn missing_features(&self) -> Option<BTreeSet<String>> {
         let mut missing = self.left_out.clone()?;
         let untried = self.avoided.iter().filter(|it| *it.1 == Support::Missing);
@@ -148,9 +145,7 @@ impl ExpectedCauses {
         if run.items.programs > 0 {
             updated.items.clear();
             for report in &run.items.causes {
-                updated
-                    .items
-                    .insert(report.cause.to_string(), report.cause.tier());
+                updated.items.insert(report.cause.to_string(), report.cause.tier());
             }
         }
         for causes in [&mut updated.recovery, &mut updated.items] {
@@ -159,8 +154,8 @@ impl ExpectedCauses {
         updated
     }
 
-    /// Updates what is known of the recovery programs. A run without programs, such as one that has only replayed saved cases, adds to
-    /// the causes instead of replacing them.
+    /// Updates what is known of the recovery programs. A run without programs, such as one that has only replayed saved
+    /// cases, adds to the causes instead of replacing them.
     fn update_recovery(&mut self, summary: &RecoverySummary) {
         if summary.programs > 0 {
             self.recovery.clear();
@@ -180,7 +175,8 @@ impl ExpectedCauses {
                 self.recovery.insert(cause.clone(), finding.tier);
             }
         }
-        // A feature that is no longer offered appears among the run's findings. `left_out` now records it, so remove the duplicate.
+        // A feature that is no longer offered appears among the run's findings. `left_out` now records it, so remove
+        // the duplicate.
         for name in summary.left_out.keys() {
             self.recovery.remove(&not_offered(name));
         }

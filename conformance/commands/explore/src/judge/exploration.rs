@@ -5,10 +5,12 @@
 //! The outcome is unknown if:
 //!
 //! - a program or a saved case was throttled, timed out or unsupported, or a table was not ACTIVE within `--max-wait`;
-//! - a *path* (a way to recover items, such as a backup) that the service offers was not judged, and no option has left it out;
+//! - a *path* (a way to recover items, such as a backup) that the service offers was not judged, and no option has left
+//!   it out;
 //! - no restore, export or import returned the right items;
 //! - CreateTable, PutItem, GetItem or Scan is missing, or fails most valid calls;
-//! - item programs made 10,000 calls or more, and less than a quarter succeeded, or some parameter was in no successful call;
+//! - item programs made 10,000 calls or more, and less than a quarter succeeded, or some parameter was in no successful
+//!   call;
 //! - a cause is new, but the expectations are from another release, whose programs may never have reached it.
 //!
 //! With `--focus all`, a service that has no backups, recovery or imports is judged by item programs alone.
@@ -35,8 +37,8 @@ const PASSED: u8 = 0;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Exploration {
-    /// The results of the programs of item operations, and the run's metadata. In JSON they are the top-level members, whose
-    /// counts therefore exclude recovery programs.
+    /// The results of the programs of item operations, and the run's metadata. In JSON they are the top-level members,
+    /// whose counts therefore exclude recovery programs.
     #[serde(flatten)]
     pub items: ItemReport,
     /// The release of Lookback that has made the run. Older reports do not say.
@@ -80,12 +82,7 @@ impl Exploration {
     /// # Errors
     /// The file is missing or has another format.
     pub fn read(path: &Path) -> Result<Self, CommandError> {
-        let to_error = |reason: String| {
-            CommandError(format!(
-                "{}: {reason}; give what --json wrote",
-                path.display()
-            ))
-        };
+        let to_error = |reason: String| CommandError(format!("{}: {reason}; give what --json wrote", path.display()));
         let text = lookback_command::read(path).map_err(|error| to_error(error.to_string()))?;
         lookback_files::read(&text, VERSION).map_err(|error| to_error(error.to_string()))
     }
@@ -100,7 +97,8 @@ impl Exploration {
         }
     }
 
-    /// The exit status: 0 pass, 1 a new difference or a crash, 2 the target became unreachable, 3 not everything was compared.
+    /// The exit status: 0 pass, 1 a new difference or a crash, 2 the target became unreachable, 3 not everything was
+    /// compared.
     pub fn exit_status(&self) -> u8 {
         if let Some(comparison) = &self.against_service {
             return comparison.exit_status();
@@ -127,11 +125,10 @@ impl Exploration {
         }
     }
 
-    /// Collects what decides the exit status: the coverage, the new causes, and the reasons why the run is inconclusive.
+    /// Collects what decides the exit status: the coverage, the new causes, and the reasons why the run is
+    /// inconclusive.
     pub(crate) fn evidence(&self) -> Evidence {
-        let Self {
-            items, recovery, ..
-        } = self;
+        let Self { items, recovery, .. } = self;
         let mut evidence = coverage(recovery, items.programs);
         evidence.add_judged("recoveries", !recovery.verified.is_empty());
         if !self.has_outdated_expectations {
@@ -154,8 +151,8 @@ impl Exploration {
         self.has_outdated_expectations && self.new_causes().next().is_some()
     }
 
-    /// The essential comparisons that the run could not make. They prevent a pass even if the failure that caused them is
-    /// listed as expected.
+    /// The essential comparisons that the run could not make. They prevent a pass even if the failure that caused them
+    /// is listed as expected.
     pub(crate) fn not_compared(&self) -> Vec<String> {
         let mut reasons = Vec::new();
         if self.has_unlisted_causes() {
@@ -164,21 +161,19 @@ impl Exploration {
         if self.items.programs > 0 {
             reasons.extend(self.items.not_compared());
         }
-        let has_recovery_result =
-            !self.recovery.verified.is_empty() || self.recovery.has_new_findings();
+        let has_recovery_result = !self.recovery.verified.is_empty() || self.recovery.has_new_findings();
         if self.needs_recovery_result() && !has_recovery_result {
             reasons.push("no restore, export or import returned the right items".to_owned());
         }
         reasons
     }
 
-    /// Whether a conclusive run needs a result from the recovery programs: either right items from some path, or a new finding.
+    /// Whether a conclusive run needs a result from the recovery programs: either right items from some path, or a new
+    /// finding.
     fn needs_recovery_result(&self) -> bool {
         let recovery = &self.recovery;
-        let has_no_path = recovery
-            .coverage
-            .values()
-            .all(|it| matches!(it, Coverage::NotOffered | Coverage::LeftOut(_)));
+        let has_no_path =
+            recovery.coverage.values().all(|it| matches!(it, Coverage::NotOffered | Coverage::LeftOut(_)));
         // Injected faults, such as restarts, test a service even if it has no recovery.
         if has_no_path && !recovery.faults.is_empty() {
             return false;
@@ -194,28 +189,22 @@ pub(crate) fn coverage(recovery: &RecoverySummary, item_program_count: u64) -> E
     for (path, coverage) in &recovery.coverage {
         evidence.add(path.subject().name, coverage.clone());
     }
-    // This option (`--minutes` or `--steps`) has left room only for the *probes*, the short programs that test whether a feature is
-    // offered.
+    // This option (`--minutes` or `--steps`) has left room only for the *probes*, the short programs that test whether
+    // a feature is offered.
     if let Some(option) = &recovery.option_that_left_only_probes {
         let subject = "random recovery programs, so only plain items were recovered";
         evidence.add(subject, Coverage::left_out(option));
     }
     for (fault, count) in &recovery.faults {
         let coverage = match count {
-            0 => Coverage::missing(
-                "no program got as far as this fault",
-                "raise --steps or --minutes",
-            ),
+            0 => Coverage::missing("no program got as far as this fault", "raise --steps or --minutes"),
             _ => Coverage::Judged,
         };
         evidence.add(&format!("{}s", fault.noun()), coverage);
     }
     // These saved cases were skipped because Lookback cannot restart the service.
     for case_id in &recovery.lacked_restarts {
-        evidence.add(
-            case_id,
-            Coverage::missing("it needs a restart", "add --persistent"),
-        );
+        evidence.add(case_id, Coverage::missing("it needs a restart", "add --persistent"));
     }
     let of_items = match item_program_count {
         0 => Coverage::left_out("--focus"),

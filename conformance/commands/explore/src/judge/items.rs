@@ -1,7 +1,7 @@
 //! Compares each response to an item program with that of a reference service.
 //!
-//! An *item program* is a random sequence of reads, writes and table operations. The search and the shrinker run one with
-//! [`ServicePair::run`].
+//! An *item program* is a random sequence of reads, writes and table operations. The search and the shrinker run one
+//! with [`ServicePair::run`].
 
 mod allowed;
 pub mod coverage;
@@ -51,11 +51,11 @@ pub struct ServicePair {
     pub matchers: Arc<Matchers>,
     /// The prefix of all table names.
     pub prefix: String,
-    /// Whether to delete the tables of a program when it ends. That is needless if both services are in-process models, which are dropped
-    /// with the program.
+    /// Whether to delete the tables of a program when it ends. That is needless if both services are in-process models,
+    /// which are dropped with the program.
     pub tears_down: bool,
-    /// Whether Lookback advances the target's wall clock, but not its monotonic clock. A token may then not expire on a correct target, so
-    /// the steps that depend on such a timer are left out.
+    /// Whether Lookback advances the target's wall clock, but not its monotonic clock. A token may then not expire on a
+    /// correct target, so the steps that depend on such a timer are left out.
     pub has_unmoved_timers: bool,
 }
 
@@ -66,13 +66,9 @@ impl ServicePair {
     }
 
     /// Like [`Self::run`], but waits at most `wait_max` each time, for example for a table to become active.
-    pub(crate) async fn run_within(
-        &self,
-        program: &Program,
-        name: &str,
-        wait_max: Duration,
-    ) -> ProgramResult {
-        // An attempt is spoilt if a retry may have applied a write twice. This has the index of that write for each such attempt.
+    pub(crate) async fn run_within(&self, program: &Program, name: &str, wait_max: Duration) -> ProgramResult {
+        // An attempt is spoilt if a retry may have applied a write twice. This has the index of that write for each
+        // such attempt.
         let mut spoilers = Vec::new();
         let mut earlier_differences = Vec::new();
         let mut prefix = format!("{}-{name}", self.prefix);
@@ -128,25 +124,25 @@ impl ServicePair {
     pub(crate) async fn reconnects(&self) -> bool {
         let target = (self.target)();
         let probe = Request::of(Operation::ListTables.name(), &json!({ "Limit": 1 }));
-        Backoff::default()
-            .send(target.as_ref(), &probe)
-            .await
-            .is_ok()
+        Backoff::default().send(target.as_ref(), &probe).await.is_ok()
     }
 
-    /// The position of the entry that matches `difference` in the list of known differences; `None` if the difference is new.
+    /// The position of the entry that matches `difference` in the list of known differences; `None` if the difference
+    /// is new.
     pub fn known(&self, difference: &DifferingStep) -> Option<usize> {
         self.matchers.find(&difference.cause, &difference.request)
     }
 }
 
-/// When a program begins, if the target's clock can be moved. That follows from its tables, so it stays while its steps are shrunk.
+/// When a program begins, if the target's clock can be moved. That follows from its tables, so it stays while its steps
+/// are shrunk.
 pub(crate) fn time_of_day_s(target: &dyn Target, program: &Program) -> Option<u32> {
     let has_movable_clock = target.describe().movable_clock;
     has_movable_clock.then(|| Circumstances::time_of_day_of(&json!(program.tables)))
 }
 
-/// The write that has spoilt so many attempts in a row that its failure is no accident. `spoilers` has its index for each attempt.
+/// The write that has spoilt so many attempts in a row that its failure is no accident. `spoilers` has its index for
+/// each attempt.
 fn steady_failure(spoilers: &[usize]) -> Option<usize> {
     let [first, others @ ..] = spoilers.last_chunk::<STRIKES_MAX>()?;
     others.iter().all(|it| it == first).then_some(*first)

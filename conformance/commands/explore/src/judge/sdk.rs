@@ -1,5 +1,5 @@
-//! Implements `explore --sdk`: sends requests through the typed client of `aws-sdk-dynamodb`, to find responses that the SDK cannot
-//! parse. Needs the Cargo feature `sdk`.
+//! Implements `explore --sdk`: sends requests through the typed client of `aws-sdk-dynamodb`, to find responses that
+//! the SDK cannot parse. Needs the Cargo feature `sdk`.
 //!
 //! `cli/search.rs` calls [`SdkCheck::wrap`] before the recovery programs run, and [`SdkCheck::report`] after them.
 
@@ -43,10 +43,7 @@ impl SdkCheck {
     pub fn report(&self, summary: &mut RecoverySummary, gate: &FailingCauses) {
         for (operation, error) in self.errors().iter() {
             let cause = format!("aws-sdk-dynamodb cannot parse an answer to {operation}");
-            summary.add(
-                FailureGroup::new(Tier::Behaviour, cause, error.clone()),
-                gate,
-            );
+            summary.add(FailureGroup::new(Tier::Behaviour, cause, error.clone()), gate);
         }
     }
 }

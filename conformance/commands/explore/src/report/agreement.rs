@@ -1,12 +1,13 @@
-//! Finds responses on which several services agree with each other but not with the reference model, for `explore --agree`. These are the
-//! most likely defects of the model.
+//! Finds responses on which several services agree with each other but not with the reference model, for
+//! `explore --agree`. These are the most likely defects of the model.
 //!
-//! The services, or *targets*, must have run the same programs. Each target's report groups its differences from the model into classes,
-//! called [causes](Cause). A cause includes a summary of the target's response, so targets agree if they have the same cause for the same
-//! request of the same program.
+//! The services, or *targets*, must have run the same programs. Each target's report groups its differences from the
+//! model into classes, called [causes](Cause). A cause includes a summary of the target's response, so targets agree if
+//! they have the same cause for the same request of the same program.
 //!
-//! Each target may also have a file of known differences ([`KnownCauses`]). Its entries, the *classifications*, give a difference a
-//! [`EvidenceClass`], which says whether documentation, a recorded AWS response or neither shows that the model is right.
+//! Each target may also have a file of known differences ([`KnownCauses`]). Its entries, the *classifications*, give a
+//! difference a [`EvidenceClass`], which says whether documentation, a recorded AWS response or neither shows that the
+//! model is right.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,24 +28,19 @@ pub(crate) const SIDES: usize = 3;
 pub struct Agreement {
     /// How the targets' common response differs from the model's.
     pub cause: ItemCause,
-    /// For each agreeing target, by name, the classes that its file of known differences gives to these requests, without duplicates.
-    /// `None` stands for a request that no entry of the file matches.
+    /// For each agreeing target, by name, the classes that its file of known differences gives to these requests,
+    /// without duplicates. `None` stands for a request that no entry of the file matches.
     pub sides: BTreeMap<String, Vec<Option<EvidenceClass>>>,
     /// The requests on which the targets agree, in program order.
     pub requests: Vec<DifferingExample>,
 }
 
 impl Agreement {
-    /// Whether the known differences of at least one target cite documentation or a recorded AWS response which shows that the model is
-    /// right. The targets gave the same response, so that evidence holds against all of them.
+    /// Whether the known differences of at least one target cite documentation or a recorded AWS response which shows
+    /// that the model is right. The targets gave the same response, so that evidence holds against all of them.
     pub(crate) fn is_decided(&self) -> bool {
         let mut classes = self.sides.values().flatten();
-        classes.any(|class| {
-            matches!(
-                class,
-                Some(EvidenceClass::RecordSaysModel | EvidenceClass::DocumentSaysModel)
-            )
-        })
+        classes.any(|class| matches!(class, Some(EvidenceClass::RecordSaysModel | EvidenceClass::DocumentSaysModel)))
     }
 }
 
@@ -54,9 +50,9 @@ type Respondents = BTreeMap<String, Option<EvidenceClass>>;
 /// The requests that showed one cause, each with the targets on which it did.
 type Requests = BTreeMap<DifferingExample, Respondents>;
 
-/// The responses on which at least `targets_min` targets agree: the [undecided](Agreement::is_decided) ones first, and within each half the
-/// most frequent first. The differences in each report are first classified anew by its target's entry in `known`. If a target has no
-/// entry, all its differences are unclassified.
+/// The responses on which at least `targets_min` targets agree: the [undecided](Agreement::is_decided) ones first, and
+/// within each half the most frequent first. The differences in each report are first classified anew by its target's
+/// entry in `known`. If a target has no entry, all its differences are unclassified.
 ///
 /// # Errors
 /// The reports have different seeds, or `known` contains an invalid regular expression.
@@ -90,17 +86,12 @@ pub(crate) fn agreements(
     Ok(agreements)
 }
 
-/// Adds the target of `report` to each request on which it differed from the model. The report was classified with `known`.
-fn add_report(
-    requests_by_cause: &mut BTreeMap<ItemCause, Requests>,
-    report: ItemReport,
-    known: &KnownCauses,
-) {
+/// Adds the target of `report` to each request on which it differed from the model. The report was classified with
+/// `known`.
+fn add_report(requests_by_cause: &mut BTreeMap<ItemCause, Requests>, report: ItemReport, known: &KnownCauses) {
     for cause_report in report.causes {
         // `judged` is the index of the known difference that matches this cause, if any does.
-        let classification = cause_report
-            .judged
-            .and_then(|index| known.causes.get(index));
+        let classification = cause_report.judged.and_then(|index| known.causes.get(index));
         let class = classification.map(|it| it.class);
         let requests = requests_by_cause.entry(cause_report.cause).or_default();
         for example in cause_report.examples {
@@ -112,11 +103,7 @@ fn add_report(
 
 /// Keeps the requests on which at least `targets_min` targets showed `cause`.
 fn agreement_for_cause(cause: ItemCause, requests: Requests, targets_min: usize) -> Agreement {
-    let mut agreement = Agreement {
-        cause,
-        sides: BTreeMap::new(),
-        requests: Vec::new(),
-    };
+    let mut agreement = Agreement { cause, sides: BTreeMap::new(), requests: Vec::new() };
     for (example, respondents) in requests {
         if respondents.len() < targets_min {
             continue;
@@ -134,10 +121,7 @@ fn agreement_for_cause(cause: ItemCause, requests: Requests, targets_min: usize)
 
 /// The agreements as text for a terminal.
 pub fn text(agreements: &[Agreement], targets_min: usize, target_count: usize) -> String {
-    let undecided = agreements
-        .iter()
-        .filter(|agreement| !agreement.is_decided())
-        .count();
+    let undecided = agreements.iter().filter(|agreement| !agreement.is_decided()).count();
     let mut text = format!(
         "{} that at least {targets_min} of {target_count} services give alike, to the same requests, and the model does not; {undecided} not judged, for lack of evidence\n",
         counted(agreements.len(), "answer")
@@ -162,10 +146,7 @@ fn write_agreement(text: &mut String, agreement: &Agreement) {
     let first = agreement.requests.first();
     let program = first.map_or(0, |it| it.program);
     let request = first.map_or("", |it| it.request.as_str());
-    let _ = writeln!(
-        text,
-        "\n{times}: {operation}, {kind}{at} (program {program})"
-    );
+    let _ = writeln!(text, "\n{times}: {operation}, {kind}{at} (program {program})");
     let _ = writeln!(text, "  {}", describe_targets(agreement));
     let _ = writeln!(text, "  request   {}", truncate(request));
     let _ = writeln!(text, "  model     {}", truncate(&cause.expected));
@@ -176,10 +157,7 @@ fn write_agreement(text: &mut String, agreement: &Agreement) {
 fn describe_targets(agreement: &Agreement) -> String {
     let mut targets = Vec::new();
     for (name, classes) in &agreement.sides {
-        let labels: Vec<&str> = classes
-            .iter()
-            .map(|it| it.map_or("not classified", EvidenceClass::words))
-            .collect();
+        let labels: Vec<&str> = classes.iter().map(|it| it.map_or("not classified", EvidenceClass::words)).collect();
         targets.push(format!("{name} ({})", labels.join("; ")));
     }
     targets.join(", ")
@@ -213,10 +191,7 @@ mod tests {
             expected: String::new(),
             found: String::new(),
             examples: (1..=*count)
-                .map(|program| DifferingExample {
-                    program,
-                    request: r#"{"TableName":"t"}"#.to_owned(),
-                })
+                .map(|program| DifferingExample { program, request: r#"{"TableName":"t"}"#.to_owned() })
                 .collect(),
         };
         ItemReport {
@@ -271,12 +246,8 @@ mod tests {
     }
 
     fn answers(agreements: &[Agreement]) -> Vec<&str> {
-        let texts = agreements
-            .iter()
-            .map(|agreement| agreement.cause.found.as_str());
-        texts
-            .map(|text| text.trim_start_matches("ValidationException: "))
-            .collect()
+        let texts = agreements.iter().map(|agreement| agreement.cause.found.as_str());
+        texts.map(|text| text.trim_start_matches("ValidationException: ")).collect()
     }
 
     #[test]
@@ -289,12 +260,7 @@ mod tests {
 
     #[test]
     fn agreements_decided_by_evidence_come_last() {
-        let found = agreements(
-            three_reports(),
-            &[known_causes_with_evidence("three")],
-            ALL_TARGETS,
-        )
-        .unwrap();
+        let found = agreements(three_reports(), &[known_causes_with_evidence("three")], ALL_TARGETS).unwrap();
         assert_eq!(answers(&found), ["two", "three"]);
         assert!(found[1].is_decided() && !found[0].is_decided());
     }
@@ -320,12 +286,7 @@ mod tests {
 
     #[test]
     fn the_text_names_targets_and_classes() {
-        let found = agreements(
-            three_reports(),
-            &[known_causes_with_evidence("three")],
-            ALL_TARGETS,
-        )
-        .unwrap();
+        let found = agreements(three_reports(), &[known_causes_with_evidence("three")], ALL_TARGETS).unwrap();
         insta::assert_snapshot!(text(&found, ALL_TARGETS, ALL_TARGETS));
     }
 }

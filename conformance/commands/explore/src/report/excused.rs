@@ -1,9 +1,9 @@
-//! Reports the *excused* differences: those between the service and the reference model that do not fail a run, because nothing shows which
-//! of the two behaves like DynamoDB.
+//! Reports the *excused* differences: those between the service and the reference model that do not fail a run, because
+//! nothing shows which of the two behaves like DynamoDB.
 //!
-//! For each response field and error, `corpus/api/fields.txt` has either evidence of what DynamoDB does, or a *doubt*: a reason why a
-//! correct service may differ from the model. The report groups the differences by their doubts, in lines of the form
-//! `COUNT in SUBJECTS: DOUBT`.
+//! For each response field and error, `corpus/api/fields.txt` has either evidence of what DynamoDB does, or a *doubt*:
+//! a reason why a correct service may differ from the model. The report groups the differences by their doubts, in
+//! lines of the form `COUNT in SUBJECTS: DOUBT`.
 
 use std::collections::BTreeMap;
 
@@ -37,12 +37,7 @@ impl Excused {
             0 => String::new(),
             count => format!(" and {count} more"),
         };
-        format!(
-            "    {} in {}{more}: {}\n",
-            self.count,
-            shown.join(", "),
-            self.reason
-        )
+        format!("    {} in {}{more}: {}\n", self.count, shown.join(", "), self.reason)
     }
 }
 
@@ -52,12 +47,9 @@ impl ItemReport {
         let mut by_reason = BTreeMap::new();
         for report in self.without_evidence() {
             let cause = &report.cause;
-            // `examples` has every request with this cause. The doubt is looked up for each, because it may depend on the request.
-            for reason in report
-                .examples
-                .iter()
-                .filter_map(|it| cause.doubt(&it.request))
-            {
+            // `examples` has every request with this cause. The doubt is looked up for each, because it may depend on
+            // the request.
+            for reason in report.examples.iter().filter_map(|it| cause.doubt(&it.request)) {
                 let excused = by_reason.entry(reason).or_insert_with(|| Excused {
                     reason,
                     count: 0,
@@ -87,8 +79,8 @@ impl ItemReport {
     }
 }
 
-/// The innermost field in which the responses differ, or else the operation. `cause.at` is a path into the response, and the names of
-/// DynamoDB's fields are those of its segments that begin with a capital.
+/// The innermost field in which the responses differ, or else the operation. `cause.at` is a path into the response,
+/// and the names of DynamoDB's fields are those of its segments that begin with a capital.
 fn subject_of(cause: &ItemCause) -> &str {
     let mut names = cause.at.rsplit('/');
     let name = names.find(|it| it.starts_with(char::is_uppercase));

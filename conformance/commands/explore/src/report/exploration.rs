@@ -1,5 +1,5 @@
-//! Formats the results of a whole run, both recovery and item programs, as text, JSON and JUnit entries. `cli/output.rs` prints the
-//! failures between the opening and the closing of the text.
+//! Formats the results of a whole run, both recovery and item programs, as text, JSON and JUnit entries.
+//! `cli/output.rs` prints the failures between the opening and the closing of the text.
 //!
 //! Each cause, the symptom by which failures are grouped, is one JUnit entry.
 
@@ -17,7 +17,8 @@ use crate::judge::recovery::RecoverySummary;
 use crate::settings::MODEL;
 
 impl Exploration {
-    /// Adds each cause, and each reason why something was not compared, to `gate`, which collects the entries of the JUnit report.
+    /// Adds each cause, and each reason why something was not compared, to `gate`, which collects the entries of the
+    /// JUnit report.
     pub fn add_to(&self, gate: &mut Gate<'_>) {
         if let Some(comparison) = &self.against_service {
             comparison.add_to(gate, &self.items.command);
@@ -40,12 +41,7 @@ impl Exploration {
         let recovery = &self.recovery;
         for finding in &recovery.findings {
             let example = format!("{}\n{}", truncate(&finding.detail), self.items.command);
-            gate.add(
-                "recovery",
-                &finding.cause,
-                self.status(finding.is_new),
-                &example,
-            );
+            gate.add("recovery", &finding.cause, self.status(finding.is_new), &example);
         }
         for (feature, reason) in &recovery.left_out {
             // A missing feature that the expectations record as offered is a finding, and was already added above.
@@ -82,12 +78,7 @@ impl Exploration {
         reasons.extend_from_slice(&self.recovery.not_compared);
         reasons.extend_from_slice(&self.items.gaps);
         for reason in &reasons {
-            gate.add(
-                "run",
-                &truncate(reason),
-                Status::NotJudged,
-                &self.items.command,
-            );
+            gate.add("run", &truncate(reason), Status::NotJudged, &self.items.command);
         }
         for [subject, why, remedy] in self.evidence().missing() {
             let explanation = format!("{why}; {remedy}");
@@ -123,9 +114,7 @@ impl Exploration {
         let items = &self.items;
         let first_line = format!("{}, seed {}\n", items.target, items.seed);
         match deciders(&self.recovery, items.programs, &items.against) {
-            Some(deciders) => {
-                first_line + &wrapped(&format!("decided by {deciders}"), 2, columns())
-            }
+            Some(deciders) => first_line + &wrapped(&format!("decided by {deciders}"), 2, columns()),
             None => first_line,
         }
     }
@@ -142,7 +131,8 @@ impl Exploration {
         if self.items.interrupted {
             text += "ended early: it was interrupted\n";
         }
-        // `verdict` returns the words of the JSON report, which cannot change because scripts read them. The text has its own for two.
+        // `verdict` returns the words of the JSON report, which cannot change because scripts read them. The text has
+        // its own for two.
         let verdict = match self.exit_status() {
             FAILED => "fail",
             NOT_JUDGED => "not judged",
@@ -170,23 +160,14 @@ impl Exploration {
                 self.not_compared().into_iter().chain(missing).collect()
             }
         };
-        let report = WithOutcome {
-            run: self,
-            outcome: self.verdict(),
-            not_compared,
-            excused: self.items.excused(),
-        };
+        let report = WithOutcome { run: self, outcome: self.verdict(), not_compared, excused: self.items.excused() };
         serde_json::to_string_pretty(&report).unwrap_or_default() + "\n"
     }
 }
 
-/// What says which results are right, for each kind of program that has run. `reference` is the name of the service that has given the
-/// expected responses of item programs, which in a report of an earlier release may be a URL.
-pub(crate) fn deciders(
-    recovery: &RecoverySummary,
-    item_program_count: u64,
-    reference: &str,
-) -> Option<String> {
+/// What says which results are right, for each kind of program that has run. `reference` is the name of the service
+/// that has given the expected responses of item programs, which in a report of an earlier release may be a URL.
+pub(crate) fn deciders(recovery: &RecoverySummary, item_program_count: u64, reference: &str) -> Option<String> {
     let mut deciders = Vec::new();
     if recovery.replayed > 0 {
         deciders.push("what each saved case expects".to_owned());

@@ -1,8 +1,9 @@
-//! Formats the part of the text report about recovery programs and saved cases, for `report::exploration`. `{}` prints all of a
-//! [`RecoverySummary`], as `--verbose` does, and `{:#}` prints its outline.
+//! Formats the part of the text report about recovery programs and saved cases, for `report::exploration`. `{}` prints
+//! all of a [`RecoverySummary`], as `--verbose` does, and `{:#}` prints its outline.
 //!
-//! A *saved case* is a failure that an earlier run wrote to the `--regressions` folder, and that this run has replayed. A *finding* stands
-//! for all failures with one symptom, its *cause*. It is *new*, and fails the run, unless it is expected or less severe than `--tier`.
+//! A *saved case* is a failure that an earlier run wrote to the `--regressions` folder, and that this run has replayed.
+//! A *finding* stands for all failures with one symptom, its *cause*. It is *new*, and fails the run, unless it is
+//! expected or less severe than `--tier`.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -46,10 +47,7 @@ impl RecoverySummary {
     fn write_saved_cases(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.replayed > 0 {
             let heading = &format!("saved cases: {} replayed", self.replayed);
-            let listing = ReplayListing {
-                heading,
-                cases: &self.saved_cases,
-            };
+            let listing = ReplayListing { heading, cases: &self.saved_cases };
             write!(out, "{listing}")?;
         }
         match self.only_observed {
@@ -65,22 +63,15 @@ impl RecoverySummary {
             let steps = counted(self.steps, "step");
             let programs = counted(self.programs, "program");
             let rate = self.steps as f64 / self.took_s;
-            writeln!(
-                out,
-                "recovery: {steps} in {programs}, {:.1} s, {rate:.0} steps/s",
-                self.took_s
-            )?;
+            writeln!(out, "recovery: {steps} in {programs}, {:.1} s, {rate:.0} steps/s", self.took_s)?;
         }
         if !self.faults.is_empty() {
-            let counts: Vec<String> = self
-                .faults
-                .iter()
-                .map(|(fault, count)| counted(*count, fault.noun()))
-                .collect();
+            let counts: Vec<String> = self.faults.iter().map(|(fault, count)| counted(*count, fault.noun())).collect();
             writeln!(out, "  faults: {}", counts.join(", "))?;
         }
         let has_untested_fault = self.faults.values().any(|count| *count == 0);
-        // Without a new finding this line is not needed: the end of the report then names each fault that was never injected.
+        // Without a new finding this line is not needed: the end of the report then names each fault that was never
+        // injected.
         if has_untested_fault && self.has_new_findings() {
             writeln!(out, "  not judged: the faults that were never injected")?;
         }
@@ -100,11 +91,7 @@ impl RecoverySummary {
         if !named.is_empty() {
             write!(out, "; not tried: {}", named.join(", "))?;
             if open_count > named.len() {
-                write!(
-                    out,
-                    " and {} more (--json has all)",
-                    open_count - named.len()
-                )?;
+                write!(out, " and {} more (--json has all)", open_count - named.len())?;
             }
         }
         writeln!(out)
@@ -114,19 +101,11 @@ impl RecoverySummary {
     fn write_omissions(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let features: Vec<&str> = self.left_out.keys().map(String::as_str).collect();
         if !features.is_empty() {
-            writeln!(
-                out,
-                "  left out: {} (--verbose says why)",
-                features.join(", ")
-            )?;
+            writeln!(out, "  left out: {} (--verbose says why)", features.join(", "))?;
         }
         let expected_count = self.expected_findings().count();
         if expected_count > 0 {
-            writeln!(
-                out,
-                "  expected, or below --tier: {}",
-                counted(expected_count, "cause")
-            )?;
+            writeln!(out, "  expected, or below --tier: {}", counted(expected_count, "cause"))?;
         }
         Ok(())
     }
@@ -146,9 +125,7 @@ impl RecoverySummary {
 
     /// The findings that are expected, or below `--tier`.
     fn expected_findings(&self) -> impl Iterator<Item = &FailureGroup> {
-        self.findings
-            .iter()
-            .filter(|it| !it.is_new && !it.is_excused)
+        self.findings.iter().filter(|it| !it.is_new && !it.is_excused)
     }
 
     fn write_excused_findings(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -162,13 +139,7 @@ impl RecoverySummary {
             writeln!(out, "\nexpected, or below --tier:")?;
         }
         for finding in self.expected_findings() {
-            writeln!(
-                out,
-                "  {:6}  {}: {}",
-                finding.count,
-                finding.tier.word(),
-                finding.cause
-            )?;
+            writeln!(out, "  {:6}  {}: {}", finding.count, finding.tier.word(), finding.cause)?;
         }
         Ok(())
     }
@@ -193,11 +164,7 @@ fn write_list(out: &mut fmt::Formatter<'_>, label: &str, lines: &[String]) -> fm
         writeln!(out, "  {label}: {}", truncate(line))?;
     }
     if distinct.len() > LISTED_MAX {
-        writeln!(
-            out,
-            "  and {} more (--json has them all)",
-            distinct.len() - LISTED_MAX
-        )?;
+        writeln!(out, "  and {} more (--json has them all)", distinct.len() - LISTED_MAX)?;
     }
     Ok(())
 }

@@ -18,8 +18,7 @@ const LISTED_MAX: usize = 5;
 const LABEL_WIDTH: usize = 12;
 const SUITE: &str = "against the other service";
 
-const NO_PROOF: &str =
-    "This run does not show that either service is right. Explore each without --against for that.";
+const NO_PROOF: &str = "This run does not show that either service is right. Explore each without --against for that.";
 
 impl ServiceComparison {
     /// The verdict in one line.
@@ -61,21 +60,14 @@ impl ServiceComparison {
             Tier::Data => Severity::WrongItems,
             _ => Severity::default(),
         };
-        let title = format!(
-            "{label}  {}: {}",
-            self.culprit(difference),
-            difference.headline
-        );
+        let title = format!("{label}  {}: {}", self.culprit(difference), difference.headline);
         let mut story = Story::new(severity, title);
         story.events.clone_from(&difference.events);
         if story.events.is_empty() {
             story.fact("step", &difference.step);
         }
         // A story wants the wrong result last.
-        let mut results = [
-            ("endpoint", difference.endpoint.as_str()),
-            ("against", difference.against.as_str()),
-        ];
+        let mut results = [("endpoint", difference.endpoint.as_str()), ("against", difference.against.as_str())];
         if difference.wrong == Wrong::Endpoint {
             results.reverse();
         }
@@ -174,10 +166,7 @@ impl ServiceComparison {
 
     /// Adds the entries of the JUnit report. What is wrong on both services appears as skipped.
     pub(crate) fn add_to(&self, gate: &mut Gate<'_>, command: &str) {
-        for (differences, status) in [
-            (&self.differences, Status::Unexpected),
-            (&self.unproven, Status::NotJudged),
-        ] {
+        for (differences, status) in [(&self.differences, Status::Unexpected), (&self.unproven, Status::NotJudged)] {
             for difference in differences {
                 // The name has no URL, so that it is the same in every run.
                 let wrong = match difference.wrong {
@@ -193,10 +182,7 @@ impl ServiceComparison {
         for reason in &self.not_judged {
             gate.add(SUITE, reason, Status::NotJudged, command);
         }
-        for (label, texts) in [
-            ("wrong alike", &self.wrong_alike),
-            ("unsteady", &self.unsteady),
-        ] {
+        for (label, texts) in [("wrong alike", &self.wrong_alike), ("unsteady", &self.unsteady)] {
             for text in texts {
                 gate.add(SUITE, &format!("{label}: {text}"), Status::Expected, "");
             }

@@ -1,6 +1,7 @@
-//! Describes a failure that has not been shrunk as a [`Story`]: the title, requests, and expected and actual results that a report
-//! prints. A [`FailureGroup`] is a failure of a recovery program, and a [`CauseReport`] is one of item programs. Each stands for all
-//! failures with one symptom, their *cause*. In item programs, `expected` is the reference's response and `found` is the target's.
+//! Describes a failure that has not been shrunk as a [`Story`]: the title, requests, and expected and actual results
+//! that a report prints. A [`FailureGroup`] is a failure of a recovery program, and a [`CauseReport`] is one of item
+//! programs. Each stands for all failures with one symptom, their *cause*. In item programs, `expected` is the
+//! reference's response and `found` is the target's.
 
 mod differences;
 
@@ -20,7 +21,8 @@ use crate::judge::items::places::{ANY, OMITTED_SEGMENTS, differing_places, gener
 use crate::judge::recovery::FailureGroup;
 use differences::without_common_parts;
 
-/// The minimum number of requests with one cause before the title names what they have in common. With fewer, that may be chance.
+/// The minimum number of requests with one cause before the title names what they have in common. With fewer, that may
+/// be chance.
 const EXAMPLES_MIN: usize = 3;
 /// The maximum length of an error message in a title.
 const MESSAGE_CHARS_MAX: usize = 110;
@@ -41,13 +43,13 @@ impl FailureGroup {
             }
         };
         story.severity = self.severity();
-        // A `Refusal` goal is a request that the service must reject. It prints as "OPERATION with OBSTACLE", so putting it in place of
-        // the operation's name makes the title say why a rejection was expected.
+        // A `Refusal` goal is a request that the service must reject. It prints as "OPERATION with OBSTACLE", so
+        // putting it in place of the operation's name makes the title say why a rejection was expected.
         if let Some(goal @ Goal::Refusal(operation, _)) = &self.goal_of_step() {
             story.title = story.title.replacen(operation.name(), &goal.to_string(), 1);
         }
-        // A finding with a heading of its own, such as the title of a saved case, keeps it. `fault` is the injected fault, if any, without
-        // which the failure does not occur.
+        // A finding with a heading of its own, such as the title of a saved case, keeps it. `fault` is the injected
+        // fault, if any, without which the failure does not occur.
         if let Some(heading) = &self.heading {
             story.title.clone_from(heading);
         } else if let Some(needed) = &self.fault {
@@ -58,10 +60,7 @@ impl FailureGroup {
         }
         if !self.company.is_empty() {
             let others = lookback_command::counted(self.company.len(), "other program");
-            story.fact(
-                "beside",
-                &format!("it passes alone, and fails with {others}, which its case keeps"),
-            );
+            story.fact("beside", &format!("it passes alone, and fails with {others}, which its case keeps"));
         }
         story
     }
@@ -71,13 +70,12 @@ impl FailureGroup {
         let step = self.step?;
         // `whole` is the unshrunk program. Each of its goals comes with the range of steps that pursue it.
         let mut goals = self.whole.as_ref()?.script.goals();
-        goals
-            .find(|(_, steps)| *steps.start() == step)
-            .map(|(goal, _)| goal)
+        goals.find(|(_, steps)| *steps.start() == step).map(|(goal, _)| goal)
     }
 }
 
-/// Parses the JSON body out of a response that the report stores as text. `None` if there is no body, or it was truncated.
+/// Parses the JSON body out of a response that the report stores as text. `None` if there is no body, or it was
+/// truncated.
 fn body(response: &str) -> Option<Value> {
     let start = response.find('{')?;
     response.get(start..)?.parse().ok()
@@ -109,18 +107,15 @@ impl CauseReport {
         let cause = &self.cause;
         let ShownResponses { expected, got } = self.shown_responses();
         let shorten = |error: &str| plain::cut(&plain::names(error), MESSAGE_CHARS_MAX).to_string();
-        // Wrong rejections, or wrong acceptances, of one operation differ only in the error message, so the title includes it.
+        // Wrong rejections, or wrong acceptances, of one operation differ only in the error message, so the title
+        // includes it.
         let message = match cause.severity() {
             Severity::Rejection => format!(": {}", shorten(&got)),
             Severity::Acceptance => format!(" ({})", shorten(&expected)),
             _ => String::new(),
         };
         let symptom = cause.swapped_errors().unwrap_or_else(|| cause.symptom());
-        let title = format!(
-            "{}{} {symptom}{message}",
-            cause.operation,
-            self.common_triggers()
-        );
+        let title = format!("{}{} {symptom}{message}", cause.operation, self.common_triggers());
         let mut story = Story::new(cause.severity(), title);
         story.events = cause.events(self.first_request());
         story.sides(&expected, &[("got", &got)]);
@@ -130,8 +125,8 @@ impl CauseReport {
         story
     }
 
-    /// A phrase for the features that all requests with this cause share, such as " with Limit". It follows the operation's name in the
-    /// title, and may be empty.
+    /// A phrase for the features that all requests with this cause share, such as " with Limit". It follows the
+    /// operation's name in the title, and may be empty.
     fn common_triggers(&self) -> String {
         if self.examples.len() < EXAMPLES_MIN {
             return String::new();
@@ -147,18 +142,13 @@ impl CauseReport {
     fn shown_responses(&self) -> ShownResponses {
         // Unless the difference is within the bodies, the error or the success of each response says it all.
         if self.cause.kind != DifferenceKind::Body {
-            return ShownResponses {
-                expected: outcome(&self.expected),
-                got: outcome(&self.found),
-            };
+            return ShownResponses { expected: outcome(&self.expected), got: outcome(&self.found) };
         }
         // Show as little as identifies the difference: one value, else the parts that differ, else the whole responses.
-        self.values_at_place()
-            .or_else(|| self.differing_parts())
-            .unwrap_or_else(|| ShownResponses {
-                expected: self.expected.replace("HTTP 200 ", ""),
-                got: self.found.replace("HTTP 200 ", ""),
-            })
+        self.values_at_place().or_else(|| self.differing_parts()).unwrap_or_else(|| ShownResponses {
+            expected: self.expected.replace("HTTP 200 ", ""),
+            got: self.found.replace("HTTP 200 ", ""),
+        })
     }
 
     /// Both bodies without what they have in common.
@@ -169,27 +159,19 @@ impl CauseReport {
             part if part == *own => part.to_string(),
             part => format!("{part} (only what differs)"),
         };
-        Some(ShownResponses {
-            expected: shown(&expected, &found),
-            got: shown(&found, &expected),
-        })
+        Some(ShownResponses { expected: shown(&expected, &found), got: shown(&found, &expected) })
     }
 
-    /// The expected and the actual value at the first location where the bodies differ in the way that this cause describes.
+    /// The expected and the actual value at the first location where the bodies differ in the way that this cause
+    /// describes.
     fn values_at_place(&self) -> Option<ShownResponses> {
         let expected = body(&self.expected)?;
         let found = body(&self.found)?;
         // The prefix marks a difference that was found by reading an updated item back, and is no part of the path.
         let at = self.cause.at.trim_start_matches(READ_BACK_PREFIX);
         let pointer = pointer_to_difference(&expected, &found, at)?;
-        let shown = |body: &Value| {
-            body.pointer(&pointer)
-                .map_or("nothing".into(), Value::to_string)
-        };
-        Some(ShownResponses {
-            expected: format!("{pointer}: {}", shown(&expected)),
-            got: shown(&found),
-        })
+        let shown = |body: &Value| body.pointer(&pointer).map_or("nothing".into(), Value::to_string);
+        Some(ShownResponses { expected: format!("{pointer}: {}", shown(&expected)), got: shown(&found) })
     }
 }
 
@@ -199,15 +181,15 @@ fn triggers(request: &str) -> BTreeSet<Trigger> {
     Trigger::all_of(&json)
 }
 
-/// A JSON pointer to the first place where the bodies differ whose *generic path* is `at`. A generic path omits the names of
-/// tables and attributes, so for `/Item/../S` the result may be `/Item/colour`.
+/// A JSON pointer to the first place where the bodies differ whose *generic path* is `at`. A generic path omits the
+/// names of tables and attributes, so for `/Item/../S` the result may be `/Item/colour`.
 fn pointer_to_difference(expected: &Value, found: &Value, at: &str) -> Option<String> {
     for mut place in differing_places(expected, found) {
         if generic_path(&place.path) != at {
             continue;
         }
-        // A path with omitted names ends in a type tag, or in a member of a cancellation reason. Show the enclosing object, so that a
-        // value appears with its tag.
+        // A path with omitted names ends in a type tag, or in a member of a cancellation reason. Show the enclosing
+        // object, so that a value appears with its tag.
         if at.contains(OMITTED_SEGMENTS) {
             place.path.pop();
         }

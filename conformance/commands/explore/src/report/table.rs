@@ -1,8 +1,8 @@
-//! Renders the known differences between each service and the reference model for `explore --known`: a table of counts, and a list of the
-//! differences for which no evidence shows which side is right.
+//! Renders the known differences between each service and the reference model for `explore --known`: a table of counts,
+//! and a list of the differences for which no evidence shows which side is right.
 //!
-//! The input is each service's file of known differences. Its counts come from one run, the *measured* run. A service whose file records no
-//! such run is left out.
+//! The input is each service's file of known differences. Its counts come from one run, the *measured* run. A service
+//! whose file records no such run is left out.
 
 use std::fmt::Write as _;
 
@@ -33,11 +33,7 @@ fn write_row(text: &mut String, known: &KnownCauses) {
     let Some(measured) = &known.measured else {
         return;
     };
-    let title = if known.versions.is_empty() {
-        known.target.clone()
-    } else {
-        known.versions.join(", ")
-    };
+    let title = if known.versions.is_empty() { known.target.clone() } else { known.versions.join(", ") };
     let accepted_percent = measured.accepted as f64 * 100.0 / measured.steps.max(1) as f64;
     let _ = writeln!(
         text,
@@ -56,18 +52,14 @@ fn write_undecided(text: &mut String, known: &KnownCauses) {
     if known.measured.is_none() || undecided.is_empty() {
         return;
     }
-    let _ = writeln!(
-        text,
-        "\nNot judged with {}, for lack of a record or a document, and how often:\n",
-        known.target
-    );
+    let _ = writeln!(text, "\nNot judged with {}, for lack of a record or a document, and how often:\n", known.target);
     for cause in undecided {
         let _ = writeln!(text, "- {} ({})", cause.about, cause.seen);
     }
 }
 
-/// A table cell such as `3 causes, 120`: the number of distinct differences (*causes*) that have this kind of evidence, and the number of
-/// calls that showed them.
+/// A table cell such as `3 causes, 120`: the number of distinct differences (*causes*) that have this kind of evidence,
+/// and the number of calls that showed them.
 fn class_cell(known: &KnownCauses, class: EvidenceClass) -> String {
     let causes = seen_causes(known, class);
     let call_count: u64 = causes.iter().map(|it| it.seen).sum();

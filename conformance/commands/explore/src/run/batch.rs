@@ -1,15 +1,13 @@
-//! Merges the responses to a BatchWriteItem or BatchGetItem that needed several calls. A service may leave part of a batch unprocessed
-//! (clauses ITEM-016 and ITEM-017). So `Side`, which sends the calls to one of the two compared services, resends that part, and only the
-//! merged response is compared.
+//! Merges the responses to a BatchWriteItem or BatchGetItem that needed several calls. A service may leave part of a
+//! batch unprocessed (clauses ITEM-016 and ITEM-017). So `Side`, which sends the calls to one of the two compared
+//! services, resends that part, and only the merged response is compared.
 
 use serde_json::{Map, Value};
 
-/// The RequestItems to resend, if `response` has processed some of `requested` but not all. DynamoDB never succeeds without processing
-/// anything, so such a response also gives `None`, and is compared as it is.
+/// The RequestItems to resend, if `response` has processed some of `requested` but not all. DynamoDB never succeeds
+/// without processing anything, so such a response also gives `None`, and is compared as it is.
 pub(crate) fn remainder<'r>(requested: &Value, response: &'r Value) -> Option<&'r Value> {
-    let unprocessed = response
-        .get("UnprocessedItems")
-        .or(response.get("UnprocessedKeys"))?;
+    let unprocessed = response.get("UnprocessedItems").or(response.get("UnprocessedKeys"))?;
     let count = request_count(unprocessed);
     let is_complete = count == 0;
     let has_made_progress = count < request_count(requested);
@@ -26,8 +24,8 @@ fn request_count(tables: &Value) -> usize {
     lists.map(Vec::len).sum()
 }
 
-/// Adds the items, the capacity and the metrics of an `earlier` response to the `later` one. The unprocessed requests of `earlier` are not
-/// added, because they have been resent.
+/// Adds the items, the capacity and the metrics of an `earlier` response to the `later` one. The unprocessed requests
+/// of `earlier` are not added, because they have been resent.
 pub(crate) fn join(later: &mut Value, earlier: &Value) {
     let Some(later) = later.as_object_mut() else {
         return;
@@ -49,7 +47,8 @@ enum ListMerge {
     Concatenate,
     /// Elements with the same `TableName` are added up.
     SumByTable,
-    /// Of two elements with the same `ItemCollectionKey`, the later stays, because a collection's size is an estimate and not a sum.
+    /// Of two elements with the same `ItemCollectionKey`, the later stays, because a collection's size is an estimate
+    /// and not a sum.
     KeepLaterOfCollection,
 }
 
@@ -99,11 +98,7 @@ mod tests {
     #[test]
     fn only_a_response_that_makes_progress_is_continued() {
         let requested = json!({"t": {"Keys": [1, 2]}});
-        for (keys, is_continued) in [
-            (json!([]), false),
-            (json!([2]), true),
-            (json!([1, 2]), false),
-        ] {
+        for (keys, is_continued) in [(json!([]), false), (json!([2]), true), (json!([1, 2]), false)] {
             let response = json!({"UnprocessedKeys": {"t": {"Keys": keys}}});
             assert_eq!(remainder(&requested, &response).is_some(), is_continued);
         }

@@ -1,7 +1,7 @@
 //! Reads all pages of a Query or Scan and joins them, because two services may end their pages in different places.
 //!
-//! A [`Side`] is one of the two services that a program of item operations is compared on. `Side::call` uses this for the steps that ask
-//! for all pages. Any other step gets one full page.
+//! A [`Side`] is one of the two services that a program of item operations is compared on. `Side::call` uses this for
+//! the steps that ask for all pages. Any other step gets one full page.
 
 use lookback_cases::json::Json as _;
 use lookback_cases::run::Answer;
@@ -16,12 +16,13 @@ use super::side::{CallOutcome, Side};
 /// The maximum number of Scan segments to read. If a Scan has more, only its first response is compared.
 pub(crate) const SEGMENTS_MAX: i64 = 8;
 
-/// The name of a member that is added to the joined response if the service never returns a last page. Its value says why reading was given
-/// up, and shows as a difference from the other service.
+/// The name of a member that is added to the joined response if the service never returns a last page. Its value says
+/// why reading was given up, and shows as a difference from the other service.
 pub(crate) const NO_LAST_PAGE: &str = "(no last page)";
 
 impl Side {
-    /// Fills up a short page. Any other response is returned as it is, and so is a page whose successors cannot be read.
+    /// Fills up a short page. Any other response is returned as it is, and so is a page whose successors cannot be
+    /// read.
     pub(super) async fn fill_page(&self, request: &Request, first: Answer) -> CallOutcome {
         let Some(mut page) = ShortPage::of(request, &first) else {
             return first.into();
@@ -38,8 +39,9 @@ impl Side {
         }
     }
 
-    /// Follows LastEvaluatedKey from the `first` page to the last page of every segment, and joins the pages. In a parallel Scan, `first`
-    /// is taken to be of segment 0. If a later request fails, its outcome is returned in place of the pages.
+    /// Follows LastEvaluatedKey from the `first` page to the last page of every segment, and joins the pages. In a
+    /// parallel Scan, `first` is taken to be of segment 0. If a later request fails, its outcome is returned in place
+    /// of the pages.
     pub(super) async fn read_all_pages(&self, step: &ProgramStep, first: Answer) -> CallOutcome {
         // A body that is no JSON object cannot be given a cursor, so its only response is compared.
         let Ok(Value::Object(request)) = serde_json::from_str::<Value>(&step.text()) else {
@@ -57,8 +59,7 @@ impl Side {
         let mut cursors = Cursors::default();
         loop {
             joined.add(&page);
-            let start_key = match cursors.follow(page.at("/LastEvaluatedKey"), joined.item_count())
-            {
+            let start_key = match cursors.follow(page.at("/LastEvaluatedKey"), joined.item_count()) {
                 Ok(key) => key,
                 Err(why) => {
                     joined.pagination_error = Some(why);
@@ -92,23 +93,17 @@ struct PagedRead {
 
 impl PagedRead {
     fn new(request: Map<String, Value>) -> Self {
-        let segment_count = request
-            .get("TotalSegments")
-            .and_then(Value::as_i64)
-            .unwrap_or(1);
-        Self {
-            request,
-            segment_count,
-        }
+        let segment_count = request.get("TotalSegments").and_then(Value::as_i64).unwrap_or(1);
+        Self { request, segment_count }
     }
 
     fn is_parallel_scan(&self) -> bool {
         self.segment_count > 1
     }
 
-    /// Whether the first page is the whole result, and can be compared as it is. That is never so for a read with a `Limit`: one service
-    /// may return all items without a cursor, and the other the same items with a cursor to an empty page. Both responses have to be joined
-    /// to look alike.
+    /// Whether the first page is the whole result, and can be compared as it is. That is never so for a read with a
+    /// `Limit`: one service may return all items without a cursor, and the other the same items with a cursor to an
+    /// empty page. Both responses have to be joined to look alike.
     fn is_complete_with(&self, first: &Answer) -> bool {
         let has_next_page = cursor(first.at("/LastEvaluatedKey")).is_some();
         !has_next_page && !self.is_parallel_scan() && !self.request.contains_key("Limit")
@@ -141,9 +136,7 @@ struct JoinedPages {
 impl JoinedPages {
     fn add(&mut self, page: &Answer) {
         if let Some(items) = page.at("/Items").and_then(Value::as_array) {
-            self.items
-                .get_or_insert_default()
-                .extend(items.iter().cloned());
+            self.items.get_or_insert_default().extend(items.iter().cloned());
         }
         let number = |name: &str| page.at(name).and_then(Value::as_i64).unwrap_or(0);
         self.count += number("/Count");

@@ -1,4 +1,5 @@
-//! Bounds the wait of an item program for a change that no status announces: the end of a lag, or of a temporary refusal.
+//! Bounds the wait of an item program for a change that no status announces: the end of a lag, or of a temporary
+//! refusal.
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -8,7 +9,8 @@ use lookback_client::wait::grace::{Awaited, GRACE, Graces, SHORT_GRACE};
 
 use super::side::Side;
 
-/// A real clock has to allow at least this much. Otherwise the service may only be slow, and the rest of the program is not judged.
+/// A real clock has to allow at least this much. Otherwise the service may only be slow, and the rest of the program is
+/// not judged.
 const WAIT_MIN: Duration = Duration::from_secs(5);
 
 /// A process explores one service, so its search, its second runs and its shrinker all learn from the same graces.
@@ -22,7 +24,8 @@ pub(crate) struct Patience<'s> {
 }
 
 impl<'s> Patience<'s> {
-    /// Gives the service `limit` by its own clock. A movable clock spends that at once, and only a grace in real time follows.
+    /// Gives the service `limit` by its own clock. A movable clock spends that at once, and only a grace in real time
+    /// follows.
     pub fn new(side: &'s Side, awaited: Awaited, limit: Duration) -> Self {
         let real_limit = if !GRACES.may_help(&awaited) {
             SHORT_GRACE
@@ -32,11 +35,7 @@ impl<'s> Patience<'s> {
             limit
         };
         let wait = Wait::new(real_limit.min(side.wait_max())).with_virtual_limit(limit);
-        Self {
-            side,
-            awaited,
-            wait,
-        }
+        Self { side, awaited, wait }
     }
 
     /// Lets time pass, and returns how much. `None` if none is left.

@@ -1,11 +1,12 @@
-//! Runs recovery programs as test cases, on the service or on the reference model. The search, the shrinker and the replay of saved cases
-//! all run their programs through this file.
+//! Runs recovery programs as test cases, on the service or on the reference model. The search, the shrinker and the
+//! replay of saved cases all run their programs through this file.
 //!
-//! [`Explorer::execute`] takes generated programs, and returns an [`Execution`] for each. [`Explorer::run_cases`] takes finished cases.
-//! Both hand them to the [`Engine`].
+//! [`Explorer::execute`] takes generated programs, and returns an [`Execution`] for each. [`Explorer::run_cases`] takes
+//! finished cases. Both hand them to the [`Engine`].
 //!
-//! A generated program has two forms: [`Drawn`] is what the generator returns, and the *case*, a [`Program`], is the same converted for the
-//! runner. A *fault* is a failure that a program injects on purpose, such as a restart of the service.
+//! A generated program has two forms: [`Drawn`] is what the generator returns, and the *case*, a [`Program`], is the
+//! same converted for the runner. A *fault* is a failure that a program injects on purpose, such as a restart of the
+//! service.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
@@ -59,8 +60,8 @@ pub(crate) struct Execution {
     pub redraw: Redraw,
     /// Whether the search ran out of time before the program finished.
     pub is_cut_off: bool,
-    /// If set, its findings and recoveries are reported, but it is left out of the counts of programs and steps, and an inconclusive
-    /// ending is not reported.
+    /// If set, its findings and recoveries are reported, but it is left out of the counts of programs and steps, and an
+    /// inconclusive ending is not reported.
     pub is_uncounted: bool,
     /// For each cause (class of failures) whose case was rerun and checked on the model, what that has shown.
     pub explanations: BTreeMap<String, Explanation>,
@@ -82,7 +83,8 @@ struct Finished {
 }
 
 impl Explorer {
-    /// The options of the runner for the next batch, in which no wait takes more than `wait_s_max` seconds of real time.
+    /// The options of the runner for the next batch, in which no wait takes more than `wait_s_max` seconds of real
+    /// time.
     pub(crate) fn options(&self, wait_s_max: u64) -> Options {
         let defaults = Options::new();
         let batch_number = self.batch_count.fetch_add(1, Ordering::Relaxed);
@@ -95,7 +97,8 @@ impl Explorer {
         }
     }
 
-    /// Which programs run again if their results are final. The search examines its failures later, and only one for each cause.
+    /// Which programs run again if their results are final. The search examines its failures later, and only one for
+    /// each cause.
     pub(crate) fn reruns(&self) -> RerunPolicy {
         RerunPolicy {
             doubts_clock: self.settings.confirms,
@@ -110,41 +113,26 @@ impl Explorer {
     }
 
     /// Runs cases concurrently. The results are sorted by id.
-    pub(crate) async fn run_cases(
-        &self,
-        cases: &[Program],
-        wait_s_max: u64,
-    ) -> Result<Vec<CaseResult>, TargetLost> {
+    pub(crate) async fn run_cases(&self, cases: &[Program], wait_s_max: u64) -> Result<Vec<CaseResult>, TargetLost> {
         let engine = self.engine(self.options(wait_s_max), self.reruns());
         let runs = in_own_task(engine, cases.to_vec(), |_| {}).await?;
         Ok(runs.into_iter().map(|run| run.result).collect())
     }
 
     /// Runs a program once, whatever its result is.
-    pub(crate) async fn run_once(
-        &self,
-        program: Program,
-    ) -> Result<Option<CaseResult>, TargetLost> {
-        let engine = self.engine(
-            self.options(self.settings.wait_s_max),
-            RerunPolicy::default(),
-        );
+    pub(crate) async fn run_once(&self, program: Program) -> Result<Option<CaseResult>, TargetLost> {
+        let engine = self.engine(self.options(self.settings.wait_s_max), RerunPolicy::default());
         let mut runs = in_own_task(engine, vec![program], |_| {}).await?;
         Ok(runs.pop().map(|run| run.result))
     }
 
-    /// If a program with injected faults has failed, reruns it without them, up to its last failing step. The result shows which
-    /// findings depend on a fault.
-    pub(crate) async fn run_without_faults(
-        &self,
-        execution: &mut Execution,
-    ) -> Result<(), TargetLost> {
+    /// If a program with injected faults has failed, reruns it without them, up to its last failing step. The result
+    /// shows which findings depend on a fault.
+    pub(crate) async fn run_without_faults(&self, execution: &mut Execution) -> Result<(), TargetLost> {
         let script = &execution.program.script;
         // A finding without a step needs the whole program.
-        let failed_steps = execution
-            .counted_findings()
-            .into_iter()
-            .map(|it| it.step.index.unwrap_or(LAST_POSSIBLE_STEP));
+        let failed_steps =
+            execution.counted_findings().into_iter().map(|it| it.step.index.unwrap_or(LAST_POSSIBLE_STEP));
         let Some(last_step) = failed_steps.max() else {
             return Ok(());
         };
@@ -173,8 +161,7 @@ impl Explorer {
             batch.push(Prepared { planned, case });
         }
         // The runner takes one deadline for all its cases, so the programs that ignore it need a call of their own.
-        let (unlimited, limited): (Vec<_>, Vec<_>) =
-            batch.iter().partition(|it| it.planned.ignores_time_limit);
+        let (unlimited, limited): (Vec<_>, Vec<_>) = batch.iter().partition(|it| it.planned.ignores_time_limit);
         let no_deadline = None;
         let (mut results, of_limited) = futures::try_join!(
             self.run_prepared(&unlimited, wait_s_max, no_deadline, &on_finished),
@@ -209,14 +196,8 @@ impl Explorer {
                 on_finished(&program.planned);
             }
         };
-        let options = Options {
-            stops_at: until,
-            ..self.options(wait_s_max)
-        };
-        let reruns = RerunPolicy {
-            doubts_clock: false,
-            ..self.reruns()
-        };
+        let options = Options { stops_at: until, ..self.options(wait_s_max) };
+        let reruns = RerunPolicy { doubts_clock: false, ..self.reruns() };
         let runs = in_own_task(self.engine(options, reruns), cases, report).await?;
         let is_late = until.is_some_and(|deadline| Instant::now() >= deadline);
         let mut results = BTreeMap::new();
@@ -256,11 +237,7 @@ impl Execution {
 
     /// The runner's findings that count against the service.
     pub fn counted_findings(&self) -> Vec<&Finding> {
-        self.run
-            .failure
-            .iter()
-            .flat_map(Findings::counted)
-            .collect()
+        self.run.failure.iter().flat_map(Findings::counted).collect()
     }
 
     /// The steps at which the runner has found something wrong.
@@ -275,8 +252,8 @@ impl Execution {
     }
 }
 
-/// Runs programs in a task of their own, because comparing their items in the caller's task would block all others. Calls
-/// `on_finished` as each ends.
+/// Runs programs in a task of their own, because comparing their items in the caller's task would block all others.
+/// Calls `on_finished` as each ends.
 async fn in_own_task(
     engine: Engine,
     programs: Vec<Program>,
@@ -297,18 +274,18 @@ async fn in_own_task(
 
 /// Why a case does not pass on the reference model; `None` if it does.
 ///
-/// The model runs twice. With its `exact` choices the case must pass. With its `adversarial` choices, the worst behaviour that the
-/// documentation permits, the case must not fail but may be inconclusive.
+/// The model runs twice. With its `exact` choices the case must pass. With its `adversarial` choices, the worst
+/// behaviour that the documentation permits, the case must not fail but may be inconclusive.
 pub(crate) async fn model_failure(case: &Program, identities: Identities) -> Option<String> {
     let case = case.clone();
-    // The in-process model never yields, so spawn a task. In the caller's task it would block the programs that run on the service.
+    // The in-process model never yields, so spawn a task. In the caller's task it would block the programs that run on
+    // the service.
     let task = tokio::spawn(async move {
         let exact = run_on_model(&case, Choices::exact(), &identities).await?;
         if exact.verdict != Verdict::Pass {
             return Err(explanation(&exact));
         }
-        let adversarial =
-            run_on_model(&case, Choices::adversarial(ADVERSARIAL_SEED), &identities).await?;
+        let adversarial = run_on_model(&case, Choices::adversarial(ADVERSARIAL_SEED), &identities).await?;
         if adversarial.verdict == Verdict::Fail {
             return Err(explanation(&adversarial));
         }
@@ -317,15 +294,8 @@ pub(crate) async fn model_failure(case: &Program, identities: Identities) -> Opt
     joined(task.await).err()
 }
 
-async fn run_on_model(
-    case: &Program,
-    choices: Choices,
-    identities: &Identities,
-) -> Result<CaseResult, String> {
-    let settings = Settings {
-        choices,
-        ..Settings::default()
-    };
+async fn run_on_model(case: &Program, choices: Choices, identities: &Identities) -> Result<CaseResult, String> {
+    let settings = Settings { choices, ..Settings::default() };
     let model = Model::new(settings).with_identities(identities.clone());
     // The number keeps the tables of concurrent cases apart, and this model runs only one.
     let case_number = 0;

@@ -1,8 +1,9 @@
-//! Runs an item program (a random list of item and table requests) on one *side*: one of the two services whose responses are compared. It
-//! retries by the [policy of all programs](retry), waits for asynchronous changes, and joins pages and partial batches, so that legal
-//! differences in timing and paging do not show in the comparison.
+//! Runs an item program (a random list of item and table requests) on one *side*: one of the two services whose
+//! responses are compared. It retries by the [policy of all programs](retry), waits for asynchronous changes, and joins
+//! pages and partial batches, so that legal differences in timing and paging do not show in the comparison.
 //!
-//! A program names its tables by placeholders, such as `${t}`. Each side replaces them by its own names and ARNs before it sends a request.
+//! A program names its tables by placeholders, such as `${t}`. Each side replaces them by its own names and ARNs before
+//! it sends a request.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
@@ -39,16 +40,8 @@ struct TableSlot {
 }
 
 const TABLES: [TableSlot; 2] = [
-    TableSlot {
-        placeholder: FIRST_TABLE,
-        arn_placeholder: "${t.arn}",
-        suffix: "-t",
-    },
-    TableSlot {
-        placeholder: SECOND_TABLE,
-        arn_placeholder: "${u.arn}",
-        suffix: "-u",
-    },
+    TableSlot { placeholder: FIRST_TABLE, arn_placeholder: "${t.arn}", suffix: "-t" },
+    TableSlot { placeholder: SECOND_TABLE, arn_placeholder: "${u.arn}", suffix: "-u" },
 ];
 
 /// Stands in for the ARN of a table whose creation returned none.
@@ -194,12 +187,11 @@ impl Side {
         lock(&self.changes).clone()
     }
 
-    /// The first server error or lost connection of this step that a retry has got past. Those of its polls are forgotten.
+    /// The first server error or lost connection of this step that a retry has got past. Those of its polls are
+    /// forgotten.
     pub(crate) fn take_setback(&self, step: &ProgramStep) -> Option<CallOutcome> {
         let setbacks = std::mem::take(&mut *lock(&self.setbacks));
-        let first = setbacks
-            .into_iter()
-            .find(|(operation, _)| *operation == step.operation);
+        let first = setbacks.into_iter().find(|(operation, _)| *operation == step.operation);
         first.map(|(_, outcome)| outcome)
     }
 
@@ -211,8 +203,8 @@ impl Side {
         }
     }
 
-    /// Sends the step's request. If that succeeds, it also waits until a changed table is ACTIVE, resends the unprocessed part of a batch,
-    /// and fills up a short page, or follows all pages where the step asks for that.
+    /// Sends the step's request. If that succeeds, it also waits until a changed table is ACTIVE, resends the
+    /// unprocessed part of a batch, and fills up a short page, or follows all pages where the step asks for that.
     pub async fn call(&self, step: &ProgramStep) -> CallOutcome {
         // A step may ask for time to pass before its request.
         let pause = Duration::from_secs(step.gap_s.into());
@@ -237,9 +229,7 @@ impl Side {
                 self.wait_until_active(table_name(step)).await;
                 CallOutcome::Answer(first)
             }
-            Some(Operation::BatchWriteItem | Operation::BatchGetItem) => {
-                self.finish_batch(step, first).await
-            }
+            Some(Operation::BatchWriteItem | Operation::BatchGetItem) => self.finish_batch(step, first).await,
             _ => match step.reading {
                 Reading::Pages => self.read_all_pages(step, *first).await,
                 Reading::Whole => self.fill_page(&request, *first).await,
@@ -252,9 +242,7 @@ impl Side {
     fn note_arn(&self, placeholder: &str, answer: &Answer) {
         if let Some(slot) = TABLES.iter().find(|it| it.placeholder == placeholder) {
             let arn = answer.text("/TableDescription/TableArn").unwrap_or(NO_ARN);
-            lock(&self.arns)
-                .entry(slot.placeholder)
-                .or_insert_with(|| arn.to_owned());
+            lock(&self.arns).entry(slot.placeholder).or_insert_with(|| arn.to_owned());
         }
     }
 
@@ -282,8 +270,7 @@ impl Side {
 
     /// Sends the unprocessed part of a batch again until none is left, and joins the responses.
     async fn finish_batch(&self, step: &ProgramStep, mut answer: Box<Answer>) -> CallOutcome {
-        let mut request: Map<String, Value> =
-            serde_json::from_str(&step.text()).unwrap_or_default();
+        let mut request: Map<String, Value> = serde_json::from_str(&step.text()).unwrap_or_default();
         while let Some(earlier) = &answer.json
             && let Some(requested) = request.get_mut("RequestItems")
             && let Some(remainder) = batch::remainder(requested, earlier)
@@ -296,7 +283,8 @@ impl Side {
             };
             if let Some(json) = &mut later.json {
                 batch::join(json, earlier);
-                // Keep the bytes in step with the JSON, because the comparison takes responses with equal bytes to be equal.
+                // Keep the bytes in step with the JSON, because the comparison takes responses with equal bytes to be
+                // equal.
                 later.raw.body = json.to_string().into_bytes();
             }
             answer = later;
@@ -309,9 +297,7 @@ impl Side {
         let request = json!({ "TableName": name }).to_string();
         let mut wait = Wait::new(self.wait_max);
         while self.timed_out().is_none() {
-            let described = self
-                .send(Operation::DescribeTable.name(), request.clone())
-                .await;
+            let described = self.send(Operation::DescribeTable.name(), request.clone()).await;
             if !may_still_become_active(&described) {
                 return;
             }
@@ -325,7 +311,8 @@ impl Side {
         }
     }
 
-    /// Finds out whether a table that is not ACTIVE in time is only slow. If it will never be ACTIVE, this sets `unfinished`.
+    /// Finds out whether a table that is not ACTIVE in time is only slow. If it will never be ACTIVE, this sets
+    /// `unfinished`.
     async fn examine_table(&self, name: &str) {
         let input = json!({ "TableName": self.named(name.to_owned()) });
         let poll = Request::of(Operation::DescribeTable.name(), &input);
@@ -335,11 +322,12 @@ impl Side {
         }
     }
 
-    /// Deletes every table that the program may have created. Errors are ignored here: `lookback explore` reports leftover tables
-    /// when it ends.
+    /// Deletes every table that the program may have created. Errors are ignored here: `lookback explore` reports
+    /// leftover tables when it ends.
     pub(crate) async fn tear_down(&self) {
         let mut ledger = lock(&self.ledger).clone();
-        // Do not wait if a table is known never to become ACTIVE. The clean-up would spend all of `wait_max` on it again.
+        // Do not wait if a table is known never to become ACTIVE. The clean-up would spend all of `wait_max` on it
+        // again.
         let mut wait = Wait::new(match self.unfinished() {
             Some(_) => Duration::ZERO,
             None => self.wait_max,
@@ -351,10 +339,7 @@ impl Side {
 
     /// The request whose `text` has placeholders for table names.
     pub(crate) fn request(&self, operation: &str, text: String) -> Request {
-        Request {
-            body: self.named(text).into_bytes(),
-            ..Request::of(operation, &Value::Null)
-        }
+        Request { body: self.named(text).into_bytes(), ..Request::of(operation, &Value::Null) }
     }
 
     /// Sends a request whose `text` has placeholders for table names.
@@ -397,7 +382,8 @@ impl Side {
     pub fn unnamed(&self, text: &str) -> String {
         let mut text = text.to_owned();
         for slot in &TABLES {
-            // Replace the ARN first, because it contains the name. Skip an ARN that is not well-formed, which might match unrelated text.
+            // Replace the ARN first, because it contains the name. Skip an ARN that is not well-formed, which might
+            // match unrelated text.
             if let Some(arn) = lock(&self.arns).get(slot.placeholder)
                 && arn.starts_with("arn:aws")
             {
@@ -416,9 +402,7 @@ impl Side {
 /// Whether it is worth polling again after this outcome of DescribeTable.
 fn may_still_become_active(described: &CallOutcome) -> bool {
     match described {
-        CallOutcome::Answer(answer) if answer.is_ok() => {
-            !answer.at("/Table").is_some_and(is_active)
-        }
+        CallOutcome::Answer(answer) if answer.is_ok() => !answer.at("/Table").is_some_and(is_active),
         CallOutcome::Answer(answer) => {
             // A new table may be invisible for a moment (clause TABLE-002).
             let is_not_visible_yet = answer.error() == Some("ResourceNotFoundException");

@@ -1,5 +1,5 @@
-//! Reads and removes saved case files, and detects whether a user or another run has changed them. `Entry` and `Drafts` check this
-//! before they overwrite or remove a file.
+//! Reads and removes saved case files, and detects whether a user or another run has changed them. `Entry` and `Drafts`
+//! check this before they overwrite or remove a file.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -64,15 +64,15 @@ pub(super) fn files_in(folder: &Path, extension: &str) -> Vec<PathBuf> {
 /// Removes a file. It is no error if another run has done so first.
 pub(super) fn remove(path: &Path) -> Result<(), CommandError> {
     match std::fs::remove_file(path) {
-        Err(why) if why.kind() != ErrorKind::NotFound => Err(CommandError(format!(
-            "cannot remove {}: {why}; remove it yourself",
-            path.display()
-        ))),
+        Err(why) if why.kind() != ErrorKind::NotFound => {
+            Err(CommandError(format!("cannot remove {}: {why}; remove it yourself", path.display())))
+        }
         _ => Ok(()),
     }
 }
 
-/// Whether Lookback saved this case and nobody has edited it since, according to its checksum. Reformatting is not an edit.
+/// Whether Lookback saved this case and nobody has edited it since, according to its checksum. Reformatting is not an
+/// edit.
 pub(crate) fn is_as_saved(case: &Case) -> bool {
     let saved_crc = case.found().and_then(|it| it.case_crc);
     saved_crc == Some(case_crc(&case.source))

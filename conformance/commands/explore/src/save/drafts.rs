@@ -1,12 +1,12 @@
 //! Tracks the saved cases of a folder, so that each defect is saved once.
 //!
-//! Failures are grouped by their *cause*, a text such as `point in time: missing items`. The search saves a *draft*, a case that is not
-//! shrunk yet, as soon as it finds a new cause, so that an interrupted or killed run loses none. `Saver` later shrinks the draft, and
-//! [`Drafts::store`] replaces it in one of the ways that [`Stored`] lists. If several causes shrink to the same calls, one case covers them
-//! all, and is identified by the first of them.
+//! Failures are grouped by their *cause*, a text such as `point in time: missing items`. The search saves a *draft*, a
+//! case that is not shrunk yet, as soon as it finds a new cause, so that an interrupted or killed run loses none.
+//! `Saver` later shrinks the draft, and [`Drafts::store`] replaces it in one of the ways that [`Stored`] lists. If
+//! several causes shrink to the same calls, one case covers them all, and is identified by the first of them.
 //!
-//! The *test* of a case is its pytest file. An [`FailingProgram`] is a case in memory, and `entry.found` is the metadata that its file keeps in the
-//! field `found`: the causes, whether the case is shrunk, and checksums.
+//! The *test* of a case is its pytest file. An [`FailingProgram`] is a case in memory, and `entry.found` is the
+//! metadata that its file keeps in the field `found`: the causes, whether the case is shrunk, and checksums.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -28,7 +28,8 @@ use crate::run::lock;
 pub(crate) enum Stored {
     /// In a case file of its own, usually with a test.
     Own(Paths),
-    /// In a case file without a test. Its *lookalike*, another case that seems to show the same defect, already has one.
+    /// In a case file without a test. Its *lookalike*, another case that seems to show the same defect, already has
+    /// one.
     Lookalike { case: PathBuf, lookalike: PathBuf },
     /// As a further cause of an existing case that makes the same calls, or shows the same defect.
     Merged { case: PathBuf },
@@ -52,12 +53,7 @@ impl Drafts {
     }
 
     pub(crate) fn in_folder(folder: Folder, target: Option<&str>, command: String) -> Self {
-        Self {
-            folder,
-            target: target.unwrap_or(super::DEFAULT_TARGET).to_owned(),
-            command,
-            entries: Mutex::default(),
-        }
+        Self { folder, target: target.unwrap_or(super::DEFAULT_TARGET).to_owned(), command, entries: Mutex::default() }
     }
 
     pub(crate) fn entries(&self) -> MutexGuard<'_, BTreeMap<String, FailingProgram>> {
@@ -69,7 +65,8 @@ impl Drafts {
         self.entries().get(first_cause).cloned()
     }
 
-    /// The first cause of each case that is worth shrinking further: it is not shrunk, and has no lookalike with a test.
+    /// The first cause of each case that is worth shrinking further: it is not shrunk, and has no lookalike with a
+    /// test.
     pub(crate) fn unshrunk(&self) -> Vec<String> {
         let entries = self.entries();
         entries
@@ -105,7 +102,8 @@ impl Drafts {
         }
     }
 
-    /// Saves a case that has just failed on the service and passed on the model. If it cannot be written, the search goes on.
+    /// Saves a case that has just failed on the service and passed on the model. If it cannot be written, the search
+    /// goes on.
     pub(crate) fn add(&self, mut entry: FailingProgram) {
         match entry.write_case(&self.folder) {
             Ok(_) => self.note(entry),
@@ -130,13 +128,11 @@ impl Drafts {
                 return self.merge(entry, lookalike, shrunk, corpus);
             }
             // The user may have committed this case, so it stays.
-            Some(SavedFile {
-                path: lookalike, ..
-            }) => {
+            Some(SavedFile { path: lookalike, .. }) => {
                 entry.replace_case(shrunk, &self.command);
                 entry.remove_test()?;
-                // Mark the case as a draft although it is shrunk. If the lookalike is fixed and this case still fails, a later run then
-                // takes it up again and writes its test.
+                // Mark the case as a draft although it is shrunk. If the lookalike is fixed and this case still fails,
+                // a later run then takes it up again and writes its test.
                 entry.found.shrunk = false;
                 let case = entry.write_case(&self.folder)?;
                 Stored::Lookalike { case, lookalike }
@@ -172,24 +168,18 @@ impl Drafts {
         corpus: &Corpus,
     ) -> Result<Stored, CommandError> {
         entry.remove_files()?;
-        let known = self
-            .entries()
-            .values()
-            .find(|it| it.path() == Some(&existing.path))
-            .cloned();
+        let known = self.entries().values().find(|it| it.path() == Some(&existing.path)).cloned();
         let Some(mut known) = known else {
             return self.adopt(entry, existing, shrunk, corpus);
         };
         known.found.causes.append(&mut entry.found.causes);
-        // Only a file that this run has written, and that nobody has changed since, is rewritten. Otherwise the further causes are only
-        // kept in memory.
+        // Only a file that this run has written, and that nobody has changed since, is rewritten. Otherwise the further
+        // causes are only kept in memory.
         if !known.is_from_earlier_run && existing.is_untouched() {
             known.write_case(&self.folder)?;
         }
         self.note(known);
-        Ok(Stored::Merged {
-            case: existing.path,
-        })
+        Ok(Stored::Merged { case: existing.path })
     }
 
     /// Makes `existing`, a case file that this run does not track yet, the file of `entry`, and writes its test.
@@ -202,11 +192,8 @@ impl Drafts {
     ) -> Result<Stored, CommandError> {
         entry.replace_case(shrunk, &self.command);
         // If the test cannot be written, the case is still registered before the error is returned.
-        let test = if shrunk.deserves_test() {
-            entry.write_test(shrunk, &self.folder, corpus).map(Some)
-        } else {
-            Ok(None)
-        };
+        let test =
+            if shrunk.deserves_test() { entry.write_test(shrunk, &self.folder, corpus).map(Some) } else { Ok(None) };
         let case = existing.path.clone();
         entry.file = Some(existing);
         // The file is from another run, so it is treated like a replayed one, and not rewritten.
@@ -215,28 +202,19 @@ impl Drafts {
         Ok(Stored::Own(Paths { case, test: test? }))
     }
 
-    /// Registers a case from the folder that this run has rerun, and that still fails. If a user has written or edited it, it is marked as
-    /// shrunk: only drafts are shrunk and replaced, so it is never overwritten.
+    /// Registers a case from the folder that this run has rerun, and that still fails. If a user has written or edited
+    /// it, it is marked as shrunk: only drafts are shrunk and replaced, so it is never overwritten.
     pub(crate) fn add_replayed(&self, case: &Case, findings: &Findings, failure: TrackedFailure) {
         // The id of a replayed case is its path.
         let path = PathBuf::from(&case.id);
-        let name = path
-            .file_stem()
-            .unwrap_or_default()
-            .to_string_lossy()
-            .into_owned();
-        let mut found = case
-            .found()
-            .unwrap_or_else(|| Found::new(case.title.clone(), findings.tier()));
+        let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+        let mut found = case.found().unwrap_or_else(|| Found::new(case.title.clone(), findings.tier()));
         if !is_as_saved(case) {
             found.shrunk = true;
         }
         self.note(FailingProgram {
             defect: LikelyDefect::of_case(case, &failure),
-            file: Some(SavedFile {
-                path,
-                content: case.source.clone(),
-            }),
+            file: Some(SavedFile { path, content: case.source.clone() }),
             is_from_earlier_run: true,
             ..FailingProgram::of_case(name, case, failure, found)
         });
@@ -244,10 +222,7 @@ impl Drafts {
 }
 
 /// The file of another case that has a test for the defect of `entry`.
-fn tested_lookalike(
-    entries: &BTreeMap<String, FailingProgram>,
-    entry: &FailingProgram,
-) -> Option<SavedFile> {
+fn tested_lookalike(entries: &BTreeMap<String, FailingProgram>, entry: &FailingProgram) -> Option<SavedFile> {
     let defect = entry.defect.as_ref()?;
     for other in entries.values() {
         let is_lookalike = other.path() != entry.path() && other.defect.as_ref() == Some(defect);

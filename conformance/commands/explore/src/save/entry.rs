@@ -1,8 +1,8 @@
-//! An entry is a failing program together with the two files in which it is saved: a JSON case and a pytest file (its *test*). `Drafts`
-//! keeps one entry for each saved case.
+//! An entry is a failing program together with the two files in which it is saved: a JSON case and a pytest file (its
+//! *test*). `Drafts` keeps one entry for each saved case.
 //!
-//! An entry may be saved as soon as it is found, and again once it is shrunk. Users and other runs may edit the files meanwhile, so a file
-//! is replaced or removed only if it is unchanged.
+//! An entry may be saved as soon as it is found, and again once it is shrunk. Users and other runs may edit the files
+//! meanwhile, so a file is replaced or removed only if it is unchanged.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,11 +32,13 @@ pub(crate) struct FailingProgram {
     pub content: Content,
     /// How the program fails on the service.
     pub failure: TrackedFailure,
-    /// Whether the program has never failed as a case, so that `failure` only quotes the item program that it was made from.
+    /// Whether the program has never failed as a case, so that `failure` only quotes the item program that it was made
+    /// from.
     pub is_unrepeated: bool,
     /// The metadata in the file's field `found`: the causes, whether the case is shrunk, and checksums.
     pub found: Found,
-    /// Equal for two entries that seem to show the same defect. It is known once the program has been shrunk or replayed.
+    /// Equal for two entries that seem to show the same defect. It is known once the program has been shrunk or
+    /// replayed.
     pub defect: Option<LikelyDefect>,
     /// Where the case is, once it is saved.
     pub file: Option<SavedFile>,
@@ -51,7 +53,8 @@ pub(crate) enum Content {
     Script { script: Arc<Script>, why: String },
     /// The entry's own `program`, which has been edited since it was drawn.
     Program { why: String },
-    /// A case that is JSON already, and is saved unchanged: a replayed file, the output of the shrinker, or a case for an item program.
+    /// A case that is JSON already, and is saved unchanged: a replayed file, the output of the shrinker, or a case for
+    /// an item program.
     Written(Value),
 }
 
@@ -79,8 +82,8 @@ impl FailingProgram {
         }
     }
 
-    /// Creates an unsaved entry for `other`, a different defect that the shrinker found while shrinking this one. `command` is the command
-    /// line that its case cites as its source.
+    /// Creates an unsaved entry for `other`, a different defect that the shrinker found while shrinking this one.
+    /// `command` is the command line that its case cites as its source.
     pub fn of_other(&self, other: &Reproduction, command: &str) -> Self {
         let tier = other.failure.finding().tier().unwrap_or(Tier::Behaviour);
         let mut entry = Self {
@@ -127,9 +130,9 @@ impl FailingProgram {
 
     /// The entry as a loaded case; `None` if it is not a valid one.
     ///
-    /// The shrinker takes a case and not a program, because it also serves `lookback check`. It tells from the case file whether the steps
-    /// are generated or written by hand, and edits handwritten ones less freely. That is why the program is turned into JSON here and
-    /// loaded again, which happens nowhere else.
+    /// The shrinker takes a case and not a program, because it also serves `lookback check`. It tells from the case
+    /// file whether the steps are generated or written by hand, and edits handwritten ones less freely. That is why the
+    /// program is turned into JSON here and loaded again, which happens nowhere else.
     pub fn case_for_shrinker(&self) -> Option<Case> {
         load::of_file(&self.program.id, self.to_json()).ok()
     }
@@ -145,16 +148,12 @@ impl FailingProgram {
         })
     }
 
-    /// Replaces the program by its shrunk form, without writing a file. The case cites the command line `command` as its source, unless an
-    /// earlier run found the failure, whose options are unknown.
+    /// Replaces the program by its shrunk form, without writing a file. The case cites the command line `command` as
+    /// its source, unless an earlier run found the failure, whose options are unknown.
     ///
     /// If `shrunk` gives no valid program, the old one stays, and only `found.shrunk` and `found.runs` change.
     pub fn replace_case(&mut self, shrunk: &Reproduction, command: &str) {
-        let command = if self.is_from_earlier_run {
-            "lookback explore"
-        } else {
-            command
-        };
+        let command = if self.is_from_earlier_run { "lookback explore" } else { command };
         self.found.shrunk = shrunk.is_minimal;
         self.found.runs = shrunk.is_flaky.then_some(shrunk.runs);
         let Some(program) = self.shrunk_program(shrunk) else {
@@ -168,21 +167,17 @@ impl FailingProgram {
         self.defect = shrunk.defect();
     }
 
-    /// Writes the case over its earlier version if nobody has touched that, or else into a new file in `folder`. Also updates `self.file`,
-    /// and the checksum and the failure id in `self.found`.
+    /// Writes the case over its earlier version if nobody has touched that, or else into a new file in `folder`. Also
+    /// updates `self.file`, and the checksum and the failure id in `self.found`.
     pub fn write_case(&mut self, folder: &Folder) -> Result<PathBuf, CommandError> {
         self.found.keep(&self.program.circumstances);
         let mut content = self.to_json();
         // The checksum leaves out `found`, so that can be updated afterwards.
         self.found.case_crc = Some(case_crc(&content));
-        // The failure id names the step that fails and its cause. There is none if the failure is a response field that differs from the
-        // model's: the case checks that field in an added last step, which has not run yet.
+        // The failure id names the step that fails and its cause. There is none if the failure is a response field that
+        // differs from the model's: the case checks that field in an added last step, which has not run yet.
         let is_of_field = self.failure.finding().assertion.is_some();
-        self.found.failure = if is_of_field || self.is_unrepeated {
-            None
-        } else {
-            Some(failure_id(&self.failure))
-        };
+        self.found.failure = if is_of_field || self.is_unrepeated { None } else { Some(failure_id(&self.failure)) };
         content.set(FOUND, json!(self.found));
 
         let text = case_text(&content);
@@ -195,10 +190,7 @@ impl FailingProgram {
             }
             None => files::write_new(&folder.path.join(format!("{}.json", self.name)), &text)?,
         };
-        self.file = Some(SavedFile {
-            path: path.clone(),
-            content,
-        });
+        self.file = Some(SavedFile { path: path.clone(), content });
         Ok(path)
     }
 
@@ -209,8 +201,7 @@ impl FailingProgram {
         folder: &Folder,
         corpus: &Corpus,
     ) -> Result<PathBuf, CommandError> {
-        let text_for_name =
-            |name: &str| shrunk.pytest(name, corpus, self.clause(), "`lookback explore`");
+        let text_for_name = |name: &str| shrunk.pytest(name, corpus, self.clause(), "`lookback explore`");
         let (path, text) = folder.add_test(shrunk, text_for_name)?;
         self.found.pytest_crc = Some(crc32fast::hash(text.as_bytes()));
         Ok(path)
@@ -235,8 +226,8 @@ impl FailingProgram {
         Ok(Paths { case, test })
     }
 
-    /// Removes the test of a case that is about to be replaced, unless somebody has edited either file. The entry forgets its test even if
-    /// the file stays.
+    /// Removes the test of a case that is about to be replaced, unless somebody has edited either file. The entry
+    /// forgets its test even if the file stays.
     pub fn remove_test(&mut self) -> Result<(), CommandError> {
         let Some(written_crc) = self.found.pytest_crc.take() else {
             return Ok(());
@@ -246,10 +237,9 @@ impl FailingProgram {
             return Ok(());
         };
         let mut tests = files_in(folder, "py");
-        tests.retain(|path| {
-            std::fs::read(path).is_ok_and(|bytes| crc32fast::hash(&bytes) == written_crc)
-        });
-        // The test is identified only by its checksum. If the user has copied it, the original is unknown, so remove nothing.
+        tests.retain(|path| std::fs::read(path).is_ok_and(|bytes| crc32fast::hash(&bytes) == written_crc));
+        // The test is identified only by its checksum. If the user has copied it, the original is unknown, so remove
+        // nothing.
         match tests.as_slice() {
             [test] => remove(test),
             _ => Ok(()),

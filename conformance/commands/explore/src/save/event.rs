@@ -56,13 +56,9 @@ impl Stored {
             Self::Own(paths) => match &paths.test {
                 Some(test) => SaveOutcome::Tested { shrunk, test },
                 None if shrunk.times_of_day.is_some() => SaveOutcome::TimeBound { shrunk },
-                None => SaveOutcome::NotShrunk {
-                    why: shrunk.why_no_test(),
-                },
+                None => SaveOutcome::NotShrunk { why: shrunk.why_no_test() },
             },
-            Self::Lookalike { lookalike, .. } => SaveOutcome::Duplicate {
-                original: lookalike,
-            },
+            Self::Lookalike { lookalike, .. } => SaveOutcome::Duplicate { original: lookalike },
             Self::Merged { case } => SaveOutcome::Duplicate { original: case },
         }
     }

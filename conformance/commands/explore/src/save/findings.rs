@@ -1,7 +1,8 @@
 //! Turns what the search has found into [`FailingProgram`]s, the failing programs that can be saved as cases.
 //!
-//! A recovery program (backups, restores, exports and imports) yields a [`FailureGroup`], and an item program a difference from the
-//! reference model. Both are known by their *cause*, the symptom by which failures are grouped, such as `backup: missing items`.
+//! A recovery program (backups, restores, exports and imports) yields a [`FailureGroup`], and an item program a
+//! difference from the reference model. Both are known by their *cause*, the symptom by which failures are grouped,
+//! such as `backup: missing items`.
 //!
 //! [`Drafts`] tracks the saved cases. The search saves one, not yet shrunk, as soon as it finds a new cause.
 
@@ -22,8 +23,8 @@ use crate::shrink::{ShrunkItemProgram, case_file};
 const ID: &str = "recovery/found";
 
 impl FailingProgram {
-    /// The entry for the finding of a recovery program, whose program ends with the failing step. `command` is the command line that
-    /// found it, which the case file quotes. `None` if no valid case can show it.
+    /// The entry for the finding of a recovery program, whose program ends with the failing step. `command` is the
+    /// command line that found it, which the case file quotes. `None` if no valid case can show it.
     pub fn of_finding(finding: &FailureGroup, command: &str) -> Option<Self> {
         let title = finding.title.as_ref().unwrap_or(&finding.cause);
         let why = format!("Found by `{command}`: {}", finding.detail);
@@ -36,10 +37,7 @@ impl FailingProgram {
             name: finding.file_name(),
             title: title.clone(),
             program,
-            content: Content::Script {
-                script,
-                why: why.clone(),
-            },
+            content: Content::Script { script, why: why.clone() },
             failure,
             is_unrepeated: false,
             found,
@@ -53,29 +51,25 @@ impl FailingProgram {
         Some(entry)
     }
 
-    /// Ends the program with a step that checks the wrong response field. The search finds such a field by comparing responses with
-    /// the model's, and no step checks it, so the saved case would otherwise pass when it is replayed.
+    /// Ends the program with a step that checks the wrong response field. The search finds such a field by comparing
+    /// responses with the model's, and no step checks it, so the saved case would otherwise pass when it is replayed.
     fn with_check_of_field(self, clause: &str, why: String) -> Option<Self> {
         let (checking, failure) = with_check(&self.program, &self.failure)?;
         let program = Program {
             id: ID.to_owned(),
             clauses: vec![clause.to_owned()],
-            // A *detour* is the runner sending plain writes in place of a write that a service does not support. The model has no PartiQL,
-            // so a case with PartiQL runs on it only if this setting is kept.
+            // A *detour* is the runner sending plain writes in place of a write that a service does not support. The
+            // model has no PartiQL, so a case with PartiQL runs on it only if this setting is kept.
             takes_detours: self.program.takes_detours,
             circumstances: self.program.circumstances.clone(),
             ..checking
         };
-        Some(Self {
-            program,
-            content: Content::Program { why },
-            failure,
-            ..self
-        })
+        Some(Self { program, content: Content::Program { why }, failure, ..self })
     }
 
-    /// The entry for the difference of an item program on the service named `target`. `gaps` says whether the case keeps the waits between
-    /// the program's calls. This runs the case, and returns `None` unless it passes on the model and fails on the service.
+    /// The entry for the difference of an item program on the service named `target`. `gaps` says whether the case
+    /// keeps the waits between the program's calls. This runs the case, and returns `None` unless it passes on the
+    /// model and fails on the service.
     pub async fn of_difference(
         pair: &ServicePair,
         program: &ShrunkItemProgram,
@@ -88,7 +82,8 @@ impl FailingProgram {
         Some(Self::of_case(name, &case, failure, case.found()?))
     }
 
-    /// The entry for a difference that its program has not shown again. Its case passes on the model, and is saved as flaky.
+    /// The entry for a difference that its program has not shown again. Its case passes on the model, and is saved as
+    /// flaky.
     pub async fn of_unrepeated_difference(
         pair: &ServicePair,
         program: &ShrunkItemProgram,
@@ -106,15 +101,13 @@ impl FailingProgram {
         let failure = TrackedFailure::all_of(&Findings(vec![Finding { step, ..finding }])).pop()?;
         let mut found = case.found()?;
         found.runs = Some(TEST_RUNS_MIN);
-        Some(Self {
-            is_unrepeated: true,
-            ..Self::of_case(case_file::name(target, program), &case, failure, found)
-        })
+        Some(Self { is_unrepeated: true, ..Self::of_case(case_file::name(target, program), &case, failure, found) })
     }
 }
 
-/// The program of `script`, with `clause` as the first of the rules of DynamoDB that it cites, because a failure is reported under the
-/// first. An empty `clause` changes nothing. The script has been cut off after its failing step: `None` if that has made it invalid.
+/// The program of `script`, with `clause` as the first of the rules of DynamoDB that it cites, because a failure is
+/// reported under the first. An empty `clause` changes nothing. The script has been cut off after its failing step:
+/// `None` if that has made it invalid.
 fn program_citing(script: &Script, clause: &str) -> Option<Program> {
     if !script.program.problems().is_empty() {
         return None;
@@ -128,24 +121,19 @@ fn program_citing(script: &Script, clause: &str) -> Option<Program> {
 }
 
 impl Drafts {
-    /// Saves the difference of an item program, if the service is known to be wrong in it, and its cause has no case yet.
-    /// `is_flaky` says that a second run of the program has not shown it.
-    pub(crate) async fn add_items(
-        &self,
-        pair: &ServicePair,
-        unshrunk: &ShrunkItemProgram,
-        is_flaky: bool,
-    ) {
+    /// Saves the difference of an item program, if the service is known to be wrong in it, and its cause has no case
+    /// yet. `is_flaky` says that a second run of the program has not shown it.
+    pub(crate) async fn add_items(&self, pair: &ServicePair, unshrunk: &ShrunkItemProgram, is_flaky: bool) {
         let difference = &unshrunk.difference;
-        // A *doubt* is a reason, from `corpus/api/fields.txt`, why a correct service may differ from the model in this way.
+        // A *doubt* is a reason, from `corpus/api/fields.txt`, why a correct service may differ from the model in this
+        // way.
         let has_evidence = difference.cause.doubt(&difference.request).is_none();
         if !has_evidence || self.has_case_for(&difference.cause.to_string()) {
             return;
         }
         // Most differences need no wait, and a case without any runs on a real clock too.
         let (target, command) = (&self.target, &self.command);
-        let mut entry =
-            FailingProgram::of_difference(pair, unshrunk, target, command, Gaps::Omitted).await;
+        let mut entry = FailingProgram::of_difference(pair, unshrunk, target, command, Gaps::Omitted).await;
         if entry.is_none() && is_flaky {
             entry = FailingProgram::of_unrepeated_difference(pair, unshrunk, target, command).await;
         }
@@ -165,8 +153,9 @@ impl Drafts {
         }
     }
 
-    /// Reports one defect as one finding. A saved case lists all the causes that have shrunk to it, and is known by the first of them.
-    /// Suppose that it lists A and B, and that both are new findings of this run. Then B is removed, and its count is added to that of A.
+    /// Reports one defect as one finding. A saved case lists all the causes that have shrunk to it, and is known by the
+    /// first of them. Suppose that it lists A and B, and that both are new findings of this run. Then B is removed, and
+    /// its count is added to that of A.
     pub(crate) fn merge_findings(&self, summary: &mut RecoverySummary) {
         let new_causes: Vec<String> = summary.new_findings().map(|it| it.cause.clone()).collect();
         let mut merged = Vec::new();

@@ -1,9 +1,9 @@
-//! Takes the new findings of a run through three stages: [`selection`], [`shrinking`] and [`writing`]. The command calls this after
-//! the search.
+//! Takes the new findings of a run through three stages: [`selection`], [`shrinking`] and [`writing`]. The command
+//! calls this after the search.
 //!
-//! A *finding* is one class of failures. It is identified by its *cause*, the symptom by which failures are grouped. Saving it gives a
-//! shrunk case, usually with a pytest file, which is called its *test*. With `--regressions`, the search has already saved the unshrunk
-//! program of each finding in [`Drafts`].
+//! A *finding* is one class of failures. It is identified by its *cause*, the symptom by which failures are grouped.
+//! Saving it gives a shrunk case, usually with a pytest file, which is called its *test*. With `--regressions`, the
+//! search has already saved the unshrunk program of each finding in [`Drafts`].
 
 mod selection;
 mod shrinking;
@@ -48,12 +48,13 @@ struct Task<'a> {
     is_selected: bool,
 }
 
-/// An estimate of how long a candidate takes to shrink. Within a rank the cheapest comes first, so that a long case cannot use up the
-/// time for the others.
+/// An estimate of how long a candidate takes to shrink. Within a rank the cheapest comes first, so that a long case
+/// cannot use up the time for the others.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Cost {
-    /// Whether the case may wait for the period of an incremental export, which is at least 15 minutes. Such a candidate sorts last,
-    /// because of two cases that show the same defect only the first gets a pytest file, and that should be the fast one.
+    /// Whether the case may wait for the period of an incremental export, which is at least 15 minutes. Such a
+    /// candidate sorts last, because of two cases that show the same defect only the first gets a pytest file, and that
+    /// should be the fast one.
     may_wait_long: bool,
     /// The index of the step that fails. If that is unknown, it is `usize::MAX`, which sorts last.
     failing_step: usize,
@@ -63,20 +64,15 @@ impl Cost {
     fn of(candidate: UnshrunkFinding<'_>) -> Self {
         match candidate {
             UnshrunkFinding::Recovery(finding) => {
-                let step = finding
-                    .failure
-                    .as_ref()
-                    .and_then(|it| it.finding().step.index);
+                let step = finding.failure.as_ref().and_then(|it| it.finding().step.index);
                 Self {
                     may_wait_long: finding.path == Some(RecoveryPath::Incremental),
                     failing_step: step.unwrap_or(usize::MAX),
                 }
             }
-            // Item programs have no estimate. They get the highest cost, so that no recovery candidate of their rank costs more.
-            UnshrunkFinding::Items(_) => Self {
-                may_wait_long: true,
-                failing_step: usize::MAX,
-            },
+            // Item programs have no estimate. They get the highest cost, so that no recovery candidate of their rank
+            // costs more.
+            UnshrunkFinding::Items(_) => Self { may_wait_long: true, failing_step: usize::MAX },
         }
     }
 }
@@ -93,11 +89,7 @@ impl<'a> Saver<'a> {
         let drafts = options.drafts.clone().unwrap_or_else(|| {
             let folder = options.folder_in(source);
             let command = origin(run.items.seed);
-            Arc::new(Drafts::in_folder(
-                folder,
-                options.target.as_deref(),
-                command,
-            ))
+            Arc::new(Drafts::in_folder(folder, options.target.as_deref(), command))
         });
         Self {
             options,
@@ -127,21 +119,16 @@ impl<'a> Saver<'a> {
         }
     }
 
-    /// The number of findings that fail the run but were not selected for shrinking, for example because of the limit `findings_max`.
+    /// The number of findings that fail the run but were not selected for shrinking, for example because of the limit
+    /// `findings_max`.
     pub(crate) fn unselected_count(&self) -> usize {
-        self.selection
-            .others
-            .iter()
-            .filter(|it| it.fails_run())
-            .count()
+        self.selection.others.iter().filter(|it| it.fails_run()).count()
     }
 
     /// The number of findings that fail the run, were not selected for shrinking, and have no saved case either.
     pub(crate) fn unsaved_count(&self) -> usize {
         let failing = self.selection.others.iter().filter(|it| it.fails_run());
-        failing
-            .filter(|it| !self.drafts.has_case_for(&it.cause()))
-            .count()
+        failing.filter(|it| !self.drafts.has_case_for(&it.cause())).count()
     }
 
     /// The number of saved cases that are worth shrinking further.
@@ -159,10 +146,7 @@ impl<'a> Saver<'a> {
         let first_cause = self.drafts.first_cause_of(cause)?;
         let entries = self.drafts.entries();
         let entry = entries.get(&first_cause)?;
-        Some(SavedCase {
-            path: entry.path()?.to_owned(),
-            clause: entry.clause().to_owned(),
-        })
+        Some(SavedCase { path: entry.path()?.to_owned(), clause: entry.clause().to_owned() })
     }
 
     /// The findings to save, in the order in which they are shrunk.
@@ -172,24 +156,19 @@ impl<'a> Saver<'a> {
         selected.sort_by_key(|it| (it.rank(), Cost::of(*it)));
         let mut tasks = Vec::new();
         for candidate in selected {
-            tasks.push(Task {
-                candidate,
-                is_selected: true,
-            });
+            tasks.push(Task { candidate, is_selected: true });
         }
-        // With `--regressions` and `--shrink 0`, the findings are not shrunk, but each should still get a pytest file. Writing one takes a
-        // few runs on the service, so it is skipped if `tries_max` is 0, as it is where requests cost money.
+        // With `--regressions` and `--shrink 0`, the findings are not shrunk, but each should still get a pytest file.
+        // Writing one takes a few runs on the service, so it is skipped if `tries_max` is 0, as it is where requests
+        // cost money.
         let options = self.options;
-        let wants_unshrunk_tests =
-            options.findings_max == 0 && options.drafts.is_some() && options.tries_max > 0;
+        let wants_unshrunk_tests = options.findings_max == 0 && options.drafts.is_some() && options.tries_max > 0;
         if wants_unshrunk_tests {
             for &candidate in &self.selection.others {
-                // A test is written only if a documented rule or a recorded response of AWS shows that the service is wrong.
+                // A test is written only if a documented rule or a recorded response of AWS shows that the service is
+                // wrong.
                 if candidate.has_evidence() && !self.has_test(candidate) {
-                    tasks.push(Task {
-                        candidate,
-                        is_selected: false,
-                    });
+                    tasks.push(Task { candidate, is_selected: false });
                 }
             }
         }
@@ -198,13 +177,11 @@ impl<'a> Saver<'a> {
 
     fn has_test(&self, candidate: UnshrunkFinding<'_>) -> bool {
         let entries = self.drafts.entries();
-        entries
-            .get(&candidate.cause())
-            .is_some_and(FailingProgram::has_test)
+        entries.get(&candidate.cause()).is_some_and(FailingProgram::has_test)
     }
 
-    /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs. Once `stop` is set,
-    /// findings in progress are saved as far as they are shrunk, and the rest are skipped.
+    /// Shrinks and saves each finding, and reports it to `observe`. `pair` and `plan` rerun item programs. Once `stop`
+    /// is set, findings in progress are saved as far as they are shrunk, and the rest are skipped.
     ///
     /// # Errors
     /// A case cannot be written, or Lookback has a defect.
@@ -242,16 +219,13 @@ impl<'a> Saver<'a> {
 
         // Limit the shrinkers to about one per core. More would only compete for the CPU within the same time limit.
         let concurrency = explorer.concurrent_shrinks().min(core_count() + 1);
-        // Only recovery programs are shrunk concurrently. Item programs share one process and its clock, so each gets its own batch.
-        let batches = tasks
-            .chunk_by(|task, next| task.candidate.is_recovery() && next.candidate.is_recovery());
+        // Only recovery programs are shrunk concurrently. Item programs share one process and its clock, so each gets
+        // its own batch.
+        let batches = tasks.chunk_by(|task, next| task.candidate.is_recovery() && next.candidate.is_recovery());
         for batch in batches {
-            let shrinks: Vec<_> = batch
-                .iter()
-                .map(|task| self.shrink(*task, shrinker, stop))
-                .collect();
-            // Of two cases that show the same defect, only the one that is saved first gets a test. `buffered` yields the results in the
-            // order of their tasks, so the choice does not depend on which is shrunk faster.
+            let shrinks: Vec<_> = batch.iter().map(|task| self.shrink(*task, shrinker, stop)).collect();
+            // Of two cases that show the same defect, only the one that is saved first gets a test. `buffered` yields
+            // the results in the order of their tasks, so the choice does not depend on which is shrunk faster.
             let mut results = futures::stream::iter(shrinks).buffered(concurrency);
             while let Some(shrunk) = results.next().await {
                 let Some((task, result)) = shrunk else {
@@ -266,7 +240,8 @@ impl<'a> Saver<'a> {
         Ok(())
     }
 
-    /// Shrinks one finding, and returns the task with its result. `None` if the task is skipped, or has no case to shrink.
+    /// Shrinks one finding, and returns the task with its result. `None` if the task is skipped, or has no case to
+    /// shrink.
     async fn shrink(
         &self,
         task: Task<'a>,
@@ -280,11 +255,7 @@ impl<'a> Saver<'a> {
         if !task.is_selected && (shrinker.stops)() {
             return None;
         }
-        let tries_max = if task.is_selected {
-            self.options.tries_max
-        } else {
-            0
-        };
+        let tries_max = if task.is_selected { self.options.tries_max } else { 0 };
         let result = Box::pin(shrinker.shrink(task.candidate, tries_max)).await?;
         Some((task, result))
     }

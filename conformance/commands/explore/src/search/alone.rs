@@ -1,5 +1,5 @@
-//! Runs a single recovery program outside a search, and returns its findings in a [`RecoverySummary`] of its own. `cli::one_by_one` calls this for
-//! tests that run one program on a service with a planted defect.
+//! Runs a single recovery program outside a search, and returns its findings in a [`RecoverySummary`] of its own.
+//! `cli::one_by_one` calls this for tests that run one program on a service with a planted defect.
 
 use lookback_command::CommandError;
 
@@ -10,10 +10,7 @@ use crate::run::recovery::Execution;
 
 impl Explorer {
     /// Runs `program` once. Unlike a search, this does not rerun it to confirm its findings.
-    pub(crate) async fn run_unconfirmed(
-        &self,
-        program: Planned,
-    ) -> Result<RecoverySummary, CommandError> {
+    pub(crate) async fn run_unconfirmed(&self, program: Planned) -> Result<RecoverySummary, CommandError> {
         let no_deadline = None;
         let executions = self
             .execute(vec![program], self.settings.wait_s_max, no_deadline, |_| {})
@@ -23,19 +20,10 @@ impl Explorer {
     }
 
     /// Runs `program` as a search does.
-    pub(crate) async fn run_confirmed(
-        &self,
-        program: Planned,
-    ) -> Result<RecoverySummary, CommandError> {
+    pub(crate) async fn run_confirmed(&self, program: Planned) -> Result<RecoverySummary, CommandError> {
         let (no_deadline, no_baseline) = (None, None);
         let executions = self
-            .run_batch(
-                vec![program],
-                self.settings.wait_s_max,
-                no_deadline,
-                no_baseline,
-                |_| {},
-            )
+            .run_batch(vec![program], self.settings.wait_s_max, no_deadline, no_baseline, |_| {})
             .await
             .map_err(|error| CommandError(error.to_string()))?;
         Ok(self.summary_of_lone_run(&executions))

@@ -1,8 +1,10 @@
-//! The search loop for item programs: random sequences of item operations, which run on two services whose responses are compared.
+//! The search loop for item programs: random sequences of item operations, which run on two services whose responses
+//! are compared.
 //!
-//! One service is the *target* under test, and the other is the reference; together they are a `Pair`. A *campaign* is one run of this
-//! loop. It groups differences that look alike into classes, called *causes*. A cause is *new* unless something lets it pass, such as an
-//! entry in the user's known differences or expectations. `CampaignResult::unjudged` returns the new causes.
+//! One service is the *target* under test, and the other is the reference; together they are a `Pair`. A *campaign* is
+//! one run of this loop. It groups differences that look alike into classes, called *causes*. A cause is *new* unless
+//! something lets it pass, such as an entry in the user's known differences or expectations. `CampaignResult::unjudged`
+//! returns the new causes.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -22,16 +24,12 @@ use crate::shrink::ShrunkItemProgram;
 
 /// Runs programs until enough calls are compared, the target stays unreachable, or `control` ends the run. Unless
 /// [`ItemSettings::keeps_going`] is set, a difference that is not already known also ends it.
-pub async fn explore(
-    pair: &ServicePair,
-    plan: &ItemSettings,
-    control: &CampaignControl,
-) -> CampaignResult {
+pub async fn explore(pair: &ServicePair, plan: &ItemSettings, control: &CampaignControl) -> CampaignResult {
     explore_saving(pair, plan, Shard::default(), control, None).await
 }
 
-/// Like [`explore`], for one shard of the programs and its share of the steps. With `drafts`, the first program that shows each new cause
-/// is saved there at once, before any shrinking.
+/// Like [`explore`], for one shard of the programs and its share of the steps. With `drafts`, the first program that
+/// shows each new cause is saved there at once, before any shrinking.
 pub async fn explore_saving(
     pair: &ServicePair,
     plan: &ItemSettings,
@@ -50,10 +48,10 @@ pub async fn explore_saving(
             let plan = plan.clone();
             let wait_max = control.time_limit.shorten(wait_max);
             // Generating a program costs as much as running it, so both happen in the task.
-            let run = tokio::spawn(async move {
-                pair.run_within(&plan.program(number), &number.to_string(), wait_max)
-                    .await
-            });
+            let run =
+                tokio::spawn(
+                    async move { pair.run_within(&plan.program(number), &number.to_string(), wait_max).await },
+                );
             async move { (number, joined(run.await)) }
         })
         // Results arrive in program order, so that every run with this seed reports the same first difference.
@@ -77,12 +75,7 @@ pub async fn explore_saving(
         program_result.log_incidents(&control.incidents);
         if control.confirms && !program_result.differences.is_empty() {
             let program = &plan.program(number);
-            let examiner = Examiner {
-                pair,
-                control,
-                number,
-                program,
-            };
+            let examiner = Examiner { pair, control, number, program };
             examiner.examine(&mut program_result, &mut result).await;
         }
         result.add(pair, number, program_result);
@@ -94,8 +87,8 @@ pub async fn explore_saving(
             break;
         }
     }
-    // Let the running programs finish, so that they delete their tables. Drop their results, or the report would depend on the number
-    // of jobs.
+    // Let the running programs finish, so that they delete their tables. Drop their results, or the report would depend
+    // on the number of jobs.
     is_done.store(true, Ordering::Relaxed);
     while programs.next().await.is_some() {}
     result
@@ -114,7 +107,8 @@ fn must_stop(result: &CampaignResult, plan: &ItemSettings) -> bool {
 }
 
 /// Whether to run more programs. A campaign compares at least `steps` calls. It goes on to at most twice as many while
-/// its coverage has *gaps*, such as a request parameter that was never used. Operations that the target lacks (`missing`) are no gaps.
+/// its coverage has *gaps*, such as a request parameter that was never used. Operations that the target lacks
+/// (`missing`) are no gaps.
 fn needs_more(result: &CampaignResult, steps: u64) -> bool {
     if result.steps < steps {
         return true;
@@ -135,11 +129,8 @@ async fn save_new_causes(
     for (cause, occurrences) in new_causes {
         let first_program = occurrences.examples.first().map(|it| it.program);
         if first_program == Some(number) {
-            let unshrunk =
-                ShrunkItemProgram::as_found(occurrences.first.clone(), plan.program(number));
-            drafts
-                .add_items(pair, &unshrunk, result.flaky.contains(cause))
-                .await;
+            let unshrunk = ShrunkItemProgram::as_found(occurrences.first.clone(), plan.program(number));
+            drafts.add_items(pair, &unshrunk, result.flaky.contains(cause)).await;
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Adds the result of each recovery program, an [`Execution`], to the [`RecoverySummary`] of a run: its findings, and what it has covered.
-//! `settings.gate` has the options that decide which findings fail the run.
+//! Adds the result of each recovery program, an [`Execution`], to the [`RecoverySummary`] of a run: its findings, and
+//! what it has covered. `settings.gate` has the options that decide which findings fail the run.
 
 use std::collections::BTreeSet;
 
@@ -10,12 +10,10 @@ use crate::run::recovery::Execution;
 use crate::run::{Explorer, lock};
 
 impl Explorer {
-    /// Records the resources that a program could not delete, and, for the progress display, the recovery paths that it judged. This is
-    /// called as soon as the program ends, even if its results are later dropped.
+    /// Records the resources that a program could not delete, and, for the progress display, the recovery paths that it
+    /// judged. This is called as soon as the program ends, even if its results are later dropped.
     pub(super) fn record_progress(&self, summary: &mut RecoverySummary, execution: &Execution) {
-        summary
-            .leftovers
-            .extend_from_slice(&execution.run.leftovers);
+        summary.leftovers.extend_from_slice(&execution.run.leftovers);
         let judged = execution.recovery_outcomes(&self.settings.gate);
         lock(&self.judged_paths).extend(judged.iter().filter_map(|it| it.path));
     }
@@ -53,13 +51,9 @@ impl Explorer {
         }
     }
 
-    /// If a program has neither passed nor failed, records that it has left its later steps untested. That keeps the run from passing.
-    fn record_early_end(
-        &self,
-        summary: &mut RecoverySummary,
-        execution: &Execution,
-        findings: &[FailureGroup],
-    ) {
+    /// If a program has neither passed nor failed, records that it has left its later steps untested. That keeps the
+    /// run from passing.
+    fn record_early_end(&self, summary: &mut RecoverySummary, execution: &Execution, findings: &[FailureGroup]) {
         let Some((_verdict, reason)) = execution.inconclusive_verdict() else {
             return;
         };
@@ -76,8 +70,8 @@ impl Explorer {
         }
     }
 
-    /// Adds what a program has tested: features, response fields, goals (things that a run should try at least once), injected faults and
-    /// recovery paths.
+    /// Adds what a program has tested: features, response fields, goals (things that a run should try at least once),
+    /// injected faults and recovery paths.
     fn record_coverage(&self, summary: &mut RecoverySummary, execution: &Execution) {
         if let Some(feature) = execution.broken_feature() {
             summary.broken_features.insert(feature.to_owned());
@@ -94,7 +88,8 @@ impl Explorer {
         }
     }
 
-    /// Adds a finding for each feature that the service no longer offers, although it did when the expectations were written.
+    /// Adds a finding for each feature that the service no longer offers, although it did when the expectations were
+    /// written.
     pub(super) fn record_withdrawn_features(&self, summary: &mut RecoverySummary) {
         let gate = &self.settings.gate;
         for (feature, why) in summary.left_out.clone() {

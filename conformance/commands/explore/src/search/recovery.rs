@@ -1,9 +1,10 @@
-//! The search loop for recovery programs. The command line calls it through `Explorer`, or through [`Builds`] when it compares a changed
-//! build with its baseline.
+//! The search loop for recovery programs. The command line calls it through `Explorer`, or through [`Builds`] when it
+//! compares a changed build with its baseline.
 //!
-//! The [`Schedule`] hands out numbered programs, beginning with *probes*, which test whether the service offers a feature, and above all
-//! each *path*, or way to recover items. The loop runs them in batches, several at a time. When a batch ends, the schedule learns from
-//! it at once, but its results enter the [`RecoverySummary`] in the order of their numbers, so that a seed always gives the same report.
+//! The [`Schedule`] hands out numbered programs, beginning with *probes*, which test whether the service offers a
+//! feature, and above all each *path*, or way to recover items. The loop runs them in batches, several at a time. When
+//! a batch ends, the schedule learns from it at once, but its results enter the [`RecoverySummary`] in the order of
+//! their numbers, so that a seed always gives the same report.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -24,21 +25,16 @@ use crate::run::recovery::{Abort, Execution};
 use crate::save::Drafts;
 
 impl Explorer {
-    /// Runs programs until the configured number of steps is reached. Unless `keeps_going` is set, stops after the first batch
-    /// with a new finding.
+    /// Runs programs until the configured number of steps is reached. Unless `keeps_going` is set, stops after the
+    /// first batch with a new finding.
     pub async fn explore(&self, summary: &mut RecoverySummary) {
         self.explore_saving(summary, None).await;
     }
 
-    /// Like [`Self::explore`]. The unshrunk program of each new finding is saved in `drafts` at once, so that a killed run loses none.
+    /// Like [`Self::explore`]. The unshrunk program of each new finding is saved in `drafts` at once, so that a killed
+    /// run loses none.
     pub async fn explore_saving(&self, summary: &mut RecoverySummary, drafts: Option<&Drafts>) {
-        let search = Search {
-            explorer: self,
-            summary,
-            endings: ProbeEndings::default(),
-            builds: None,
-            drafts,
-        };
+        let search = Search { explorer: self, summary, endings: ProbeEndings::default(), builds: None, drafts };
         search.run().await;
     }
 }
@@ -48,10 +44,7 @@ impl Builds<'_> {
     ///
     /// # Errors
     /// A build cannot be reached.
-    pub async fn explore_recovery(
-        &self,
-        summary: &mut RecoverySummary,
-    ) -> Result<(), CommandError> {
+    pub async fn explore_recovery(&self, summary: &mut RecoverySummary) -> Result<(), CommandError> {
         let search = Search {
             explorer: &self.change.explorer,
             summary,
@@ -79,8 +72,8 @@ pub(super) struct Search<'a> {
     drafts: Option<&'a Drafts>,
 }
 
-/// The batches that have started and are not recorded yet, by the numbers of their first programs. They are recorded in that order,
-/// so that the report does not depend on which ends first.
+/// The batches that have started and are not recorded yet, by the numbers of their first programs. They are recorded in
+/// that order, so that the report does not depend on which ends first.
 type Pending = BTreeMap<u64, BatchState>;
 
 enum BatchState {
@@ -98,7 +91,8 @@ impl<'a> Search<'a> {
         self.summary.settle_confirmed_causes();
         // When comparing with a baseline, only differences between the two builds count.
         if self.builds.is_none() {
-            // A partial refusal is an operation that works for some tables, and is rejected as not implemented for others.
+            // A partial refusal is an operation that works for some tables, and is rejected as not implemented for
+            // others.
             self.explorer.record_partial_refusals(self.summary);
             self.explorer.record_withdrawn_features(self.summary);
         }
@@ -106,7 +100,8 @@ impl<'a> Search<'a> {
         self.summary.interrupted = self.explorer.is_interrupted();
     }
 
-    /// Records which paths were judged. If an option prevented judging a path, or running random programs, records that option too.
+    /// Records which paths were judged. If an option prevented judging a path, or running random programs, records that
+    /// option too.
     fn record_judged_paths(&mut self) {
         let explorer = self.explorer;
         let settings = explorer.settings();
@@ -117,16 +112,10 @@ impl<'a> Search<'a> {
         self.summary.accept_known_gaps(&settings.gate);
 
         // Probes add no steps to `progress`.
-        let has_only_probed =
-            self.summary.programs > 0 && explorer.progress.load(Ordering::Relaxed) == 0;
+        let has_only_probed = self.summary.programs > 0 && explorer.progress.load(Ordering::Relaxed) == 0;
         let is_limited_by_time = settings.searches_until.is_some() && settings.steps > 0;
-        let limiting_option = if is_limited_by_time {
-            "--minutes"
-        } else {
-            "--steps"
-        };
-        self.summary.option_that_left_only_probes =
-            has_only_probed.then(|| limiting_option.to_owned());
+        let limiting_option = if is_limited_by_time { "--minutes" } else { "--steps" };
+        self.summary.option_that_left_only_probes = has_only_probed.then(|| limiting_option.to_owned());
     }
 
     /// Runs the probes that have to precede all programs, if there are any.
@@ -161,17 +150,12 @@ impl<'a> Search<'a> {
             }
             // For the progress display.
             let untested_count = schedule.queue.untested_count();
-            explorer
-                .untested_count
-                .store(untested_count, Ordering::Relaxed);
+            explorer.untested_count.store(untested_count, Ordering::Relaxed);
 
             let Some(finished) = running.next().await else {
                 break;
             };
-            let FinishedBatch {
-                first_number,
-                programs,
-            } = finished?;
+            let FinishedBatch { first_number, programs } = finished?;
             let mut results = Vec::new();
             for mut program in programs {
                 self.note_end_of_program(program.number, &mut program.execution, &mut schedule);
@@ -179,7 +163,8 @@ impl<'a> Search<'a> {
             }
             pending.insert(first_number, BatchState::Ended(results));
             self.record_in_order(&mut pending, schedule.first_waiting());
-            // An in-process target never yields, which would starve the signal handling and progress display in this task.
+            // An in-process target never yields, which would starve the signal handling and progress display in this
+            // task.
             tokio::task::yield_now().await;
         }
         // No more programs will start, so record all remaining batches without waiting for earlier numbers.
@@ -202,42 +187,36 @@ impl<'a> Search<'a> {
     }
 
     fn may_start_batch(&self) -> bool {
-        !self.explorer.is_interrupted()
-            && !self.has_found_enough()
-            && self.explorer.pool.failed_start().is_none()
+        !self.explorer.is_interrupted() && !self.has_found_enough() && self.explorer.pool.failed_start().is_none()
     }
 
-    /// The number of the next batch's first program, and the batch. After the deadline, only programs that ignore the time limit
-    /// start.
+    /// The number of the next batch's first program, and the batch. After the deadline, only programs that ignore the
+    /// time limit start.
     fn next_batch(&self, schedule: &mut Schedule<'_>) -> Option<(u64, Vec<Numbered>)> {
         let until = self.explorer.settings.searches_until.map(Instant::from_std);
         loop {
-            let batch: Vec<Numbered> = std::iter::from_fn(|| schedule.next())
-                .take(self.explorer.batch_size())
-                .collect();
+            let batch: Vec<Numbered> =
+                std::iter::from_fn(|| schedule.next()).take(self.explorer.batch_size()).collect();
             let first = batch.first()?;
             let has_time = until.is_none_or(|deadline| Instant::now() < deadline);
             if has_time || first.planned.ignores_time_limit {
                 return Some((first.number, batch));
             }
-            // The time is up. Drop this batch and all other programs except the probes of paths, which still have to run.
+            // The time is up. Drop this batch and all other programs except the probes of paths, which still have to
+            // run.
             schedule.drop_all_but_paths();
         }
     }
 
-    /// Handles a program as soon as it ends: updates the progress and the schedule, and saves drafts. Its results are added to the
-    /// summary later, in program order.
-    fn note_end_of_program(
-        &mut self,
-        number: u64,
-        execution: &mut Execution,
-        schedule: &mut Schedule<'_>,
-    ) {
+    /// Handles a program as soon as it ends: updates the progress and the schedule, and saves drafts. Its results are
+    /// added to the summary later, in program order.
+    fn note_end_of_program(&mut self, number: u64, execution: &mut Execution, schedule: &mut Schedule<'_>) {
         let explorer = self.explorer;
         explorer.record_progress(self.summary, execution);
         schedule.queue.note_end(number);
         self.learn_from_probe(execution, &mut schedule.queue);
-        // Save now instead of in program order: an earlier program may wait for minutes, and the run may be killed meanwhile.
+        // Save now instead of in program order: an earlier program may wait for minutes, and the run may be killed
+        // meanwhile.
         if explorer.settings.keeps_going && execution.probed.is_none() {
             self.save_drafts(&explorer.summary_of(execution));
         }
@@ -253,19 +232,15 @@ impl<'a> Search<'a> {
             return;
         }
         self.endings.note(feature, execution);
-        queue.note_probe(
-            feature,
-            execution.support(feature),
-            self.endings.open_paths(),
-        );
+        queue.note_probe(feature, execution.support(feature), self.endings.open_paths());
         if let Some(why) = execution.why_unsupported() {
             self.summary.left_out.insert(feature.name().to_owned(), why);
             execution.is_uncounted = true;
         }
     }
 
-    /// Adds ended batches to the summary in the order of their numbers. It stops at a batch that is still running, or at `first_waiting`,
-    /// the number of the first program that has yet to start.
+    /// Adds ended batches to the summary in the order of their numbers. It stops at a batch that is still running, or
+    /// at `first_waiting`, the number of the first program that has yet to start.
     fn record_in_order(&mut self, pending: &mut Pending, first_waiting: u64) {
         while let Some(mut first) = pending.first_entry()
             && *first.key() < first_waiting
@@ -273,8 +248,8 @@ impl<'a> Search<'a> {
         {
             let results = std::mem::take(results);
             first.remove();
-            // If the run stops at its first finding, drop the later batches that were running concurrently, so that the report is
-            // repeatable.
+            // If the run stops at its first finding, drop the later batches that were running concurrently, so that the
+            // report is repeatable.
             if self.builds.is_none() && self.has_found_enough() {
                 continue;
             }

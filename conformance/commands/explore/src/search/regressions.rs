@@ -1,11 +1,12 @@
-//! Loads and replays the cases that earlier runs saved in the `--regressions` folder, and reports whether each still fails in the
-//! same way. The command does this before it searches for new failures.
+//! Loads and replays the cases that earlier runs saved in the `--regressions` folder, and reports whether each still
+//! fails in the same way. The command does this before it searches for new failures.
 //!
-//! A saved case says in its field `found` what it was saved for: its *causes*, the symptoms by which failures are grouped, its
-//! [`Tier`] of severity, and the id of its failure. A case that a user has written has no such field.
+//! A saved case says in its field `found` what it was saved for: its *causes*, the symptoms by which failures are
+//! grouped, its [`Tier`] of severity, and the id of its failure. A case that a user has written has no such field.
 //!
-//! A saved case is either *shrunk* to the steps that its failure needs, or a *draft*: the unshrunk program, saved as soon as it failed.
-//! [`Findings`] are the wrong results of one run of a case, whereas a [`FailureGroup`] is the entry for one cause in the report.
+//! A saved case is either *shrunk* to the steps that its failure needs, or a *draft*: the unshrunk program, saved as
+//! soon as it failed. [`Findings`] are the wrong results of one run of a case, whereas a [`FailureGroup`] is the entry
+//! for one cause in the report.
 
 use std::cmp::Reverse;
 use std::io::ErrorKind;
@@ -29,16 +30,14 @@ use crate::run::Explorer;
 use crate::run::recovery::explanation;
 use crate::save::{Drafts, has_failure_id, is_as_saved};
 
-/// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has none.
+/// The cases in the `.json` files of a folder and its subfolders, each with its path as its id. A missing folder has
+/// none.
 ///
 /// # Errors
 /// A file cannot be read or is not a valid case.
 pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
     let unreadable = |path: &Path, error| {
-        CommandError(format!(
-            "{}: {error}; --regressions takes a folder of case files",
-            path.display()
-        ))
+        CommandError(format!("{}: {error}; --regressions takes a folder of case files", path.display()))
     };
     let mut contents = Contents::of_optional("--regressions", folder)?;
     // Warn of files that are not replayed, except for those that Lookback itself writes beside its cases.
@@ -54,31 +53,27 @@ pub fn load_regressions(folder: &Path) -> Result<Vec<Case>, CommandError> {
             text => text.map_err(|error| unreadable(&path, error))?,
         };
         let name = path.display().to_string();
-        let of_file = load::parse_all(&name, &name, &text).map_err(|error| {
-            CommandError(format!(
-                "{error}; fix the case or move it out of the folder"
-            ))
-        })?;
+        let of_file = load::parse_all(&name, &name, &text)
+            .map_err(|error| CommandError(format!("{error}; fix the case or move it out of the folder")))?;
         cases.extend(of_file);
     }
     cases.sort_by(|left, right| left.id.cmp(&right.id));
     Ok(cases)
 }
 
-/// The tier of a saved case's failure. If a case fails at a step such as a restore, before it compares any items, the runner reports
-/// wrong behaviour although the data could not be recovered. A clause about recovery identifies such a case, and raises it to `Data`.
+/// The tier of a saved case's failure. If a case fails at a step such as a restore, before it compares any items, the
+/// runner reports wrong behaviour although the data could not be recovered. A clause about recovery identifies such a
+/// case, and raises it to `Data`.
 fn tier(case: &Case, failure: &Findings) -> Tier {
     let is_about_items = by_step(failure).into_iter().any(|it| it.is_about_items);
     match failure.tier() {
-        Tier::Behaviour if !is_about_items && RECOVERY_CLAUSES.contains(&case.clause()) => {
-            Tier::Data
-        }
+        Tier::Behaviour if !is_about_items && RECOVERY_CLAUSES.contains(&case.clause()) => Tier::Data,
         tier => tier,
     }
 }
 
-/// The failure in the latest step of a run, among those with this `id` if one is given. Of several failures in that step, it is
-/// the one whose kind of mismatch sorts first.
+/// The failure in the latest step of a run, among those with this `id` if one is given. Of several failures in that
+/// step, it is the one whose kind of mismatch sorts first.
 fn last_failure(findings: &Findings, id: Option<&str>) -> Option<TrackedFailure> {
     TrackedFailure::all_of(findings)
         .into_iter()
@@ -88,8 +83,8 @@ fn last_failure(findings: &Findings, id: Option<&str>) -> Option<TrackedFailure>
 
 /// How a saved case fails, compared with the failure that it was saved for.
 enum Recurrence {
-    /// It fails in the same way. Any failure of a case that a user has written or edited counts as the same. The value is the failure in
-    /// the form that the shrinker takes, if it has such a form.
+    /// It fails in the same way. Any failure of a case that a user has written or edited counts as the same. The value
+    /// is the failure in the form that the shrinker takes, if it has such a form.
     Same(Option<Box<TrackedFailure>>),
     /// It fails in another way, but is still taken to be about its original cause.
     Different,
@@ -113,8 +108,8 @@ impl Recurrence {
         }
     }
 
-    /// Release 0.6.0 stored no failure id in shrunk cases, and the draft for a wrong field has none either. Such a case was saved for
-    /// a failure of its last step, so an earlier failure is a different one.
+    /// Release 0.6.0 stored no failure id in shrunk cases, and the draft for a wrong field has none either. Such a case
+    /// was saved for a failure of its last step, so an earlier failure is a different one.
     fn without_failure_id(case: &Case, findings: &Findings) -> Self {
         let Some(failure) = last_failure(findings, None) else {
             return Self::Different;
@@ -147,10 +142,8 @@ impl Recurrence {
                 findings.first().cloned()
             }
         };
-        entry.replayed = described.map(|wrong_result| SavedFailure {
-            file: case.id.clone(),
-            finding: Arc::new(wrong_result),
-        });
+        entry.replayed =
+            described.map(|wrong_result| SavedFailure { file: case.id.clone(), finding: Arc::new(wrong_result) });
         entry
     }
 }
@@ -171,11 +164,7 @@ fn finding_under_saved_cause(case: &Case, findings: &Findings, detail: String) -
         Some(found) => found.heading,
         None => None,
     };
-    FailureGroup {
-        clause: case.clause().to_owned(),
-        heading,
-        ..finding
-    }
+    FailureGroup { clause: case.clause().to_owned(), heading, ..finding }
 }
 
 impl Explorer {
@@ -184,13 +173,9 @@ impl Explorer {
         self.replay_noting(cases, summary, None).await;
     }
 
-    /// Like [`Self::replay`], and registers each case that still fails in `drafts`, so that its cause is not saved again.
-    pub async fn replay_noting(
-        &self,
-        cases: &[Case],
-        summary: &mut RecoverySummary,
-        drafts: Option<&Drafts>,
-    ) {
+    /// Like [`Self::replay`], and registers each case that still fails in `drafts`, so that its cause is not saved
+    /// again.
+    pub async fn replay_noting(&self, cases: &[Case], summary: &mut RecoverySummary, drafts: Option<&Drafts>) {
         if let Err(unreachable) = self.replay_each(cases, summary, drafts).await {
             summary.lost = Some(unreachable.to_string());
         }
@@ -212,9 +197,7 @@ impl Explorer {
             summary.replayed += 1;
             let detail = format!("{}: {}", case.id, explanation(&run));
             let outcome = match (&run.failure, run.verdict) {
-                (Some(findings), _) => {
-                    self.record_failure(case, (findings, &run.losses), detail, summary, drafts)
-                }
+                (Some(findings), _) => self.record_failure(case, (findings, &run.losses), detail, summary, drafts),
                 // A case that only records responses has nothing to pass or fail.
                 (None, Verdict::Unspecified) if case.unspecified.is_some() => {
                     summary.only_observed += 1;
@@ -228,16 +211,10 @@ impl Explorer {
             };
             // The list of saved cases names a cause only if it is not the one that the case was saved for.
             let cause = match &run.failure {
-                Some(findings) if outcome == ReplayOutcome::FailsDifferently => {
-                    findings.first().map(words::cause)
-                }
+                Some(findings) if outcome == ReplayOutcome::FailsDifferently => findings.first().map(words::cause),
                 _ => None,
             };
-            summary.saved_cases.push(Replayed {
-                name: case.id.clone(),
-                outcome,
-                cause,
-            });
+            summary.saved_cases.push(Replayed { name: case.id.clone(), outcome, cause });
         }
         Ok(())
     }
@@ -259,7 +236,8 @@ impl Explorer {
                 if let (Some(drafts), Some(failure)) = (drafts, failure) {
                     drafts.add_replayed(case, findings, *failure);
                 }
-                // The case still stands for all the causes that it was saved for, although `finding` names only the first.
+                // The case still stands for all the causes that it was saved for, although `finding` names only the
+                // first.
                 if let Some(found) = case.found() {
                     summary.saved_causes.extend(found.causes);
                 }

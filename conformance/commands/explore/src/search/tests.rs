@@ -17,21 +17,16 @@ fn script_with_wrong_expectation() -> Script {
     let has_backups = true;
     let mut script = Feature::Backups.script(has_backups);
     let mut steps = script.program.steps.iter_mut();
-    let Some(Action::Call(call)) = steps.find(|it| it.operation() == Some("CreateBackup")) else {
-        panic!("no backup")
-    };
+    let Some(Action::Call(call)) = steps.find(|it| it.operation() == Some("CreateBackup")) else { panic!("no backup") };
     call.input["BackupName"] = json!("?");
     script
 }
 
-/// If the reference model fails a program too, the defect is Lookback's, so the user is asked to report it. Only a defect of the generator
-/// draws such a program, so this cannot be tested through the command line.
+/// If the reference model fails a program too, the defect is Lookback's, so the user is asked to report it. Only a
+/// defect of the generator draws such a program, so this cannot be tested through the command line.
 #[tokio::test]
 async fn a_program_that_the_model_fails_too_is_no_finding_and_asks_for_a_report() {
-    let settings = Settings {
-        seed: 4711,
-        ..Settings::default()
-    };
+    let settings = Settings { seed: 4711, ..Settings::default() };
     let new_model = Arc::new(|| Arc::new(Model::new(Default::default())) as _);
     let explorer = Explorer::new(new_model, settings);
     let step_count = 1;
@@ -40,9 +35,7 @@ async fn a_program_that_the_model_fails_too_is_no_finding_and_asks_for_a_report(
     let wait_s_max = 60;
     let no_deadline = None;
     let no_baseline = None;
-    let executions = explorer
-        .run_batch(batch, wait_s_max, no_deadline, no_baseline, |_| {})
-        .await;
+    let executions = explorer.run_batch(batch, wait_s_max, no_deadline, no_baseline, |_| {}).await;
     let execution = executions.unwrap().remove(0);
     assert!(execution.run.failure.is_some());
 
@@ -50,8 +43,5 @@ async fn a_program_that_the_model_fails_too_is_no_finding_and_asks_for_a_report(
     explorer.record(&mut summary, &execution);
     assert!(summary.findings.is_empty(), "{summary}");
     let asks_for_report = |it: &String| it.contains("please report it with the seed 4711");
-    assert!(
-        summary.not_compared.iter().any(asks_for_report),
-        "{summary}"
-    );
+    assert!(summary.not_compared.iter().any(asks_for_report), "{summary}");
 }

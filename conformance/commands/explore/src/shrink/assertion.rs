@@ -1,12 +1,13 @@
-//! Converts an item program into a case (docs/cases.md) that asserts the reference model's response where the service has differed from
-//! it. The `save` module uses this to turn a difference into a regression case.
+//! Converts an item program into a case (docs/cases.md) that asserts the reference model's response where the service
+//! has differed from it. The `save` module uses this to turn a difference into a regression case.
 //!
-//! An item program has no expectations, so it is first run on the model. Suppose that it is PutItem, GetItem, UpdateItem, Query, and
-//! that the Query has differed. The case then has two parts:
+//! An item program has no expectations, so it is first run on the model. Suppose that it is PutItem, GetItem,
+//! UpdateItem, Query, and that the Query has differed. The case then has two parts:
 //!
-//! - the *setup*: CreateTable, a wait for the table, PutItem and UpdateItem. The GetItem cannot have had an effect, and is dropped.
-//! - the *checks*: the Query, made strongly consistent, with a [pattern](super::pattern) for the part of the model's response that has
-//!   differed.
+//! - the *setup*: CreateTable, a wait for the table, PutItem and UpdateItem. The GetItem cannot have had an effect, and
+//!   is dropped.
+//! - the *checks*: the Query, made strongly consistent, with a [pattern](super::pattern) for the part of the model's
+//!   response that has differed.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -50,10 +51,7 @@ impl ServicePair {
     /// Runs a case on the target, at its time of day.
     pub(crate) async fn run_case(&self, case: &Program) -> Option<CaseResult> {
         static NUMBER: AtomicUsize = AtomicUsize::new(0);
-        let options = Options {
-            prefix: format!("{}-c", self.prefix),
-            ..Options::new()
-        };
+        let options = Options { prefix: format!("{}-c", self.prefix), ..Options::new() };
         let target = (self.target)();
         wait_for_time_of_day(&*target, case.circumstances.time_of_day_s).await;
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
@@ -62,13 +60,10 @@ impl ServicePair {
     }
 }
 
-/// The text of a case that passes on the model and fails on the target. `None` if running the case does not give those two results, or if
-/// there is a *doubt*: a known reason why a service may differ from the model in this way. `command` is cited as the case's source.
-pub async fn asserting_case(
-    pair: &ServicePair,
-    shrunk: &ShrunkItemProgram,
-    command: &str,
-) -> Option<String> {
+/// The text of a case that passes on the model and fails on the target. `None` if running the case does not give those
+/// two results, or if there is a *doubt*: a known reason why a service may differ from the model in this way. `command`
+/// is cited as the case's source.
+pub async fn asserting_case(pair: &ServicePair, shrunk: &ShrunkItemProgram, command: &str) -> Option<String> {
     let difference = &shrunk.difference;
     if difference.cause.doubt(&difference.request).is_some() {
         return None;
@@ -77,8 +72,8 @@ pub async fn asserting_case(
     Some(case_text(&case.source))
 }
 
-/// A case that passes on the model and fails on the target, with that failure. Unlike [`asserting_case`], this does not ask whether a
-/// doubt excuses the difference.
+/// A case that passes on the model and fails on the target, with that failure. Unlike [`asserting_case`], this does not
+/// ask whether a doubt excuses the difference.
 pub(crate) async fn failing_case(
     pair: &ServicePair,
     shrunk: &ShrunkItemProgram,
@@ -115,7 +110,8 @@ pub(crate) async fn case_of(
         FOUND: found,
         "steps": with_case_prefix(&steps),
     });
-    // The requests of an item program are JSON, and may be invalid on purpose. Loading them is their one conversion to a program.
+    // The requests of an item program are JSON, and may be invalid on purpose. Loading them is their one conversion to
+    // a program.
     let case = load::of_file("traces/found", file).ok()?;
     let passes_on_model = on_model(&case).await?.verdict == Verdict::Pass;
     passes_on_model.then_some((case, first_check))
@@ -132,10 +128,9 @@ fn failure_of_checks(findings: &Findings, first_check: usize) -> Option<TrackedF
 
 /// The clause that a case for this difference cites.
 fn clause_of(difference: &DifferingStep) -> Option<&'static str> {
-    let rule = difference
-        .cause
-        .rule(&difference.request, difference.clause)?;
-    // The rule is the id of either a clause (a stated rule of DynamoDB) or a recorded response of AWS. Only a clause is cited.
+    let rule = difference.cause.rule(&difference.request, difference.clause)?;
+    // The rule is the id of either a clause (a stated rule of DynamoDB) or a recorded response of AWS. Only a clause is
+    // cited.
     knowledge::clause(rule).map(|_| rule)
 }
 
@@ -150,7 +145,8 @@ struct CaseSteps {
 impl CaseSteps {
     /// Runs the program on the model, to learn what each step has to expect.
     async fn of(shrunk: &ShrunkItemProgram, gaps: Gaps) -> Option<Self> {
-        // A wrongly stored item shows only when it is read after the last step. Any other difference shows in that step itself.
+        // A wrongly stored item shows only when it is read after the last step. Any other difference shows in that step
+        // itself.
         let added_reads = match shrunk.program.steps.last() {
             Some(last) if shrunk.difference.cause.is_of_stored_item() => read_backs(last),
             _ => Vec::new(),
@@ -172,10 +168,7 @@ impl CaseSteps {
             }
             // The response has the model's own table names, which become variables again.
             let with_variables = model.unnamed(&body(outcome).to_string());
-            let response = Response {
-                error: outcome.error(),
-                body: serde_json::from_str(&with_variables).ok()?,
-            };
+            let response = Response { error: outcome.error(), body: serde_json::from_str(&with_variables).ok()? };
             checks.extend(checking_steps(shrunk, step, &response)?);
             if let Some((check, clause)) = checks.last_mut().zip(outcome.clause()) {
                 check.set("clause", clause);
@@ -211,7 +204,8 @@ async fn run_on(
     calls
 }
 
-/// The steps for a call before the difference, with its `outcome` on the model. A call that cannot have caused it gets none.
+/// The steps for a call before the difference, with its `outcome` on the model. A call that cannot have caused it gets
+/// none.
 fn setup_steps(step: &ProgramStep, outcome: &CallOutcome) -> Vec<Value> {
     let mut call = call_step(step);
     let operation = operation_of(step);
@@ -246,10 +240,7 @@ fn setup_steps(step: &ProgramStep, outcome: &CallOutcome) -> Vec<Value> {
     }
     let changes_indexes = call.has("/in/GlobalSecondaryIndexUpdates");
     let mut steps = vec![call];
-    if matches!(
-        operation,
-        Some(Operation::CreateTable | Operation::UpdateTable)
-    ) {
+    if matches!(operation, Some(Operation::CreateTable | Operation::UpdateTable)) {
         steps.push(json!({ "table": table, "becomes": "ACTIVE", "within_s": ACTIVE_WITHIN_S }));
     }
     if changes_indexes {
@@ -271,14 +262,10 @@ fn wait_for_indexes(table: &Value) -> Value {
 }
 
 /// The steps that send a request, and assert the model's `response`.
-fn checking_steps(
-    shrunk: &ShrunkItemProgram,
-    step: &ProgramStep,
-    response: &Response<'_>,
-) -> Option<Vec<Value>> {
+fn checking_steps(shrunk: &ShrunkItemProgram, step: &ProgramStep, response: &Response<'_>) -> Option<Vec<Value>> {
     let cause = &shrunk.difference.cause;
-    // Each service divides the items of a parallel Scan among the segments in its own way. So check the items in a Scan without segments
-    // (`scan.whole`), and then that the counts of the segments add up.
+    // Each service divides the items of a parallel Scan among the segments in its own way. So check the items in a Scan
+    // without segments (`scan.whole`), and then that the counts of the segments add up.
     if cause.kind == DifferenceKind::Body
         && let Some(scan) = ParallelScan::of(step)
     {
@@ -292,13 +279,7 @@ fn checking_steps(
     }
     let mut check = match response.error {
         // There is no further page, and only a single call tells the shrinker why the model rejects it.
-        Some(_) => request_step(
-            &ProgramStep {
-                reading: Reading::Outcome,
-                ..step.clone()
-            },
-            cause,
-        ),
+        Some(_) => request_step(&ProgramStep { reading: Reading::Outcome, ..step.clone() }, cause),
         None => request_step(step, cause),
     };
     let expectation = expectation(shrunk, &check, response)?;
@@ -316,10 +297,8 @@ fn checking_steps(
         return Some(vec![json!({ "wait_s": LAG_S }), check]);
     }
 
-    let has_consistent_read_option = matches!(
-        operation_of(step),
-        Some(Operation::GetItem | Operation::Query | Operation::Scan)
-    );
+    let has_consistent_read_option =
+        matches!(operation_of(step), Some(Operation::GetItem | Operation::Query | Operation::Scan));
     if is_about_items
         && has_consistent_read_option
         && let Some(input) = check.get_mut("in")
@@ -337,8 +316,8 @@ fn request_step(step: &ProgramStep, cause: &ItemCause) -> Value {
     if !check.has("pages") || cause.kind != DifferenceKind::Body {
         return check;
     }
-    // A `pages` step follows a read through all its pages, and collects nothing but the items. It is needed only if the items differ, and a
-    // `Limit` splits them into pages. Otherwise a single call is used.
+    // A `pages` step follows a read through all its pages, and collects nothing but the items. It is needed only if the
+    // items differ, and a `Limit` splits them into pages. Otherwise a single call is used.
     let needs_pages = is_about_item_list(cause) && check.has("/in/Limit");
     if needs_pages {
         return check;

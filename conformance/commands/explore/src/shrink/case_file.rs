@@ -1,8 +1,8 @@
 //! Converts an item program into a test case file (docs/cases.md) that records responses without asserting them.
 //!
-//! An *item program* is a random series of item operations whose responses are compared between two services. A difference normally
-//! becomes a case that asserts the model's response, which the module `assertion` builds with some helpers of this file. `Saver` writes
-//! the file of this module where that is impossible.
+//! An *item program* is a random series of item operations whose responses are compared between two services. A
+//! difference normally becomes a case that asserts the model's response, which the module `assertion` builds with some
+//! helpers of this file. `Saver` writes the file of this module where that is impossible.
 //!
 //! In a case, `"observe": true` makes a step accept any response.
 
@@ -18,11 +18,7 @@ const TABLE_VARIABLES: [&str; 2] = ["t", "u"];
 
 /// The JSON text of the case file. `command` is the command line that found the difference.
 pub fn text(shrunk: &ShrunkItemProgram, target: &str, command: &str) -> String {
-    let ShrunkItemProgram {
-        program,
-        difference,
-        ..
-    } = shrunk;
+    let ShrunkItemProgram { program, difference, .. } = shrunk;
     let operation = &difference.cause.operation;
     // `difference.step` counts all requests of the program, and those begin with one CreateTable for each table.
     let is_in_create_table = difference.step < program.tables.len();
@@ -40,8 +36,8 @@ pub fn text(shrunk: &ShrunkItemProgram, target: &str, command: &str) -> String {
         "why": format!("{target} answers {}; expected was {}. Found by: {command}", difference.found, difference.expected),
         "steps": steps,
     });
-    // If the difference is in a CreateTable, the steps create the tables. Otherwise the case declares them, and whatever runs it creates
-    // them before the first step.
+    // If the difference is in a CreateTable, the steps create the tables. Otherwise the case declares them, and
+    // whatever runs it creates them before the first step.
     if !is_in_create_table {
         let mut specs = Map::new();
         for (variable, table) in TABLE_VARIABLES.into_iter().zip(&program.tables) {
@@ -56,7 +52,8 @@ fn create_table_step(request: &Value) -> Value {
     json!({ "call": "CreateTable", "in": with_case_prefix(request), "observe": true })
 }
 
-/// One step of the case for each step of the program, preceded by a wait if the program pauses (`gap_s`) before that call.
+/// One step of the case for each step of the program, preceded by a wait if the program pauses (`gap_s`) before that
+/// call.
 fn steps_with_waits(program_steps: &[ProgramStep]) -> Vec<Value> {
     let mut steps = Vec::new();
     for step in program_steps {
@@ -74,8 +71,9 @@ pub(crate) fn call_step(step: &ProgramStep) -> Value {
         Body::Raw(text) => {
             json!({ "call": step.operation, "raw": { "body": text }, "observe": true })
         }
-        // `Reading::Pages` means that the program compares all pages of a Query or Scan together. A `pages` step of a case reads them in
-        // the same way, but cannot go through the segments of a parallel Scan, so that stays a single call.
+        // `Reading::Pages` means that the program compares all pages of a Query or Scan together. A `pages` step of a
+        // case reads them in the same way, but cannot go through the segments of a parallel Scan, so that stays a
+        // single call.
         Body::Json(body) if step.reading == Reading::Pages && body.get("Segment").is_none() => {
             json!({
                 "pages": step.operation,
@@ -89,15 +87,14 @@ pub(crate) fn call_step(step: &ProgramStep) -> Value {
     }
 }
 
-/// Converts a CreateTable request into an entry of the case file's `tables` object, which has keys such as `"hash": "pk:S"`.
+/// Converts a CreateTable request into an entry of the case file's `tables` object, which has keys such as
+/// `"hash": "pk:S"`.
 fn table_spec(request: &Value) -> Value {
     let mut other_parameters = request.as_object().cloned().unwrap_or_default();
     other_parameters.remove("TableName");
     other_parameters.remove("KeySchema");
     // A request has this mode by default, but the table of a case is on demand.
-    other_parameters
-        .entry("BillingMode")
-        .or_insert("PROVISIONED".into());
+    other_parameters.entry("BillingMode").or_insert("PROVISIONED".into());
     // `settle: false` skips the wait until backups of the new table can be taken.
     let mut spec = json!({ "settle": false, "with": other_parameters });
     for (role, key) in ["hash", "range"].into_iter().zip(request.list("KeySchema")) {
@@ -112,38 +109,30 @@ fn table_spec(request: &Value) -> Value {
 fn attribute_type<'r>(request: &'r Value, name: &str) -> &'r str {
     let mut definitions = request.list("AttributeDefinitions").iter();
     let definition = definitions.find(|it| it.is("AttributeName", name));
-    definition
-        .and_then(|it| it.text("AttributeType"))
-        .unwrap_or("S")
+    definition.and_then(|it| it.text("AttributeType")).unwrap_or("S")
 }
 
-/// Replaces each table variable, such as `${t}`, by a name with the case's prefix, `${case}-t`. A case that creates its tables in steps
-/// needs this, because `${t}` is defined only for a table that the case declares under `tables`.
+/// Replaces each table variable, such as `${t}`, by a name with the case's prefix, `${case}-t`. A case that creates its
+/// tables in steps needs this, because `${t}` is defined only for a table that the case declares under `tables`.
 pub(crate) fn with_case_prefix(json: &Value) -> Value {
     match json {
         Value::String(text) => text_with_case_prefix(text).into(),
         Value::Array(elements) => elements.iter().map(with_case_prefix).collect(),
         // A batch has table names as the names of fields.
-        Value::Object(fields) => fields
-            .iter()
-            .map(|(name, value)| (text_with_case_prefix(name), with_case_prefix(value)))
-            .collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(name, value)| (text_with_case_prefix(name), with_case_prefix(value))).collect()
+        }
         other => other.clone(),
     }
 }
 
 fn text_with_case_prefix(text: &str) -> String {
-    text.replace("${t}", "${case}-t")
-        .replace("${u}", "${case}-u")
+    text.replace("${t}", "${case}-t").replace("${u}", "${case}-u")
 }
 
 /// A file name: the target, the operation and a hash of the class of the difference.
 pub fn name(target: &str, shrunk: &ShrunkItemProgram) -> String {
     let cause = &shrunk.difference.cause;
     let description = format!("{cause:?}");
-    format!(
-        "{target}-{}-{:08x}",
-        cause.operation.to_lowercase(),
-        crc32fast::hash(description.as_bytes())
-    )
+    format!("{target}-{}-{:08x}", cause.operation.to_lowercase(), crc32fast::hash(description.as_bytes()))
 }

@@ -1,8 +1,9 @@
-//! Builds the steps by which a saved case checks a parallel Scan, in the JSON of a case file (docs/cases.md). `shrink::assertion` calls
-//! this when it turns a wrong response to such a Scan into a case.
+//! Builds the steps by which a saved case checks a parallel Scan, in the JSON of a case file (docs/cases.md).
+//! `shrink::assertion` calls this when it turns a wrong response to such a Scan into a case.
 //!
-//! Each service divides the items among the segments in its own way, so a case cannot expect the items of a segment. Instead it checks
-//! the items of a Scan without segments, and then that the counts of the segments add up to the count of that Scan.
+//! Each service divides the items among the segments in its own way, so a case cannot expect the items of a segment.
+//! Instead it checks the items of a Scan without segments, and then that the counts of the segments add up to the count
+//! of that Scan.
 
 use lookback_cases::json::Json as _;
 use lookback_protocol::wire::Operation;
@@ -21,8 +22,8 @@ pub(super) struct ParallelScan {
 }
 
 impl ParallelScan {
-    /// `None` unless `step` follows all pages of a Scan whose TotalSegments is at most [`SEGMENTS_MAX`]. With more, the item program has
-    /// compared only the first response.
+    /// `None` unless `step` follows all pages of a Scan whose TotalSegments is at most [`SEGMENTS_MAX`]. With more, the
+    /// item program has compared only the first response.
     pub fn of(step: &ProgramStep) -> Option<Self> {
         let (Body::Json(body), Reading::Pages) = (&step.body, step.reading) else {
             return None;
@@ -30,21 +31,16 @@ impl ParallelScan {
         let mut request = body.clone();
         let segment_count = request.unset("TotalSegments")?.as_i64();
         request.unset("Segment");
-        let whole = ProgramStep {
-            body: Body::Json(request.clone()),
-            ..step.clone()
-        };
+        let whole = ProgramStep { body: Body::Json(request.clone()), ..step.clone() };
         request.unset("Limit");
-        Some(Self {
-            whole,
-            request,
-            segment_count: segment_count.filter(|count| *count <= SEGMENTS_MAX)?,
-        })
+        Some(Self { whole, request, segment_count: segment_count.filter(|count| *count <= SEGMENTS_MAX)? })
     }
 
-    /// Steps that scan each segment, and then expect a Scan of the whole table to count as many items as the segments together.
+    /// Steps that scan each segment, and then expect a Scan of the whole table to count as many items as the segments
+    /// together.
     ///
-    /// Each count is bound to a variable of the case. For two segments the sum is `{"$add": ["${count_0}", "${count_1}"]}`.
+    /// Each count is bound to a variable of the case. For two segments the sum is
+    /// `{"$add": ["${count_0}", "${count_1}"]}`.
     pub fn counting_steps(&self, is_consistent: bool) -> Vec<Value> {
         let mut request = self.request.clone();
         if is_consistent {

@@ -1,7 +1,9 @@
-//! Builds the expectation of a step (docs/cases.md) from the reference model's response. It asserts only the part in which the service's
-//! response has differed, so that the case does not fail for unrelated reasons. `shrink::assertion` calls this.
+//! Builds the expectation of a step (docs/cases.md) from the reference model's response. It asserts only the part in
+//! which the service's response has differed, so that the case does not fail for unrelated reasons. `shrink::assertion`
+//! calls this.
 //!
-//! A [`ItemCause`] has the kind of a difference and its path in the response, in which `*` stands for any element. For example:
+//! A [`ItemCause`] has the kind of a difference and its path in the response, in which `*` stands for any element. For
+//! example:
 //!
 //! | the model's response | the path | the expected `body` |
 //! | --- | --- | --- |
@@ -9,8 +11,9 @@
 //! | `{"Tags": [{"Key": "a", "Value": "b"}]}` | `/Tags/*/Key` | `{"Tags": {"$unordered": [{"Key": "a"}]}}` |
 //! | `{"Item": {"pk": {"S": "a"}}}` | `/Item/pk` | `{"Item": {"$item": {"pk": {"S": "a"}}}}`, which asserts the whole item |
 //!
-//! The expected `body` is a *pattern*: JSON in which fields that begin with `$` are operators. Throughout this file, `shrunk` is the shrunk
-//! item program with its difference, and `check` is the last step of the case, which sends the request whose response has differed.
+//! The expected `body` is a *pattern*: JSON in which fields that begin with `$` are operators. Throughout this file,
+//! `shrunk` is the shrunk item program with its difference, and `check` is the last step of the case, which sends the
+//! request whose response has differed.
 
 use lookback_cases::json::{Json as _, elements};
 use lookback_protocol::wire::Operation;
@@ -27,18 +30,14 @@ pub(super) struct Response<'a> {
     pub body: Value,
 }
 
-/// Whether the difference is in the items of a Query or Scan, or in their order. The comparison of responses reports the order of an
-/// index under a made-up field, `INDEX_ORDER`.
+/// Whether the difference is in the items of a Query or Scan, or in their order. The comparison of responses reports
+/// the order of an index under a made-up field, `INDEX_ORDER`.
 pub(super) fn is_about_item_list(cause: &ItemCause) -> bool {
     matches!(cause.outermost_member(), "Items" | INDEX_ORDER)
 }
 
 /// The expectation of the step `check`. `None` if the difference is in a message, and the model's response has none.
-pub(super) fn expectation(
-    shrunk: &ShrunkItemProgram,
-    check: &Value,
-    response: &Response<'_>,
-) -> Option<Value> {
+pub(super) fn expectation(shrunk: &ShrunkItemProgram, check: &Value, response: &Response<'_>) -> Option<Value> {
     let body = &response.body;
     let mut expectation = json!({});
     if let Some(error) = response.error {
@@ -48,10 +47,7 @@ pub(super) fn expectation(
         DifferenceKind::Message => expectation.set("message", message_regex(body)?),
         DifferenceKind::Body => expect_body(&mut expectation, shrunk, check, body),
         // The error, or the lack of one, is all that has differed.
-        DifferenceKind::Accepted
-        | DifferenceKind::Refused
-        | DifferenceKind::Error
-        | DifferenceKind::Unanswered => {}
+        DifferenceKind::Accepted | DifferenceKind::Refused | DifferenceKind::Error | DifferenceKind::Unanswered => {}
     }
     Some(expectation)
 }
@@ -75,11 +71,7 @@ fn expect_body(expectation: &mut Value, shrunk: &ShrunkItemProgram, check: &Valu
     } else if is_about_item_list(cause) {
         let items = items_pattern(shrunk, check, body);
         // A step that follows pages compares the items that it has collected, and not a response.
-        let pattern = if check.has("pages") {
-            items
-        } else {
-            json!({ "Items": items })
-        };
+        let pattern = if check.has("pages") { items } else { json!({ "Items": items }) };
         expectation.set("body", pattern);
     } else if let Some(field) = path.first()
         && !body.has(field)
@@ -91,8 +83,8 @@ fn expect_body(expectation: &mut Value, shrunk: &ShrunkItemProgram, check: &Valu
     }
 }
 
-/// The pattern for the items of a Query or Scan. A Scan has no defined order. A Query of an index is ordered only by the index's sort
-/// key, so an assertion about that order lists only the sort keys.
+/// The pattern for the items of a Query or Scan. A Scan has no defined order. A Query of an index is ordered only by
+/// the index's sort key, so an assertion about that order lists only the sort keys.
 fn items_pattern(shrunk: &ShrunkItemProgram, check: &Value, body: &Value) -> Value {
     let cause = &shrunk.difference.cause;
     let items = body.at("Items");
@@ -112,10 +104,7 @@ fn items_pattern(shrunk: &ShrunkItemProgram, check: &Value, body: &Value) -> Val
 
 /// A pattern for each item of a list, which allows no further attribute.
 fn whole_items(items: &Value) -> Value {
-    elements(items)
-        .iter()
-        .map(|item| json!({ "$item": item }))
-        .collect()
+    elements(items).iter().map(|item| json!({ "$item": item })).collect()
 }
 
 /// The fields of a response that hold an item or a key. They are asserted whole, wherever in them the difference is.
@@ -134,11 +123,7 @@ fn pattern_at(value: &Value, path: &[&str], cause: &ItemCause) -> Value {
     let Some((&segment, rest)) = path.split_first() else {
         // If the service has omitted the field, which a cause records as "nothing", assert only that it is present.
         let is_omitted = cause.found == "nothing";
-        return if is_omitted {
-            json!({ "$any": true })
-        } else {
-            value.clone()
-        };
+        return if is_omitted { json!({ "$any": true }) } else { value.clone() };
     };
     if ITEM_FIELDS.contains(&segment) && value.has(segment) {
         return json!({ segment: { "$item": value.at(segment) } });
@@ -148,16 +133,12 @@ fn pattern_at(value: &Value, path: &[&str], cause: &ItemCause) -> Value {
     }
     match value {
         Value::Array(elements) if segment == ANY_CHILD => {
-            let patterns: Value = elements
-                .iter()
-                .map(|element| pattern_at(element, rest, cause))
-                .collect();
+            let patterns: Value = elements.iter().map(|element| pattern_at(element, rest, cause)).collect();
             json!({ "$unordered": patterns })
         }
-        Value::Object(fields) if segment == ANY_CHILD => fields
-            .iter()
-            .map(|(name, field)| (name, pattern_at(field, rest, cause)))
-            .collect(),
+        Value::Object(fields) if segment == ANY_CHILD => {
+            fields.iter().map(|(name, field)| (name, pattern_at(field, rest, cause))).collect()
+        }
         Value::Object(_) if segment != DEEPER => {
             json!({ segment: pattern_at(value.at(segment), rest, cause) })
         }
@@ -165,14 +146,11 @@ fn pattern_at(value: &Value, path: &[&str], cause: &ItemCause) -> Value {
     }
 }
 
-/// The pattern for the field `Responses`. TransactGetItems returns a list in the order of its request, whereas BatchGetItem returns an
-/// object with the items of each table in any order.
+/// The pattern for the field `Responses`. TransactGetItems returns a list in the order of its request, whereas
+/// BatchGetItem returns an object with the items of each table in any order.
 fn responses_pattern(responses: &Value, cause: &ItemCause) -> Value {
     match responses {
-        Value::Array(list) => list
-            .iter()
-            .map(|response| pattern_at(response, &["Item"], cause))
-            .collect(),
+        Value::Array(list) => list.iter().map(|response| pattern_at(response, &["Item"], cause)).collect(),
         by_table => by_table
             .as_object()
             .into_iter()

@@ -1,5 +1,5 @@
-//! Connects the shrinker, `lookback_reproduce`, to the service under test: it runs the shrinker's candidate programs, and sets its
-//! limits.
+//! Connects the shrinker, `lookback_reproduce`, to the service under test: it runs the shrinker's candidate programs,
+//! and sets its limits.
 
 use std::time::Duration;
 
@@ -18,8 +18,8 @@ impl Explorer {
         self.run_once(case).await.ok()?
     }
 
-    /// The limits for shrinking on this service. Shrinking ends when `stops` returns true. `progress` receives the number of candidates
-    /// tried and the number of steps.
+    /// The limits for shrinking on this service. Shrinking ends when `stops` returns true. `progress` receives the
+    /// number of candidates tried and the number of steps.
     pub(crate) fn limits<'a>(
         &self,
         tries_max: u32,
@@ -35,8 +35,8 @@ impl Explorer {
         }
     }
 
-    /// The time that is added to the limit for shrinking, so that shrunk cases can be confirmed with their waits at full length. It is zero
-    /// if the service's clock can be moved, because waits then take no real time.
+    /// The time that is added to the limit for shrinking, so that shrunk cases can be confirmed with their waits at
+    /// full length. It is zero if the service's clock can be moved, because waits then take no real time.
     pub(crate) fn confirmation_time(&self) -> Duration {
         if self.has_movable_clock {
             return Duration::ZERO;
@@ -44,8 +44,8 @@ impl Explorer {
         Duration::from_secs(CONFIRMATION_ROUNDS * self.settings.wait_s_max)
     }
 
-    /// How many findings can be shrunk at once. If each program needs a process of the service to itself, that is the limit on those
-    /// processes. If all programs share one, it is the number of jobs.
+    /// How many findings can be shrunk at once. If each program needs a process of the service to itself, that is the
+    /// limit on those processes. If all programs share one, it is the number of jobs.
     pub(crate) fn concurrent_shrinks(&self) -> usize {
         self.pool.count_max.unwrap_or(self.settings.jobs)
     }

@@ -27,18 +27,12 @@ const RESTORE_US: i64 = 767_000_000;
 
 /// A fresh in-process reference model, as slow as DynamoDB, that adds the cost of each call to `estimate`.
 pub fn metered_model(estimate: &Estimate) -> Arc<dyn Target> {
-    let choices = Choices {
-        typical_restore_us: RESTORE_US,
-        ..Choices::typical()
-    };
-    estimate.meter(Model::new(Settings {
-        choices,
-        ..Settings::default()
-    }))
+    let choices = Choices { typical_restore_us: RESTORE_US, ..Choices::typical() };
+    estimate.meter(Model::new(Settings { choices, ..Settings::default() }))
 }
 
-/// Estimates the cost of running batches of cases to their end on a service that lacks the `unsupported` capabilities. The batches follow
-/// each other, and `jobs` cases of one run at a time.
+/// Estimates the cost of running batches of cases to their end on a service that lacks the `unsupported` capabilities.
+/// The batches follow each other, and `jobs` cases of one run at a time.
 ///
 /// # Errors
 /// The model did not respond to a request.
@@ -62,15 +56,9 @@ pub async fn estimate_batches(
     Ok(estimate)
 }
 
-/// Adds the cost of a soak run to `estimate`: a sample of its calls, scaled to all clients and the whole time, and a restore
-/// for each admin operation (such as a backup) and for each check at the end of the run.
-pub async fn add_soak_cost(
-    estimate: &Estimate,
-    seed: u64,
-    profile: &Profile,
-    clients: u32,
-    seconds: f64,
-) {
+/// Adds the cost of a soak run to `estimate`: a sample of its calls, scaled to all clients and the whole time, and a
+/// restore for each admin operation (such as a backup) and for each check at the end of the run.
+pub async fn add_soak_cost(estimate: &Estimate, seed: u64, profile: &Profile, clients: u32, seconds: f64) {
     let traffic = Traffic::new(seed, profile, "lb-plan");
     let (sample, sample_us) = sample_of(&traffic.with_hard_values().with_hard_keys()).await;
     let clients_us = f64::from(clients) * seconds * 1e6;
@@ -82,7 +70,8 @@ pub async fn add_soak_cost(
         true => 0.0,
         false => seconds * 1e6 / pause_us as f64,
     };
-    // After the load, its last instant becomes restorable. Then come the restores in progress, and those of the final checks.
+    // After the load, its last instant becomes restorable. Then come the restores in progress, and those of the final
+    // checks.
     let final_restores = (profile.tables.len() + FINAL_CHECKS) as f64;
     let after_s = LAG_WAIT_S + (final_restores + 1.0) * RESTORE_US as f64 / 1e6;
     let restores = admin_operations + final_restores;
@@ -99,10 +88,8 @@ async fn sample_of(traffic: &Traffic) -> (Estimate, u64) {
     let sample = Estimate::default();
     let model = metered_model(&sample);
     let send = async |wire_request: &lookback_protocol::wire::Request| {
-        let mut request = Request {
-            body: Vec::new(),
-            ..Request::of(wire_request.operation().name(), &serde_json::Value::Null)
-        };
+        let mut request =
+            Request { body: Vec::new(), ..Request::of(wire_request.operation().name(), &serde_json::Value::Null) };
         wire_request.to_json(&mut request.body);
         drop(model.call(&request).await);
     };

@@ -21,10 +21,10 @@ pub enum DefectCause {
 
 /// What tells a message from others.
 fn gist(message: &str) -> Option<String> {
-    // What follows a colon and is no sentence quotes the request, and a count of errors or "Invalid X" only introduces one.
-    let sentences = message
-        .split(": ")
-        .filter(|it| it.contains(' ') && !it.ends_with("Expression") && !it.ends_with(" detected"));
+    // What follows a colon and is no sentence quotes the request, and a count of errors or "Invalid X" only introduces
+    // one.
+    let sentences =
+        message.split(": ").filter(|it| it.contains(' ') && !it.ends_with("Expression") && !it.ends_with(" detected"));
     let words = sentences.flat_map(|it| it.split([' ', ';', '.']));
     let plain = words.filter(|it| !it.is_empty() && it.chars().all(char::is_alphabetic));
     Some(String::from_iter(plain.take(MESSAGE_WORDS))).filter(|it| !it.is_empty())
@@ -46,11 +46,9 @@ impl DefectCause {
         {
             return Self::Member(mask_volatile(&pointer));
         }
-        let is_wrong_read =
-            finding.shows_wrong_items() && finding.blamed == Blamed::Step && finding.is_of_call();
+        let is_wrong_read = finding.shows_wrong_items() && finding.blamed == Blamed::Step && finding.is_of_call();
         // The title of such a finding fits the defects of many clauses.
-        let is_general =
-            is_wrong_read || finding.is_wrong_acceptance() || finding.place == Place::Message;
+        let is_general = is_wrong_read || finding.is_wrong_acceptance() || finding.place == Place::Message;
         Self::Title(title, is_general.then(|| clause.to_owned()))
     }
 

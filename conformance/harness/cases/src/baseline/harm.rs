@@ -1,4 +1,5 @@
-//! Decides whether a regression does *harm*, for which the gate fails. Any other is a *note*, which fails only with `--strict`.
+//! Decides whether a regression does *harm*, for which the gate fails. Any other is a *note*, which fails only with
+//! `--strict`.
 //!
 //! | the change | with firm evidence | with weak evidence |
 //! | --- | --- | --- |
@@ -15,8 +16,8 @@ use super::RunDefect;
 use crate::finding::{Finding, Harm, StepKind, Tier, Wanted};
 use crate::knowledge::{Weight, clause, is_unknown_member};
 
-/// The groups of clauses that are about recovery alone. An operation of any kind may show that one of their rules is broken, as
-/// DescribeTable does for a restored table.
+/// The groups of clauses that are about recovery alone. An operation of any kind may show that one of their rules is
+/// broken, as DescribeTable does for a restored table.
 const GROUPS_OF_RECOVERY: [&str; 17] = [
     "BACKUP-CREATE",
     "BACKUP-DELETE",
@@ -39,10 +40,8 @@ const GROUPS_OF_RECOVERY: [&str; 17] = [
 /// The name of each operation of recovery has one of these words.
 const WORDS_OF_RECOVERY: [&str; 4] = ["Backup", "Restore", "Export", "Import"];
 /// The errors that protect stored items from a well-formed write.
-const PROTECTING_ERRORS: [ErrorCode; 2] = [
-    ErrorCode::ConditionalCheckFailedException,
-    ErrorCode::TransactionCanceledException,
-];
+const PROTECTING_ERRORS: [ErrorCode; 2] =
+    [ErrorCode::ConditionalCheckFailedException, ErrorCode::TransactionCanceledException];
 
 /// Whether an error of this name protects stored items, so that a service which accepts the request damages them.
 pub fn protects_items(error: &str) -> bool {
@@ -55,7 +54,8 @@ fn is_returned_item(pointer: &str) -> bool {
 }
 
 impl RunDefect {
-    /// Whether it does harm if only the change has it. `rule` is the id of the clause that it breaks, and `weight` the evidence for that.
+    /// Whether it does harm if only the change has it. `rule` is the id of the clause that it breaks, and `weight` the
+    /// evidence for that.
     pub fn does_harm(&self, rule: Option<&str>, weight: Weight) -> bool {
         let finding = &self.finding;
         let is_of_harmful_kind = self.tier == Tier::Data
@@ -76,8 +76,7 @@ impl Finding {
 
     /// A table that never gets ready refuses every request too.
     fn refuses_valid_request(&self) -> bool {
-        self.narrowed().is_wrong_rejection()
-            || matches!(self.step.kind, StepKind::Table | StepKind::Preparation)
+        self.narrowed().is_wrong_rejection() || matches!(self.step.kind, StepKind::Table | StepKind::Preparation)
     }
 
     fn lets_forbidden_write_through(&self) -> bool {
@@ -123,23 +122,12 @@ mod tests {
     }
 
     fn outcome(operation: &str, wanted: Wanted, status: u16, error: Option<&str>) -> Finding {
-        let reply = Reply {
-            status,
-            error: error.map(str::to_owned),
-            message: None,
-        };
-        of_call(
-            operation,
-            Finding::new(Place::Error, wanted, Got::Reply(reply)),
-        )
+        let reply = Reply { status, error: error.map(str::to_owned), message: None };
+        of_call(operation, Finding::new(Place::Error, wanted, Got::Reply(reply)))
     }
 
     fn does_harm(finding: &Finding, rule: Option<&str>, weight: Weight) -> bool {
-        let defect = RunDefect {
-            finding: finding.clone().into(),
-            part: None,
-            tier: finding.tier().unwrap(),
-        };
+        let defect = RunDefect { finding: finding.clone().into(), part: None, tier: finding.tier().unwrap() };
         defect.does_harm(rule, weight)
     }
 
@@ -154,10 +142,7 @@ mod tests {
         let failed_condition = error("ConditionalCheckFailedException");
         let extra = |name| {
             let pointer = format!("/BackupDescription/SourceTableDetails/{name}");
-            of_call(
-                "DescribeBackup",
-                Finding::at(&pointer, Wanted::Absent, Got::of(Some(&1.into()))),
-            )
+            of_call("DescribeBackup", Finding::at(&pointer, Wanted::Absent, Got::of(Some(&1.into()))))
         };
         for (finding, rule, is_harmful) in [
             (extra("OnDemandThroughput"), None, true),

@@ -12,10 +12,7 @@ use crate::finding::{Got, Tier};
 use crate::verdict::trail::TrailJob;
 
 /// Where the description of a job counts its items.
-const ITEM_COUNTS: [&str; 2] = [
-    "/ImportTableDescription/ImportedItemCount",
-    "/ExportDescription/ItemCount",
-];
+const ITEM_COUNTS: [&str; 2] = ["/ImportTableDescription/ImportedItemCount", "/ExportDescription/ItemCount"];
 
 fn wrong_count(checked: &CheckedResult<RunDefect>) -> Option<&RunDefect> {
     let is_count = |pointer: &str| ITEM_COUNTS.contains(&pointer);

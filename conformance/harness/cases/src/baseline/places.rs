@@ -1,5 +1,6 @@
-//! Gives each finding an *address*, such as `response/body/Count` or `items/KEY/name`, by which the runs of two builds are compared.
-//! It also chooses the row of the [table](lookback_gate::baseline::table) that says which of two defects at one address is worse.
+//! Gives each finding an *address*, such as `response/body/Count` or `items/KEY/name`, by which the runs of two builds
+//! are compared. It also chooses the row of the [table](lookback_gate::baseline::table) that says which of two defects
+//! at one address is worse.
 
 use std::sync::Arc;
 
@@ -35,18 +36,15 @@ const SELECTORS: [&str; 10] = [
 
 /// Whether the body of a read asks for a result set.
 pub fn is_selective(request: &str) -> bool {
-    SELECTORS
-        .iter()
-        .any(|it| request.contains(&format!("\"{it}\":")))
+    SELECTORS.iter().any(|it| request.contains(&format!("\"{it}\":")))
 }
 
-/// Whether wrong items only repeat an earlier defect: they were wrong before the path of their step got them, or the step expects what
-/// earlier responses have had.
+/// Whether wrong items only repeat an earlier defect: they were wrong before the path of their step got them, or the
+/// step expects what earlier responses have had.
 fn is_derived(finding: &Finding, trail: &Trail) -> bool {
     let (blamed, position) = (finding.blamed, &finding.step.position);
     let is_other = |own| blamed.is_live_table() || blamed.path().is_some_and(|it| it != own);
-    trail.paths.get(position).copied().is_some_and(is_other)
-        || trail.relative_steps.contains(position)
+    trail.paths.get(position).copied().is_some_and(is_other) || trail.relative_steps.contains(position)
 }
 
 /// Adds each place at which a finding is wrong.
@@ -61,11 +59,7 @@ pub(super) fn add(
     let defect = |part| RunDefect {
         finding: finding.clone(),
         part,
-        tier: if finding.is_of_page_size {
-            Tier::Behaviour
-        } else {
-            tier
-        },
+        tier: if finding.is_of_page_size { Tier::Behaviour } else { tier },
     };
     let is_result_set = is_of_result_set(finding, exchange);
     let of_item = |depth, damage| match is_result_set {
@@ -125,9 +119,7 @@ fn is_of_result_set(finding: &Finding, exchange: Option<&TrailExchange>) -> bool
     match (&finding.place, &finding.step.kind) {
         _ if finding.recovery_path().is_some() => false,
         (Place::Read(read), _) => matches!(read.by, ReadBy::Query | ReadBy::ParallelScan),
-        (_, StepKind::Call(_) | StepKind::Pages(_)) => {
-            exchange.is_some_and(|it| is_selective(&it.request))
-        }
+        (_, StepKind::Call(_) | StepKind::Pages(_)) => exchange.is_some_and(|it| is_selective(&it.request)),
         _ => false,
     }
 }
@@ -148,8 +140,7 @@ fn address(finding: &Finding) -> Address {
     let lacks_element = matches!(finding.wanted, Wanted::Element(_));
     // Another error is right in that it rejects. After a server error, the request may have taken effect.
     let is_rejection = |it: &Reply| it.error.is_some() && it.status < 500;
-    let is_other_error =
-        finding.got.reply().is_some_and(is_rejection) && !finding.is_wrong_rejection();
+    let is_other_error = finding.got.reply().is_some_and(is_rejection) && !finding.is_wrong_rejection();
     let address: Vec<&str> = match &finding.place {
         _ if finding.got == Got::OtherFormat => vec![FORMAT],
         _ if finding.step.kind == StepKind::Preparation => vec![ELEMENT],

@@ -19,7 +19,8 @@ const ROUNDING_S: f64 = 1.5;
 const REQUEST_BYTES_MAX: usize = 1_000;
 
 impl CheckedRun {
-    /// What this run has got in the place of a finding of the run `wrong`. `None` unless that is about one response, which this run has too.
+    /// What this run has got in the place of a finding of the run `wrong`. `None` unless that is about one response,
+    /// which this run has too.
     pub fn response_beside(&self, wrong: &Self, finding: &Finding) -> Option<String> {
         // The format of an export shows in its files, and not in its description.
         if !is_about_one_response(finding) || finding.got == Got::OtherFormat {
@@ -28,7 +29,8 @@ impl CheckedRun {
         response_text(exchange_at(self, wrong, finding)?, finding)
     }
 
-    /// Whether this run has got the value that is wrong in a finding of the run `wrong`, or none that could have been judged.
+    /// Whether this run has got the value that is wrong in a finding of the run `wrong`, or none that could have been
+    /// judged.
     pub fn has_value_of(&self, wrong: &Self, finding: &Finding) -> bool {
         let finding = &*finding.narrowed();
         let is_same = || {
@@ -45,8 +47,8 @@ impl CheckedRun {
         is_about_one_response(finding) && is_same() == Some(true)
     }
 
-    /// Each build has its own clock, so a time is measured from another time of its response, which this run has right. A build that
-    /// reports the present in place of an earlier time is only caught once some time has passed.
+    /// Each build has its own clock, so a time is measured from another time of its response, which this run has right.
+    /// A build that reports the present in place of an earlier time is only caught once some time has passed.
     fn has_time_like(&self, other_body: &Value, finding: &Finding) -> Option<bool> {
         let pointer = finding.pointer().filter(|it| it.ends_with(TIME))?;
         let body = exchange_at(self, self, finding)?.json()?;
@@ -56,26 +58,19 @@ impl CheckedRun {
         let (resource, fields) = body.as_object()?.iter().next()?;
         let times = fields.as_object()?.keys().filter(|it| it.ends_with(TIME));
         let origin = times.map(|it| format!("/{resource}/{it}")).find(is_right)?;
-        let distance_s = |body: &Value| {
-            Some(body.pointer(pointer)?.as_f64()? - body.pointer(&origin)?.as_f64()?)
-        };
+        let distance_s = |body: &Value| Some(body.pointer(pointer)?.as_f64()? - body.pointer(&origin)?.as_f64()?);
         Some((distance_s(&body)? - distance_s(other_body)?).abs() <= ROUNDING_S)
     }
 }
 
-/// Whether a finding is about the status or body of a single response, so that the other build's response can be quoted beside it.
+/// Whether a finding is about the status or body of a single response, so that the other build's response can be quoted
+/// beside it.
 fn is_about_one_response(finding: &Finding) -> bool {
-    finding.parts.is_empty()
-        && finding.kind == Kind::Differs
-        && !matches!(finding.place, Place::Header(_))
+    finding.parts.is_empty() && finding.kind == Kind::Differs && !matches!(finding.place, Place::Header(_))
 }
 
 /// The exchange of `run` at the step in which the run `wrong` has sent the request of its finding.
-fn exchange_at<'r>(
-    run: &'r CheckedRun,
-    wrong: &CheckedRun,
-    finding: &Finding,
-) -> Option<&'r TrailExchange> {
+fn exchange_at<'r>(run: &'r CheckedRun, wrong: &CheckedRun, finding: &Finding) -> Option<&'r TrailExchange> {
     let exchanges = &run.run.trail.exchanges;
     let step = &finding.step;
     let has_one_request = matches!(step.kind, StepKind::Call(_) | StepKind::Table);
@@ -91,7 +86,8 @@ fn exchange_at<'r>(
     request.starts_with(&exchange.operation).then_some(exchange)
 }
 
-/// The field of a successful response that a finding is about, or else the whole response. `None` if there was no response.
+/// The field of a successful response that a finding is about, or else the whole response. `None` if there was no
+/// response.
 fn response_text(exchange: &TrailExchange, finding: &Finding) -> Option<String> {
     let (status, raw_body) = exchange.response.as_ref()?;
     let json = exchange.json();
@@ -107,10 +103,7 @@ fn response_text(exchange: &TrailExchange, finding: &Finding) -> Option<String> 
     }
     let error = json.as_ref().and_then(error_text);
     let body = error.as_ref().unwrap_or(raw_body);
-    Some(shortened(
-        &format!("HTTP {status} {body}"),
-        RESPONSE_CHARS_MAX,
-    ))
+    Some(shortened(&format!("HTTP {status} {body}"), RESPONSE_CHARS_MAX))
 }
 
 /// The type and message of an error response, without the namespace before the `#` of the type.

@@ -1,7 +1,7 @@
 //! Pairs the results of two runs, for the [table](lookback_gate::baseline::table) that says which is worse.
 //!
-//! A *result* is what one check has shown: of a response, or of the items that a job brings back. A check that was not made has
-//! none, so nothing is worse than a baseline that was never sent the request.
+//! A *result* is what one check has shown: of a response, or of the items that a job brings back. A check that was not
+//! made has none, so nothing is worse than a baseline that was never sent the request.
 
 use std::collections::BTreeMap;
 
@@ -23,11 +23,7 @@ pub struct CheckResults<D> {
 
 impl<D> Default for CheckResults<D> {
     fn default() -> Self {
-        Self {
-            checks: BTreeMap::new(),
-            omitted: Vec::new(),
-            calls: SentRequests::default(),
-        }
+        Self { checks: BTreeMap::new(), omitted: Vec::new(), calls: SentRequests::default() }
     }
 }
 
@@ -50,9 +46,7 @@ impl<D> CheckResults<D> {
     pub fn map<E>(&self, describe: impl Fn(&D) -> E) -> CheckResults<E> {
         let checks = self.checks.iter();
         CheckResults {
-            checks: checks
-                .map(|(id, it)| (id.clone(), it.map(&describe)))
-                .collect(),
+            checks: checks.map(|(id, it)| (id.clone(), it.map(&describe))).collect(),
             omitted: self.omitted.clone(),
             calls: self.calls.clone(),
         }
@@ -63,10 +57,7 @@ impl<D> CheckResults<D> {
     pub fn by_symptoms(self, symptom: impl Fn(&D) -> String) -> Self {
         let checks = self.checks.into_iter();
         let checks = checks.map(|(id, it)| (id, it.by_symptoms(&symptom)));
-        Self {
-            checks: checks.collect(),
-            ..self
-        }
+        Self { checks: checks.collect(), ..self }
     }
 
     /// Whether the run has a result of every step that the other has one of.
@@ -85,18 +76,12 @@ impl<D> CheckResults<D> {
         checks.flat_map(|(id, it)| it.addresses().map(move |address| (id, address)))
     }
 
-    /// Whether a check has asked both builds the same. A run adapts its requests to its build: it leaves out the indexes that are rejected,
-    /// and it queries the largest partition that the Scan of the step has shown.
+    /// Whether a check has asked both builds the same. A run adapts its requests to its build: it leaves out the
+    /// indexes that are rejected, and it queries the largest partition that the Scan of the step has shown.
     fn has_same_request(&self, id: &CheckId, other: &Self) -> bool {
-        let is_query =
-            matches!(&id.subject, CheckSubject::Read(read, _) if read.by == ReadBy::Query);
+        let is_query = matches!(&id.subject, CheckSubject::Read(read, _) if read.by == ReadBy::Query);
         let scan = CheckId::of_step(&id.position);
-        let [own, others] = [self, other].map(|it| {
-            it.checks
-                .get(&scan)
-                .into_iter()
-                .flat_map(|it| it.addresses())
-        });
+        let [own, others] = [self, other].map(|it| it.checks.get(&scan).into_iter().flat_map(|it| it.addresses()));
         (self.omitted == other.omitted || id.position.is_empty()) && (!is_query || own.eq(others))
     }
 
@@ -124,8 +109,8 @@ impl<D> CheckResults<D> {
         self.result(id, other).is_some() && other.result(id, self).is_some()
     }
 
-    /// What this run gets wrong and `other` does not, in this tier or a more severe one. With the sides exchanged, what is
-    /// worse has got better.
+    /// What this run gets wrong and `other` does not, in this tier or a more severe one. With the sides exchanged, what
+    /// is worse has got better.
     pub fn differences<'a>(&'a self, other: &'a Self, tier: Tier) -> Vec<WorseResult<'a, D>> {
         let wrong = self.checks.iter().filter(|(_, it)| it.is_wrong());
         let differences = wrong.filter_map(|(id, own)| {
@@ -135,13 +120,7 @@ impl<D> CheckResults<D> {
                 return None;
             }
             let (standing, tier, defects) = own.beside(other, tier)?;
-            Some(WorseResult {
-                id,
-                standing,
-                tier,
-                defects,
-                other,
-            })
+            Some(WorseResult { id, standing, tier, defects, other })
         });
         differences.collect()
     }
@@ -153,8 +132,8 @@ impl<D> CheckResults<D> {
         differences
     }
 
-    /// How bad one result of a repetition is, beyond that of the baseline's first run. `first` has the first run of the baseline
-    /// and that of the change. `None` if the repetition has not made the check.
+    /// How bad one result of a repetition is, beyond that of the baseline's first run. `first` has the first run of the
+    /// baseline and that of the change. `None` if the repetition has not made the check.
     pub fn badness_beyond(&self, id: &CheckId, first: [&Self; 2], tier: Tier) -> Option<Badness> {
         let [baseline, change] = first;
         let [own, baseline, suspect] = [self, baseline, change].map(|it| it.result(id, change));

@@ -9,9 +9,7 @@ use serde_json::{Value, json};
 use super::*;
 use crate::blame::tests::compared;
 use crate::equality::key_text;
-use crate::finding::{
-    Blamed, Findings, Got, Place, Read, ReadBy, RecoveryPath, StepId, StepKind, Wanted,
-};
+use crate::finding::{Blamed, Findings, Got, Place, Read, ReadBy, RecoveryPath, StepId, StepKind, Wanted};
 use crate::judge::response;
 use crate::verdict::Trail;
 use crate::verdict::trail::TrailJob;
@@ -22,12 +20,7 @@ const BACKUP: Blamed = Blamed::Path(RecoveryPath::Backup);
 fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut Trail)) -> CheckedRun {
     let (mut trail, mut all) = (Trail::default(), Vec::new());
     for (index, (kind, findings)) in steps.into_iter().enumerate() {
-        let step = StepId {
-            position: format!("steps/{index}"),
-            index: Some(index),
-            label: String::new(),
-            kind,
-        };
+        let step = StepId { position: format!("steps/{index}"), index: Some(index), label: String::new(), kind };
         trail.note(CheckId::of_step(&step.position), BTreeSet::new());
         all.extend(Findings(findings).in_step(&step).0);
     }
@@ -35,11 +28,7 @@ fn run_of(steps: Vec<(StepKind, Vec<Finding>)>, edit: impl FnOnce(&mut Trail)) -
     edit(&mut trail);
     let failure = Some(Findings(all)).filter(|it| !it.0.is_empty());
     let verdict = failure.as_ref().map_or(Verdict::Pass, |_| Verdict::Fail);
-    CheckedRun::new(CaseResult {
-        failure,
-        trail,
-        ..CaseResult::new("own/a", verdict, None)
-    })
+    CheckedRun::new(CaseResult { failure, trail, ..CaseResult::new("own/a", verdict, None) })
 }
 
 fn run(kind: StepKind, findings: Vec<Finding>) -> CheckedRun {
@@ -71,10 +60,7 @@ fn response_of(expectation: &Value, status: u16, body: &Value) -> (StepKind, Vec
         body: body.to_string().into_bytes(),
         clause: None,
     });
-    let findings = response::findings(
-        &serde_json::from_value(expectation.clone()).unwrap(),
-        &answer,
-    );
+    let findings = response::findings(&serde_json::from_value(expectation.clone()).unwrap(), &answer);
     (StepKind::Call("GetItem".to_owned()), findings)
 }
 
@@ -108,20 +94,13 @@ fn items_are_compared_attribute_by_attribute() {
         ("", "a1 b2 d1", false),
     ] {
         let [before, now] = [baseline, change].map(|it| read(it, BACKUP));
-        assert_eq!(
-            is_worse(&before, &now),
-            is_expected_worse,
-            "{baseline} -> {change}"
-        );
+        assert_eq!(is_worse(&before, &now), is_expected_worse, "{baseline} -> {change}");
     }
 }
 
 #[test]
 fn other_wrong_items_are_reported_and_blame_plays_no_part() {
-    assert_eq!(
-        standings(&read("a1 b1 c1 d1", BACKUP), &read("a1 b1 c1 e1", BACKUP)),
-        [BaselineStanding::Different]
-    );
+    assert_eq!(standings(&read("a1 b1 c1 d1", BACKUP), &read("a1 b1 c1 e1", BACKUP)), [BaselineStanding::Different]);
     let passes_on = read("a1 b1 c2", Blamed::LiveTable);
     assert_eq!(standings(&passes_on, &read("a1 b1 c3", BACKUP)), []);
 }
@@ -146,20 +125,11 @@ fn only_a_sound_page_may_have_another_size() {
     let expectation = json!({ "body": { "Count": 2 } });
     let cursor = json!({ "pk": { "S": "a" } });
     for (page, is_of_page_size) in [
-        (
-            json!({ "Count": 1, "Items": [cursor], "LastEvaluatedKey": cursor }),
-            true,
-        ),
+        (json!({ "Count": 1, "Items": [cursor], "LastEvaluatedKey": cursor }), true),
         (json!({ "Count": 1, "LastEvaluatedKey": cursor }), true),
-        (
-            json!({ "Count": 1, "Items": [], "LastEvaluatedKey": cursor }),
-            false,
-        ),
+        (json!({ "Count": 1, "Items": [], "LastEvaluatedKey": cursor }), false),
         (json!({ "Count": 1, "Items": [cursor] }), false),
-        (
-            json!({ "Count": 1, "Items": [{ "LastEvaluatedKey": { "S": "a" } }] }),
-            false,
-        ),
+        (json!({ "Count": 1, "Items": [{ "LastEvaluatedKey": { "S": "a" } }] }), false),
     ] {
         let (_, findings) = response_of(&expectation, 200, &page);
         let flags = Vec::from_iter(findings.iter().map(|it| it.is_of_page_size));
@@ -169,31 +139,20 @@ fn only_a_sound_page_may_have_another_size() {
 
 #[test]
 fn a_query_is_compared_only_after_scans_that_agree() {
-    let query = Read {
-        by: ReadBy::Query,
-        index: None,
-    };
+    let query = Read { by: ReadBy::Query, index: None };
     let run = |scanned, queried| {
         let (kind, mut findings) = items(scanned, BACKUP);
         let (_, of_query) = items(queried, Blamed::LiveTable);
-        findings.extend(of_query.into_iter().map(|it| Finding {
-            place: Place::Read(query.clone()),
-            ..it
-        }));
+        findings.extend(of_query.into_iter().map(|it| Finding { place: Place::Read(query.clone()), ..it }));
         run_of(vec![(kind, findings)], |trail| {
-            let id = CheckId {
-                position: "steps/0".to_owned(),
-                subject: CheckSubject::of_read(&query, Default::default()),
-            };
+            let id =
+                CheckId { position: "steps/0".to_owned(), subject: CheckSubject::of_read(&query, Default::default()) };
             trail.note(id, BTreeSet::new());
         })
     };
     let baseline = run("a2 b1 c1", "a1 b1 c1");
     assert!(is_worse(&baseline, &run("a2 b1 c1", "a1 b1")));
-    assert_eq!(
-        standings(&baseline, &run("a1 b1 c1", "a1 b1")),
-        [BaselineStanding::NewlyVisible]
-    );
+    assert_eq!(standings(&baseline, &run("a1 b1 c1", "a1 b1")), [BaselineStanding::NewlyVisible]);
 }
 
 #[test]
@@ -201,26 +160,15 @@ fn what_the_baseline_has_not_checked_is_not_right() {
     let change = read("a1 b1", BACKUP);
     let unreached = run_of(Vec::new(), |_| {});
     let withdrawn = run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
-        trail
-            .checks
-            .values_mut()
-            .for_each(|it| it.has_findings = true);
+        trail.checks.values_mut().for_each(|it| it.has_findings = true);
     });
-    let without_indexes = run_of(vec![items("a1 b1 c1", BACKUP)], |it| {
-        it.omitted_indexes.push("local-indexes")
-    });
+    let without_indexes = run_of(vec![items("a1 b1 c1", BACKUP)], |it| it.omitted_indexes.push("local-indexes"));
     for baseline in [unreached, withdrawn, without_indexes] {
-        assert_eq!(
-            standings(&baseline, &change),
-            [BaselineStanding::NewlyVisible]
-        );
+        assert_eq!(standings(&baseline, &change), [BaselineStanding::NewlyVisible]);
     }
     let with_rejected_write = run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
         let key = key_text(&json!({ "pk": { "S": "c" } }));
-        trail
-            .checks
-            .values_mut()
-            .for_each(|it| it.unchecked_keys = [key.clone()].into());
+        trail.checks.values_mut().for_each(|it| it.unchecked_keys = [key.clone()].into());
     });
     assert_eq!(standings(&with_rejected_write, &change), []);
     assert!(is_worse(&with_rejected_write, &read("a1 c1", BACKUP)));
@@ -230,23 +178,15 @@ fn what_the_baseline_has_not_checked_is_not_right() {
 fn a_relation_holds_only_in_responses_that_the_baseline_has_got() {
     let run = |has_succeeded: bool, is_broken: bool| {
         run_of(vec![items("a1 b1 c1", BACKUP)], |trail| {
-            trail
-                .calls
-                .note("Scan", "steps/0".to_owned(), has_succeeded);
+            trail.calls.note("Scan", "steps/0".to_owned(), has_succeeded);
             trail.further_findings.extend(is_broken.then(|| Finding {
                 step: StepId::of_any_call("steps/any", "Scan"),
                 ..Finding::at("/Count", Wanted::Absent, Got::Nothing)
             }));
         })
     };
-    assert_eq!(
-        standings(&run(true, false), &run(true, true)),
-        [BaselineStanding::Worse]
-    );
-    assert_eq!(
-        standings(&run(false, false), &run(true, true)),
-        [BaselineStanding::NewlyVisible]
-    );
+    assert_eq!(standings(&run(true, false), &run(true, true)), [BaselineStanding::Worse]);
+    assert_eq!(standings(&run(false, false), &run(true, true)), [BaselineStanding::NewlyVisible]);
 }
 
 #[test]
@@ -257,54 +197,31 @@ fn a_job_that_completes_without_its_items_is_no_better_than_one_that_fails() {
         let steps = Vec::from_iter(steps.chain(found.map(|it| items(it, BACKUP))));
         let positions = Vec::from_iter((0..steps.len()).map(|it| format!("steps/{it}")));
         run_of(steps, |trail| {
-            trail
-                .blocking_steps
-                .extend(found.is_none().then(|| "steps/0".to_owned()));
-            trail.jobs.push(TrailJob {
-                steps: positions,
-                ..TrailJob::default()
-            });
+            trail.blocking_steps.extend(found.is_none().then(|| "steps/0".to_owned()));
+            trail.jobs.push(TrailJob { steps: positions, ..TrailJob::default() });
         })
     };
-    let completed = |found| {
-        job(
-            json!({ "Status": "COMPLETED", "Format": "ION" }),
-            Some(found),
-        )
-    };
+    let completed = |found| job(json!({ "Status": "COMPLETED", "Format": "ION" }), Some(found));
     let failed = job(json!({ "Status": "FAILED" }), None);
     assert!(!is_worse(&completed(""), &failed) && !is_worse(&failed, &completed("")));
     assert!(is_worse(&completed("a1"), &failed));
     // Its other fields are still responses.
-    assert!(is_worse(
-        &completed(""),
-        &job(json!({ "Status": "COMPLETED" }), Some(""))
-    ));
+    assert!(is_worse(&completed(""), &job(json!({ "Status": "COMPLETED" }), Some(""))));
 }
 
 #[test]
 fn a_job_that_admits_its_loss_is_no_worse_than_one_that_completes_with_it() {
     let expectation = json!({ "body": { "Status": "COMPLETED" } });
     let job = |found, status| {
-        let steps = vec![
-            items(found, BACKUP),
-            response_of(&expectation, 200, &json!({ "Status": status })),
-        ];
+        let steps = vec![items(found, BACKUP), response_of(&expectation, 200, &json!({ "Status": status }))];
         run_of(steps, |trail| {
             let steps = vec!["steps/0".to_owned(), "steps/1".to_owned()];
-            trail.jobs.push(TrailJob {
-                steps,
-                is_compared: true,
-                ..TrailJob::default()
-            });
+            trail.jobs.push(TrailJob { steps, is_compared: true, ..TrailJob::default() });
         })
     };
-    for (baseline, change, is_expected_worse) in [
-        ("", "a1", false),
-        ("a1", "a1", false),
-        ("a1 b1 c1", "a1 b1 c1", true),
-        ("a1 b1", "a1", true),
-    ] {
+    for (baseline, change, is_expected_worse) in
+        [("", "a1", false), ("a1", "a1", false), ("a1 b1 c1", "a1 b1 c1", true), ("a1 b1", "a1", true)]
+    {
         assert_eq!(
             is_worse(&job(baseline, "COMPLETED"), &job(change, "FAILED")),
             is_expected_worse,
@@ -322,10 +239,7 @@ fn no_repaired_field_pays_for_a_lost_item_and_each_element_is_a_place() {
         json!({ "A": 1, "B": 1, "Items": [] }),
         json!({ "A": 1, "B": 1 }),
     ];
-    for [better, worse] in steps_down
-        .map(|it| call(&expectation, 200, &it))
-        .array_windows()
-    {
+    for [better, worse] in steps_down.map(|it| call(&expectation, 200, &it)).array_windows() {
         assert!(is_worse(better, worse));
     }
 }
@@ -341,24 +255,14 @@ fn responses_are_compared_field_by_field() {
         (json!({}), json!({ "A": { "B": 2 } }), false),
     ] {
         let [before, now] = [&baseline, &change].map(|it| call(&expectation, 200, it));
-        assert_eq!(
-            is_worse(&before, &now),
-            is_expected_worse,
-            "{baseline} -> {change}"
-        );
+        assert_eq!(is_worse(&before, &now), is_expected_worse, "{baseline} -> {change}");
     }
 }
 
 #[test]
 fn a_wrong_message_is_less_than_a_wrong_error_and_that_less_than_none() {
     let expectation = json!({ "error": "ValidationException", "message": "right" });
-    let rejected = |error: &str| {
-        call(
-            &expectation,
-            400,
-            &json!({ "__type": error, "message": "other" }),
-        )
-    };
+    let rejected = |error: &str| call(&expectation, 400, &json!({ "__type": error, "message": "other" }));
     let steps_down = [
         rejected("a#ValidationException"),
         rejected("a#ResourceNotFoundException"),

@@ -41,10 +41,9 @@ fn evaluate(making: &mut Substitution<'_>, expression: &Value) -> Result<Value, 
     }
     match expression {
         Value::Array(values) => values.iter().map(|it| evaluate(making, it)).collect(),
-        Value::Object(fields) => fields
-            .iter()
-            .map(|(name, inner)| Ok((making.string(name)?, evaluate(making, inner)?)))
-            .collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(name, inner)| Ok((making.string(name)?, evaluate(making, inner)?))).collect()
+        }
         other => making.value(other),
     }
 }
@@ -59,12 +58,8 @@ fn apply(making: &mut Substitution<'_>, name: &str, arguments: &Value) -> Result
     match (name, elements(arguments)) {
         ("$add", [left, right]) => add(left, right),
         ("$number", [input]) if let Ok(number) = text(input)?.parse() => Ok(Value::Number(number)),
-        ("$apply", [Value::Array(items), Value::Array(changes)]) => {
-            Ok(records::apply(items, changes))
-        }
-        ("$compose", [Value::Array(first), Value::Array(second)]) => {
-            Ok(records::compose(first, second))
-        }
+        ("$apply", [Value::Array(items), Value::Array(changes)]) => Ok(records::apply(items, changes)),
+        ("$compose", [Value::Array(first), Value::Array(second)]) => Ok(records::compose(first, second)),
         ("$replace", [input, old, new]) => {
             let (input, old, new) = (text(input)?, text(old)?, text(new)?);
             making.count(input.matches(old).count().saturating_mul(new.len()))?;
@@ -79,9 +74,7 @@ fn apply(making: &mut Substitution<'_>, name: &str, arguments: &Value) -> Result
             let why = || format!("{name}: there is no {separator:?} in {input:?}");
             Ok(part.ok_or_else(|| BindError::Compute(why()))?.into())
         }
-        _ => Err(BindError::Compute(format!(
-            "{name} cannot work with {arguments}"
-        ))),
+        _ => Err(BindError::Compute(format!("{name} cannot work with {arguments}"))),
     }
 }
 
@@ -99,9 +92,7 @@ fn add(left: &Value, right: &Value) -> Result<Value, BindError> {
 }
 
 fn string_argument<'a>(name: &str, value: &'a Value) -> Result<&'a str, BindError> {
-    value
-        .as_str()
-        .ok_or_else(|| BindError::Compute(format!("{name} works on text, not on {value}")))
+    value.as_str().ok_or_else(|| BindError::Compute(format!("{name} works on text, not on {value}")))
 }
 
 #[cfg(test)]
@@ -123,17 +114,9 @@ mod tests {
         let moved = "arn:aws:dynamodb:us-west-2:1:table/t/backup/0170-ab";
         let table_arn = json!({ "$first": ["${arn}", "/backup/"] });
         for (function, arguments, result) in [
-            (
-                "$add",
-                json!(["${created}", -0.1]),
-                json!(1_700_000_000.023),
-            ),
+            ("$add", json!(["${created}", -0.1]), json!(1_700_000_000.023)),
             ("$add", json!([1, -2]), json!(-1)),
-            (
-                "$replace",
-                json!(["${arn}", "east-1", "west-2"]),
-                json!(moved),
-            ),
+            ("$replace", json!(["${arn}", "east-1", "west-2"]), json!(moved)),
             ("$last", json!(["${arn}", "/"]), json!("0170-ab")),
             ("$last", json!([table_arn, "/"]), json!("t")),
         ] {
@@ -150,13 +133,7 @@ mod tests {
 
     #[test]
     fn check_reports_the_pointer_and_problem_of_an_invalid_function() {
-        assert_eq!(
-            check(&json!({ "a": { "$sub": [1, 2] } })).unwrap_err().0,
-            "/a/$sub"
-        );
-        assert_eq!(
-            check(&json!({ "$add": [1] })).unwrap_err().1,
-            "$add takes a list of 2"
-        );
+        assert_eq!(check(&json!({ "a": { "$sub": [1, 2] } })).unwrap_err().0, "/a/$sub");
+        assert_eq!(check(&json!({ "$add": [1] })).unwrap_err().1, "$add takes a list of 2");
     }
 }

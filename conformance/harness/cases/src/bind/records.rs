@@ -20,14 +20,11 @@ pub fn apply(items: &[Value], records: &[Value]) -> Value {
         .zip(records)
         .enumerate()
         .map(|(index, (keys, record))| (key_index(keys).or(Some(index)), record.get("new")));
-    apply_changes(items, changes)
-        .into_iter()
-        .map(|(_, item)| item.clone())
-        .collect()
+    apply_changes(items, changes).into_iter().map(|(_, item)| item.clone()).collect()
 }
 
-/// Merges the records of two consecutive periods, keeping the first old image and the last new one. An item that exists at
-/// neither end has no record.
+/// Merges the records of two consecutive periods, keeping the first old image and the last new one. An item that exists
+/// at neither end has no record.
 pub fn compose(first: &[Value], second: &[Value]) -> Value {
     let is_same = |one: &Value, other: &Value| items_equal(one.at("keys"), other.at("keys"));
     let composed = first.iter().filter_map(|record| {
@@ -40,9 +37,7 @@ pub fn compose(first: &[Value], second: &[Value]) -> Value {
         (fields.len() > 1).then(|| Value::from_iter(fields))
     });
     let is_new = |record: &&Value| !first.iter().any(|it| is_same(it, record));
-    composed
-        .chain(second.iter().filter(is_new).cloned())
-        .collect()
+    composed.chain(second.iter().filter(is_new).cloned()).collect()
 }
 
 /// Compares records as sets, ignoring timestamps and records whose two images are equal.
@@ -84,9 +79,7 @@ fn effective_records(records: &Value) -> Vec<Value> {
 
 fn records_equal(left: &Value, right: &Value) -> bool {
     let field = |record: &Value, name: &str| record.get(name).cloned().unwrap_or(json!(false));
-    ["keys", "old", "new"]
-        .iter()
-        .all(|name| items_equal(&field(left, name), &field(right, name)))
+    ["keys", "old", "new"].iter().all(|name| items_equal(&field(left, name), &field(right, name)))
 }
 
 #[cfg(test)]
@@ -110,47 +103,23 @@ mod tests {
     #[test]
     fn records_are_applied_to_items() {
         let items = [item("a", "1"), item("b", "1")];
-        let records = [
-            record("a", Some("1"), Some("2")),
-            record("b", Some("1"), None),
-            record("c", None, Some("1")),
-        ];
-        assert_eq!(
-            apply(&items, &records),
-            json!([item("a", "2"), item("c", "1")])
-        );
+        let records = [record("a", Some("1"), Some("2")), record("b", Some("1"), None), record("c", None, Some("1"))];
+        assert_eq!(apply(&items, &records), json!([item("a", "2"), item("c", "1")]));
     }
 
     #[test]
     fn consecutive_periods_are_merged() {
-        let first = [
-            record("a", None, Some("1")),
-            record("b", Some("1"), Some("2")),
-            record("c", None, Some("1")),
-        ];
-        let second = [
-            record("a", Some("1"), Some("3")),
-            record("c", Some("1"), None),
-            record("d", None, Some("1")),
-        ];
-        let merged = json!([
-            record("a", None, Some("3")),
-            record("b", Some("1"), Some("2")),
-            record("d", None, Some("1"))
-        ]);
+        let first = [record("a", None, Some("1")), record("b", Some("1"), Some("2")), record("c", None, Some("1"))];
+        let second = [record("a", Some("1"), Some("3")), record("c", Some("1"), None), record("d", None, Some("1"))];
+        let merged =
+            json!([record("a", None, Some("3")), record("b", Some("1"), Some("2")), record("d", None, Some("1"))]);
         let composed = compose(&first, &second);
-        assert!(
-            differences(&merged, Some(&composed)).is_empty(),
-            "{composed}"
-        );
+        assert!(differences(&merged, Some(&composed)).is_empty(), "{composed}");
     }
 
     #[test]
     fn records_are_compared_as_sets_by_value() {
-        let expected = json!([
-            record("a", None, Some("1")),
-            record("b", Some("1"), Some("1.0"))
-        ]);
+        let expected = json!([record("a", None, Some("1")), record("b", Some("1"), Some("1.0"))]);
         let actual = json!([record("a", None, Some("1.0"))]);
         assert!(differences(&expected, Some(&actual)).is_empty());
         assert_eq!(differences(&json!([]), Some(&actual)).len(), 1);

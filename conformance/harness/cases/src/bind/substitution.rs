@@ -1,4 +1,5 @@
-//! Fills the `${name}` of one value, within the limits. Variables that are made of each other can double with each step.
+//! Fills the `${name}` of one value, within the limits. Variables that are made of each other can double with each
+//! step.
 
 use lookback_files::limits::{CASE_VALUE, NESTING};
 use serde_json::Value;
@@ -18,10 +19,7 @@ pub(super) struct Substitution<'b> {
 
 impl<'b> Substitution<'b> {
     pub fn new(bindings: &'b Bindings) -> Self {
-        Self {
-            bindings,
-            made_bytes: 0,
-        }
+        Self { bindings, made_bytes: 0 }
     }
 
     /// Counts bytes that are about to be made.
@@ -64,10 +62,9 @@ impl<'b> Substitution<'b> {
         match value {
             Value::String(text) => self.text(text),
             Value::Array(values) => values.iter().map(|it| self.value(it)).collect(),
-            Value::Object(fields) => fields
-                .iter()
-                .map(|(name, value)| Ok((self.string(name)?, self.value(value)?)))
-                .collect(),
+            Value::Object(fields) => {
+                fields.iter().map(|(name, value)| Ok((self.string(name)?, self.value(value)?))).collect()
+            }
             other => Ok(other.clone()),
         }
     }

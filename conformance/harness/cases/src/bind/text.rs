@@ -38,15 +38,7 @@ mod tests {
 
     #[test]
     fn text_and_names_alternate() {
-        assert_eq!(
-            pieces("a${b}c${d}"),
-            [
-                Piece::Text("a"),
-                Piece::Name("b"),
-                Piece::Text("c"),
-                Piece::Name("d")
-            ]
-        );
+        assert_eq!(pieces("a${b}c${d}"), [Piece::Text("a"), Piece::Name("b"), Piece::Text("c"), Piece::Name("d")]);
     }
 
     #[test]

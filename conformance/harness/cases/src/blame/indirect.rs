@@ -1,7 +1,7 @@
 //! Blames an export that is compared with a pattern, or with what earlier steps have read.
 //!
-//! Such a step does not say what the live table had to hold, so no control can acquit the path. A path is blamed only if the
-//! live table was what the writes had asked for.
+//! Such a step does not say what the live table had to hold, so no control can acquit the path. A path is blamed only
+//! if the live table was what the writes had asked for.
 
 use serde_json::Value;
 
@@ -30,10 +30,7 @@ pub fn earlier_reads<'t>(
 ) -> Vec<EarlierRead<'t>> {
     let reads = program.steps.iter().take(index).filter_map(|step| {
         let (source, bind) = match step {
-            Action::Export(it) => (
-                transcript.source_of_export(&bindings.string(&it.export).ok()?),
-                &it.bind,
-            ),
+            Action::Export(it) => (transcript.source_of_export(&bindings.string(&it.export).ok()?), &it.bind),
             Action::Call(it) => {
                 let table = bindings.string(it.input.text("TableName")?).ok()?;
                 (transcript.source_of(transcript.state_of(&table)?), &it.bind)
@@ -41,34 +38,24 @@ pub fn earlier_reads<'t>(
             _ => return None,
         };
         let pointers = ["/items", "/records", "/Items"];
-        let (name, _) = bind
-            .iter()
-            .find(|(_, it)| pointers.contains(&it.as_str()))?;
-        Some(EarlierRead {
-            label: step.label(),
-            source: source?,
-            list: bindings.get(name)?.as_array()?.clone(),
-        })
+        let (name, _) = bind.iter().find(|(_, it)| pointers.contains(&it.as_str()))?;
+        Some(EarlierRead { label: step.label(), source: source?, list: bindings.get(name)?.as_array()?.clone() })
     });
     reads.collect()
 }
 
-/// What a key held in a state; `None` if that is not known, or if the Scan was wrong, as that of an earlier step may be too.
+/// What a key held in a state; `None` if that is not known, or if the Scan was wrong, as that of an earlier step may be
+/// too.
 fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Option<&'t Value>> {
     let control = transcript.control(state).ok()??;
     let is_repeated = control.entry(key).is_some_and(|it| it.len() > 1);
-    control
-        .item(key)
-        .filter(|_| !is_repeated && !control.hides_items())
+    control.item(key).filter(|_| !is_repeated && !control.hides_items())
 }
 
 /// Whether a key held what its last write had asked for, in every state that an export may be of.
 fn is_right(transcript: &Transcript, source: &CopySource, key: &Value) -> bool {
     let mut states = source.states.iter().chain(&source.since);
-    let is_right_in = |state: &State| match (
-        transcript.effect(*state, key),
-        item(transcript, *state, key),
-    ) {
+    let is_right_in = |state: &State| match (transcript.effect(*state, key), item(transcript, *state, key)) {
         (KeyEffect::Item(written), Some(shown)) => are_equal(Some(written), shown),
         (KeyEffect::Absent, Some(None)) => true,
         _ => false,
@@ -105,8 +92,8 @@ fn has_right_source(transcript: &Transcript, arn: &str) -> bool {
     states.peek().is_some() && states.all(is_right_in)
 }
 
-/// Corrects the `blames` of an export whose expected items come from earlier reads. If it agrees with a right live table, the
-/// first read that does not is wrong.
+/// Corrects the `blames` of an export whose expected items come from earlier reads. If it agrees with a right live
+/// table, the first read that does not is wrong.
 pub fn beside_earlier_reads(
     transcript: &Transcript,
     arn: &str,
@@ -138,14 +125,10 @@ impl EarlierRead<'_> {
         let source = self.source;
         let mut list = self.list.iter();
         let found = list.find(|it| has(key, source.since.and(it.get("keys")).unwrap_or(it)));
-        let before = source
-            .since
-            .map_or(Some(None), |it| item(transcript, it, key))?;
+        let before = source.since.map_or(Some(None), |it| item(transcript, it, key))?;
         let mut agrees = false;
         for state in &source.states {
-            let [old, new] = source
-                .filter
-                .images([before, item(transcript, *state, key)?]);
+            let [old, new] = source.filter.images([before, item(transcript, *state, key)?]);
             let (old, new) = (old.as_ref(), new.as_ref());
             agrees |= match found.filter(|_| source.since.is_some()) {
                 Some(record) => {

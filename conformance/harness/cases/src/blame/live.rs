@@ -1,8 +1,9 @@
-//! Judges the readings of live tables that the runner has added. They are strongly consistent, so a wrong one fails its case,
-//! even if no path was misled by it.
+//! Judges the readings of live tables that the runner has added. They are strongly consistent, so a wrong one fails its
+//! case, even if no path was misled by it.
 //!
-//! A key has to hold what its last write has asked for. Where a request does not say that, as with an update, it has to hold what
-//! the last reading before its next write shows. A Scan must not repeat an item, nor lack one that a lookup then finds.
+//! A key has to hold what its last write has asked for. Where a request does not say that, as with an update, it has to
+//! hold what the last reading before its next write shows. A Scan must not repeat an item, nor lack one that a lookup
+//! then finds.
 
 use std::collections::BTreeMap;
 
@@ -37,12 +38,8 @@ pub fn wrong_reading(transcript: &Transcript) -> Option<Findings> {
             Some((_, step)) => step.clone(),
             None => StepId::of_any_call(StepId::AT_ANY_STEP, "Scan"),
         };
-        let step = StepId {
-            label: "items of the source".to_owned(),
-            ..step
-        };
-        let blamed =
-            path_of_shared_write(transcript, &wrongs).map_or(Blamed::LiveTable, Blamed::Path);
+        let step = StepId { label: "items of the source".to_owned(), ..step };
+        let blamed = path_of_shared_write(transcript, &wrongs).map_or(Blamed::LiveTable, Blamed::Path);
         let mut findings = findings_of_source(step, control, wrongs, blamed, None);
         // The paths were compared all the same.
         findings.0.retain(|it| it.kind != Kind::NotCompared);
@@ -50,12 +47,11 @@ pub fn wrong_reading(transcript: &Transcript) -> Option<Findings> {
     })
 }
 
-/// The path of a copy to which all these keys were written. Its writes have then reached the table that it was made from.
+/// The path of a copy to which all these keys were written. Its writes have then reached the table that it was made
+/// from.
 fn path_of_shared_write(transcript: &Transcript, wrongs: &[Wrong]) -> Option<RecoveryPath> {
     transcript.tables().find_map(|(latest, table)| {
-        let has_all = wrongs
-            .iter()
-            .all(|it| transcript.is_written(latest, &it.key));
+        let has_all = wrongs.iter().all(|it| transcript.is_written(latest, &it.key));
         table.source.as_ref().filter(|_| has_all).map(|it| it.path)
     })
 }
@@ -108,8 +104,7 @@ fn wrong_values<'t>(
     let wrongs = keys.into_iter().filter_map(|(id, key)| {
         let found = control.item(&key)?;
         let (write_number, promised) = transcript.promise(state, &key);
-        let expected =
-            promised.unwrap_or_else(|| *shown.entry((id, write_number)).or_insert(found));
+        let expected = promised.unwrap_or_else(|| *shown.entry((id, write_number)).or_insert(found));
         match are_equal(expected, found) {
             true => None,
             false => wrong_item(key, expected, found),

@@ -1,6 +1,7 @@
 //! Finds whose fault it is that a Query, a lookup or an index of a restored or imported table returns wrong items.
 //!
-//! The same read is repeated on a live table, its *stand-in*. What is wrong there too is not the fault of the restore or import.
+//! The same read is repeated on a live table, its *stand-in*. What is wrong there too is not the fault of the restore
+//! or import.
 
 use std::collections::BTreeMap;
 
@@ -33,18 +34,8 @@ pub struct Repeated<'a> {
 }
 
 impl<'a> Repeated<'a> {
-    pub fn new(
-        state: Option<State>,
-        found: &'a [ComparedItems],
-        is_of_read_alone: fn(&Wrong) -> bool,
-    ) -> Self {
-        Self {
-            state,
-            found,
-            is_of_read_alone,
-            tried_count: 0,
-            shown: Vec::new(),
-        }
+    pub fn new(state: Option<State>, found: &'a [ComparedItems], is_of_read_alone: fn(&Wrong) -> bool) -> Self {
+        Self { state, found, is_of_read_alone, tried_count: 0, shown: Vec::new() }
     }
 
     fn wrongs(&self) -> impl Iterator<Item = (usize, &'a Wrong)> {
@@ -123,7 +114,6 @@ impl<'a> Repeated<'a> {
             Blamed::Step
         });
         let each = self.found.iter();
-        each.map(|it| blames.by_ref().take(it.wrongs.len()).collect())
-            .collect()
+        each.map(|it| blames.by_ref().take(it.wrongs.len()).collect()).collect()
     }
 }

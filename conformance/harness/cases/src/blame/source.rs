@@ -1,4 +1,5 @@
-//! A path must not change the table that it is given, and nothing must change a [bystander](crate::transcript::bystanders).
+//! A path must not change the table that it is given, and nothing must change a
+//! [bystander](crate::transcript::bystanders).
 //!
 //! It has done so if two readings in a row differ from the one before it got the table, with no write in between.
 //! A single wrong reading is a matter of the [live table](super::live).
@@ -28,20 +29,17 @@ struct Handover<'t> {
     controls: [&'t Control; 3],
 }
 
-/// Whether one of these DeleteTable steps has taken items from a live table. It then does so whatever a table's origin is.
+/// Whether one of these DeleteTable steps has taken items from a live table. It then does so whatever a table's origin
+/// is.
 pub(super) fn has_hit_live_table(transcript: &Transcript, deletions: &[StepId]) -> bool {
-    let live = transcript
-        .tables()
-        .filter(|(_, it)| it.source.is_none())
-        .flat_map(|(state, _)| state.and_earlier());
+    let live = transcript.tables().filter(|(_, it)| it.source.is_none()).flat_map(|(state, _)| state.and_earlier());
     let count = |it: &Reading| Some(it.scanned()?.items().count());
-    live.flat_map(|it| transcript.readings(it).array_windows())
-        .any(|[before, after]| {
-            before.holder() == Some(Blamed::LiveTable)
-                && before.deletions.iter().any(|it| deletions.contains(it))
-                && count(after).is_some()
-                && count(after) < count(before)
-        })
+    live.flat_map(|it| transcript.readings(it).array_windows()).any(|[before, after]| {
+        before.holder() == Some(Blamed::LiveTable)
+            && before.deletions.iter().any(|it| deletions.contains(it))
+            && count(after).is_some()
+            && count(after) < count(before)
+    })
 }
 
 /// Who is blamed for a change after a reading.
@@ -62,12 +60,7 @@ fn handovers(transcript: &Transcript, latest: State) -> impl Iterator<Item = Han
             let (_, step) = before.handed_to.as_ref().filter(|_| !after.is_handed())?;
             let blamed = suspect(transcript, before);
             let [before, after, again] = [before, after, again].map(|it| it.control.as_deref());
-            Some(Handover {
-                state,
-                blamed,
-                step,
-                controls: [before?, after?, again?],
-            })
+            Some(Handover { state, blamed, step, controls: [before?, after?, again?] })
         })
     })
 }
@@ -82,9 +75,7 @@ impl<'t> Handover<'t> {
         }
         // A write that takes effect late is a defect of the live table, and so is what was wrong before.
         let may_be_of_write = match transcript.effect(self.state, key) {
-            KeyEffect::Item(item) => {
-                are_equal(Some(item), after) || explains(Some(item), after, before)
-            }
+            KeyEffect::Item(item) => are_equal(Some(item), after) || explains(Some(item), after, before),
             KeyEffect::Absent => after.is_none(),
             KeyEffect::SomeItem | KeyEffect::Misanswered | KeyEffect::Unknown => after.is_some(),
         };
@@ -128,25 +119,12 @@ fn findings_of(transcript: &Transcript, handover: &Handover<'_>) -> Findings {
     });
     let [before, ..] = handover.controls;
     let operation = handover.step.operation();
-    let step = StepId {
-        label: format!("items of the source after {operation}"),
-        ..handover.step.clone()
-    };
+    let step = StepId { label: format!("items of the source after {operation}"), ..handover.step.clone() };
     let insight = Insight::ChangedSource(operation.to_owned());
-    findings_of_source(
-        step,
-        before,
-        wrongs.collect(),
-        handover.blamed,
-        Some(insight),
-    )
+    findings_of_source(step, before, wrongs.collect(), handover.blamed, Some(insight))
 }
 
-pub(super) fn wrong_item(
-    key: Value,
-    expected: Option<&Value>,
-    found: Option<&Value>,
-) -> Option<Wrong> {
+pub(super) fn wrong_item(key: Value, expected: Option<&Value>, found: Option<&Value>) -> Option<Wrong> {
     let [expected, found] = [expected, found].map(|it| AnswerItem::deserialize(it?).ok());
     let label = || format!("the item {}", format_brief(&key));
     let (mismatch, (wanted, got)) = mismatch(expected.as_deref(), found.as_deref(), label)?;
@@ -165,10 +143,7 @@ pub(super) fn findings_of_source(
     let place = Place::Read(Read::default());
     let mut compared = ComparedItems::new(place, wrongs, control.items().count(), 0);
     compared.aspect = Aspect::Source;
-    let step = StepId {
-        kind: StepKind::Items { reads_index: false },
-        ..step
-    };
+    let step = StepId { kind: StepKind::Items { reads_index: false }, ..step };
     let blames = vec![blamed; compared.wrongs.len()];
     let findings = super::findings(step.clone(), &compared, &blames, insight);
     Findings(findings).in_step(&step)

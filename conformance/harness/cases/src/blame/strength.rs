@@ -1,8 +1,8 @@
 //! Determines how strong the evidence for a failure is.
 //!
 //! A case is reported under the first clause that it cites. If that clause is only inferred, a failure counts as
-//! weak evidence. But wrong items also violate the documented guarantee of their backup, export or import, and the strength of
-//! that guarantee then applies instead.
+//! weak evidence. But wrong items also violate the documented guarantee of their backup, export or import, and the
+//! strength of that guarantee then applies instead.
 //!
 //! Wrong items stay weak only where the sources disagree on which are right, as for a write at the very instant of a
 //! restore. What is lost is never weak. A call that only prepares a case is blamed under its own clause.
@@ -44,9 +44,7 @@ impl CaseEvidence {
         let strength = |id: &str| corpus.clauses.get(id).map(|clause| clause.strength);
         // Where sources disagree on which items are right, a path's guarantee applies only if the case cites it.
         let is_disputed = case_strength == Strength::Ambiguous && strength(case.clause()).is_some();
-        let applies = |path: &RecoveryPath| {
-            !is_disputed || case.clauses.iter().any(|id| id == path.guarantee_clause())
-        };
+        let applies = |path: &RecoveryPath| !is_disputed || case.clauses.iter().any(|id| id == path.guarantee_clause());
         let with_strength = |id: &String| Some((strength(id)?, id.clone()));
         let cited = Vec::from_iter(case.clauses.iter().filter_map(with_strength));
         let paths = RecoveryPath::ALL.into_iter().filter(applies);
@@ -57,9 +55,7 @@ impl CaseEvidence {
             response: strength(RESPONSE_CLAUSE),
             strongest_cited: cited.iter().min().filter(|_| !is_disputed).cloned(),
             cited,
-            guarantees: paths
-                .filter_map(|path| Some((path, strength(path.guarantee_clause())?)))
-                .collect(),
+            guarantees: paths.filter_map(|path| Some((path, strength(path.guarantee_clause())?))).collect(),
         }
     }
 
@@ -68,11 +64,11 @@ impl CaseEvidence {
         &self.case_clause
     }
 
-    /// Finds a well supported clause that wrong data violates, and returns its strength and id. Returns `None` if there is
-    /// none, or if the case's own expectations are already well supported.
+    /// Finds a well supported clause that wrong data violates, and returns its strength and id. Returns `None` if there
+    /// is none, or if the case's own expectations are already well supported.
     ///
-    /// Such a clause says which items are right, and not which requests must be accepted. The guarantee of a path is about its
-    /// table: which indexes a copy has is for the case's own evidence to say.
+    /// Such a clause says which items are right, and not which requests must be accepted. The guarantee of a path is
+    /// about its table: which indexes a copy has is for the case's own evidence to say.
     pub fn stronger_clause(&self, wrong: &KnownFinding) -> Option<(Strength, &str)> {
         let is_of_index = wrong.step.kind == StepKind::Items { reads_index: true };
         if wrong.kind == Kind::NotReturned || (is_of_index && wrong.is_failed_read) {
@@ -81,21 +77,15 @@ impl CaseEvidence {
         let mut guarantees = self.guarantees.iter();
         let guarantee = guarantees.find(|(it, _)| Some(*it) == wrong.recovery_path());
         let guarantee = guarantee.map(|(path, strength)| (*strength, path.guarantee_clause()));
-        let strongest_cited = self
-            .strongest_cited
-            .iter()
-            .map(|(strength, id)| (*strength, id.as_str()));
+        let strongest_cited = self.strongest_cited.iter().map(|(strength, id)| (*strength, id.as_str()));
         let mut clauses = guarantee.into_iter().chain(strongest_cited);
         clauses.find(|(strength, _)| self.case_strength.is_weak() && !strength.is_weak())
     }
 
     /// Like [`Self::stronger_clause`], for the first data difference of a failure that has such a clause.
-    /// A difference that a live table shows too violates the clause of live reads, a crash that of responses, and a loss
-    /// that by which a table, a backup or an item lasts.
-    pub fn stronger_clause_for_failure(
-        &self,
-        failure: Option<&Findings>,
-    ) -> Option<(Strength, &str)> {
+    /// A difference that a live table shows too violates the clause of live reads, a crash that of responses, and a
+    /// loss that by which a table, a backup or an item lasts.
+    pub fn stronger_clause_for_failure(&self, failure: Option<&Findings>) -> Option<(Strength, &str)> {
         if matches!(failure?.first()?.step.kind, StepKind::Crash(_)) {
             return self.response.map(|it| (it, RESPONSE_CLAUSE));
         }
@@ -136,13 +126,9 @@ impl CaseEvidence {
         Weight::of(&findings, &self.case_clause, self.strength(failure))
     }
 
-    /// The clause of what went wrong, in a case that cites other promises first: the one that the difference names, that of a
-    /// generated write or of live reads, or the guarantee of one of several recovery paths.
-    pub fn clause_of_failed_step<'c>(
-        &self,
-        case: &'c Case,
-        failure: &'c Findings,
-    ) -> Option<&'c str> {
+    /// The clause of what went wrong, in a case that cites other promises first: the one that the difference names,
+    /// that of a generated write or of live reads, or the guarantee of one of several recovery paths.
+    pub fn clause_of_failed_step<'c>(&self, case: &'c Case, failure: &'c Findings) -> Option<&'c str> {
         let paths = RecoveryPath::all_of(case);
         let findings = failure.counted();
         let judged = findings.into_iter().filter(|it| it.tier().is_some());
@@ -156,10 +142,7 @@ impl CaseEvidence {
         if let Some(clause) = rule_of_files(first).filter(|_| case.kind().is_data_case()) {
             return Some(clause);
         }
-        let unjudged = || {
-            RecoveryPath::of_comparison(case, &first.step)
-                .filter(|_| first.blamed == Blamed::Unjudged)
-        };
+        let unjudged = || RecoveryPath::of_comparison(case, &first.step).filter(|_| first.blamed == Blamed::Unjudged);
         let Some(path) = first.recovery_path().or_else(unjudged) else {
             let is_live = case.kind().is_data_case() && first.blamed != Blamed::Unjudged;
             return is_live.then_some(LIVE_READS_CLAUSE);
@@ -180,13 +163,11 @@ impl CaseEvidence {
 
     /// How well the clause that this failure violates is supported.
     fn strength(&self, failure: Option<&Findings>) -> Strength {
-        // The records of a case are evidence for its steps. A relation, which is of no one step, has only that of its own clause.
+        // The records of a case are evidence for its steps. A relation, which is of no one step, has only that of its
+        // own clause.
         let of_finding = |finding: &Finding| {
             let is_relation = finding.step.index.is_none();
-            let cited = self
-                .cited
-                .iter()
-                .find(|(_, id)| Some(id) == finding.clause.as_ref());
+            let cited = self.cited.iter().find(|(_, id)| Some(id) == finding.clause.as_ref());
             match cited {
                 Some((strength, _)) if is_relation => self.case_strength.max(*strength),
                 _ => self.case_strength,
@@ -232,9 +213,7 @@ mod tests {
         let case_evidence = CaseEvidence::of(crate::corpus::shared().unwrap(), &case);
         assert_eq!(
             case_evidence
-                .stronger_clause(&KnownFinding::read(
-                    "data | steps/1 items of t (backup) | /Items/missing"
-                ))
+                .stronger_clause(&KnownFinding::read("data | steps/1 items of t (backup) | /Items/missing"))
                 .unwrap()
                 .1,
             "CONSISTENCY-001"
@@ -245,9 +224,7 @@ mod tests {
     fn an_unjudged_comparison_is_reported_under_the_clause_of_its_own_path() {
         let corpus = crate::corpus::shared().unwrap();
         let mut cases = corpus.cases.iter();
-        let case = cases
-            .find(|it| it.id == "data-pitr/shared-table-many")
-            .unwrap();
+        let case = cases.find(|it| it.id == "data-pitr/shared-table-many").unwrap();
         let index = case.steps.len() - 1;
         let step = crate::finding::StepId {
             position: format!("steps/{index}"),
@@ -273,10 +250,7 @@ mod tests {
             let failure: crate::stored::Failure = serde_json::from_value(failure).unwrap();
             evidence.strength(Some(&Findings::from(&failure)))
         };
-        assert_eq!(
-            strength_at("steps/any ListImports"),
-            Strength::DocumentedAndObserved
-        );
+        assert_eq!(strength_at("steps/any ListImports"), Strength::DocumentedAndObserved);
         assert_eq!(strength_at("steps/6 ListImports"), Strength::VerifiedByAws);
     }
 }

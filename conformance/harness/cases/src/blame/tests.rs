@@ -21,10 +21,7 @@ fn items(text: &str) -> Vec<Value> {
     let items = text.split_whitespace().map(|it| {
         let names = ["pk", "v"].into_iter().map(Some).chain([None; 3]);
         let attributes = names.zip(it.chars().map(String::from));
-        Value::from_iter(
-            attributes
-                .map(|(name, it)| (name.map_or(it.clone(), String::from), json!({ "S": it }))),
-        )
+        Value::from_iter(attributes.map(|(name, it)| (name.map_or(it.clone(), String::from), json!({ "S": it }))))
     });
     items.collect()
 }
@@ -50,9 +47,7 @@ struct Run(Transcript);
 impl Run {
     /// The table `t`, into which these items were put.
     fn with(written: &str) -> Self {
-        Self(Transcript::new("far", true))
-            .call("CreateTable", table("t"))
-            .put("t", written)
+        Self(Transcript::new("far", true)).call("CreateTable", table("t")).put("t", written)
     }
 
     fn note(mut self, evidence: TableEvidence) -> Self {
@@ -70,19 +65,12 @@ impl Run {
     }
 
     fn exchange(mut self, operation: &str, input: Value, body: Value) -> Self {
-        let answer = Answer::new(RawAnswer {
-            status: 200,
-            body: body.to_string().into_bytes(),
-            ..RawAnswer::default()
-        });
+        let answer =
+            Answer::new(RawAnswer { status: 200, body: body.to_string().into_bytes(), ..RawAnswer::default() });
         let request = Request::of(operation, &input);
         self = self.note(TableEvidence::Held);
         for state in self.0.states_ended_by(&request) {
-            self = self.note(TableEvidence::Ended(
-                state,
-                input["at_s"].as_f64().or(Some(10.0)),
-                false,
-            ));
+            self = self.note(TableEvidence::Ended(state, input["at_s"].as_f64().or(Some(10.0)), false));
         }
         self.note(match operation {
             "PutItem" => TableEvidence::Wrote(request.into(), true),
@@ -91,9 +79,7 @@ impl Run {
     }
 
     fn put(self, name: &str, written: &str) -> Self {
-        let puts = items(written)
-            .into_iter()
-            .map(|it| json!({ "TableName": name, "Item": it }));
+        let puts = items(written).into_iter().map(|it| json!({ "TableName": name, "Item": it }));
         puts.fold(self, |run, it| run.call("PutItem", it))
     }
 
@@ -109,13 +95,8 @@ impl Run {
 
     /// Backs a table up between these readings, and restores it.
     fn copy(self, [from, to]: [&str; 2], [before, after]: [&str; 2]) -> Self {
-        let run = self
-            .shows(from, before)
-            .call("CreateBackup", json!({ "TableName": from }));
-        let run = run.call(
-            "RestoreTableFromBackup",
-            json!({ "BackupArn": from, "TargetTableName": to }),
-        );
+        let run = self.shows(from, before).call("CreateBackup", json!({ "TableName": from }));
+        let run = run.call("RestoreTableFromBackup", json!({ "BackupArn": from, "TargetTableName": to }));
         run.shows(from, after).shows(from, after)
     }
 
@@ -140,21 +121,14 @@ impl Run {
     }
 
     fn import(mut self, expected: &str) -> Self {
-        self = self.call(
-            "ImportTable",
-            json!({ "TableCreationParameters": table("i") }),
-        );
+        self = self.call("ImportTable", json!({ "TableCreationParameters": table("i") }));
         let state = self.0.fresh_import("i").unwrap();
         let items = KnownItems::Listed(items(expected));
         self.note(TableEvidence::Imported(state, items.into()))
     }
 
     fn blames(&self, name: &str, expected: &str, found: &str) -> Result<Vec<Blamed>, Lack> {
-        let subject = if name == "export" {
-            BlamedRead::Export(name)
-        } else {
-            BlamedRead::Table(name)
-        };
+        let subject = if name == "export" { BlamedRead::Export(name) } else { BlamedRead::Table(name) };
         let items = KnownItems::Listed(items(expected));
         blames(&self.0, subject, &compared(expected, found), Some(&items))
     }
@@ -186,15 +160,9 @@ fn only_the_same_defect_in_the_same_item_acquits_a_path() {
         ("a1 | b1", "a1 | ?", &[Unjudged]),
     ];
     for (source, copy, expected) in rows {
-        let run = Run::with("a1 b1")
-            .copy(["t", "c"], [source; 2])
-            .shows("c", copy);
+        let run = Run::with("a1 b1").copy(["t", "c"], [source; 2]).shows("c", copy);
         let found = copy.split('|').next().unwrap();
-        assert_eq!(
-            run.blames("c", "a1 b1", found).unwrap(),
-            expected,
-            "{source}; {copy}"
-        );
+        assert_eq!(run.blames("c", "a1 b1", found).unwrap(), expected, "{source}; {copy}");
     }
 }
 
@@ -203,21 +171,16 @@ fn the_twin_of_a_copy_lacks_later_writes_although_its_backup_was_listed_as_a_sys
     let run = Run::with("a1")
         .call("CreateBackup", json!({ "TableName": "t" }))
         .put("t", "a2")
-        .call(
-            "ListBackups",
-            json!({ "TableName": "t", "BackupType": "SYSTEM" }),
-        )
-        .call(
-            "RestoreTableFromBackup",
-            json!({ "BackupArn": "t", "TargetTableName": "c" }),
-        );
+        .call("ListBackups", json!({ "TableName": "t", "BackupType": "SYSTEM" }))
+        .call("RestoreTableFromBackup", json!({ "BackupArn": "t", "TargetTableName": "c" }));
     let twin = run.0.twin_of(run.0.state_of("c").unwrap());
     assert_eq!(run.0.recipe(twin, "twin").unwrap().history.len(), 1);
 }
 
 #[test]
 fn the_source_of_a_system_backup_is_not_guessed_among_namesakes() {
-    // Two tables `t` got `a1 b1`. What each showed, the second listing, the restored backup, and the blame for the loss of `b1`.
+    // Two tables `t` got `a1 b1`. What each showed, the second listing, the restored backup, and the blame for the loss
+    // of `b1`.
     for ([first, second], listed, arn, expected) in [
         (["a1 b1", "a1"], "new", "new", LiveTable),
         (["a1 b1", "a1"], "new", "old", Own),
@@ -245,9 +208,7 @@ fn a_path_that_damages_its_source_is_not_acquitted_by_it() {
     let of_backup = [Path(RecoveryPath::Backup)];
     assert_eq!(run.blames("t", "a1 b1", "a1").unwrap(), of_backup);
     assert_eq!(source::changes(&run.0)[0].0[0].blamed, of_backup[0]);
-    let run = run
-        .call("ExportTableToPointInTime", json!({ "TableArn": "t" }))
-        .shows("t", "a1");
+    let run = run.call("ExportTableToPointInTime", json!({ "TableArn": "t" })).shows("t", "a1");
     assert_eq!(run.blames("export", "a1 b1", "a1").unwrap(), of_backup);
 }
 
@@ -262,10 +223,7 @@ fn an_item_that_expires_in_a_copy_is_the_fault_of_whoever_gave_it_its_time_to_li
         ("a1x b1", "a1x b1", Own),
     ] {
         let run = Run::with("a1 b1").copy(["t", "c"], [source; 2]);
-        let blames = run
-            .expire("c", copy)
-            .shows("c", "a1")
-            .blames("c", "a1 b1", "a1");
+        let blames = run.expire("c", copy).shows("c", "a1").blames("c", "a1 b1", "a1");
         assert_eq!(blames.unwrap(), [expected], "{source}; {copy}");
     }
 }
@@ -282,9 +240,7 @@ fn a_twin_decides_about_an_item_that_is_repeated_after_an_expiry() {
 
 #[test]
 fn a_change_beside_another_job_is_not_judged() {
-    let run = Run::with("a1 b1")
-        .shows("t", "a1 b1")
-        .call("UpdateTable", json!({ "TableName": "t" }));
+    let run = Run::with("a1 b1").shows("t", "a1 b1").call("UpdateTable", json!({ "TableName": "t" }));
     let run = run.copy(["t", "c"], ["a1"; 2]);
     assert_eq!(run.blames("c", "a1 b1", "a1").unwrap(), [Unjudged]);
 }
@@ -292,9 +248,7 @@ fn a_change_beside_another_job_is_not_judged() {
 #[test]
 fn a_late_write_and_a_single_wrong_read_are_no_change_by_a_path() {
     let late = Run::with("a1 b1").copy(["t", "c"], ["a1", "a1 b1"]);
-    let handed = Run::with("a1 b1")
-        .shows("t", "a1 b1")
-        .call("CreateBackup", json!({ "TableName": "t" }));
+    let handed = Run::with("a1 b1").shows("t", "a1 b1").call("CreateBackup", json!({ "TableName": "t" }));
     for run in [late, handed.shows("t", "a1").shows("t", "a1 b1")] {
         assert_eq!(source::changes(&run.0), []);
     }
@@ -329,17 +283,12 @@ fn a_wrong_reading_of_a_live_table_is_found_although_the_next_is_right() {
 fn a_write_that_may_have_lost_a_race_or_repeats_a_token_promises_no_value() {
     let put = json!({ "TableName": "t", "Item": items("a2")[0] });
     let transaction = json!({ "TransactItems": [{ "Put": put }], "ClientRequestToken": "x" });
-    for (operation, input, index, is_wrong) in [
-        ("PutItem", &put, 0, true),
-        ("PutItem", &put, 1, false),
-        ("TransactWriteItems", &transaction, 0, false),
-    ] {
+    for (operation, input, index, is_wrong) in
+        [("PutItem", &put, 0, true), ("PutItem", &put, 1, false), ("TransactWriteItems", &transaction, 0, false)]
+    {
         let mut run = Run::with("a1");
         run.0.overlapping_steps.insert(1);
-        let step = StepId {
-            index: Some(index),
-            ..StepId::default()
-        };
+        let step = StepId { index: Some(index), ..StepId::default() };
         let write = TableEvidence::Wrote(Request::of(operation, input).into(), true);
         run.0.follow(&step, &write);
         let findings = live::wrong_reading(&run.shows("t", "a1").0);
@@ -358,25 +307,15 @@ fn a_late_control_can_blame_a_path_but_not_acquit_it() {
 
 #[test]
 fn a_loss_is_the_fault_of_the_first_path_that_has_it() {
-    let run = Run::with("")
-        .import("a1 b1 c1")
-        .copy(["i", "c"], ["a1 b1"; 2]);
-    assert!(matches!(
-        run.blames("c", "a1 b1 c1", "a1"),
-        Err(Lack::Twin(_))
-    ));
-    let blames = run
-        .twin_shows("i", "a1 b1 c1")
-        .blames("c", "a1 b1 c1", "a1");
+    let run = Run::with("").import("a1 b1 c1").copy(["i", "c"], ["a1 b1"; 2]);
+    assert!(matches!(run.blames("c", "a1 b1 c1", "a1"), Err(Lack::Twin(_))));
+    let blames = run.twin_shows("i", "a1 b1 c1").blames("c", "a1 b1 c1", "a1");
     assert_eq!(blames.unwrap(), [Own, Path(RecoveryPath::Import)]);
 }
 
 #[test]
 fn a_twin_whose_writes_are_wrong_explains_no_lost_import() {
-    let run = Run::with("")
-        .import("a1")
-        .put("i", "b1")
-        .twin_shows("i", "a1x b1x");
+    let run = Run::with("").import("a1").put("i", "b1").twin_shows("i", "a1x b1x");
     assert_eq!(run.blames("i", "a1 b1", "b1x").unwrap(), [Own, LiveTable]);
 }
 
@@ -384,9 +323,7 @@ fn a_twin_whose_writes_are_wrong_explains_no_lost_import() {
 fn a_rejected_write_explains_only_its_own_item() {
     let last = json!({ "TableName": "t", "Item": items("c1")[0] });
     let blames = Run::with("a1 b1 c1")
-        .note(TableEvidence::Misanswered(
-            Request::of("PutItem", &last).into(),
-        ))
+        .note(TableEvidence::Misanswered(Request::of("PutItem", &last).into()))
         .copy(["t", "c"], ["a1"; 2])
         .blames("c", "a1 b1 c1", "a1");
     assert_eq!(blames.unwrap(), [LiveTable, MisansweredWrite]);
@@ -394,8 +331,7 @@ fn a_rejected_write_explains_only_its_own_item() {
 
 #[test]
 fn a_record_has_to_tell_how_the_live_table_changed() {
-    let record =
-        |key: Value, old, new| json!([{ "keys": key, "old": items(old)[0], "new": items(new)[0] }]);
+    let record = |key: Value, old, new| json!([{ "keys": key, "old": items(old)[0], "new": items(new)[0] }]);
     let of_a = |old, new| record(items("a").remove(0), old, new);
     // What the table showed at the end, the records, and the blame. The case expects a change from `a1` to `a2`.
     let rows: [(&str, Value, &[Blamed]); 6] = [
@@ -407,14 +343,13 @@ fn a_record_has_to_tell_how_the_live_table_changed() {
         ("a2", record(json!({}), "a1", "a2"), &[Own, Own]),
     ];
     for (end, found, expected) in rows {
-        let recovery = json!({ "TableName": "t", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+        let recovery =
+            json!({ "TableName": "t", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
         let run = Run::with("a1").call("UpdateContinuousBackups", recovery);
         let run = run.shows("t", "a1").put("t", "a2");
-        let run = run
-            .shows("t", end)
-            .call("CreateBackup", json!({ "TableName": "t" }))
-            .shows("t", end);
-        let period = json!({ "TableArn": "t", "IncrementalExportSpecification": { "ExportFromTime": 5, "ExportToTime": 20 } });
+        let run = run.shows("t", end).call("CreateBackup", json!({ "TableName": "t" })).shows("t", end);
+        let period =
+            json!({ "TableArn": "t", "IncrementalExportSpecification": { "ExportFromTime": 5, "ExportToTime": 20 } });
         let run = run.call("ExportTableToPointInTime", period).shows("t", end);
         let compared = compare_records(&of_a("a1", "a2"), Some(&found));
         let blames = blames(&run.0, BlamedRead::Export("export"), &compared, None);
@@ -429,19 +364,11 @@ fn only_a_twin_acquits_a_path_of_a_wrong_index() {
     for (shown, expected) in [
         (vec![], Unjudged),
         (vec![(StandIn::Twin, &wrong)], LiveTable),
-        (
-            vec![(StandIn::Twin, &right), (StandIn::Refilled, &wrong)],
-            Own,
-        ),
-        (
-            vec![(StandIn::Source, &wrong), (StandIn::Twin, &right)],
-            Unjudged,
-        ),
+        (vec![(StandIn::Twin, &right), (StandIn::Refilled, &wrong)], Own),
+        (vec![(StandIn::Source, &wrong), (StandIn::Twin, &right)], Unjudged),
     ] {
         let mut repeated = Repeated::new(run.0.state_of("c"), &wrong, |_| false);
-        shown
-            .iter()
-            .for_each(|(stand_in, it)| repeated.note(*stand_in, *it));
+        shown.iter().for_each(|(stand_in, it)| repeated.note(*stand_in, *it));
         assert_eq!(repeated.blames(Some(&run.0)), [[expected]]);
     }
 }

@@ -1,4 +1,5 @@
-//! Finds whose fault a wrong item is, by following it back from table to table for as long as the one before had it wrong too.
+//! Finds whose fault a wrong item is, by following it back from table to table for as long as the one before had it
+//! wrong too.
 //!
 //! What a table had is known from its *control*: a reading of it before it was backed up or exported.
 
@@ -24,7 +25,8 @@ pub enum BlamedRead<'a> {
     Export(&'a str),
 }
 
-/// Whose fault each wrong item is. [`Blamed::Step`] is the subject's own: that of its path, or of the live table that it is.
+/// Whose fault each wrong item is. [`Blamed::Step`] is the subject's own: that of its path, or of the live table that
+/// it is.
 pub fn blames(
     transcript: &Transcript,
     subject: BlamedRead<'_>,
@@ -47,20 +49,14 @@ pub fn blames(
     {
         return Ok(vec![Blamed::Step; compared.wrongs.len()]);
     }
-    let mut tracer = Tracer {
-        transcript,
-        expected,
-        nearest: BTreeMap::new(),
-    };
+    let mut tracer = Tracer { transcript, expected, nearest: BTreeMap::new() };
     let own = source.map_or(Blamed::LiveTable, |it| Blamed::Path(it.path));
     let blames = compared.wrongs.iter().map(|wrong| {
         let blamed = match (subject, state, source) {
             (_, Some(state), _) => tracer.table(state, ItemSymptom::of(wrong))?,
             // No live table explains a file that cannot be read.
             (BlamedRead::Export(_), ..) if wrong.found == FoundItem::Failure => own,
-            (_, _, Some(source)) if source.path == RecoveryPath::Incremental => {
-                tracer.record(source, wrong)?
-            }
+            (_, _, Some(source)) if source.path == RecoveryPath::Incremental => tracer.record(source, wrong)?,
             (_, _, Some(source)) => tracer.source(source, None, ItemSymptom::of(wrong))?,
             _ => Blamed::Unjudged,
         };
@@ -90,22 +86,12 @@ impl<'a> ItemSymptom<'a> {
         Self {
             is_repeated: wrong.mismatch == Mismatch::Repeated,
             failure: (wrong.found == FoundItem::Failure).then_some(&wrong.got),
-            ..Self::new(
-                &wrong.key,
-                wrong.expected.items().first(),
-                wrong.found.items(),
-            )
+            ..Self::new(&wrong.key, wrong.expected.items().first(), wrong.found.items())
         }
     }
 
     fn new(key: &'a Value, expected: Option<&'a Value>, found: &'a [Value]) -> Self {
-        Self {
-            key,
-            expected,
-            found,
-            is_repeated: false,
-            failure: None,
-        }
+        Self { key, expected, found, is_repeated: false, failure: None }
     }
 }
 
@@ -137,9 +123,7 @@ impl<'t> Tracer<'t> {
         if let Some(blamed) = self.expiry(state, symptom)? {
             return Ok(blamed);
         }
-        if symptom.found.is_empty()
-            && source::has_hit_live_table(transcript, transcript.deletions_in(state))
-        {
+        if symptom.found.is_empty() && source::has_hit_live_table(transcript, transcript.deletions_in(state)) {
             return Ok(Blamed::LiveTable);
         }
         // A write to one key may damage another.
@@ -151,9 +135,7 @@ impl<'t> Tracer<'t> {
         Ok(match self.shows(twin, Some(state), symptom)? {
             Some(true) => of_live_table(transcript, state, symptom.key),
             // The write to the copy may have met a fault.
-            Some(false) if transcript.has_faults && transcript.is_written(state, symptom.key) => {
-                Blamed::Unjudged
-            }
+            Some(false) if transcript.has_faults && transcript.is_written(state, symptom.key) => Blamed::Unjudged,
             Some(false) => own,
             None if transcript.is_misanswered(state, symptom.key) && !symptom.found.is_empty() => {
                 Blamed::MisansweredWrite
@@ -165,17 +147,12 @@ impl<'t> Tracer<'t> {
     /// Who is blamed if expiry explains why a copy that was never written to differs from its source.
     fn expiry(&mut self, state: State, symptom: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
         let transcript = self.transcript;
-        let name = transcript
-            .table(state)
-            .and_then(|it| it.expiry_attribute.as_ref());
+        let name = transcript.table(state).and_then(|it| it.expiry_attribute.as_ref());
         let Some(name) = name.filter(|_| transcript.write_count(state) == 0) else {
             return Ok(None);
         };
         // Which item a Scan repeats may depend on the others, so the twin needs a reading of those that are left.
-        if symptom.is_repeated
-            && !transcript.omits.bystanders
-            && transcript.control(state)?.is_some()
-        {
+        if symptom.is_repeated && !transcript.omits.bystanders && transcript.control(state)?.is_some() {
             let is_shown = self.shows(transcript.twin(state, false)?, Some(state), symptom)?;
             return Ok((is_shown == Some(true)).then_some(Blamed::LiveTable));
         }
@@ -189,8 +166,7 @@ impl<'t> Tracer<'t> {
         let Some((last_seen, item)) = earlier.find_map(|it| Some((it, item_in(it)?))) else {
             return Ok(None);
         };
-        let has_wrong_time = item.get(name).is_some()
-            && differing_names(symptom.expected, item).any(|it| it == name);
+        let has_wrong_time = item.get(name).is_some() && differing_names(symptom.expected, item).any(|it| it == name);
         if !has_wrong_time {
             return Ok(None);
         }
@@ -208,7 +184,8 @@ impl<'t> Tracer<'t> {
         if !self.transcript.is_ambiguous(source) {
             return self.nearest_source(source, &source.states, copy, symptom);
         }
-        // The case means a table whose writes agree with what it expects of this key. All of those have to lead to the same blame.
+        // The case means a table whose writes agree with what it expects of this key. All of those have to lead to the
+        // same blame.
         let is_wanted = symptom.expected.is_some() || symptom.found.is_empty();
         let agrees = |state: &State| match self.transcript.effect(*state, symptom.key) {
             KeyEffect::Absent => !is_wanted,
@@ -258,11 +235,8 @@ impl<'t> Tracer<'t> {
     fn record(&mut self, source: &'t CopySource, wrong: &Wrong) -> Result<Blamed, Lack> {
         let start = self.nearest(source.since.as_slice())?;
         let end = self.nearest(&source.states)?;
-        let live =
-            |(state, control): (State, &'t Control)| Some((state, control.item(&wrong.key)?));
-        let (Some((start, before)), Some((end, after))) =
-            (start.and_then(live), end.and_then(live))
-        else {
+        let live = |(state, control): (State, &'t Control)| Some((state, control.item(&wrong.key)?));
+        let (Some((start, before)), Some((end, after))) = (start.and_then(live), end.and_then(live)) else {
             return Ok(Blamed::Unjudged);
         };
         let images = source.filter.images([before, after]);
@@ -276,9 +250,7 @@ impl<'t> Tracer<'t> {
             (_, FoundItem::Nothing, _) => is_unchanged,
             (.., Mismatch::Repeated) => false,
             (.., Mismatch::Extra) if is_unchanged => false,
-            (FoundItem::Nothing, ..) => {
-                explains(None, found_old, old) && explains(None, found_new, new)
-            }
+            (FoundItem::Nothing, ..) => explains(None, found_old, old) && explains(None, found_new, new),
             _ => {
                 let is_old_right = are_equal(expected_old, found_old);
                 let is_new_right = are_equal(expected_new, found_new);
@@ -320,7 +292,8 @@ impl<'t> Tracer<'t> {
         })
     }
 
-    /// Who is blamed if the source has come to show a symptom after its control was read, and perhaps before the path got it.
+    /// Who is blamed if the source has come to show a symptom after its control was read, and perhaps before the path
+    /// got it.
     fn later(&self, state: State, symptom: ItemSymptom<'_>) -> Result<Option<Blamed>, Lack> {
         if self.transcript.is_unsettled(state) {
             return Err(Lack::Reading(state));
@@ -349,17 +322,14 @@ impl<'t> Tracer<'t> {
             return Ok(Some(failure.is_some_and(|own| fails_alike(own, got))));
         }
         if !symptom.found.is_empty() {
-            let is_shown = symptom
-                .found
-                .iter()
-                .map(|found| match control.entry(found) {
-                    Some(entry) if symptom.is_repeated && entry.len() == 1 => Some(false),
-                    Some(entry) => {
-                        let mut items = entry.iter();
-                        Some(items.any(|live| explains(symptom.expected, Some(found), Some(live))))
-                    }
-                    None => (!control.has_gaps).then_some(false),
-                });
+            let is_shown = symptom.found.iter().map(|found| match control.entry(found) {
+                Some(entry) if symptom.is_repeated && entry.len() == 1 => Some(false),
+                Some(entry) => {
+                    let mut items = entry.iter();
+                    Some(items.any(|live| explains(symptom.expected, Some(found), Some(live))))
+                }
+                None => (!control.has_gaps).then_some(false),
+            });
             let is_shown: Option<Vec<_>> = is_shown.collect();
             return Ok(is_shown.map(|each| !each.contains(&false)));
         }
@@ -384,10 +354,7 @@ impl<'t> Tracer<'t> {
         for state in states {
             controls.push(self.transcript.control(*state)?.map(|it| (*state, it)));
         }
-        let expected = self
-            .expected
-            .filter(|_| states.len() > 1)
-            .map(KnownItems::to_vec);
+        let expected = self.expected.filter(|_| states.len() > 1).map(KnownItems::to_vec);
         let distance = |control: &Control| expected.as_ref().map(|it| control.distance(it));
         let controls: Option<Vec<_>> = controls.into_iter().collect();
         let nearest = controls.and_then(|it| it.into_iter().min_by_key(|(_, it)| distance(it)));

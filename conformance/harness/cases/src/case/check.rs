@@ -12,17 +12,12 @@ use crate::program::{Action, Call, Each, Program};
 /// All problems of a case, roughly in file order.
 pub fn problems(case: &Case) -> Vec<Problem> {
     let mut problems = Vec::new();
-    let mut root = Checker {
-        pointer: String::new(),
-        problems: &mut problems,
-    };
+    let mut root = Checker { pointer: String::new(), problems: &mut problems };
     if case.title.trim().is_empty() {
-        root.at("title")
-            .report("the title is empty", "say the behaviour in one sentence");
+        root.at("title").report("the title is empty", "say the behaviour in one sentence");
     }
     if case.steps.is_empty() {
-        root.at("steps")
-            .report("this case does nothing", "add at least one step");
+        root.at("steps").report("this case does nothing", "add at least one step");
     }
     for (name, spec) in &case.tables {
         root.at("tables").at(name).table(spec);
@@ -37,10 +32,7 @@ impl Program {
     /// What would keep its steps from being loaded, if it was built or edited and then saved.
     pub fn problems(&self) -> Vec<Problem> {
         let mut problems = names::unbound(&self.file());
-        let mut steps = Checker {
-            pointer: "/steps".to_owned(),
-            problems: &mut problems,
-        };
+        let mut steps = Checker { pointer: "/steps".to_owned(), problems: &mut problems };
         steps.steps(&self.steps);
         let has_unfit_fault = |call: &Call| call.fault.is_some_and(|it| !it.fits(call));
         if self.calls().any(has_unfit_fault) {
@@ -58,15 +50,11 @@ struct Checker<'p> {
 
 impl Checker<'_> {
     fn at(&mut self, field: impl std::fmt::Display) -> Checker<'_> {
-        Checker {
-            pointer: format!("{}/{field}", self.pointer),
-            problems: self.problems,
-        }
+        Checker { pointer: format!("{}/{field}", self.pointer), problems: self.problems }
     }
 
     fn report(&mut self, message: &str, help: &str) {
-        self.problems
-            .push(Problem::new(&self.pointer, message, help));
+        self.problems.push(Problem::new(&self.pointer, message, help));
     }
 
     /// Reports the error of a check that returns a pointer into the value.
@@ -78,12 +66,10 @@ impl Checker<'_> {
     }
 
     fn table(&mut self, spec: &TableSpec) {
-        let is_valid =
-            |(name, kind): (&str, &str)| !name.is_empty() && matches!(kind, "S" | "N" | "B");
+        let is_valid = |(name, kind): (&str, &str)| !name.is_empty() && matches!(kind, "S" | "N" | "B");
         for (field, key) in [("hash", Some(&spec.hash)), ("range", spec.range.as_ref())] {
             if key.is_some_and(|it| !it.rsplit_once(':').is_some_and(is_valid)) {
-                self.at(field)
-                    .report("this is not a key", "write attribute:type, such as pk:S");
+                self.at(field).report("this is not a key", "write attribute:type, such as pk:S");
             }
         }
     }
@@ -95,8 +81,7 @@ impl Checker<'_> {
     }
 
     fn step(&mut self, step: &Action) {
-        self.problems
-            .extend(generated::check_data_use(&self.pointer, step).err());
+        self.problems.extend(generated::check_data_use(&self.pointer, step).err());
         match step {
             Action::Call(step) => self.call(step),
             Action::Wait(step) if !step.is_for_lag() => self.duration("wait_s", Some(&step.wait_s)),
@@ -104,8 +89,7 @@ impl Checker<'_> {
             Action::Items(step) => {
                 self.duration("within_s", step.within_s.as_ref());
                 if step.are.is_some() == (step.contain.is_some() || step.lack.is_some()) {
-                    let message =
-                        "an `items` step compares with `are`, or with `contain` and `lack`";
+                    let message = "an `items` step compares with `are`, or with `contain` and `lack`";
                     self.report(message, "give one or the other");
                 }
             }
@@ -127,14 +111,12 @@ impl Checker<'_> {
                 self.duration("within_s", step.within_s.as_ref());
                 for (name, list) in step.lists() {
                     if !list.is_array() && !list.as_str().is_some_and(|it| it.starts_with("${")) {
-                        self.at(name)
-                            .report("this is not a list", "give a list, or the name of one");
+                        self.at(name).report("this is not a list", "give a list, or the name of one");
                     }
                 }
             }
             Action::Let(step) => {
-                let help =
-                    "the functions are $add, $number, $replace, $last, $first, $apply and $compose";
+                let help = "the functions are $add, $number, $replace, $last, $first, $apply and $compose";
                 for (name, value) in &step.values {
                     self.at("let").at(name).nested(compute::check(value), help);
                 }
@@ -147,8 +129,7 @@ impl Checker<'_> {
     fn operation(&mut self, name: &str) {
         if !operations::is_known(name) {
             let nearest = operations::nearest(name);
-            let help =
-                format!("did you mean {nearest}? To send a wrong name on purpose use raw.target");
+            let help = format!("did you mean {nearest}? To send a wrong name on purpose use raw.target");
             self.report(&format!("there is no operation {name}"), &help);
         }
     }
@@ -167,10 +148,8 @@ impl Checker<'_> {
             self.at("raw").raw_request(raw);
         }
         if step.until.is_some() && step.expect.is_some() {
-            self.at("expect").report(
-                "`expect` and `until` exclude each other",
-                "keep only `until`: it also checks the answer",
-            );
+            self.at("expect")
+                .report("`expect` and `until` exclude each other", "keep only `until`: it also checks the answer");
         }
         for (field, is_present) in [
             ("always", step.always.is_some()),
@@ -178,31 +157,23 @@ impl Checker<'_> {
             ("every_s", step.every_s.is_some()),
         ] {
             if is_present && step.until.is_none() {
-                self.at(field).report(
-                    "this has no meaning without `until`",
-                    "add `until`, or leave this out",
-                );
+                self.at(field).report("this has no meaning without `until`", "add `until`, or leave this out");
             }
         }
         if step.observe && (step.expect.is_some() || step.until.is_some()) {
-            self.at("observe").report(
-                "`observe` records the answer without checking it",
-                "leave out `observe` or the expectation",
-            );
+            self.at("observe")
+                .report("`observe` records the answer without checking it", "leave out `observe` or the expectation");
         }
     }
 
     fn raw_request(&mut self, raw: &Raw) {
         for name in raw.headers.keys() {
             if name.is_empty() || name.bytes().any(|it| !it.is_ascii_graphic() || it == b':') {
-                self.at("headers")
-                    .at(name)
-                    .report("this is not a header name", "use letters, digits, `-`");
+                self.at("headers").at(name).report("this is not a header name", "use letters, digits, `-`");
             }
         }
         if raw.path.as_ref().is_some_and(|path| !path.starts_with('/')) {
-            self.at("path")
-                .report("a path starts with /", "add the slash");
+            self.at("path").report("a path starts with /", "add the slash");
         }
     }
 
@@ -220,8 +191,7 @@ impl Checker<'_> {
 
     fn each(&mut self, step: &Each) {
         if step.rounds() == 0 {
-            self.at("each")
-                .report("`each` has no values", "list at least one value");
+            self.at("each").report("`each` has no values", "list at least one value");
         }
         for (name, values) in &step.each {
             if values.len() == step.rounds() {
@@ -245,8 +215,7 @@ impl Checker<'_> {
             Quantity::Binding(text) => !text.starts_with("${"),
         };
         if quantity.is_some_and(is_invalid) {
-            self.at(field)
-                .report("this is not a time", "give seconds, 0 or more");
+            self.at(field).report("this is not a time", "give seconds, 0 or more");
         }
     }
 
@@ -264,10 +233,7 @@ impl Checker<'_> {
         self.at("absent").pointers(&expected.absent);
         // A quoted "400" would be parsed as a `${name}` variable reference, and the status would not be checked.
         if matches!(&expected.status, Some(Quantity::Binding(text)) if !text.starts_with("${")) {
-            self.at("status").report(
-                "this is not an HTTP status",
-                "write a number without quotes",
-            );
+            self.at("status").report("this is not an HTTP status", "write a number without quotes");
         }
         let help = "the operators are in docs/cases.md under `Expectations`";
         if let Some(body) = &expected.body {
@@ -277,16 +243,12 @@ impl Checker<'_> {
             let mut header = self.at(format!("headers/{name}"));
             header.nested(pattern::check(pattern), help);
             if name.bytes().any(|byte| byte.is_ascii_uppercase()) {
-                header.report(
-                    "header names are in lower case",
-                    "write the name in lower case",
-                );
+                header.report("header names are in lower case", "write the name in lower case");
             }
         }
         let texts = expected.message.iter().flat_map(|message| message.texts());
         for message in texts.filter_map(|text| pattern::check_regex(text).err()) {
-            self.at("message")
-                .report(&message, "escape what is meant literally with \\\\");
+            self.at("message").report(&message, "escape what is meant literally with \\\\");
         }
         for (index, variant) in expected.any_of.iter().enumerate() {
             self.at("any_of").at(index).expectation(Some(variant));

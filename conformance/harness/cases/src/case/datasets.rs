@@ -12,8 +12,8 @@ use super::walk::{Problem, deserialize_at};
 use crate::json::Json;
 
 pub(super) const FIELD: &str = "datasets";
-/// The JSON field that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the source of
-/// the expanded case.
+/// The JSON field that, if false, leaves a slow dataset out of runs with `--profile quick`. It is copied into the
+/// source of the expanded case.
 pub(super) const QUICK: &str = "quick";
 /// The JSON field that is replaced by the key schema and the indexes of the dataset.
 const DEFINITION: &str = "$definition";
@@ -38,10 +38,8 @@ pub(super) fn expand(listed: &Value, file: &Value) -> Result<Vec<(String, Value)
         let at = format!("/datasets/{position}");
         let mut spec = spec.clone();
         let [quick, replaced] = [QUICK, REPLACES].map(|it| spec.unset(it));
-        let is_quick: bool =
-            deserialize_at(&format!("{at}/{QUICK}"), quick.unwrap_or(json!(true)))?;
-        let dataset =
-            generated::dataset(&spec).map_err(|why| Problem::new(&at, why, generated::HELP))?;
+        let is_quick: bool = deserialize_at(&format!("{at}/{QUICK}"), quick.unwrap_or(json!(true)))?;
+        let dataset = generated::dataset(&spec).map_err(|why| Problem::new(&at, why, generated::HELP))?;
         let kind = spec.text("kind").unwrap_or_default();
         if !kinds.insert(kind.to_owned()) {
             return Err(Problem::new(
@@ -141,12 +139,7 @@ mod tests {
 
     #[test]
     fn each_dataset_is_a_case_with_its_own_table() {
-        let cases = parse_all(
-            "g/n",
-            "n.json",
-            &file(r#"[{"kind": "text"}, {"kind": "bytes"}]"#, WRITE),
-        )
-        .unwrap();
+        let cases = parse_all("g/n", "n.json", &file(r#"[{"kind": "text"}, {"kind": "bytes"}]"#, WRITE)).unwrap();
         assert_eq!([&cases[0].id, &cases[1].id], ["g/n-text", "g/n-bytes"]);
         let table = cases[1].tables["t"].create_body("t");
         assert_eq!(table["KeySchema"][0]["AttributeName"], "user-id");
@@ -156,18 +149,9 @@ mod tests {
     #[test]
     fn the_errors_of_other_generators_name_their_line() {
         for (fields, message) in [
-            (
-                r#""programs": {"path": "journal", "seed": 1}"#,
-                "unknown variant `journal`",
-            ),
-            (
-                r#""programs": {"path": "backup", "seed": 1, "quick": ["x"]}"#,
-                "no topic x",
-            ),
-            (
-                r#""programs": {"path": "backup", "seed": 1}, "steps": []"#,
-                "no `steps`",
-            ),
+            (r#""programs": {"path": "journal", "seed": 1}"#, "unknown variant `journal`"),
+            (r#""programs": {"path": "backup", "seed": 1, "quick": ["x"]}"#, "no topic x"),
+            (r#""programs": {"path": "backup", "seed": 1}, "steps": []"#, "no `steps`"),
             (r#""story": "journal""#, "no story \"journal\""),
             (r#""story": 1"#, "no story 1"),
             (r#""story": "backup-short", "steps": []"#, "no `steps`"),
@@ -176,10 +160,7 @@ mod tests {
         ] {
             let text = format!("{{\"title\": \"t\", \"clauses\": [\"ITEM-001\"],\n{fields}}}");
             let error = parse_all("g/n", "n.json", &text).unwrap_err().to_string();
-            assert!(
-                error.starts_with("n.json:2:") && error.contains(message),
-                "{error}"
-            );
+            assert!(error.starts_with("n.json:2:") && error.contains(message), "{error}");
         }
     }
 
@@ -187,71 +168,21 @@ mod tests {
     fn dataset_errors_name_their_line() {
         let text = r#"[{"kind": "text"}]"#;
         for (datasets, step, line, message) in [
-            (
-                text,
-                r#"{"call": "$write", "bind": {"a": "/Data"}}"#,
-                3,
-                "offers only",
-            ),
+            (text, r#"{"call": "$write", "bind": {"a": "/Data"}}"#, 3, "offers only"),
             ("[]", WRITE, 2, "at least one"),
             (r#"[{"kind": "txt"}]"#, WRITE, 2, "unknown variant `txt`"),
-            (
-                r#"[{"kind": "many", "count": 1000001}]"#,
-                WRITE,
-                2,
-                "limit of 1,000,000 items",
-            ),
+            (r#"[{"kind": "many", "count": 1000001}]"#, WRITE, 2, "limit of 1,000,000 items"),
             (r#"[{"kind": "text"}, {"kind": "text"}]"#, WRITE, 2, "twice"),
-            (
-                text,
-                r#"{"call": "$write", "in": {"data": "${data}"}}"#,
-                3,
-                "missing field `table`",
-            ),
-            (
-                text,
-                r#"{"call": "$write", "in": {"table": "t", "data": "${data}"}, "observe": true}"#,
-                3,
-                "takes only",
-            ),
-            (
-                text,
-                r#"{"items": "${t}", "lack": [{"$data": "${data}"}]}"#,
-                3,
-                "as a whole",
-            ),
-            (
-                text,
-                r#"{"items": "${t}", "are": [{"$data": "${data}"}, {}]}"#,
-                3,
-                "alone",
-            ),
-            (
-                text,
-                r#"{"items": "${t}", "are": [{"$data": "text"}]}"#,
-                3,
-                "not a dataset",
-            ),
-            (
-                text,
-                r#"{"export": "a", "changes": [{"$data": "${data}"}]}"#,
-                3,
-                "missing field `since`",
-            ),
-            (
-                text,
-                r#"{"put": "a", "bucket": "b", "lines": [{"$data": "${data}", "format": "CSV"}]}"#,
-                3,
-                "flat",
-            ),
+            (text, r#"{"call": "$write", "in": {"data": "${data}"}}"#, 3, "missing field `table`"),
+            (text, r#"{"call": "$write", "in": {"table": "t", "data": "${data}"}, "observe": true}"#, 3, "takes only"),
+            (text, r#"{"items": "${t}", "lack": [{"$data": "${data}"}]}"#, 3, "as a whole"),
+            (text, r#"{"items": "${t}", "are": [{"$data": "${data}"}, {}]}"#, 3, "alone"),
+            (text, r#"{"items": "${t}", "are": [{"$data": "text"}]}"#, 3, "not a dataset"),
+            (text, r#"{"export": "a", "changes": [{"$data": "${data}"}]}"#, 3, "missing field `since`"),
+            (text, r#"{"put": "a", "bucket": "b", "lines": [{"$data": "${data}", "format": "CSV"}]}"#, 3, "flat"),
         ] {
-            let error = parse_all("g/n", "n.json", &file(datasets, step))
-                .unwrap_err()
-                .to_string();
-            assert!(
-                error.starts_with(&format!("n.json:{line}:")) && error.contains(message),
-                "{error}"
-            );
+            let error = parse_all("g/n", "n.json", &file(datasets, step)).unwrap_err().to_string();
+            assert!(error.starts_with(&format!("n.json:{line}:")) && error.contains(message), "{error}");
         }
     }
 }

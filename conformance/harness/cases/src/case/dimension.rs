@@ -1,7 +1,7 @@
 //! The fields `dimension` and `replaces`, which only data cases of the catalogue have.
 //!
-//! A *dimension* is what a case varies on its recovery path, such as the keys or the volume. A report names it if that case could
-//! not be judged. A case *replaces* those that a short run may leave out once it has found every item right.
+//! A *dimension* is what a case varies on its recovery path, such as the keys or the volume. A report names it if that
+//! case could not be judged. A case *replaces* those that a short run may leave out once it has found every item right.
 
 use std::collections::BTreeMap;
 
@@ -25,9 +25,7 @@ pub(super) const DIMENSION: &str = "dimension";
 const MANY_ITEMS_MIN: u64 = 10_000;
 
 /// A respect in which a path can be wrong. The simplest comes first.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(inline)]
 pub enum Dimension {
@@ -109,12 +107,11 @@ fn logs_its_writes(program: &Program) -> bool {
 impl Case {
     /// What the case says that it varies. A fixed scenario about one option of a path, such as a filter, says nothing.
     pub fn dimension(&self) -> Option<Dimension> {
-        self.dimension
-            .flatten()
-            .filter(|_| self.kind().is_data_case())
+        self.dimension.flatten().filter(|_| self.kind().is_data_case())
     }
 
-    /// The ids of the cases that show nothing more, once this one and all others that name them have found every item right.
+    /// The ids of the cases that show nothing more, once this one and all others that name them have found every item
+    /// right.
     pub fn replaces(&self) -> impl Iterator<Item = &str> {
         let ids = self.replaces.iter().map(String::as_str);
         ids.filter(|_| self.kind().is_data_case())

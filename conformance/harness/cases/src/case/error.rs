@@ -40,11 +40,7 @@ impl CaseError {
 
     /// The error for a text that is not JSON.
     pub(crate) fn not_json(file: &str, text: &str, error: &serde_json::Error) -> Self {
-        let line_start: usize = text
-            .split_inclusive('\n')
-            .take(error.line().saturating_sub(1))
-            .map(str::len)
-            .sum();
+        let line_start: usize = text.split_inclusive('\n').take(error.line().saturating_sub(1)).map(str::len).sum();
         let offset = (line_start + error.column().saturating_sub(1)).min(text.len());
         let message = format!("this is not JSON: {error}");
         let problem = Problem::new("", message, "fix the syntax at this place");
@@ -64,10 +60,7 @@ impl CaseError {
         let column = before.chars().rev().take_while(|it| *it != '\n').count() + 1;
         // The renderer shows the marked lines and their neighbours.
         let marked_lines = rest.get(..length).unwrap_or_default().split('\n').count();
-        let mut shown = text
-            .split('\n')
-            .skip(line.saturating_sub(2))
-            .take(marked_lines + 2);
+        let mut shown = text.split('\n').skip(line.saturating_sub(2)).take(marked_lines + 2);
         let is_shown = !text.is_empty() && shown.all(|it| it.len() <= SHOWN_LINE_BYTES_MAX);
         Self {
             file: file.to_owned(),
@@ -92,10 +85,6 @@ impl Diagnostic for CaseError {
     }
 
     fn labels(&self) -> Option<Box<dyn Iterator<Item = LabeledSpan> + '_>> {
-        Some(Box::new(std::iter::once(LabeledSpan::new(
-            Some("here".to_owned()),
-            self.offset,
-            self.length,
-        ))))
+        Some(Box::new(std::iter::once(LabeledSpan::new(Some("here".to_owned()), self.offset, self.length))))
     }
 }

@@ -56,9 +56,7 @@ impl Expectation {
 
     /// Whether this checks HTTP headers.
     pub fn looks_at_http(&self) -> bool {
-        !self.headers.is_empty()
-            || self.crc.is_some()
-            || self.any_of.iter().any(Self::looks_at_http)
+        !self.headers.is_empty() || self.crc.is_some() || self.any_of.iter().any(Self::looks_at_http)
     }
 }
 

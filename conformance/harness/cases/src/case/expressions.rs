@@ -8,10 +8,7 @@ use super::walk::{Problem, reject_generated_fields};
 pub(super) const FIELD: &str = "expressions";
 
 /// The cases of a file, each with the suffix of its id. `file` has the other fields.
-pub(super) fn expand(
-    kind: &Value,
-    file: &Map<String, Value>,
-) -> Result<Vec<(String, Value)>, Problem> {
+pub(super) fn expand(kind: &Value, file: &Map<String, Value>) -> Result<Vec<(String, Value)>, Problem> {
     reject_generated_fields(FIELD, &["steps", "tables", "datasets"], file)?;
     let places = kind.as_str().and_then(expressions::places).ok_or_else(|| {
         let help = format!("the kinds are {}", expressions::kinds().join(", "));

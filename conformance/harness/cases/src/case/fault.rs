@@ -1,7 +1,7 @@
 //! Faults in a case: the field `fault` of a call, and the step `$restart`.
 //!
-//! A client deals with a fault as real ones do: it tries again until it has an answer. So after its step, a correct service is in
-//! the same state as without the fault, and no other step needs to know of it.
+//! A client deals with a fault as real ones do: it tries again until it has an answer. So after its step, a correct
+//! service is in the same state as without the fault, and no other step needs to know of it.
 
 pub use lookback_client::fault::Shutdown;
 use lookback_client::ledger::created_table_pointer;
@@ -19,11 +19,12 @@ use crate::json::{Json, only_field};
 pub(crate) const FAULT: &str = "fault";
 /// The call that only stops and starts the service.
 pub const RESTART: &str = "$restart";
-/// An import of so many lines lasts long enough to be seen at work, so its restart waits for that. Any other comes at once.
+/// An import of so many lines lasts long enough to be seen at work, so its restart waits for that. Any other comes at
+/// once.
 const LARGE_IMPORT_LINES: usize = 1_000;
 
-/// How many items of a source with so many lines are processed before the restart. At the first item, a service has next to no
-/// unfinished work to store. Near the last, the import may end while the service is still stopping.
+/// How many items of a source with so many lines are processed before the restart. At the first item, a service has
+/// next to no unfinished work to store. Near the last, the import may end while the service is still stopping.
 pub fn items_before_restart(line_count: usize) -> usize {
     match line_count {
         LARGE_IMPORT_LINES.. => line_count / 5,
@@ -32,9 +33,7 @@ pub fn items_before_restart(line_count: usize) -> usize {
 }
 
 /// What goes wrong during a call. The client then tries again, so the call has to take effect once.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Fault {
     /// The client ignores the response.
@@ -72,12 +71,7 @@ pub enum Load {
 }
 
 /// The operations that start work which a restart can interrupt, apart from those that create a table.
-const JOBS: [&str; 4] = [
-    "CreateBackup",
-    "DeleteTable",
-    "ExportTableToPointInTime",
-    "UpdateTable",
-];
+const JOBS: [&str; 4] = ["CreateBackup", "DeleteTable", "ExportTableToPointInTime", "UpdateTable"];
 
 /// The errors by which a service may say that an earlier copy of a request has taken effect.
 pub fn errors_of_repetition(operation: &str) -> &'static [&'static str] {
@@ -85,19 +79,12 @@ pub fn errors_of_repetition(operation: &str) -> &'static [&'static str] {
     const NOT_FOUND: &str = "ResourceNotFoundException";
     match operation {
         "CreateTable" | "ImportTable" => &[IN_USE],
-        "RestoreTableFromBackup" | "RestoreTableToPointInTime" => &[
-            "TableAlreadyExistsException",
-            "TableInUseException",
-            "BackupInUseException",
-        ],
+        "RestoreTableFromBackup" | "RestoreTableToPointInTime" => {
+            &["TableAlreadyExistsException", "TableInUseException", "BackupInUseException"]
+        }
         "DeleteTable" => &[IN_USE, NOT_FOUND],
         "DeleteBackup" => &["BackupNotFoundException", "BackupInUseException"],
-        "UpdateTable" => &[
-            IN_USE,
-            NOT_FOUND,
-            "LimitExceededException",
-            "ValidationException",
-        ],
+        "UpdateTable" => &[IN_USE, NOT_FOUND, "LimitExceededException", "ValidationException"],
         "UpdateTimeToLive" => &["ValidationException"],
         _ => &[],
     }
@@ -113,12 +100,7 @@ pub fn errors_of_overlap(operation: &str) -> &'static [&'static str] {
 }
 
 impl Fault {
-    pub const OF_NETWORK: [Self; 4] = [
-        Self::LostResponse,
-        Self::Disconnect,
-        Self::Duplicate,
-        Self::LostRequest,
-    ];
+    pub const OF_NETWORK: [Self; 4] = [Self::LostResponse, Self::Disconnect, Self::Duplicate, Self::LostRequest];
 
     /// How it stops the service, if it does.
     pub fn shutdown(self) -> Option<Shutdown> {
@@ -166,9 +148,7 @@ impl Fault {
 
 /// Whether the response to a write depends on the item that it finds.
 fn is_conditional(input: &Value) -> bool {
-    ["ConditionExpression", "Expected", "ReturnValues"]
-        .iter()
-        .any(|it| input.get(it).is_some())
+    ["ConditionExpression", "Expected", "ReturnValues"].iter().any(|it| input.get(it).is_some())
 }
 
 /// Deserialises a `call` step and its fault.

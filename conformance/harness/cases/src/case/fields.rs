@@ -26,9 +26,10 @@ pub(super) struct CaseFields {
     title: String,
     /// Ids of the clauses that this case checks. A failure is reported under the first. Your own cases need none.
     ///
-    /// In the catalogue, a failure is weak if that clause has weak evidence, unless the case cites a record of class `W`, which
-    /// AWS has verified. So cite a clause from a single source first if the case relies on it. A relation whose clause has weak
-    /// evidence is checked only if that clause is the first, and cases with generated data check no relations.
+    /// In the catalogue, a failure is weak if that clause has weak evidence, unless the case cites a record of class
+    /// `W`, which AWS has verified. So cite a clause from a single source first if the case relies on it. A relation
+    /// whose clause has weak evidence is checked only if that clause is the first, and cases with generated data check
+    /// no relations.
     #[serde(default)]
     clauses: Vec<String>,
     /// Ids of the recorded observations of DynamoDB that support the expected responses.
@@ -119,7 +120,8 @@ fn read_fields(value: &Value) -> Result<CaseFields, Problem> {
         let help = "write the steps in order";
         return Err(Problem::new("/steps", "`steps` is a list", help));
     };
-    // Steps are read one by one, so that an error can point into them. The fields that name steps by their position go into the program.
+    // Steps are read one by one, so that an error can point into them. The fields that name steps by their position go
+    // into the program.
     let mut without_steps = json!({ "steps": [] });
     for (name, value) in fields {
         if name != "steps" && !fixed::FIELDS.contains(&name.as_str()) {

@@ -30,9 +30,9 @@ pub struct PutStep {
     ///
     /// `{"$flush": true}` is no line: it starts another gzip member or Zstandard frame.
     ///
-    /// `{"$data": DATASET}` stands for the items of a dataset. It also takes `format` (`DYNAMODB_JSON`, `ION` or `CSV`),
-    /// the number of `objects` under the key, and the gzip `members` or Zstandard frames of each (both 1 by default). CSV needs
-    /// a dataset with `"flat": true`, which cannot have binary keys.
+    /// `{"$data": DATASET}` stands for the items of a dataset. It also takes `format` (`DYNAMODB_JSON`, `ION` or
+    /// `CSV`), the number of `objects` under the key, and the gzip `members` or Zstandard frames of each (both 1 by
+    /// default). CSV needs a dataset with `"flat": true`, which cannot have binary keys.
     pub lines: Option<Vec<Value>>,
     /// Its text.
     pub text: Option<String>,
@@ -89,7 +89,8 @@ pub struct ObjectStep {
     pub bucket: String,
     /// What it must look like: `body` is `{"size", "md5", "etag", "gzip", "text", "json", "lines"}`.
     ///
-    /// `md5` is in base64. `text`, `json` and `lines` are decompressed from gzip, and are null if they cannot be decoded.
+    /// `md5` is in base64. `text`, `json` and `lines` are decompressed from gzip, and are null if they cannot be
+    /// decoded.
     pub expect: Option<Expectation>,
     /// Name -> JSON pointer into the `body` of `expect`.
     #[serde(default)]
@@ -109,35 +110,37 @@ pub struct ExportStep {
     pub by_manifests: bool,
     /// The export must hold exactly these items: a list, or a variable that holds one.
     ///
-    /// `{"$data": DATASET}` stands for the items of a dataset. The `items`, `records` and `lines` of the body then stay empty.
-    /// Beside it, `having` names an attribute that selects the items, and `or_since` an earlier dataset: each item may be as it
-    /// was at any time since then.
+    /// `{"$data": DATASET}` stands for the items of a dataset. The `items`, `records` and `lines` of the body then stay
+    /// empty. Beside it, `having` names an attribute that selects the items, and `or_since` an earlier dataset: each
+    /// item may be as it was at any time since then.
     pub are: Option<Value>,
     /// Partial items: for each, some item must have at least its attributes.
     pub contain: Option<Value>,
     /// Partial items: no item may have all the attributes of any of them.
     pub lack: Option<Value>,
-    /// The export must hold exactly these records, `{"keys", "old", "new"}`: a list, or a variable that holds one. Records
-    /// whose old and new images are equal are ignored.
+    /// The export must hold exactly these records, `{"keys", "old", "new"}`: a list, or a variable that holds one.
+    /// Records whose old and new images are equal are ignored.
     ///
-    /// Beside `{"$data": DATASET}`, `since` names the dataset at the start of the period, and `new_image_only` leaves out the old images.
+    /// Beside `{"$data": DATASET}`, `since` names the dataset at the start of the period, and `new_image_only` leaves
+    /// out the old images.
     pub changes: Option<Value>,
     /// What the export must look like: `body` has these fields, in which anything missing is null.
     ///
     /// - `description`: the response of DescribeExport.
-    /// - `id`, `root`, `folder`: the last part of the ARN, the prefix followed by `AWSDynamoDB/`, and the export's folder below
-    ///   it.
+    /// - `id`, `root`, `folder`: the last part of the ARN, the prefix followed by `AWSDynamoDB/`, and the export's
+    ///   folder below it.
     /// - `keys`: every key relative to `root`, with `ID` for the export's id.
     /// - `summary`, `summary_text`: manifest-summary.json. `files`, `files_text`: manifest-files.json, line by line.
     /// - `data`: the data files, each as `{"key", "items", "md5", "etag", "size", "gzip"}`.
-    /// - `items`, `records`, `lines`: their content as DynamoDB JSON, as `{"keys", "old", "new", "at_us", "at_s"}`, and as
-    ///   text.
+    /// - `items`, `records`, `lines`: their content as DynamoDB JSON, as `{"keys", "old", "new", "at_us", "at_s"}`, and
+    ///   as text.
     /// - `times`: the times of `summary`, in seconds;
     /// - `sums`: the item counts `{"described", "summary", "files", "data"}`.
-    /// - `encryption`: the files' distinct values of `x-amz-server-side-encryption`, with null for none. The case is unsupported
-    ///   if S3 never reports that header.
-    /// - `wrong`: lists, which are empty for a sound export. `checksums` has the manifests whose checksum file is missing or
-    ///   wrong; `md5s`, `etags` and `counts` the data files that differ from their manifest; `lines` what cannot be read.
+    /// - `encryption`: the files' distinct values of `x-amz-server-side-encryption`, with null for none. The case is
+    ///   unsupported if S3 never reports that header.
+    /// - `wrong`: lists, which are empty for a sound export. `checksums` has the manifests whose checksum file is
+    ///   missing or wrong; `md5s`, `etags` and `counts` the data files that differ from their manifest; `lines` what
+    ///   cannot be read.
     pub expect: Option<Expectation>,
     /// Name -> JSON pointer into the `body` of `expect`.
     #[serde(default)]
@@ -151,12 +154,7 @@ pub struct ExportStep {
 impl ExportStep {
     /// The lists of expected items or records that the step has, each with the name of its JSON field.
     pub fn lists(&self) -> impl Iterator<Item = (&'static str, &Value)> {
-        let lists = [
-            ("are", &self.are),
-            ("contain", &self.contain),
-            ("lack", &self.lack),
-            ("changes", &self.changes),
-        ];
+        let lists = [("are", &self.are), ("contain", &self.contain), ("lack", &self.lack), ("changes", &self.changes)];
         let given = lists.into_iter();
         given.filter_map(|(name, list)| Some((name, list.as_ref()?)))
     }
@@ -168,9 +166,8 @@ mod tests {
 
     /// The error message for a case with this single step.
     fn error_of(step: &str) -> String {
-        let text = format!(
-            r#"{{ "title": "t", "clauses": ["IMPORT-001"], "buckets": ["files"], "steps": [ {step} ] }}"#
-        );
+        let text =
+            format!(r#"{{ "title": "t", "clauses": ["IMPORT-001"], "buckets": ["files"], "steps": [ {step} ] }}"#);
         let error = load::parse("group/name", "name.json", &text).unwrap_err();
         error.to_string()
     }
@@ -192,35 +189,17 @@ mod tests {
     #[test]
     fn errors_in_s3_steps_name_the_file_and_line() {
         for (step, message) in [
-            (
-                r#"{ "put": "a", "bucket": "${files}" }"#,
-                "puts `lines` or `text`",
-            ),
-            (
-                r#"{ "put": "a", "bucket": "${files}", "text": "x", "lines": [] }"#,
-                "puts `lines` or `text`",
-            ),
-            (
-                r#"{ "put": "a", "bucket": "${files}", "text": "x", "compress": "LZ4" }"#,
-                "unknown variant `LZ4`",
-            ),
+            (r#"{ "put": "a", "bucket": "${files}" }"#, "puts `lines` or `text`"),
+            (r#"{ "put": "a", "bucket": "${files}", "text": "x", "lines": [] }"#, "puts `lines` or `text`"),
+            (r#"{ "put": "a", "bucket": "${files}", "text": "x", "compress": "LZ4" }"#, "unknown variant `LZ4`"),
             (r#"{ "objects": "${other}" }"#, "nothing binds ${other}"),
-            (
-                r#"{ "object": "a", "bucket": "${files}", "bind": { "x": "text" } }"#,
-                "is not a JSON pointer",
-            ),
+            (r#"{ "object": "a", "bucket": "${files}", "bind": { "x": "text" } }"#, "is not a JSON pointer"),
             (
                 r#"{ "object": "a", "bucket": "${files}", "expect": { "status": 404 } }"#,
                 "has no status, error or headers",
             ),
-            (
-                r#"{ "export": "arn", "are": "items" }"#,
-                "this is not a list",
-            ),
-            (
-                r#"{ "export": "arn", "within_s": -1 }"#,
-                "this is not a time",
-            ),
+            (r#"{ "export": "arn", "are": "items" }"#, "this is not a list"),
+            (r#"{ "export": "arn", "within_s": -1 }"#, "this is not a time"),
             (r#"{ "export": "arn", "ar": [] }"#, "unknown field `ar`"),
         ] {
             let error = error_of(step);

@@ -1,5 +1,5 @@
-//! Expands a case file that names a fixed scenario in its field `story`. The steps are those of `corpus/stories/`, or come from the
-//! generator of stories (docs/cases.md).
+//! Expands a case file that names a fixed scenario in its field `story`. The steps are those of `corpus/stories/`, or
+//! come from the generator of stories (docs/cases.md).
 
 use std::collections::BTreeMap;
 
@@ -17,12 +17,15 @@ use super::walk::{Problem, deserialize_at, reject_generated_fields};
 use crate::corpus::Source;
 
 pub(super) const FIELD: &str = "story";
-/// The field of a case that says, for the position of a call, how many of the writes after it are sent at the same time.
+/// The field of a case that says, for the position of a call, how many of the writes after it are sent at the same
+/// time.
 const TOGETHER: &str = "together";
-/// The field of a case whose writes only prepare recoveries, so that plain writes may replace one that the service lacks.
+/// The field of a case whose writes only prepare recoveries, so that plain writes may replace one that the service
+/// lacks.
 pub const DETOURS: &str = "detours";
 
-/// The text of each fixed scenario that is stored as data, by its name. A name means the same in every corpus, so these are the built-in ones.
+/// The text of each fixed scenario that is stored as data, by its name. A name means the same in every corpus, so these
+/// are the built-in ones.
 fn stored() -> impl Iterator<Item = (String, String)> {
     let files = Source::BuiltIn.files("stories").into_iter().flatten();
     files.filter_map(|(path, text)| {
@@ -32,16 +35,12 @@ fn stored() -> impl Iterator<Item = (String, String)> {
 }
 
 fn names() -> Vec<String> {
-    story::names()
-        .chain(stored().map(|(name, _)| name))
-        .collect()
+    story::names().chain(stored().map(|(name, _)| name)).collect()
 }
 
 /// The fields of a fixed scenario's case, without those that describe it.
 fn fields_of(name: &Value) -> Result<Map<String, Value>, Problem> {
-    let generated = name
-        .as_str()
-        .and_then(|it| story::case_members(it, ion_line));
+    let generated = name.as_str().and_then(|it| story::case_members(it, ion_line));
     if let Some(fields) = generated {
         return Ok(fields);
     }
@@ -57,9 +56,7 @@ fn fields_of(name: &Value) -> Result<Map<String, Value>, Problem> {
 
 /// The case of a file. `file` has the other fields.
 pub(super) fn expand(name: &Value, file: &Map<String, Value>) -> Result<Value, Problem> {
-    let generated_fields = [
-        "steps", "tables", "buckets", "needs", "datasets", "programs",
-    ];
+    let generated_fields = ["steps", "tables", "buckets", "needs", "datasets", "programs"];
     reject_generated_fields(FIELD, &generated_fields, file)?;
     let mut case = fields_of(name)?;
     case.extend(file.clone());
@@ -97,8 +94,7 @@ pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
     });
     add_alternative_to_steps(schema, FIELD, field);
     let counts = |how| {
-        let description =
-            format!("Position of a call, from 0 -> how many of the writes after it {how}.");
+        let description = format!("Position of a call, from 0 -> how many of the writes after it {how}.");
         json!({ "description": description, "type": "object", "additionalProperties": { "type": "integer", "minimum": 0 } })
     };
     let detours = json!({

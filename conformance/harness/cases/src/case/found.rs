@@ -91,11 +91,7 @@ impl Found {
             })?;
             company.push(Arc::new(other.program().clone()));
         }
-        Ok(Circumstances {
-            time_of_day_s: self.time_of_day_s,
-            company,
-            runs: self.runs,
-        })
+        Ok(Circumstances { time_of_day_s: self.time_of_day_s, company, runs: self.runs })
     }
 }
 
@@ -106,8 +102,7 @@ impl Case {
 }
 
 pub(super) fn add_to_schema(schema: &mut schemars::Schema) {
-    let settings =
-        schemars::generate::SchemaSettings::default().with(|it| it.inline_subschemas = true);
+    let settings = schemars::generate::SchemaSettings::default().with(|it| it.inline_subschemas = true);
     let field = settings.into_generator().subschema_for::<Found>();
     add_field(schema, FOUND, field.to_value());
 }

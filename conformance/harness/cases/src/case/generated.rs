@@ -1,6 +1,7 @@
 //! Generated data in steps: the call `$write`, and `{"$data": ...}` in place of a list of items.
 //!
-//! The `data` fields hold a dataset as untyped JSON, because it may be a variable that is bound only when the step runs.
+//! The `data` fields hold a dataset as untyped JSON, because it may be a variable that is bound only when the step
+//! runs.
 
 pub(crate) mod history;
 
@@ -208,7 +209,8 @@ pub(crate) fn check_write(pointer: &str, step: &CallStep) -> Result<WriteInput, 
     Ok(input)
 }
 
-/// If `list` has a `{"$data": ...}` element, checks that it is the only element, parses it as `T` and passes it to `check`.
+/// If `list` has a `{"$data": ...}` element, checks that it is the only element, parses it as `T` and passes it to
+/// `check`.
 fn check_list<T: DeserializeOwned>(
     pointer: &str,
     field: &str,

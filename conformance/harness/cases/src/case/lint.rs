@@ -22,14 +22,12 @@ pub struct LintWarning {
 
 impl LintWarning {
     fn new(about: &str, text: String) -> Self {
-        Self {
-            about: about.to_owned(),
-            text,
-        }
+        Self { about: about.to_owned(), text }
     }
 }
 
-/// Finds citations of unknown clauses or records, attribute values without a type, and table names that clean-up would miss.
+/// Finds citations of unknown clauses or records, attribute values without a type, and table names that clean-up would
+/// miss.
 pub fn cases(corpus: &Corpus) -> Vec<LintWarning> {
     let mut findings = Vec::new();
     for case in &corpus.cases {
@@ -48,15 +46,11 @@ pub fn cases(corpus: &Corpus) -> Vec<LintWarning> {
         }
         for record in &case.records {
             if !corpus.records.contains_key(record) && !corpus.conflicts.contains_key(record) {
-                report(format!(
-                    "cites {record}, which is neither record nor conflict of corpus/records"
-                ));
+                report(format!("cites {record}, which is neither record nor conflict of corpus/records"));
             }
         }
         for name in untyped(case) {
-            report(format!(
-                "writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"
-            ));
+            report(format!("writes {name} without its type; write {{\"S\": \"text\"}} or {{\"N\": \"1\"}}"));
         }
         check_table_names(case, &case.steps, &mut BTreeSet::new(), &mut report);
     }
@@ -67,14 +61,10 @@ pub fn cases(corpus: &Corpus) -> Vec<LintWarning> {
 pub fn open_clauses(corpus: &Corpus) -> Vec<LintWarning> {
     let cited = BTreeSet::from_iter(corpus.cases.iter().flat_map(|it| &it.clauses));
     let open = corpus.clauses.values().filter(|it| {
-        corpus.complete.contains(&it.group)
-            && it.observable()
-            && it.no_case.is_none()
-            && !cited.contains(&it.id)
+        corpus.complete.contains(&it.group) && it.observable() && it.no_case.is_none() && !cited.contains(&it.id)
     });
     let text = |statement| format!("has no case and no reason why: {statement}");
-    open.map(|it| LintWarning::new(&it.id, text(&it.statement)))
-        .collect()
+    open.map(|it| LintWarning::new(&it.id, text(&it.statement))).collect()
 }
 
 /// Finds records (observations of DynamoDB) that no case cites and whose `later` field does not explain why.
@@ -88,8 +78,8 @@ pub fn uncited_records(corpus: &Corpus) -> Vec<LintWarning> {
         .collect()
 }
 
-/// Checks that the name of every created table starts with `${case}`, the prefix by which clean-up finds it. `prefixed_bindings`
-/// collects the variables whose values have that prefix.
+/// Checks that the name of every created table starts with `${case}`, the prefix by which clean-up finds it.
+/// `prefixed_bindings` collects the variables whose values have that prefix.
 fn check_table_names(
     case: &Case,
     steps: &[Action],
@@ -103,9 +93,7 @@ fn check_table_names(
                     && !has_case_prefix(case, name, prefixed_bindings)
                 {
                     let operation = &call.call;
-                    report(format!(
-                        "{operation} makes the table {name}; its name must start with ${{case}}"
-                    ));
+                    report(format!("{operation} makes the table {name}; its name must start with ${{case}}"));
                 }
             }
             Action::Let(values) => {
@@ -139,16 +127,12 @@ fn has_case_prefix(case: &Case, name: &str, prefixed_bindings: &BTreeSet<String>
         return false;
     };
     let table = variable.strip_suffix(".arn").unwrap_or(variable);
-    name.starts_with("${case}")
-        || case.tables.contains_key(table)
-        || prefixed_bindings.contains(variable)
+    name.starts_with("${case}") || case.tables.contains_key(table) || prefixed_bindings.contains(variable)
 }
 
 /// The name of the table that a call is expected to create.
 fn created_table(call: &CallStep) -> Option<&str> {
-    let is_rejected = call
-        .final_expectation()
-        .is_some_and(super::Expectation::wants_error);
+    let is_rejected = call.final_expectation().is_some_and(super::Expectation::wants_error);
     let pointer = created_table_pointer(&call.call)?;
     if is_rejected || call.raw.as_ref().is_some_and(|raw| raw.body.is_some()) {
         return None;

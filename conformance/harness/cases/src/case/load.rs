@@ -57,20 +57,19 @@ pub(crate) fn read(
     if let Err(exceeded) = CASE_FILE.check(text.len()) {
         return Err(Box::new(CaseError::beyond_limit(file, "", 0, exceeded)));
     }
-    let mut value: Value =
-        lookback_files::read(text, VERSION).map_err(|error| match error.classify() {
-            Category::Data if let Some(offset) = too_deep_at(text.as_bytes()) => {
-                let exceeded = Exceeded::Limit(NESTING);
-                Box::new(CaseError::beyond_limit(file, text, offset, exceeded))
-            }
-            // Any JSON fits `Value`, so another data error can only concern the version.
-            Category::Data => to_case_error(Problem::new(
-                "/version",
-                error.to_string(),
-                "`version` is that of the format, not of the case",
-            )),
-            _ => Box::new(CaseError::not_json(file, text, &error)),
-        })?;
+    let mut value: Value = lookback_files::read(text, VERSION).map_err(|error| match error.classify() {
+        Category::Data if let Some(offset) = too_deep_at(text.as_bytes()) => {
+            let exceeded = Exceeded::Limit(NESTING);
+            Box::new(CaseError::beyond_limit(file, text, offset, exceeded))
+        }
+        // Any JSON fits `Value`, so another data error can only concern the version.
+        Category::Data => to_case_error(Problem::new(
+            "/version",
+            error.to_string(),
+            "`version` is that of the format, not of the case",
+        )),
+        _ => Box::new(CaseError::not_json(file, text, &error)),
+    })?;
     if validation == Validation::Full
         && has_duplicates(text, &value)
         && let Some(pointer) = JsonSpans::of(text).duplicates.first()
@@ -87,17 +86,12 @@ pub(crate) fn read(
     expanded
         .into_iter()
         .filter(|(suffix, _)| is_wanted(suffix))
-        .map(|(suffix, value)| {
-            validated_case(format!("{id}{suffix}"), value, validation).map_err(to_case_error)
-        })
+        .map(|(suffix, value)| validated_case(format!("{id}{suffix}"), value, validation).map_err(to_case_error))
         .collect()
 }
 
 /// The cases that a file stands for, each with the suffix of its id. Those whose suffix is not wanted may be left out.
-fn expand(
-    mut file: Value,
-    is_wanted: &dyn Fn(&str) -> bool,
-) -> Result<Vec<(String, Value)>, Problem> {
+fn expand(mut file: Value, is_wanted: &dyn Fn(&str) -> bool) -> Result<Vec<(String, Value)>, Problem> {
     if let Value::Object(fields) = &mut file {
         if let Some(name) = fields.remove(fixed::FIELD) {
             return Ok(vec![(String::new(), fixed::expand(&name, fields)?)]);
@@ -146,11 +140,7 @@ mod tests {
     #[test]
     fn the_example_in_the_documentation_parses() {
         let document = include_str!("../../../../../docs/cases.md");
-        let example = document
-            .split("```json\n")
-            .nth(1)
-            .and_then(|rest| rest.split("```").next())
-            .unwrap();
+        let example = document.split("```json\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
         let case = parse("backup-create/creating", "x.json", example).unwrap();
         assert_eq!(case.clause(), "BACKUP-CREATE-003");
         assert_eq!(case.steps.len(), 2);
@@ -159,41 +149,18 @@ mod tests {
     #[test]
     fn a_null_in_place_of_a_time_says_what_is_expected() {
         let message = error(&format!(r#"{FILE_START}{{"wait_s": null}}]}}"#));
-        assert!(
-            message.contains("expected a number or a binding"),
-            "{message}"
-        );
+        assert!(message.contains("expected a number or a binding"), "{message}");
     }
 
     #[test]
     fn a_wrong_step_is_reported_with_its_position() {
         for (first_line, second_line, start) in [
-            (
-                r#"{"call": "ListTables"},"#,
-                r#"  {"cal": "ListTables"}"#,
-                "4:3: this step has no verb",
-            ),
-            (
-                r#"{"call": "ListTables","#,
-                r#" "expect": {"bodyy": 1} }"#,
-                "4:22: unknown field `bodyy`",
-            ),
-            (
-                r#"{"call": "CreateBakcup"}"#,
-                "",
-                "3:10: there is no operation CreateBakcup",
-            ),
+            (r#"{"call": "ListTables"},"#, r#"  {"cal": "ListTables"}"#, "4:3: this step has no verb"),
+            (r#"{"call": "ListTables","#, r#" "expect": {"bodyy": 1} }"#, "4:22: unknown field `bodyy`"),
+            (r#"{"call": "CreateBakcup"}"#, "", "3:10: there is no operation CreateBakcup"),
             (r#"{"call":"#, "nope }", "4:"),
-            (
-                r#"{"call": "ListTables","#,
-                r#" "expect": {"status": "400"}}"#,
-                "4:23: this is not an HTTP status",
-            ),
-            (
-                r#"{"call": "DescribeBackup","#,
-                r#""in": {"BackupArn": "${arn}"}}"#,
-                "4:21: nothing binds ${arn}",
-            ),
+            (r#"{"call": "ListTables","#, r#" "expect": {"status": "400"}}"#, "4:23: this is not an HTTP status"),
+            (r#"{"call": "DescribeBackup","#, r#""in": {"BackupArn": "${arn}"}}"#, "4:21: nothing binds ${arn}"),
         ] {
             let error = error(&format!("{FILE_START}{first_line}\n{second_line}]}}"));
             assert!(error.starts_with(&format!("g/n.json:{start}")), "{error}");

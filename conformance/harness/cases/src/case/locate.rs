@@ -63,9 +63,7 @@ impl JsonSpans {
 pub(super) fn has_duplicates(text: &str, value: &Value) -> bool {
     fn count_fields(value: &Value) -> usize {
         match value {
-            Value::Object(children) => {
-                children.len() + children.values().map(count_fields).sum::<usize>()
-            }
+            Value::Object(children) => children.len() + children.values().map(count_fields).sum::<usize>(),
             Value::Array(children) => children.iter().map(count_fields).sum(),
             _ => 0,
         }

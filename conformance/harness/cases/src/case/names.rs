@@ -10,39 +10,18 @@ use crate::bind::text::{Piece, pieces};
 use crate::json::{Json, repetition};
 
 /// The variables that every case can use without binding them.
-pub const ALWAYS: [&str; 7] = [
-    "case",
-    "account",
-    "region",
-    "partition",
-    "other_account",
-    "other_region",
-    "now",
-];
+pub const ALWAYS: [&str; 7] = ["case", "account", "region", "partition", "other_account", "other_region", "now"];
 
 /// Each table that is created before the first step also defines these variables, as in `${music.arn}`.
 pub const TABLE_MEMBERS: [&str; 3] = ["arn", "id", "created"];
 
 /// The JSON fields of a step in which `${name}` is not substituted. `do`, the body of a loop, is visited separately.
-const LITERAL_FIELDS: [&str; 10] = [
-    "as_input",
-    "becomes",
-    "bind",
-    "collect",
-    "cursor",
-    "do",
-    "else_unspecified",
-    "not_promised",
-    "note",
-    "why",
-];
+const LITERAL_FIELDS: [&str; 10] =
+    ["as_input", "becomes", "bind", "collect", "cursor", "do", "else_unspecified", "not_promised", "note", "why"];
 
 /// Finds every use of a name that is not yet bound, in the file of a case.
 pub(super) fn unbound(file: &Value) -> Vec<Problem> {
-    let mut checker = BindingChecker {
-        bound: ALWAYS.map(str::to_owned).into(),
-        problems: Vec::new(),
-    };
+    let mut checker = BindingChecker { bound: ALWAYS.map(str::to_owned).into(), problems: Vec::new() };
     for (table, spec) in file.fields("tables") {
         for field in ["with", "items"] {
             checker.visit_value(format_args!("/tables/{table}/{field}"), spec.at(field));
@@ -83,11 +62,11 @@ impl BindingChecker {
     }
 
     fn declare(&mut self, names: &Value) {
-        self.bound
-            .extend(names.fields("").map(|(name, _)| name.clone()));
+        self.bound.extend(names.fields("").map(|(name, _)| name.clone()));
     }
 
-    /// The pointer is formatted only for a problem, because every start of the program visits every value of the corpus.
+    /// The pointer is formatted only for a problem, because every start of the program visits every value of the
+    /// corpus.
     fn visit_value(&mut self, pointer: Arguments, value: &Value) {
         match value {
             Value::String(text) => self.visit_text(pointer, text),
@@ -121,10 +100,7 @@ impl BindingChecker {
             self.problems.push(Problem::new(
                 pointer.to_string(),
                 format!("nothing binds ${{{name}}} before this step"),
-                format!(
-                    "bind it in an earlier step, or use one of: {}",
-                    bound.join(", ")
-                ),
+                format!("bind it in an earlier step, or use one of: {}", bound.join(", ")),
             ));
         }
     }

@@ -17,9 +17,7 @@ use crate::program::{Action, Program, flattened};
 /// Whether a request refers to a variable whose value was taken from a listing of SYSTEM backups.
 fn uses_listed_system_backup(program: &Program, input: &Value) -> bool {
     let mut listings = program.calls().filter(|it| it.call == "ListBackups");
-    listings.any(|list| {
-        list.input.is("BackupType", "SYSTEM") && list.bind.keys().any(|name| mentions(input, name))
-    })
+    listings.any(|list| list.input.is("BackupType", "SYSTEM") && list.bind.keys().any(|name| mentions(input, name)))
 }
 
 /// How later steps refer to the table or the export that a call makes.
@@ -42,12 +40,11 @@ pub(crate) fn comparison<'p>(program: &'p Program, id: &StepId) -> Option<&'p Ac
 }
 
 impl RecoveryPath {
-    /// The kind of restore, export or import that a step starts; `None` for other steps, and if the step expects an error.
+    /// The kind of restore, export or import that a step starts; `None` for other steps, and if the step expects an
+    /// error.
     pub fn started_by(program: &Program, step: &Action) -> Option<Self> {
         let call = step.call().filter(|_| !step.wants_error())?;
-        let starts_job = ["Restore", "Export", "Import"]
-            .iter()
-            .any(|verb| call.call.starts_with(verb));
+        let starts_job = ["Restore", "Export", "Import"].iter().any(|verb| call.call.starts_with(verb));
         starts_job.then(|| Self::served_by(program, step))?
     }
 
@@ -57,19 +54,15 @@ impl RecoveryPath {
             return Some(Self::Export);
         }
         let (operation, input) = step.request()?;
-        // A backup is a SYSTEM backup if the case creates none itself, or takes the ARN from a listing of SYSTEM backups.
-        let is_system =
-            || !program.has_call("CreateBackup") || uses_listed_system_backup(program, input);
+        // A backup is a SYSTEM backup if the case creates none itself, or takes the ARN from a listing of SYSTEM
+        // backups.
+        let is_system = || !program.has_call("CreateBackup") || uses_listed_system_backup(program, input);
         match operation {
             "ListBackups" if input.is("BackupType", "SYSTEM") => Some(Self::SystemBackup),
             "RestoreTableFromBackup" | "DescribeBackup" if is_system() => Some(Self::SystemBackup),
-            "RestoreTableFromBackup" | "DescribeBackup" | "CreateBackup" | "ListBackups" => {
-                Some(Self::Backup)
-            }
+            "RestoreTableFromBackup" | "DescribeBackup" | "CreateBackup" | "ListBackups" => Some(Self::Backup),
             "RestoreTableToPointInTime" => Some(Self::PointInTime),
-            "ExportTableToPointInTime" if input.is("ExportType", "INCREMENTAL_EXPORT") => {
-                Some(Self::Incremental)
-            }
+            "ExportTableToPointInTime" if input.is("ExportType", "INCREMENTAL_EXPORT") => Some(Self::Incremental),
             "ExportTableToPointInTime" | "DescribeExport" => Some(Self::Export),
             "ImportTable" | "DescribeImport" => Some(Self::Import),
             _ => None,
@@ -83,9 +76,7 @@ impl RecoveryPath {
 
     pub(crate) fn all_in(program: &Program) -> BTreeSet<Self> {
         let steps = flattened(&program.steps).into_iter();
-        steps
-            .filter_map(|step| Self::started_by(program, step))
-            .collect()
+        steps.filter_map(|step| Self::started_by(program, step)).collect()
     }
 
     /// The kind of the last restore, export or import that a case has started by the end of its top-level step `index`.
@@ -94,8 +85,8 @@ impl RecoveryPath {
         steps.rev().find_map(|step| Self::started_by(program, step))
     }
 
-    /// The path of the job that the top-level step `index` starts or waits for. Several jobs may be running, so only a step that names
-    /// none is about the last one.
+    /// The path of the job that the top-level step `index` starts or waits for. Several jobs may be running, so only a
+    /// step that names none is about the last one.
     pub fn of_job_at(program: &Program, index: usize) -> Option<Self> {
         let step = program.steps.get(index)?;
         let own = match step.operation() {
@@ -103,8 +94,7 @@ impl RecoveryPath {
             _ if matches!(step, Action::Export(_)) => None,
             _ => Self::served_by(program, step),
         };
-        own.or_else(|| Self::of_compared_items(program, index, step))
-            .or_else(|| Self::last_started(program, index))
+        own.or_else(|| Self::of_compared_items(program, index, step)).or_else(|| Self::last_started(program, index))
     }
 
     /// The path by which the items came that the step of a finding has compared, if it is such a step.
@@ -112,16 +102,15 @@ impl RecoveryPath {
         Self::of_compared_items(program, id.index?, comparison(program, id)?)
     }
 
-    /// The path by which the items came that `step` compares, within the top-level step `index`; `None` for a table that was
-    /// filled by writes. Where the case does not show which call made the table or export, it is the last path that was started.
+    /// The path by which the items came that `step` compares, within the top-level step `index`; `None` for a table
+    /// that was filled by writes. Where the case does not show which call made the table or export, it is the last path
+    /// that was started.
     pub fn of_compared_items(program: &Program, index: usize, step: &Action) -> Option<Self> {
         let subject = match step {
             Action::Items(step) => Some(step.items.as_str()),
             Action::Export(step) => Some(step.export.as_str()),
             Action::Table(step) => Some(step.table.as_str()),
-            _ => step
-                .request()
-                .and_then(|(_, body)| body.text("TableName").or(body.text("ExportArn"))),
+            _ => step.request().and_then(|(_, body)| body.text("TableName").or(body.text("ExportArn"))),
         };
         let mut names = Vec::from_iter(subject.map(str::to_owned));
         // A table that is created before the first step has two names.
@@ -130,8 +119,7 @@ impl RecoveryPath {
         let prepared = tables.find(|both| both.iter().any(|it| names.contains(it)));
         names.extend(prepared.iter().flatten().cloned());
         let makes_subject = |earlier: &&Action| {
-            let is_maker = earlier.operation() == Some("CreateTable")
-                || Self::started_by(program, earlier).is_some();
+            let is_maker = earlier.operation() == Some("CreateTable") || Self::started_by(program, earlier).is_some();
             is_maker && names_made_by(earlier).iter().any(|it| names.contains(it))
         };
         let mut earlier = flattened(program.steps.get(..=index)?).into_iter().rev();
@@ -169,9 +157,7 @@ pub(crate) fn compares_data(step: &Action) -> bool {
             let mut expectations = step.expect.iter().chain(&step.until);
             reads_items(&step.call) && expectations.any(|it| mentions_any(it, &ITEM_FIELDS))
         }
-        Action::Pages(step) => {
-            reads_items(&step.pages) && step.expect.iter().any(|it| it.body.is_some())
-        }
+        Action::Pages(step) => reads_items(&step.pages) && step.expect.iter().any(|it| it.body.is_some()),
         Action::Each(step) => step.steps.iter().any(compares_data),
         _ => false,
     }

@@ -1,10 +1,10 @@
-//! Expands a case file with a `programs` field into one case per topic of situations (corpus/situations.md). The steps of each
-//! are a recovery program from a fixed seed.
+//! Expands a case file with a `programs` field into one case per topic of situations (corpus/situations.md). The steps
+//! of each are a recovery program from a fixed seed.
 //!
-//! The situations of a topic need the same features, such as client tokens or a second region, and their case is unsupported if
-//! the service lacks one. The copy of the state during a situation is read in every way, and the other copies with one Scan.
-//! The paths `point-in-time` and `system-backup` wait about a minute at most, so they also run on a real clock, except for the
-//! topics `expiry` and `edges`.
+//! The situations of a topic need the same features, such as client tokens or a second region, and their case is
+//! unsupported if the service lacks one. The copy of the state during a situation is read in every way, and the other
+//! copies with one Scan. The paths `point-in-time` and `system-backup` wait about a minute at most, so they also run on
+//! a real clock, except for the topics `expiry` and `edges`.
 
 use lookback_traffic::recovery::Program;
 use lookback_traffic::recovery::situation::{Path, Situation};
@@ -44,11 +44,9 @@ pub(super) fn expand(
     let case = |(topic, situations): &(&str, &[Situation])| {
         let script = Program::crossing(path, situations, seed).catalogue_script();
         let ends = script.origins().iter().enumerate();
-        let ends =
-            ends.filter_map(|(step, it)| Some(format!("{} up to step {step}", it.pair?.name())));
+        let ends = ends.filter_map(|(step, it)| Some(format!("{} up to step {step}", it.pair?.name())));
         let why = format!("Situations: {}", Vec::from_iter(ends).join(", "));
-        let mut case: Map<String, Value> =
-            serde_json::from_str(&script.case_file("", "", &why)).unwrap_or_default();
+        let mut case: Map<String, Value> = serde_json::from_str(&script.case_file("", "", &why)).unwrap_or_default();
         case.remove("clauses");
         case.extend(file.clone());
         // A program varies its situations, whatever its data is.
@@ -61,9 +59,7 @@ pub(super) fn expand(
         }
         (format!("-{topic}"), case.into())
     };
-    let wanted = Situation::TOPICS
-        .iter()
-        .filter(|(topic, _)| is_wanted(&format!("-{topic}")));
+    let wanted = Situation::TOPICS.iter().filter(|(topic, _)| is_wanted(&format!("-{topic}")));
     Ok(wanted.map(case).collect())
 }
 

@@ -20,8 +20,8 @@ pub const LIMITED: [&str; 6] = [
 pub const QUIET_S: f64 = 2.0;
 
 const PATTERNS: &str = "patterns";
-/// A limiter's bucket starts with a second's calls, so only time shows that it is refilled too slowly. Over five seconds, one that
-/// refills at less than four fifths of the documented rate runs empty.
+/// A limiter's bucket starts with a second's calls, so only time shows that it is refilled too slowly. Over five
+/// seconds, one that refills at less than four fifths of the documented rate runs empty.
 const FULL_RATE_S: u16 = 5;
 const BEATS_PER_SECOND: u16 = 5;
 
@@ -49,8 +49,8 @@ pub struct Beat {
     pub calls: Vec<SameCalls>,
 }
 
-/// Calls with the same request. CreateBackup gets its `BackupName` from the runner, and DeleteBackup without a `BackupArn` deletes one
-/// of those backups.
+/// Calls with the same request. CreateBackup gets its `BackupName` from the runner, and DeleteBackup without a
+/// `BackupArn` deletes one of those backups.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SameCalls {
@@ -68,11 +68,7 @@ pub fn judged_rate(operation: &str) -> Option<u16> {
 
 impl SameCalls {
     pub fn new(operation: &str, input: Value, count: u16) -> Self {
-        Self {
-            call: operation.to_owned(),
-            input,
-            count,
-        }
+        Self { call: operation.to_owned(), input, count }
     }
 
     /// Ordinary calls about a table and one of its backups.
@@ -81,7 +77,8 @@ impl SameCalls {
             "DeleteBackup" => json!({}),
             "DescribeBackup" => json!({ "BackupArn": arn }),
             "ListBackups" => json!({ "TableName": table, "Limit": 10 }),
-            // Real restores would exceed the quota of 50 at a time (RATE-007). A rejected request counts towards the rate too.
+            // Real restores would exceed the quota of 50 at a time (RATE-007). A rejected request counts towards the
+            // rate too.
             "RestoreTableFromBackup" => json!({ "BackupArn": arn, "TargetTableName": table }),
             "GetItem" => json!({ "TableName": table, "Key": { "pk": { "S": "absent" } } }),
             _ => json!({ "TableName": table }),
@@ -103,7 +100,8 @@ impl Beat {
 }
 
 impl RatePattern {
-    /// Every documented rate in full and evenly, beside reads of items: a service may count every request towards one limit.
+    /// Every documented rate in full and evenly, beside reads of items: a service may count every request towards one
+    /// limit.
     pub fn of_full_rates(table: &Value, arn: &Value) -> Self {
         let calls = LIMITED.into_iter().chain(["GetItem"]).map(|operation| {
             let count = judged_rate(operation).unwrap_or(10) / BEATS_PER_SECOND;
@@ -118,10 +116,7 @@ impl RatePattern {
     }
 
     pub fn of_beat(beat: Beat) -> Self {
-        Self {
-            beats: vec![beat],
-            ..Self::default()
-        }
+        Self { beats: vec![beat], ..Self::default() }
     }
 
     /// The patterns that the input of a step spells out, if it has any.

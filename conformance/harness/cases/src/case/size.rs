@@ -7,8 +7,7 @@ use super::walk::Problem;
 use crate::bind::text::{Piece, pieces};
 use crate::json::{Json, child, repetition};
 
-pub(super) const HELP: &str =
-    "make it smaller, or split the case; docs/reference/limits.md has the limits";
+pub(super) const HELP: &str = "make it smaller, or split the case; docs/reference/limits.md has the limits";
 
 /// The first place at which the case in this file exceeds a limit.
 pub(super) fn check(file: &Value) -> Result<(), Problem> {
@@ -20,9 +19,7 @@ pub(super) fn check(file: &Value) -> Result<(), Problem> {
 }
 
 pub(super) fn within(limit: Limit, amount: usize, pointer: &str) -> Result<(), Problem> {
-    limit
-        .check(amount)
-        .map_err(|exceeded| Problem::new(pointer, exceeded.to_string(), HELP))
+    limit.check(amount).map_err(|exceeded| Problem::new(pointer, exceeded.to_string(), HELP))
 }
 
 #[derive(Default)]
@@ -59,11 +56,7 @@ impl Totals {
     fn add_times(&mut self, pointer: &str, step: &Value, rounds: usize) -> Result<(), Problem> {
         let seconds = |field| step.get(field).and_then(Value::as_f64).unwrap_or(0.0);
         self.waits_s += seconds("wait_s") * rounds as f64;
-        let times = [
-            ("wait_s", self.waits_s),
-            ("within_s", seconds("within_s")),
-            ("every_s", seconds("every_s")),
-        ];
+        let times = [("wait_s", self.waits_s), ("within_s", seconds("within_s")), ("every_s", seconds("every_s"))];
         for (field, time_s) in times {
             if step.get(field).is_some() {
                 within(CASE_TIME, time_s as usize, &child(pointer, field))?;
@@ -118,34 +111,14 @@ mod tests {
         check(&json!({ "steps": [call(json!(largest)), wait(longest_s)] })).unwrap();
         for (step, limit, pointer) in [
             (call(json!([largest, "${repeat:y:1}"])), CASE_VALUE, "/in"),
-            (
-                call(json!({ "${repeat:xy:99999999999}": 1 })),
-                CASE_VALUE,
-                "/in",
-            ),
+            (call(json!({ "${repeat:xy:99999999999}": 1 })), CASE_VALUE, "/in"),
             (looped(9, call(json!(largest))), CASE_DATA, "/do/0/in"),
-            (
-                json!({ "put": "a", "lines": vec![&largest; 9] }),
-                CASE_DATA,
-                "/lines",
-            ),
+            (json!({ "put": "a", "lines": vec![&largest; 9] }), CASE_DATA, "/lines"),
             (wait(1e13), CASE_TIME, "/wait_s"),
             (looped(2, wait(longest_s)), CASE_TIME, "/do/0/wait_s"),
-            (
-                json!({ "table": "t", "within_s": 1e300 }),
-                CASE_TIME,
-                "/within_s",
-            ),
-            (
-                json!({ "call": "Scan", "every_s": 1e30 }),
-                CASE_TIME,
-                "/every_s",
-            ),
-            (
-                looped(400, looped(400, wait(0.0))),
-                CASE_STEPS,
-                "/do/0/do/0",
-            ),
+            (json!({ "table": "t", "within_s": 1e300 }), CASE_TIME, "/within_s"),
+            (json!({ "call": "Scan", "every_s": 1e30 }), CASE_TIME, "/every_s"),
+            (looped(400, looped(400, wait(0.0))), CASE_STEPS, "/do/0/do/0"),
         ] {
             let problem = check(&json!({ "steps": [step] })).unwrap_err();
             assert_eq!(problem.pointer, format!("/steps/0{pointer}"));

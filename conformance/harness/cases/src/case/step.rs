@@ -1,4 +1,5 @@
-//! The steps of a case: each has exactly one *verb*, the JSON field (such as `call` or `wait_s`) that determines its kind.
+//! The steps of a case: each has exactly one *verb*, the JSON field (such as `call` or `wait_s`) that determines its
+//! kind.
 
 use std::collections::BTreeMap;
 
@@ -14,30 +15,32 @@ use super::expectation::{Expectation, Quantity};
 pub struct CallStep {
     /// The operation's name.
     ///
-    /// Or `$write`, which sends the next round of the dataset `data` to `table`, and offers the resulting dataset at `/data`.
-    /// `${data}` is the case's dataset before its first round, `${data.loaded}` the same after it, and `${data.other}` that of
-    /// the next seed. These fields of `in` change the round:
+    /// Or `$write`, which sends the next round of the dataset `data` to `table`, and offers the resulting dataset at
+    /// `/data`. `${data}` is the case's dataset before its first round, `${data.loaded}` the same after it, and
+    /// `${data.other}` that of the next seed. These fields of `in` change the round:
     ///
-    /// - `"expiring_at": SECONDS` puts items whose attribute `expires_s` expires then, and `/expired` is the dataset after
-    ///   their deletion. If the case waits for that, the round also puts items that expired over five years ago, which DynamoDB
-    ///   keeps.
+    /// - `"expiring_at": SECONDS` puts items whose attribute `expires_s` expires then, and `/expired` is the dataset
+    ///   after their deletion. If the case waits for that, the round also puts items that expired over five years ago,
+    ///   which DynamoDB keeps.
     /// - `"activity": "plain"` writes a few ordinary items. `"by-arn"` names the table by its ARN in these writes, and
     ///   `"respelled"` adds a trailing zero to keys that are numbers.
     /// - `"activity": {"churn": N}` makes N changes to 25 items.
     /// - `"activity": {"replay": N}` repeats a transaction with its token, after a later write of its items.
     ///
-    /// Or `$restart`, which stops the service as `fault` says, and starts it again. No table may be lost. `in` may have:
+    /// Or `$restart`, which stops the service as `fault` says, and starts it again. No table may be lost. `in` may
+    /// have:
     ///
     /// - `"keeps": [{"DescribeTable": {...}}]`, reads whose responses have to stay the same;
-    /// - `"load": {"PutItem": TABLE}`, or `TransactWriteItems`, which fills an empty table until the service stops. Afterwards
-    ///   acknowledged writes have to be there, transactions whole, and indexes right.
+    /// - `"load": {"PutItem": TABLE}`, or `TransactWriteItems`, which fills an empty table until the service stops.
+    ///   Afterwards acknowledged writes have to be there, transactions whole, and indexes right.
     ///
     /// Or `$history`, which sends the `round` 0, 1, 2 or 3 of an ordinary application's writes to `table`. The field
-    /// `"$history": "table"` stands for the definition of that table, and `"are": [{"$history": ROUND}]` for its items. With
-    /// `"small table"`, the items take less than a page.
+    /// `"$history": "table"` stands for the definition of that table, and `"are": [{"$history": ROUND}]` for its items.
+    /// With `"small table"`, the items take less than a page.
     ///
-    /// Or `$rates`, which calls each backup operation at its documented rate for the `TableName` and its `BackupArn`, and fails on
-    /// a throttle. `$burst` exceeds the rate of ListBackups for the `TableName`, and is unspecified without a throttle.
+    /// Or `$rates`, which calls each backup operation at its documented rate for the `TableName` and its `BackupArn`,
+    /// and fails on a throttle. `$burst` exceeds the rate of ListBackups for the `TableName`, and is unspecified
+    /// without a throttle.
     pub call: String,
     /// The body, DynamoDB JSON 1.0.
     #[serde(rename = "in", default = "empty_object")]
@@ -59,10 +62,10 @@ pub struct CallStep {
     pub until: Option<Expectation>,
     /// The time limit, in seconds. Default: 60.
     ///
-    /// A limit of 60 or more is not strict, in any kind of step. A service that still reports a status such as CREATING gets
-    /// the rest of `--max-wait`, after which the case is indeterminate. On a movable clock it gets four more hours, and then
-    /// the case fails. If `--max-wait` ends a poll before its limit, the case is indeterminate, unless the response has stopped
-    /// changing and shows no such status.
+    /// A limit of 60 or more is not strict, in any kind of step. A service that still reports a status such as CREATING
+    /// gets the rest of `--max-wait`, after which the case is indeterminate. On a movable clock it gets four more
+    /// hours, and then the case fails. If `--max-wait` ends a poll before its limit, the case is indeterminate, unless
+    /// the response has stopped changing and shows no such status.
     pub within_s: Option<Quantity>,
     /// The pause between two calls, in seconds. Default: 0.25, growing.
     pub every_s: Option<Quantity>,
@@ -71,12 +74,14 @@ pub struct CallStep {
     /// `true`: the response is recorded, not checked.
     #[serde(default)]
     pub observe: bool,
-    /// A reason. If `expect` or `until` does not hold, the target never reached the tested state, and the case is unsupported.
+    /// A reason. If `expect` or `until` does not hold, the target never reached the tested state, and the case is
+    /// unsupported.
     pub else_unspecified: Option<String>,
-    /// A reason. If `expect` or `until` does not hold, the case is unspecified: the behaviour was observed, but is not guaranteed.
+    /// A reason. If `expect` or `until` does not hold, the case is unspecified: the behaviour was observed, but is not
+    /// guaranteed.
     pub not_promised: Option<String>,
-    /// The id of the clause that its expectation checks, which a failure cites. Default: the first of the case. The rejection of a valid
-    /// request cites it only if the step names it.
+    /// The id of the clause that its expectation checks, which a failure cites. Default: the first of the case. The
+    /// rejection of a valid request cites it only if the step names it.
     pub clause: Option<String>,
     /// A comment; it has no effect.
     pub note: Option<String>,
@@ -141,9 +146,7 @@ pub struct Raw {
 }
 
 /// Distinguishes `null` from an absent field.
-pub(super) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
-    field: D,
-) -> Result<Option<T>, D::Error> {
+pub(super) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(field: D) -> Result<Option<T>, D::Error> {
     T::deserialize(field).map(Some)
 }
 
@@ -153,8 +156,9 @@ pub(super) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
 pub struct WaitStep {
     /// Seconds.
     ///
-    /// Or `"lag"`, which waits until the present is restorable: 660 s, or 5 s on a real clock if the service reports no lag. A
-    /// wait of 6 to 30 minutes goes on, for up to 30 more, until the latest restorable time is a minute past its start.
+    /// Or `"lag"`, which waits until the present is restorable: 660 s, or 5 s on a real clock if the service reports no
+    /// lag. A wait of 6 to 30 minutes goes on, for up to 30 more, until the latest restorable time is a minute past its
+    /// start.
     pub wait_s: Quantity,
     /// Why the case must wait.
     pub why: Option<String>,
@@ -186,15 +190,16 @@ pub struct ItemsStep {
     pub index: Option<String>,
     /// Exactly these items.
     ///
-    /// Numbers are compared by value, and sets without order. `{"$data": DATASET}`, as the only element, stands for the items
-    /// of a dataset. It also takes:
+    /// Numbers are compared by value, and sets without order. `{"$data": DATASET}`, as the only element, stands for the
+    /// items of a dataset. It also takes:
     ///
     /// - `scan_only`, which leaves out the reads by key, by Query and through indexes;
     /// - `or_since`, an earlier dataset: each item may be as it was at any time since then;
-    /// - `indexes`, those that the table must have: `all` (default), `global`, `none`, or those `listed` by DescribeTable.
+    /// - `indexes`, those that the table must have: `all` (default), `global`, `none`, or those `listed` by
+    ///   DescribeTable.
     ///
-    /// `{"$itself": true}`, as the only element, compares the reads by key of a restored or imported table, or its `index`, with
-    /// that table's Scan.
+    /// `{"$itself": true}`, as the only element, compares the reads by key of a restored or imported table, or its
+    /// `index`, with that table's Scan.
     pub are: Option<Vec<Value>>,
     /// Partial items: for each, some item must have at least its attributes.
     pub contain: Option<Vec<Value>>,
@@ -247,8 +252,8 @@ pub struct LetStep {
     ///
     /// - `{"$add": [a, b]}` is the sum, and `{"$replace": [text, old, new]}` the text with `old` replaced.
     /// - `{"$number": [text]}` is the number that a text spells, such as the `N` of an attribute.
-    /// - `{"$last": [text, "/"]}` is what follows the last `/`, and `$first` what precedes the first. The case fails if there
-    ///   is none.
+    /// - `{"$last": [text, "/"]}` is what follows the last `/`, and `$first` what precedes the first. The case fails if
+    ///   there is none.
     /// - `{"$apply": [items, records]}` is the items after the records of an incremental export.
     /// - `{"$compose": [first, second]}` is the records of two adjoining periods, as those of one.
     #[serde(rename = "let")]
@@ -258,7 +263,5 @@ pub struct LetStep {
 }
 
 /// The JSON fields that determine the kind of a step, in the order in which an error message lists them.
-pub(crate) const VERBS: [&str; 11] = [
-    "call", "wait_s", "table", "items", "pages", "put", "objects", "object", "export", "let",
-    "each",
-];
+pub(crate) const VERBS: [&str; 11] =
+    ["call", "wait_s", "table", "items", "pages", "put", "objects", "object", "export", "let", "each"];

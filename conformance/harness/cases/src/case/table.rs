@@ -19,8 +19,8 @@ pub struct TableSpec {
     pub range: Option<String>,
     /// Further fields of CreateTable, merged over the rest.
     ///
-    /// Billing is on demand by default, and `AttributeDefinitions` replace the default ones. `$definition` adds the keys, the
-    /// billing mode and the indexes (`all`, `global` or `none`) of the case's dataset.
+    /// Billing is on demand by default, and `AttributeDefinitions` replace the default ones. `$definition` adds the
+    /// keys, the billing mode and the indexes (`all`, `global` or `none`) of the case's dataset.
     #[serde(default)]
     pub with: Map<String, Value>,
     /// Items in DynamoDB JSON, put one by one.
@@ -42,10 +42,7 @@ fn yes() -> bool {
 impl TableSpec {
     /// The body of the CreateTable call, with `name` as the table's name.
     pub fn create_body(&self, name: &str) -> Value {
-        let keys = [
-            Some((&self.hash, "HASH")),
-            self.range.as_ref().map(|range| (range, "RANGE")),
-        ];
+        let keys = [Some((&self.hash, "HASH")), self.range.as_ref().map(|range| (range, "RANGE"))];
         let mut definitions = Vec::new();
         let mut schema = Vec::new();
         for (key, role) in keys.into_iter().flatten() {

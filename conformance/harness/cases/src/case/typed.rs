@@ -26,12 +26,13 @@ fn untyped_attributes(item: &Map<String, Value>) -> impl Iterator<Item = &str> {
     untyped.map(|(name, _)| name.as_str())
 }
 
-/// Whether a value has a type descriptor. `${name}` variables and `$` operators are accepted: their value is not known yet.
+/// Whether a value has a type descriptor. `${name}` variables and `$` operators are accepted: their value is not known
+/// yet.
 fn is_typed(value: &Value) -> bool {
     match value {
-        Value::Object(fields) => fields.keys().all(|name| {
-            name.starts_with('$') || AttributeValue::DESCRIPTORS.contains(&name.as_str())
-        }),
+        Value::Object(fields) => {
+            fields.keys().all(|name| name.starts_with('$') || AttributeValue::DESCRIPTORS.contains(&name.as_str()))
+        }
         Value::String(text) => text.contains("${"),
         _ => false,
     }

@@ -23,16 +23,8 @@ pub struct Problem {
 }
 
 impl Problem {
-    pub fn new(
-        pointer: impl Into<String>,
-        message: impl Into<String>,
-        help: impl Into<String>,
-    ) -> Self {
-        Self {
-            pointer: pointer.into(),
-            message: message.into(),
-            help: help.into(),
-        }
+    pub fn new(pointer: impl Into<String>, message: impl Into<String>, help: impl Into<String>) -> Self {
+        Self { pointer: pointer.into(), message: message.into(), help: help.into() }
     }
 }
 
@@ -41,10 +33,7 @@ pub fn step_at(pointer: &str, value: &Value) -> Result<Action, Problem> {
     let Value::Object(fields) = value else {
         return Err(Problem::new(pointer, "a step is an object", verb_help()));
     };
-    let verbs: Vec<&str> = VERBS
-        .into_iter()
-        .filter(|verb| fields.contains_key(*verb))
-        .collect();
+    let verbs: Vec<&str> = VERBS.into_iter().filter(|verb| fields.contains_key(*verb)).collect();
     match verbs.as_slice() {
         ["call"] => call_at(pointer, value),
         ["wait_s"] => deserialize_at(pointer, value).map(Action::Wait),
@@ -59,11 +48,7 @@ pub fn step_at(pointer: &str, value: &Value) -> Result<Action, Problem> {
         ["each"] => each_at(pointer, value.clone()).map(Action::Each),
         [] => Err(Problem::new(pointer, "this step has no verb", verb_help())),
         several @ [.., last] => {
-            let message = format!(
-                "this step has {} verbs: {}",
-                several.len(),
-                several.join(", ")
-            );
+            let message = format!("this step has {} verbs: {}", several.len(), several.join(", "));
             let help = "split it into one step for each verb";
             Err(Problem::new(format!("{pointer}/{last}"), message, help))
         }
@@ -82,11 +67,7 @@ fn call_at(pointer: &str, value: &Value) -> Result<Action, Problem> {
             let input: RestartInput = deserialize_at(pointer, &plain.input)?;
             Action::Restart(Restart { fault, input })
         }
-        _ => Action::Call(Call {
-            plain,
-            fault,
-            group: None,
-        }),
+        _ => Action::Call(Call { plain, fault, group: None }),
     })
 }
 
@@ -120,10 +101,7 @@ impl<'de> Deserialize<'de> for Action {
 }
 
 /// Deserialises a value. An error is located at `pointer`, or at the unknown field that serde names.
-pub fn deserialize_at<T: DeserializeOwned>(
-    pointer: &str,
-    value: impl Borrow<Value>,
-) -> Result<T, Problem> {
+pub fn deserialize_at<T: DeserializeOwned>(pointer: &str, value: impl Borrow<Value>) -> Result<T, Problem> {
     T::deserialize(value.borrow()).map_err(|error| {
         let text = error.to_string();
         // Serde gives no path to the unknown field. The pointer `a//b` means the first field `b` anywhere below `a`.

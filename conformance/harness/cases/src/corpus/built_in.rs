@@ -6,18 +6,8 @@ use std::fs;
 use std::path::Path;
 
 /// The folders of the corpus that a run reads.
-pub const FOLDERS: [&str; 10] = [
-    "cases",
-    "clauses",
-    "exploration",
-    "index",
-    "paths",
-    "profiles",
-    "records",
-    "stories",
-    "targets",
-    "traces",
-];
+pub const FOLDERS: [&str; 10] =
+    ["cases", "clauses", "exploration", "index", "paths", "profiles", "records", "stories", "targets", "traces"];
 
 /// The text of each file in one of these folders, by its path relative to `root`.
 pub fn read(root: &Path, folder: &str) -> Result<BTreeMap<String, String>, Box<dyn Error>> {
@@ -28,10 +18,7 @@ pub fn read(root: &Path, folder: &str) -> Result<BTreeMap<String, String>, Box<d
             for entry in fs::read_dir(path)? {
                 paths.push(entry?.path());
             }
-        } else if path
-            .extension()
-            .is_some_and(|it| it == "json" || it == "jsonl")
-        {
+        } else if path.extension().is_some_and(|it| it == "json" || it == "jsonl") {
             let relative_path = path.strip_prefix(root)?.to_string_lossy();
             texts.insert(relative_path.replace('\\', "/"), fs::read_to_string(&path)?);
         }

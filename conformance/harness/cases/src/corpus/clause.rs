@@ -66,9 +66,7 @@ impl Clause {
 }
 
 /// The strength of evidence, strongest first.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strength {
     /// The case cites a record that AWS verified on real accounts.
@@ -88,8 +86,8 @@ pub enum Strength {
 }
 
 impl Strength {
-    /// Whether the evidence is a single source, an inference, contradictory or absent. Failures based on such evidence are
-    /// counted separately.
+    /// Whether the evidence is a single source, an inference, contradictory or absent. Failures based on such evidence
+    /// are counted separately.
     pub fn is_weak(self) -> bool {
         self >= Self::ObservedByOne
     }

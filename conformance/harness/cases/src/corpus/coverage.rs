@@ -7,12 +7,12 @@ use comfy_table::{CellAlignment, Table, presets};
 use crate::case::{Case, lint};
 use crate::corpus::Corpus;
 
-/// Lists the observable clauses that have neither a test case nor a stated exemption, in the groups marked as fully covered.
+/// Lists the observable clauses that have neither a test case nor a stated exemption, in the groups marked as fully
+/// covered.
 pub fn open_clauses(corpus: &Corpus) -> String {
     let findings = lint::open_clauses(corpus);
     if findings.is_empty() {
-        return "every observable clause of the complete groups has a case, or a reason why not\n"
-            .to_owned();
+        return "every observable clause of the complete groups has a case, or a reason why not\n".to_owned();
     }
     let line = |it: &lint::LintWarning| format!("{} {}\n", it.about, it.text);
     findings.iter().map(line).collect()
@@ -22,8 +22,7 @@ pub fn open_clauses(corpus: &Corpus) -> String {
 pub fn table(corpus: &Corpus) -> String {
     let mut rows: BTreeMap<&str, [usize; 6]> = BTreeMap::new();
     for clause in corpus.clauses.values() {
-        let [all, with_case, verified, exempted, unobservable, open] =
-            rows.entry(&clause.group).or_default();
+        let [all, with_case, verified, exempted, unobservable, open] = rows.entry(&clause.group).or_default();
         let cites = |case: &&Case| case.clauses.contains(&clause.id);
         let citing = Vec::from_iter(corpus.cases.iter().filter(cites));
         *all += 1;

@@ -1,6 +1,7 @@
 //! When DynamoDB was last seen to follow a rule. The service changes, so old evidence weighs less.
 //!
-//! A date is a year, a month, a day, or a range such as `2013 to 2020`. A range counts as its start, so dates compare as texts.
+//! A date is a year, a month, a day, or a range such as `2013 to 2020`. A range counts as its start, so dates compare
+//! as texts.
 
 use std::collections::BTreeMap;
 
@@ -19,9 +20,7 @@ pub(super) struct Observer {
 
 /// The latest date of the observers that a text cites, as in `ACK DDB-TABLE-111; Alternator test_backup.py`.
 pub(super) fn of_observers<'o>(source: &str, observers: &'o [Observer]) -> Option<&'o str> {
-    let tags = source
-        .split(';')
-        .filter_map(|it| it.trim().split([' ', ',', '/']).next());
+    let tags = source.split(';').filter_map(|it| it.trim().split([' ', ',', '/']).next());
     let date_of = |tag: &str| {
         let is_cited = |it: &&Observer| it.tag == tag || it.tag_in_clauses.as_deref() == Some(tag);
         observers.iter().find(is_cited)?.date.as_deref()
@@ -34,9 +33,7 @@ pub(super) fn of_records<'i, 'r>(
     ids: impl IntoIterator<Item = &'i str>,
     records: &'r BTreeMap<String, Record>,
 ) -> Option<&'r str> {
-    ids.into_iter()
-        .filter_map(|id| records.get(id)?.date.as_deref())
-        .max()
+    ids.into_iter().filter_map(|id| records.get(id)?.date.as_deref()).max()
 }
 
 /// The latest date among the sources of a clause. A document has none.
@@ -66,15 +63,9 @@ mod tests {
         // Only the guide states this clause.
         assert_eq!(of_case("ITEM-006", &[]), None);
         assert_eq!(of_case("ITEM-006", &["21.5"]), Some("2026-09-18"));
-        assert_eq!(
-            of_case("ITEM-006", &["21.5", "24.1", "13.14"]),
-            Some("2026-11-21")
-        );
+        assert_eq!(of_case("ITEM-006", &["21.5", "24.1", "13.14"]), Some("2026-11-21"));
         assert_eq!(of_case("IMPORT-003", &[]), Some("2026"));
         let citation = corpus.clauses["EXPORT-API-018"].citation();
-        assert!(
-            citation.ends_with(", last seen on AWS 2026-07 to 2026-11)"),
-            "{citation}"
-        );
+        assert!(citation.ends_with(", last seen on AWS 2026-07 to 2026-11)"), "{citation}");
     }
 }

@@ -1,7 +1,8 @@
 //! What a report or a listing needs to know of the cases that it does not run, so that they need not be generated.
 //!
-//! The index is a cache. An entry counts only for the exact text that it was made from, so a new or edited file is loaded and
-//! validated without it. Entries also depend on the generators, so a program always uses its built-in index, which a test checks.
+//! The index is a cache. An entry counts only for the exact text that it was made from, so a new or edited file is
+//! loaded and validated without it. Entries also depend on the generators, so a program always uses its built-in index,
+//! which a test checks.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,8 @@ pub struct CaseSummary {
     /// The level that cannot be reached without it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<String>,
-    /// The rows of the table of paths that it decides, each with what it varies there. No path stands for "several paths".
+    /// The rows of the table of paths that it decides, each with what it varies there. No path stands for "several
+    /// paths".
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub paths: Vec<(Option<RecoveryPath>, Option<Dimension>)>,
     /// See [`crate::case::Case::replaces`].

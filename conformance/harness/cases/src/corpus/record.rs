@@ -7,8 +7,8 @@ use serde::Deserialize;
 pub struct Record {
     /// The id by which cases cite it.
     pub id: String,
-    /// How the observation was obtained, as one or more letters: `W` verified by AWS, `L` probed live, `V` a test verified
-    /// against the service, `A` a test run against the service, `D` documentation, `?` contested.
+    /// How the observation was obtained, as one or more letters: `W` verified by AWS, `L` probed live, `V` a test
+    /// verified against the service, `A` a test run against the service, `D` documentation, `?` contested.
     pub class: String,
     /// A description of the behaviour.
     pub fact: String,

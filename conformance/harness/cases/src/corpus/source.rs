@@ -131,8 +131,5 @@ fn read(path: &Path) -> Result<String, CorpusError> {
 }
 
 fn unreadable(path: &Path, reason: &str) -> CorpusError {
-    CorpusError::Unreadable {
-        path: path.display().to_string(),
-        reason: reason.to_owned(),
-    }
+    CorpusError::Unreadable { path: path.display().to_string(), reason: reason.to_owned() }
 }

@@ -1,4 +1,5 @@
-//! Compares the failure of a case with the one that its file of expectations lists: which differences are new, and which are gone.
+//! Compares the failure of a case with the one that its file of expectations lists: which differences are new, and
+//! which are gone.
 
 use super::Standing;
 use schemars::JsonSchema;
@@ -29,10 +30,7 @@ const PROGRESS_FIELDS: [&str; 12] = [
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
     /// The finding at this position among all is new.
-    New {
-        position: usize,
-        counts: Option<CountsAtPlace>,
-    },
+    New { position: usize, counts: Option<CountsAtPlace> },
     /// Known wrong items of this step, at this pointer, are right now.
     Gone { step: String, pointer: String },
 }
@@ -47,15 +45,15 @@ pub struct CountsAtPlace {
 }
 
 impl KnownDifferences {
-    /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure is
-    /// expected, unexpected or inconclusive, and each new difference and each difference in data that is gone.
+    /// Compares a failure with the known one, ignoring differences less severe than `tier`. Returns whether the failure
+    /// is expected, unexpected or inconclusive, and each new difference and each difference in data that is gone.
     pub fn compare(&self, failure: &Findings, tier: Tier) -> (Standing, Vec<Change>) {
         let found = Self::exactly(failure.counted());
         let findings = failure.counted();
-        let early_end = findings.iter().copied().find(|finding| {
-            finding.early_end_verdict() == Some(Verdict::Indeterminate)
-                || finding.is_missed_status()
-        });
+        let early_end = findings
+            .iter()
+            .copied()
+            .find(|finding| finding.early_end_verdict() == Some(Verdict::Indeterminate) || finding.is_missed_status());
         let is_in_scope = |entry: &KnownFinding| match entry.tier {
             Some(entry_tier) => entry_tier <= tier,
             None => early_end.is_none() && (tier > Tier::Data || entry.kind == Kind::NotCompared),
@@ -91,9 +89,7 @@ impl KnownDifferences {
         }
         changes.dedup();
         let is_known = |early_end: &Finding| {
-            early_end.is_missed_status()
-                || self.explains_timeout(&early_end.why_unchecked())
-                || self.has(early_end)
+            early_end.is_missed_status() || self.explains_timeout(&early_end.why_unchecked()) || self.has(early_end)
         };
         let standing = match early_end {
             _ if !changes.is_empty() => Standing::Unexpected,
@@ -119,15 +115,11 @@ impl KnownDifferences {
         });
         let now = counts.fold(0, u64::saturating_add);
         let (before, is_rounded) = self.count_at_place_of(entry);
-        Some(CountsAtPlace {
-            before,
-            is_rounded,
-            now,
-        })
+        Some(CountsAtPlace { before, is_rounded, now })
     }
 
-    /// Whether a difference in a response body, which has no entry of its own, is no change of the service. Differences in data
-    /// are never excused.
+    /// Whether a difference in a response body, which has no entry of its own, is no change of the service. Differences
+    /// in data are never excused.
     fn is_excused(&self, entry: &KnownFinding, findings: &[&Finding]) -> bool {
         if !entry.is_in_body() {
             return false;
@@ -142,8 +134,7 @@ impl KnownDifferences {
         let of_step = self.entries().filter(|it| it.step_name == entry.step_name);
         of_step.filter(|it| it.is_in_body()).any(|known| {
             // A field that was absent and is now present, though wrong, is no step down.
-            let is_within =
-                format!("{}/", entry.pointer).starts_with(&format!("{}/", known.pointer));
+            let is_within = format!("{}/", entry.pointer).starts_with(&format!("{}/", known.pointer));
             let was_absent = known.is_absent() && !known.is_like(entry) && is_within;
             // What a listing returns in place of the right entries depends on what other cases have left there.
             was_absent || (known.is_about_choice_of_entries() && entry.is_about_choice_of_entries())

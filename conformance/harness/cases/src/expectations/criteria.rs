@@ -1,16 +1,17 @@
-//! Decides whether results are expected, given the target's known failures, the tiers that the run counts, and how well each
-//! case's expected behaviour is supported.
+//! Decides whether results are expected, given the target's known failures, the tiers that the run counts, and how well
+//! each case's expected behaviour is supported.
 //!
 //! The decision is a `Standing`.
 //!
-//! A [loss](super::losses) that the file does not list is never expected. Other differences outside `--tier` are ignored, and a user's own cases are never new. If a case has changed since its failure was
-//! listed, a difference that the entry lacks is inconclusive: it may be a known one under another name, or one that the case did
-//! not look for. A listed case without `differences` may fail in any way, so `check` warns about it.
+//! A [loss](super::losses) that the file does not list is never expected. Other differences outside `--tier` are
+//! ignored, and a user's own cases are never new. If a case has changed since its failure was listed, a difference that
+//! the entry lacks is inconclusive: it may be a known one under another name, or one that the case did not look for. A
+//! listed case without `differences` may fail in any way, so `check` warns about it.
 //!
-//! A case that tests a short-lived status, such as CREATING, may miss it on a busy machine, which is never unexpected. If the
-//! file was written by a run that missed the status, the file says nothing about the later steps, so only wrong data counts
-//! there. The status of a backup is not tracked: the cases `lifecycle/creating-backup-*` pass once it is AVAILABLE, so a wrong
-//! error before then may come and go.
+//! A case that tests a short-lived status, such as CREATING, may miss it on a busy machine, which is never unexpected.
+//! If the file was written by a run that missed the status, the file says nothing about the later steps, so only wrong
+//! data counts there. The status of a backup is not tracked: the cases `lifecycle/creating-backup-*` pass once it is
+//! AVAILABLE, so a wrong error before then may come and go.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -74,14 +75,12 @@ impl Criteria {
         run.failure.iter().any(|it| known.misses_loss_of(it))
     }
 
-    /// The least severe tier that counts in a result. A lost table or backup shows as an error or in a listing, so the behaviour
-    /// of its case counts even where only data does.
+    /// The least severe tier that counts in a result. A lost table or backup shows as an error or in a listing, so the
+    /// behaviour of its case counts even where only data does.
     pub fn tier_for(&self, run: &CaseResult) -> Tier {
         let evidence = self.case_evidence.get(&run.id);
         match evidence.zip(run.failure.as_ref()) {
-            Some((evidence, failure)) if evidence.is_lost_resource(failure) => {
-                self.tier.max(Tier::Behaviour)
-            }
+            Some((evidence, failure)) if evidence.is_lost_resource(failure) => self.tier.max(Tier::Behaviour),
             _ => self.tier,
         }
     }
@@ -93,12 +92,7 @@ impl Criteria {
         let failure = run.failure.as_ref();
         match failure.map(|it| counting_only(it, is_counted)) {
             None | Some((Verdict::Fail, _)) => run.clone(),
-            Some((verdict, reason)) => CaseResult {
-                verdict,
-                reason,
-                failure: None,
-                ..run.clone()
-            },
+            Some((verdict, reason)) => CaseResult { verdict, reason, failure: None, ..run.clone() },
         }
     }
 
@@ -121,9 +115,7 @@ impl Criteria {
     fn standing_of_verdict(&self, run: &CaseResult) -> Standing {
         let standing = match self.standing_even_if_new(run) {
             // Without its findings or its case, the evidence for a stored failure is not known.
-            Standing::Weak if run.failure.is_none() || self.placeholders.contains(&run.id) => {
-                Standing::Unsettled
-            }
+            Standing::Weak if run.failure.is_none() || self.placeholders.contains(&run.id) => Standing::Unsettled,
             standing => standing,
         };
         match self.age_of(run) {
@@ -144,10 +136,7 @@ impl Criteria {
     /// A step down to another verdict is unexpected, and a known failure with a further difference is inconclusive.
     fn beside_outdated_entry(&self, run: &CaseResult, standing: Standing) -> Standing {
         let is_new = |it: &Change| matches!(it, Change::New { .. });
-        match (
-            standing,
-            self.rules.compare_failure(run, self.tier_for(run)),
-        ) {
+        match (standing, self.rules.compare_failure(run, self.tier_for(run))) {
             (Standing::Unexpected, Some((_, changes))) => match changes.iter().any(is_new) {
                 true => Standing::Unsettled,
                 false => Standing::Expected,
@@ -158,27 +147,20 @@ impl Criteria {
         }
     }
 
-    /// Whether a result is not as expected, and the expectation file is too old to tell whether the service has changed.
+    /// Whether a result is not as expected, and the expectation file is too old to tell whether the service has
+    /// changed.
     pub fn needs_update(&self, run: &CaseResult) -> bool {
-        self.age_of(run) != Age::Current
-            && matches!(
-                self.standing_of(run),
-                Standing::Unexpected | Standing::Unsettled
-            )
+        self.age_of(run) != Age::Current && matches!(self.standing_of(run), Standing::Unexpected | Standing::Unsettled)
     }
 
     /// Whether a result differs from the expectation file, but does not count because the file is older than its case.
     pub fn is_excused_as_new(&self, run: &CaseResult) -> bool {
-        self.standing_of(run) == Standing::Expected
-            && self.standing_even_if_new(run) != Standing::Expected
+        self.standing_of(run) == Standing::Expected && self.standing_even_if_new(run) != Standing::Expected
     }
 
     /// How much a failure of the case with this id counts. A user's own case needs no evidence.
     pub fn weight(&self, id: &str, failure: Option<&Findings>) -> Weight {
-        let evidence = self
-            .case_evidence
-            .get(id)
-            .filter(|_| !id.starts_with(super::OWN));
+        let evidence = self.case_evidence.get(id).filter(|_| !id.starts_with(super::OWN));
         evidence.map_or(Weight::Firm, |it| it.weight(failure))
     }
 
@@ -186,21 +168,15 @@ impl Criteria {
         let weight = self.weight(&run.id, run.failure.as_ref());
         if self.rules.expected_verdict(&run.id) != Some(Verdict::Fail) {
             let counted = self.restricted_to_tiers(run);
-            return self
-                .rules
-                .standing_up_to_tier(self.tier_for(run), &counted, weight);
+            return self.rules.standing_up_to_tier(self.tier_for(run), &counted, weight);
         }
         let is_in_scope = |tier: Option<Tier>| tier.is_some_and(|tier| tier <= self.tier);
         let known = self.rules.known_differences(&run.id);
         let are_all_known_differences_ignored =
             known.is_some_and(|known| !known.entries().any(|it| is_in_scope(it.tier)));
         match run.verdict {
-            Verdict::Pass if are_all_known_differences_ignored && self.tier < Tier::Wording => {
-                Standing::Expected
-            }
-            _ => self
-                .rules
-                .standing_up_to_tier(self.tier_for(run), run, weight),
+            Verdict::Pass if are_all_known_differences_ignored && self.tier < Tier::Wording => Standing::Expected,
+            _ => self.rules.standing_up_to_tier(self.tier_for(run), run, weight),
         }
     }
 }
@@ -217,25 +193,17 @@ mod tests {
 
     /// A failure with HTTP 500 in one step and, if `wrong_items` describes them, wrong items in another.
     fn failed_run(wrong_items: Option<&str>) -> StoredResult {
-        let mut differences =
-            vec![json!({ "at": "(status)", "expected": "HTTP 200", "got": "HTTP 500" })];
-        differences.extend(wrong_items.map(
-            |got| json!({ "at": "steps/5 items of u -> ", "expected": "the item a", "got": got }),
-        ));
+        let mut differences = vec![json!({ "at": "(status)", "expected": "HTTP 200", "got": "HTTP 500" })];
+        differences.extend(
+            wrong_items.map(|got| json!({ "at": "steps/5 items of u -> ", "expected": "the item a", "got": got })),
+        );
         let failure = json!({ "step": "steps/4 items of t", "differences": differences, "answer": "HTTP 500" });
         let run = json!({ "id": ID, "verdict": "fail", "failure": failure, "took_s": 0 });
         serde_json::from_value(run).unwrap()
     }
 
-    fn is_new_loss(
-        corpus: &Corpus,
-        expectations: Option<Expectations>,
-        run: &StoredResult,
-    ) -> bool {
-        let rules = Rules {
-            expectations,
-            ..Rules::default()
-        };
+    fn is_new_loss(corpus: &Corpus, expectations: Option<Expectations>, run: &StoredResult) -> bool {
+        let rules = Rules { expectations, ..Rules::default() };
         let criteria = Criteria::new(corpus, &rules, Tier::Wording);
         assert!(!criteria.needs_no_rerun(&run.into()));
         criteria.has_unexpected_data_loss(&run.into())
@@ -254,10 +222,7 @@ mod tests {
         // The file lists the wrong items, but not the server error.
         let mut known_failure = data_loss.failure.clone().unwrap();
         known_failure.differences.remove(0);
-        let expected = Expected {
-            verdict: Verdict::Fail,
-            reason: String::new(),
-        };
+        let expected = Expected { verdict: Verdict::Fail, reason: String::new() };
         let mut file = Expectations::default();
         file.expect(ID, expected, Some(&(&known_failure).into()));
         assert!(!is_new_loss(corpus, Some(file.clone()), &data_loss));

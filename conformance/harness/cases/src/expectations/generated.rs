@@ -1,5 +1,6 @@
-//! What a file of expectations says about generated programs. Their ids contain the seed and the features that work, so an id is nearly
-//! always new. The file lists the *causes* of their failures instead, which are symptoms without names or values.
+//! What a file of expectations says about generated programs. Their ids contain the seed and the features that work, so
+//! an id is nearly always new. The file lists the *causes* of their failures instead, which are symptoms without names
+//! or values.
 
 use std::collections::BTreeSet;
 
@@ -51,13 +52,13 @@ impl Expectations {
     pub(super) fn record_causes(&mut self, run: &CaseResult) {
         let reported = run.failure.iter().flat_map(Findings::counted);
         let findings = reported.chain(run.losses.iter().map(|it| &*it.finding));
-        self.generated
-            .extend(findings.filter(|it| it.tier().is_some()).map(cause));
+        self.generated.extend(findings.filter(|it| it.tier().is_some()).map(cause));
         self.expectations.remove(&run.id);
         self.ran.remove(&run.id);
     }
 
-    /// Takes out all that is listed of generated programs, before the results of all the programs of a seed are recorded.
+    /// Takes out all that is listed of generated programs, before the results of all the programs of a seed are
+    /// recorded.
     pub fn forget_generated(&mut self) {
         self.generated = BTreeSet::new();
         self.expectations.retain(|id, _| !id.starts_with(GENERATED));

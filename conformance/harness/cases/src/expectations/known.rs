@@ -1,21 +1,21 @@
 //! The known differences of a failing case, in a form that is the same in every run.
 //!
-//! Responses are compared field by field, and a wrong field that goes missing is a new difference. Names, times and messages
-//! are left out, and so is whatever else varies between runs:
+//! Responses are compared field by field, and a wrong field that goes missing is a new difference. Names, times and
+//! messages are left out, and so is whatever else varies between runs:
 //!
 //! - Items that a step lists are identified by a checksum, which ignores the order of items and of set elements.
-//! - Generated items are counted. More than 100 missing items are rounded up to a power of ten, and the loss of all items is a
-//!   separate entry.
-//! - If a listing is known to return the wrong entries, it does not matter which ones, because that depends on other cases.
-//! - In a case that fails anyway, an export or import may already be over at its first response, with its end time and counts.
+//! - Generated items are counted. More than 100 missing items are rounded up to a power of ten, and the loss of all
+//!   items is a separate entry.
+//! - If a listing is known to return the wrong entries, it does not matter which ones, because that depends on other
+//!   cases.
+//! - In a case that fails anyway, an export or import may already be over at its first response, with its end time and
+//!   counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::finding::{
-    Blamed, EXACT_COUNT_MAX, Finding, Findings, Kind, Mismatch, StepKind, Tier, mask_volatile,
-};
+use crate::finding::{Blamed, EXACT_COUNT_MAX, Finding, Findings, Kind, Mismatch, StepKind, Tier, mask_volatile};
 pub use crate::stored::entry::KnownFinding;
 use crate::verdict::Verdict;
 use crate::verdict::reason::{Reason, ReasonKind};
@@ -58,8 +58,8 @@ impl KnownFinding {
         self.tier > Some(Tier::Data) && self.pointer.starts_with('/')
     }
 
-    /// Whether a listing has other entries than expected, as opposed to an entry with a wrong field. That shows in the list as a
-    /// whole, in the cursor, or in the ARN of an entry.
+    /// Whether a listing has other entries than expected, as opposed to an entry with a wrong field. That shows in the
+    /// list as a whole, in the cursor, or in the ARN of an entry.
     pub(super) fn is_about_choice_of_entries(&self) -> bool {
         let is_cursor = |name: &str| name == "NextToken" || name.starts_with("LastEvaluated");
         if !is_listing(self.step.operation()) {
@@ -73,8 +73,8 @@ impl KnownFinding {
         }
     }
 
-    /// Whether the blame of this known entry allows for that of a found one. Items that the live table had wrong do not allow
-    /// for a path's.
+    /// Whether the blame of this known entry allows for that of a found one. Items that the live table had wrong do not
+    /// allow for a path's.
     fn allows_blame_of(&self, found: &Self) -> bool {
         let is_open = matches!(self.blamed, Blamed::Step | Blamed::Unjudged);
         let is_loss = found.tier == Some(Tier::Data) && found.recovery_path().is_some();
@@ -94,17 +94,10 @@ type EntryKey<'a> = (Option<Tier>, &'a str, String);
 struct EntriesByKey<'a>(BTreeMap<EntryKey<'a>, Vec<(&'a KnownFinding, u64)>>);
 
 impl<'a> EntriesByKey<'a> {
-    /// The sum of the counts of the entries that are like this one and that `counts` chooses; `None` if there is no such entry.
-    fn count(
-        &self,
-        entry: &'a KnownFinding,
-        counts: impl Fn(&KnownFinding) -> bool,
-    ) -> Option<u64> {
-        let counted = self
-            .0
-            .get(&entry.key())?
-            .iter()
-            .filter(|(it, _)| counts(it));
+    /// The sum of the counts of the entries that are like this one and that `counts` chooses; `None` if there is no
+    /// such entry.
+    fn count(&self, entry: &'a KnownFinding, counts: impl Fn(&KnownFinding) -> bool) -> Option<u64> {
+        let counted = self.0.get(&entry.key())?.iter().filter(|(it, _)| counts(it));
         counted.map(|(_, count)| *count).reduce(u64::saturating_add)
     }
 }
@@ -125,16 +118,14 @@ impl KnownDifferences {
         let (mut entries, mut seen) = (BTreeMap::new(), BTreeSet::new());
         for finding in findings {
             // Items that were not compared after such an end have their own entry.
-            if finding.early_end_verdict() == Some(Verdict::Unspecified)
-                && !finding.is_missed_status()
-            {
+            if finding.early_end_verdict() == Some(Verdict::Unspecified) && !finding.is_missed_status() {
                 continue;
             }
-            // The same field may differ in several elements of an array. The length of a listing is not the case's to decide.
+            // The same field may differ in several elements of an array. The length of a listing is not the case's to
+            // decide.
             let is_call = matches!(&finding.step.kind, StepKind::Call(it) | StepKind::Pages(it) if !is_listing(it));
             let field = finding.pointer().filter(|it| !it.is_empty());
-            let is_further_element =
-                is_call && field.is_some_and(|it| seen.insert((finding.step.name(), it)));
+            let is_further_element = is_call && field.is_some_and(|it| seen.insert((finding.step.name(), it)));
             for entry in KnownFinding::all_of(finding) {
                 let (_, count) = entries.entry(entry.text()).or_insert((entry, 0_u64));
                 *count = match finding.tier() {
@@ -162,7 +153,8 @@ impl KnownDifferences {
         counted.map(|(_, count)| *count).reduce(u64::saturating_add)
     }
 
-    /// Its entries by their [key](KnownFinding::key). A case may have hundreds, each of which is looked up in those of another run.
+    /// Its entries by their [key](KnownFinding::key). A case may have hundreds, each of which is looked up in those of
+    /// another run.
     fn by_key(&self) -> EntriesByKey<'_> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         for (entry, count) in self.0.values() {
@@ -182,9 +174,7 @@ impl KnownDifferences {
     /// Whether a finding has an entry.
     pub(super) fn has(&self, finding: &Finding) -> bool {
         let entries = KnownFinding::all_of(finding);
-        entries
-            .iter()
-            .all(|entry| self.entries().any(|it| it.is_like(entry)))
+        entries.iter().all(|entry| self.entries().any(|it| it.is_like(entry)))
     }
 
     /// Whether any difference is known at the step of a finding.
@@ -194,15 +184,10 @@ impl KnownDifferences {
     }
 
     /// The entries about data that `found` lacks, except those whose count depends on timing.
-    pub(super) fn data_entries_missing_from<'a>(
-        &'a self,
-        found: &'a Self,
-    ) -> impl Iterator<Item = &'a KnownFinding> {
+    pub(super) fn data_entries_missing_from<'a>(&'a self, found: &'a Self) -> impl Iterator<Item = &'a KnownFinding> {
         let (entries, found) = (self.0.values(), found.by_key());
         entries
-            .filter(move |(it, count)| {
-                found.count(it, |_| true).is_none() && !it.is_rounded(*count)
-            })
+            .filter(move |(it, count)| found.count(it, |_| true).is_none() && !it.is_rounded(*count))
             .map(|(it, _)| it)
             .filter(|it| it.tier == Some(Tier::Data))
     }
@@ -224,13 +209,12 @@ impl KnownDifferences {
         end?.step.index
     }
 
-    /// Whether a failure shows a loss of data that is not among the known differences: wrong items, or a restore, export or
-    /// import that was accepted and then failed.
+    /// Whether a failure shows a loss of data that is not among the known differences: wrong items, or a restore,
+    /// export or import that was accepted and then failed.
     pub(crate) fn misses_loss_of(&self, failure: &Findings) -> bool {
         let was_accepted = failure.error().is_none();
         let mut findings = failure.counted();
-        findings
-            .retain(|it| it.shows_wrong_items() || (was_accepted && it.kind == Kind::NotReturned));
+        findings.retain(|it| it.shows_wrong_items() || (was_accepted && it.kind == Kind::NotReturned));
         let found = Self::exactly(findings);
         found.not_covered_by(self).next().is_some()
     }
@@ -238,13 +222,12 @@ impl KnownDifferences {
     /// Whether `reason` says that the run's time limit ended a poll early, at a step that is known to fail.
     pub(crate) fn explains_timeout(&self, reason: &Reason) -> bool {
         let text = plain_names(&mask_volatile(reason));
-        let is_step_in_reason =
-            |entry: &KnownFinding| text.contains(&plain_names(&entry.step_name));
+        let is_step_in_reason = |entry: &KnownFinding| text.contains(&plain_names(&entry.step_name));
         reason.kind == ReasonKind::RunTimeLimit && self.entries().any(is_step_in_reason)
     }
 
-    /// Replaces the entries with those of a failure. If the run's time limit ended the case at a known failure, the earlier
-    /// entries are kept as well. Rounded counts, which depend on timing, never decrease.
+    /// Replaces the entries with those of a failure. If the run's time limit ended the case at a known failure, the
+    /// earlier entries are kept as well. Rounded counts, which depend on timing, never decrease.
     pub(crate) fn update(&mut self, failure: &Findings) {
         let mut found = Self::of(failure);
         for (entry, count) in found.0.values_mut() {

@@ -1,5 +1,5 @@
-//! Which losses of a result the user's expectations list. Nothing else excuses one: not the age of the file, a tier, or weak evidence
-//! for the rest of its case.
+//! Which losses of a result the user's expectations list. Nothing else excuses one: not the age of the file, a tier, or
+//! weak evidence for the rest of its case.
 
 use std::cell::LazyCell;
 
@@ -12,32 +12,25 @@ use crate::knowledge::{Weight, losses_at};
 use crate::verdict::{CaseResult, Verdict};
 
 impl Criteria {
-    /// The losses of a result, with their excuses. Wrong items are no loss where the sources disagree on which items are right.
+    /// The losses of a result, with their excuses. Wrong items are no loss where the sources disagree on which items
+    /// are right.
     pub fn losses_of(&self, run: &CaseResult) -> Vec<Loss> {
         let evidence = self.case_evidence.get(&run.id);
         let clause = evidence.map(|it| it.clause()).unwrap_or_default();
         // A result from a file has only its findings.
         let stored = run.failure.iter().filter(|_| run.losses.is_empty());
         let stored = stored.flat_map(|it| losses_at(&run.id, clause, it, |_| None));
-        let seen = run
-            .losses
-            .iter()
-            .map(|it| (it.entry.to_loss(), &*it.finding));
+        let seen = run.losses.iter().map(|it| (it.entry.to_loss(), &*it.finding));
         let file = self.rules.expectations.as_ref();
         // A case may have hundreds of losses, and a comparison with the file goes through all of them.
-        let changed_steps =
-            LazyCell::new(|| file.map(|it| it.changed_steps(run)).unwrap_or_default());
+        let changed_steps = LazyCell::new(|| file.map(|it| it.changed_steps(run)).unwrap_or_default());
         let mut losses = Vec::new();
         for (loss, finding) in seen.chain(stored) {
             let alone = Findings(vec![finding.clone()]);
             if self.weight(&run.id, Some(&alone)) == Weight::Firm {
                 let is_changed = || changed_steps.contains(&&finding.step);
-                let is_listed =
-                    file.is_some_and(|it| it.lists_loss(run, &loss, finding, is_changed));
-                losses.push(Loss {
-                    excuse: is_listed.then_some(Excuse::Expectations),
-                    ..loss
-                });
+                let is_listed = file.is_some_and(|it| it.lists_loss(run, &loss, finding, is_changed));
+                losses.push(Loss { excuse: is_listed.then_some(Excuse::Expectations), ..loss });
             }
         }
         losses
@@ -59,13 +52,7 @@ impl Expectations {
     }
 
     /// `is_changed` says whether the step of the loss is one of the [changed](Self::changed_steps) ones.
-    fn lists_loss(
-        &self,
-        run: &CaseResult,
-        loss: &Loss,
-        finding: &Finding,
-        is_changed: impl Fn() -> bool,
-    ) -> bool {
+    fn lists_loss(&self, run: &CaseResult, loss: &Loss, finding: &Finding, is_changed: impl Fn() -> bool) -> bool {
         if self.goes_by_causes(&run.id) {
             return self.lists_cause_of(finding);
         }
@@ -80,10 +67,7 @@ impl Expectations {
         };
         if !run.shows(finding) {
             // The result has only the doubt about this loss.
-            let mut ends = failure
-                .0
-                .iter()
-                .filter(|it| it.early_end_verdict().is_some());
+            let mut ends = failure.0.iter().filter(|it| it.early_end_verdict().is_some());
             return known.has(finding) || ends.any(|it| it.step == finding.step && known.has(it));
         }
         // Further runs have shown that the listed loss has no fixed size.

@@ -9,27 +9,18 @@ use crate::program::GENERATED;
 use crate::verdict::{CaseResult, Verdict};
 
 /// The fields of a case file that do not decide which responses it accepts.
-const REMARKS: [&str; 9] = [
-    "$schema",
-    "title",
-    "why",
-    "note",
-    "clause",
-    "clauses",
-    "records",
-    "replaces",
-    "dimension",
-];
+const REMARKS: [&str; 9] = ["$schema", "title", "why", "note", "clause", "clauses", "records", "replaces", "dimension"];
 
-/// The way of running cases. It grows when an unchanged case can find more in an unchanged service; `stored::expectations` then says
-/// what the entries of the earlier revision are still good for.
+/// The way of running cases. It grows when an unchanged case can find more in an unchanged service;
+/// `stored::expectations` then says what the entries of the earlier revision are still good for.
 const REVISION: u32 = 5;
 
 /// How far the entry of a case can be compared with its result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Age {
     Current,
-    /// The case or the runner has changed since the entry was written, so its differences may have other names, or be too few.
+    /// The case or the runner has changed since the entry was written, so its differences may have other names, or be
+    /// too few.
     Outdated,
     /// The file does not say whether the case passed or did not exist yet.
     Unknown,
@@ -68,9 +59,7 @@ impl TryFrom<String> for RecordedVerdict {
                 revision: revision.parse().ok()?,
             })
         });
-        parsed.ok_or_else(|| {
-            format!("{text:?} is not a verdict and a checksum, such as \"pass 1a2b3c4d\"")
-        })
+        parsed.ok_or_else(|| format!("{text:?} is not a verdict and a checksum, such as \"pass 1a2b3c4d\""))
     }
 }
 
@@ -107,19 +96,18 @@ impl Expectations {
         recorded.is_some_and(|it| it.case_checksum == case_checksum(case))
     }
 
-    /// Whether the file shows that a case which it does not list was not measured. One that the user has written shows nothing.
+    /// Whether the file shows that a case which it does not list was not measured. One that the user has written shows
+    /// nothing.
     pub fn lacks_verdict_of(&self, id: &str) -> bool {
         let is_measured = !self.ran.is_empty() || self.hides_what_ran();
         is_measured && !self.ran.contains_key(id) && !self.expectations.contains_key(id)
     }
 
-    /// Begins an update with this catalogue. The first update notes all its cases, so that a run of a few cases does not make
-    /// the others look new.
+    /// Begins an update with this catalogue. The first update notes all its cases, so that a run of a few cases does
+    /// not make the others look new.
     pub(super) fn note_catalogue(&mut self, ids: &std::collections::BTreeSet<&str>) {
         if self.ran.is_empty() {
-            let built_in = ids
-                .iter()
-                .filter(|id| !id.starts_with(OWN) && !id.starts_with(GENERATED));
+            let built_in = ids.iter().filter(|id| !id.starts_with(OWN) && !id.starts_with(GENERATED));
             self.not_run = built_in.map(|id| (*id).to_owned()).collect();
         }
         self.not_run.retain(|id| ids.contains(id.as_str()));
@@ -129,11 +117,8 @@ impl Expectations {
     /// Records that a case ran. `is_conclusive`: its entry now states the result of this run.
     pub(super) fn note_run(&mut self, case: &Case, run: &CaseResult, is_conclusive: bool) {
         if is_conclusive {
-            let recorded = RecordedVerdict {
-                verdict: run.verdict,
-                case_checksum: case_checksum(case),
-                revision: REVISION,
-            };
+            let recorded =
+                RecordedVerdict { verdict: run.verdict, case_checksum: case_checksum(case), revision: REVISION };
             self.ran.insert(case.id.clone(), recorded);
             self.not_run.remove(&case.id);
         } else if !self.ran.contains_key(&case.id) {

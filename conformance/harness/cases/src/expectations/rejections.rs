@@ -1,4 +1,5 @@
-//! A case that expects a rejection must not count as repaired because the service has begun to reject valid requests too.
+//! A case that expects a rejection must not count as repaired because the service has begun to reject valid requests
+//! too.
 
 use std::borrow::Cow;
 
@@ -11,13 +12,10 @@ use crate::verdict::reason::{Reason, ReasonKind};
 use crate::verdict::{CaseResult, Verdict};
 
 impl Expectations {
-    /// The runs, in which a listed case is *not shown* instead of passed if it expects an error that the same operation has newly
-    /// returned for a valid request. That takes strong evidence, and a case in which that operation has never succeeded.
-    pub fn without_doubtful_passes<'r>(
-        &self,
-        runs: &'r [CaseResult],
-        cases: &[Case],
-    ) -> Cow<'r, [CaseResult]> {
+    /// The runs, in which a listed case is *not shown* instead of passed if it expects an error that the same operation
+    /// has newly returned for a valid request. That takes strong evidence, and a case in which that operation has never
+    /// succeeded.
+    pub fn without_doubtful_passes<'r>(&self, runs: &'r [CaseResult], cases: &[Case]) -> Cow<'r, [CaseResult]> {
         let mut checked = Cow::Borrowed(runs);
         for (index, run) in runs.iter().enumerate() {
             if run.verdict == Verdict::Pass
@@ -40,9 +38,7 @@ impl Expectations {
             return None;
         }
         let case = cases.iter().find(|case| case.id == pass.id)?;
-        let mut failed = runs
-            .iter()
-            .filter(|it| it.failure.is_some() && !has_weak_evidence(it, cases));
+        let mut failed = runs.iter().filter(|it| it.failure.is_some() && !has_weak_evidence(it, cases));
         failed.find_map(|other| {
             let known = self.differences.get(&other.id);
             let is_new = |finding: &Finding| !known.is_some_and(|it| it.has(finding));

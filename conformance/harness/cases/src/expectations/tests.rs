@@ -15,12 +15,7 @@ use crate::verdict::{CaseResult, Verdict};
 
 fn run(id: &str, verdict: Verdict) -> CaseResult {
     let differences = vec![Difference::words("/Name", "\"a\"", "\"lb-r1-17-music\"")];
-    let failure = Failure {
-        step: "steps/0 DescribeTable".to_owned(),
-        differences,
-        request: None,
-        answer: None,
-    };
+    let failure = Failure { step: "steps/0 DescribeTable".to_owned(), differences, request: None, answer: None };
     CaseResult {
         reason: (verdict == Verdict::Unsupported).then(|| "UnknownOperationException".into()),
         failure: (verdict == Verdict::Fail).then(|| (&failure).into()),
@@ -30,19 +25,10 @@ fn run(id: &str, verdict: Verdict) -> CaseResult {
 
 /// Rules for a target whose expectation file lists this verdict for the case `a/b`.
 fn rules_expecting(verdict: Verdict) -> Rules {
-    let expected = Expected {
-        verdict,
-        reason: "known".to_owned(),
-    };
-    let expectations = Expectations {
-        expectations: BTreeMap::from([("a/b".to_owned(), expected)]),
-        ..Expectations::default()
-    };
-    Rules {
-        expectations: Some(expectations),
-        wants_everything: true,
-        strict: false,
-    }
+    let expected = Expected { verdict, reason: "known".to_owned() };
+    let expectations =
+        Expectations { expectations: BTreeMap::from([("a/b".to_owned(), expected)]), ..Expectations::default() };
+    Rules { expectations: Some(expectations), wants_everything: true, strict: false }
 }
 
 fn standing(rules: &Rules, run: &CaseResult, weight: Weight) -> Standing {
@@ -57,12 +43,7 @@ fn only_the_listed_verdict_is_expected() {
         (Fail, Pass, Weight::Firm, Standing::Unexpected),
         (Fail, Pass, Weight::Weak, Standing::Unexpected),
         (Fail, Indeterminate, Weight::Firm, Standing::Unsettled),
-        (
-            Indeterminate,
-            Indeterminate,
-            Weight::Firm,
-            Standing::Expected,
-        ),
+        (Indeterminate, Indeterminate, Weight::Firm, Standing::Expected),
     ] {
         let result = standing(&rules_expecting(listed), &run("a/b", found), weight);
         assert_eq!(result, expected, "{listed:?} {found:?} {weight:?}");
@@ -84,10 +65,7 @@ fn a_failure_on_weak_evidence_counts_only_when_strict() {
         (true, Weight::Weak, Standing::Unexpected),
         (false, Weight::Firm, Standing::Unexpected),
     ] {
-        let rules = Rules {
-            strict,
-            ..Rules::default()
-        };
+        let rules = Rules { strict, ..Rules::default() };
         let result = standing(&rules, &run("a/c", Verdict::Fail), weight);
         assert_eq!(result, expected, "{strict} {weight:?}");
     }
@@ -109,13 +87,7 @@ fn case(id: &str) -> Case {
 #[test]
 fn an_update_drops_passes_and_cases_that_no_longer_exist() {
     let mut file = rules_expecting(Verdict::Fail).expectations.unwrap();
-    file.expectations.insert(
-        "gone/x".to_owned(),
-        Expected {
-            verdict: Verdict::Fail,
-            reason: String::new(),
-        },
-    );
+    file.expectations.insert("gone/x".to_owned(), Expected { verdict: Verdict::Fail, reason: String::new() });
     update(&mut file, run("a/b", Verdict::Pass));
     assert!(file.expectations.is_empty());
     assert_eq!(file.measured_on, TODAY);
@@ -134,10 +106,7 @@ fn an_update_keeps_hand_written_reasons() {
 fn a_generated_reason_masks_the_run_specific_name_prefix() {
     let mut file = Expectations::default();
     update(&mut file, run("a/b", Verdict::Fail));
-    assert_eq!(
-        file.expectations["a/b"].reason,
-        "steps/0 DescribeTable: at /Name: expected \"a\", got \"music\""
-    );
+    assert_eq!(file.expectations["a/b"].reason, "steps/0 DescribeTable: at /Name: expected \"a\", got \"music\"");
 }
 
 #[test]
@@ -175,10 +144,7 @@ fn entries_for_user_case_files_survive_runs_without_those_files() {
 #[test]
 fn a_missing_clock_is_not_kept_as_the_reason_of_a_case_that_has_run() {
     let mut file = Expectations::default();
-    let expected = Expected {
-        verdict: Verdict::Unsupported,
-        reason: "needs a movable clock".to_owned(),
-    };
+    let expected = Expected { verdict: Verdict::Unsupported, reason: "needs a movable clock".to_owned() };
     file.expect("file/b", expected, None);
     update(&mut file, run("file/b", Verdict::Unsupported));
     let reason = &file.expectations["file/b"].reason;

@@ -25,8 +25,8 @@ impl Expectations {
         };
     }
 
-    /// Gives each changed finding of a known failure an example that was right before. In a step that has one, the other changes
-    /// are dropped: they are the known items, whose entries depend on all that came back.
+    /// Gives each changed finding of a known failure an example that was right before. In a step that has one, the
+    /// other changes are dropped: they are the known items, whose entries depend on all that came back.
     pub fn show_new_losses(&self, id: &str, failure: &mut Findings, changes: &mut Vec<Change>) {
         let Some(known) = self.wrong_items.get(id) else {
             return;

@@ -8,10 +8,9 @@ use crate::knowledge::table::{Root, TABLE, Topic};
 /// The operations that respond with the description of a table that they create, change or delete.
 const TABLE_CHANGES: [&str; 3] = ["CreateTable", "UpdateTable", "DeleteTable"];
 
-/// One section for each of the [`TABLE_CHANGES`]. The file spreads their rows over several sections, and a row of one may be an exception
-/// to a row of another, so they have to be looked up together.
-static SECTIONS_OF_TABLE_CHANGES: LazyLock<[Section; 3]> =
-    LazyLock::new(|| TABLE_CHANGES.map(joined_section));
+/// One section for each of the [`TABLE_CHANGES`]. The file spreads their rows over several sections, and a row of one
+/// may be an exception to a row of another, so they have to be looked up together.
+static SECTIONS_OF_TABLE_CHANGES: LazyLock<[Section; 3]> = LazyLock::new(|| TABLE_CHANGES.map(joined_section));
 
 fn joined_section(operation: &'static str) -> Section {
     let mut rows = Vec::new();
@@ -24,20 +23,14 @@ fn joined_section(operation: &'static str) -> Section {
     Section {
         topic: Topic::Response,
         subject: "table",
-        roots: vec![Root {
-            name: operation,
-            path: "TableDescription",
-        }],
+        roots: vec![Root { name: operation, path: "TableDescription" }],
         rows,
     }
 }
 
 /// The sections about an operation or a file, each with its root there.
 pub(super) fn sections_of(name: &str) -> impl Iterator<Item = (&'static Section, &'static str)> {
-    let of_recovery = TABLE
-        .sections
-        .iter()
-        .filter(|it| it.topic == Topic::Recovery);
+    let of_recovery = TABLE.sections.iter().filter(|it| it.topic == Topic::Recovery);
     let sections = of_recovery.chain(&*SECTIONS_OF_TABLE_CHANGES);
     sections.filter_map(move |section| {
         let root = section.roots.iter().find(|it| it.name == name)?;

@@ -1,4 +1,5 @@
-//! Walks a response of the service beside that of the model, down to the fields that only one of them has, or whose values differ.
+//! Walks a response of the service beside that of the model, down to the fields that only one of them has, or whose
+//! values differ.
 
 use std::collections::BTreeSet;
 
@@ -34,15 +35,7 @@ pub(super) struct DescribedCall<'c> {
 
 impl<'c> DescribedCall<'c> {
     pub fn new(operation: &'c str, input: &'c Value, step: usize, now_s: f64) -> Self {
-        Self {
-            operation,
-            name: operation,
-            input,
-            step,
-            now_s,
-            open: &[],
-            line_count: None,
-        }
+        Self { operation, name: operation, input, step, now_s, open: &[], line_count: None }
     }
 
     /// Whether the comparison is with the files of an export, and not only with a response.
@@ -130,9 +123,7 @@ impl DescriptionWalk<'_> {
     /// Whether the current field is not compared at all.
     fn is_open(&self) -> bool {
         let is_unknown_to_model = self.call.open.contains(&self.position.name().as_str());
-        let is_open = |row: &KnowledgeRow| {
-            row.class == FieldClass::Undocumented || self.is_too_early_for(row)
-        };
+        let is_open = |row: &KnowledgeRow| row.class == FieldClass::Undocumented || self.is_too_early_for(row);
         is_unknown_to_model || self.row().is_some_and(is_open)
     }
 }

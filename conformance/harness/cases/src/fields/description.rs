@@ -14,46 +14,26 @@ pub(crate) fn description(response: &Value) -> &Value {
 
 /// The status in a description or an entry of a listing.
 pub(super) fn status_of(description: &Value) -> Option<&Value> {
-    let paths = [
-        "/BackupDetails/BackupStatus",
-        "BackupStatus",
-        "ExportStatus",
-        "ImportStatus",
-        "TableStatus",
-    ];
+    let paths = ["/BackupDetails/BackupStatus", "BackupStatus", "ExportStatus", "ImportStatus", "TableStatus"];
     paths.iter().find_map(|it| description.field(it))
 }
 
 /// Whether a status says that work is still going on.
 pub(super) fn is_pending(status: &Value) -> bool {
-    let names = [
-        "CREATING",
-        "IN_PROGRESS",
-        "ENABLING",
-        "UPDATING",
-        "CANCELLING",
-    ];
+    let names = ["CREATING", "IN_PROGRESS", "ENABLING", "UPDATING", "CANCELLING"];
     names.iter().any(|it| status == it)
 }
 
 /// The ARN of what a description or an entry of a listing is about.
 pub(crate) fn arn_of(description: &Value) -> Option<&str> {
-    let paths = [
-        "/BackupDetails/BackupArn",
-        "BackupArn",
-        "ExportArn",
-        "ImportArn",
-        "TableArn",
-    ];
+    let paths = ["/BackupDetails/BackupArn", "BackupArn", "ExportArn", "ImportArn", "TableArn"];
     paths.iter().find_map(|it| description.text(it))
 }
 
 /// The identities with which a model has the account and the region of this ARN.
 pub(crate) fn identities_of(arn: &str) -> Identities {
     match *Vec::from_iter(arn.split(':')) {
-        [_, _, _, region, account, _] if account.len() == 12 => {
-            Identities::new(account, "", region)
-        }
+        [_, _, _, region, account, _] if account.len() == 12 => Identities::new(account, "", region),
         _ => Identities::default(),
     }
 }
@@ -66,11 +46,7 @@ pub(crate) fn source_table(input: &Value) -> Option<&str> {
 
 /// The table that a request makes or changes.
 pub(crate) fn changed_table<'i>(operation: &str, input: &'i Value) -> Option<&'i str> {
-    let paths = [
-        "TargetTableName",
-        "/TableCreationParameters/TableName",
-        "TableName",
-    ];
+    let paths = ["TargetTableName", "/TableCreationParameters/TableName", "TableName"];
     let table = paths.iter().find_map(|it| input.text(it)).map(table_name);
     table.filter(|_| operation != "CreateBackup")
 }

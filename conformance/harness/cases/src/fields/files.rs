@@ -17,12 +17,10 @@ const FILES: &str = "manifest-files.json";
 /// The times of a summary that are valid, in seconds.
 pub fn times_of(summary: Option<&Value>) -> Value {
     let fields = summary.and_then(Value::as_object).into_iter().flatten();
-    let times = fields
-        .filter(|it| it.0.ends_with("Time"))
-        .filter_map(|(name, it)| {
-            let time: jiff::Timestamp = it.as_str()?.parse().ok()?;
-            Some((name.clone(), time.as_millisecond() as f64 / 1e3))
-        });
+    let times = fields.filter(|it| it.0.ends_with("Time")).filter_map(|(name, it)| {
+        let time: jiff::Timestamp = it.as_str()?.parse().ok()?;
+        Some((name.clone(), time.as_millisecond() as f64 / 1e3))
+    });
     times.collect()
 }
 
@@ -60,21 +58,12 @@ fn of_objects(step: usize, document: &Value) -> Vec<Finding> {
         }
     }
     for (section, _) in sections_of(FILES) {
-        for (field, kind) in [
-            ("itemCount", "counts"),
-            ("md5Checksum", "md5s"),
-            ("etag", "etags"),
-        ] {
+        for (field, kind) in [("itemCount", "counts"), ("md5Checksum", "md5s"), ("etag", "etags")] {
             let pointer = format!("/wrong/{kind}");
             if let (Some(row), [key, ..]) = (section.row(field), document.list(&pointer)) {
-                let entry = document
-                    .list("files")
-                    .iter()
-                    .find(|it| it.get("dataFileS3Key") == Some(key));
-                let (wanted, got) = (
-                    format!("that of the data file {key}"),
-                    Got::of(entry.and_then(|it| it.get(field))),
-                );
+                let entry = document.list("files").iter().find(|it| it.get("dataFileS3Key") == Some(key));
+                let (wanted, got) =
+                    (format!("that of the data file {key}"), Got::of(entry.and_then(|it| it.get(field))));
                 let pattern = json!({ "wrong": { kind: [] } });
                 let title = format!("{FILES} has a wrong {field}");
                 report(&title, row.clause, &wanted, got, &pointer, pattern);
@@ -130,9 +119,8 @@ impl Shadow {
             line_count,
             ..DescribedCall::new("DescribeExport", &input, step, self.note_time(env).await?)
         };
-        let counts = [model, shown].map(
-            |it| json!({ "ItemCount": it.get("ItemCount").unwrap_or(line_count.unwrap_or(it)) }),
-        );
+        let counts =
+            [model, shown].map(|it| json!({ "ItemCount": it.get("ItemCount").unwrap_or(line_count.unwrap_or(it)) }));
         for (section, _) in sections_of(call.operation) {
             let mut walk = self.walk(call, section, &["description"], [model, shown], &mut found);
             walk.compare(counts.first(), counts.last());
@@ -145,10 +133,7 @@ impl Shadow {
             walk.compare(own.as_ref(), other.as_ref());
         }
         let (records, latency_s) = (document.list("records"), self.memory.latency_s);
-        let times = || {
-            self.writes
-                .first_wrong_time(step, model, records, latency_s)
-        };
+        let times = || self.writes.first_wrong_time(step, model, records, latency_s);
         let times = (!records.is_empty()).then(times);
         Ok([Ok(found)].into_iter().chain(times).collect())
     }

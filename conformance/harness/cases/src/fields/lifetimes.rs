@@ -1,5 +1,6 @@
-//! A SYSTEM backup expires after 35 days or after its table's recovery period, and lasts until the expiry that it reports
-//! (SYSTEM-BACKUP-005). The model always keeps it for 35 days, so its responses do not say what the service has to show.
+//! A SYSTEM backup expires after 35 days or after its table's recovery period, and lasts until the expiry that it
+//! reports (SYSTEM-BACKUP-005). The model always keeps it for 35 days, so its responses do not say what the service has
+//! to show.
 
 use std::collections::BTreeMap;
 
@@ -39,10 +40,7 @@ impl Lifetimes {
         let period_s = self.periods_s.get(summary.text("TableId").unwrap_or(""));
         let mut lifetimes_s = Vec::from_iter(period_s.copied().filter(|it| *it < RETENTION_S));
         lifetimes_s.push(RETENTION_S);
-        let backup = SystemBackup {
-            created_s,
-            lifetimes_s,
-        };
+        let backup = SystemBackup { created_s, lifetimes_s };
         self.backups.insert(arn.to_owned(), backup);
     }
 
@@ -58,8 +56,7 @@ impl Shadow {
     pub(super) async fn note_period(&mut self, table: &str) -> Option<()> {
         let input = json!({ "TableName": table });
         let recovery = self.ask("DescribeContinuousBackups", &input).await?;
-        let pointer =
-            "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
+        let pointer = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
         let period_s = recovery.at(pointer).as_f64()? * DAY_S;
         let id = self.describe_table(table).await.text("TableId")?.to_owned();
         self.memory.lifetimes.periods_s.insert(id, period_s);
@@ -75,9 +72,7 @@ impl DescriptionWalk<'_> {
             return Some(Wrong::new("a time", json!({ "$type": "number" })));
         };
         let late_s = LAG_S + self.memory.latency_s + TOLERANCE_S;
-        let expiries_s = |lifetime_s: f64| {
-            created_s + lifetime_s - TOLERANCE_S..=created_s + lifetime_s + late_s
-        };
+        let expiries_s = |lifetime_s: f64| created_s + lifetime_s - TOLERANCE_S..=created_s + lifetime_s + late_s;
         let backup = self.memory.lifetimes.backups.get_mut(self.described.arn);
         let lifetimes_s = match &backup {
             Some(backup) => backup.lifetimes_s.clone(),
@@ -96,11 +91,7 @@ impl DescriptionWalk<'_> {
         };
         // The test that is written from this finding has to accept each lawful expiry too.
         let (mut words, mut patterns, mut variables) = (Vec::new(), Vec::new(), Vec::new());
-        for (lifetime_s, name) in lifetimes_s
-            .into_iter()
-            .rev()
-            .zip(["expiry", "early_expiry"])
-        {
+        for (lifetime_s, name) in lifetimes_s.into_iter().rev().zip(["expiry", "early_expiry"]) {
             let (from_s, to_s) = expiries_s(lifetime_s).into_inner();
             words.push(format!("from {from_s:.0} to {to_s:.0}"));
             let radius_s = (LAG_S + TEST_LATENCY_S) / 2.0 + TOLERANCE_S;
@@ -112,9 +103,6 @@ impl DescriptionWalk<'_> {
             [only] => only.clone(),
             _ => json!({ "$one_of": patterns }),
         };
-        Some(Wrong {
-            variables,
-            ..Wrong::new(format!("a time {}", words.join(", or ")), pattern)
-        })
+        Some(Wrong { variables, ..Wrong::new(format!("a time {}", words.join(", or ")), pattern) })
     }
 }

@@ -37,10 +37,7 @@ struct Page<'p> {
 impl<'p> Page<'p> {
     fn of(call: DescribedCall<'p>, response: &'p Value) -> Option<Self> {
         let (section, _) = sections_of(call.operation).next()?;
-        let row = section
-            .rows
-            .iter()
-            .find(|it| it.class == FieldClass::Entries)?;
+        let row = section.rows.iter().find(|it| it.class == FieldClass::Entries)?;
         let (arn_field, size_clause) = match section.subject {
             "backup" => ("BackupArn", "LIST-BACKUPS-012"),
             "export" => ("ExportArn", "EXPORT-API-013"),
@@ -51,16 +48,7 @@ impl<'p> Page<'p> {
             _ => ("NextToken", "NextToken"),
         };
         let entries = response.list(row.path);
-        Some(Self {
-            call,
-            section,
-            row,
-            entries,
-            arn_field,
-            cursor_field,
-            start_field,
-            size_clause,
-        })
+        Some(Self { call, section, row, entries, arn_field, cursor_field, start_field, size_clause })
     }
 
     /// The operation that describes an entry.
@@ -76,9 +64,7 @@ impl<'p> Page<'p> {
 
     /// What its length should have been, if it is longer than the request allows.
     fn wrong_length(&self) -> Option<Wrong> {
-        let limit = LIMITS
-            .iter()
-            .find_map(|it| self.call.input.get(it)?.as_u64())?;
+        let limit = LIMITS.iter().find_map(|it| self.call.input.get(it)?.as_u64())?;
         if self.entries.len() as u64 <= limit {
             return None;
         }
@@ -106,20 +92,13 @@ impl Shadow {
     }
 
     /// No response announces a SYSTEM backup, so it is paired with the model's if each has just one that is new.
-    fn new_system_backup<'e>(
-        &self,
-        models: &'e [Value],
-        shown: &'e [Value],
-    ) -> Option<(&'e Value, &'e Value)> {
+    fn new_system_backup<'e>(&self, models: &'e [Value], shown: &'e [Value]) -> Option<(&'e Value, &'e Value)> {
         let only = |entries: &'e [Value], is_known: &dyn Fn(&str) -> bool| {
-            let is_new = |it: &&Value| {
-                it.is("BackupType", "SYSTEM") && arn_of(it).is_some_and(|it| !is_known(it))
-            };
+            let is_new = |it: &&Value| it.is("BackupType", "SYSTEM") && arn_of(it).is_some_and(|it| !is_known(it));
             let mut new = entries.iter().filter(is_new);
             new.next().filter(|_| new.next().is_none())
         };
-        only(models, &|it| self.memory.arn(it).is_some())
-            .zip(only(shown, &|it| self.memory.arns.contains_key(it)))
+        only(models, &|it| self.memory.arn(it).is_some()).zip(only(shown, &|it| self.memory.arns.contains_key(it)))
     }
 
     /// The rule by which the jobs of one table are listed, if this one is of a table that has since been deleted.
@@ -134,16 +113,11 @@ impl Shadow {
         let response = self.ask(&page.describing_operation(), &input).await?;
         let job = description(&response);
         let table = self.describe_table(listed_table).await;
-        let is_earlier =
-            job.is("TableArn", listed_table) && job.get("TableId") != table.get("TableId");
+        let is_earlier = job.is("TableArn", listed_table) && job.get("TableId") != table.get("TableId");
         is_earlier.then_some(clause)
     }
 
-    pub(super) async fn compare_listing(
-        &mut self,
-        call: DescribedCall<'_>,
-        response: &Value,
-    ) -> Differences {
+    pub(super) async fn compare_listing(&mut self, call: DescribedCall<'_>, response: &Value) -> Differences {
         let page = &Page::of(call, response).ok_or(UnknownToModel)?;
         let models = self.entries_of_model(page).await.ok_or(UnknownToModel)?;
         let mut found = Vec::new();
@@ -180,29 +154,21 @@ impl Shadow {
         Ok(found)
     }
 
-    /// Compares the fields of each entry that the model lists too. Returns the model's ARNs of those that must not be listed.
+    /// Compares the fields of each entry that the model lists too. Returns the model's ARNs of those that must not be
+    /// listed.
     async fn compare_entries(
         &mut self,
         page: &Page<'_>,
         models: &[Value],
         found: &mut Vec<Finding>,
     ) -> Result<Vec<String>, NotCompared> {
-        let &Page {
-            call, arn_field, ..
-        } = page;
-        let new_pair = call
-            .input
-            .get("TableName")
-            .and(self.new_system_backup(models, page.entries));
+        let &Page { call, arn_field, .. } = page;
+        let new_pair = call.input.get("TableName").and(self.new_system_backup(models, page.entries));
         let mut extra = Vec::new();
         for (index, shown) in page.entries.iter().enumerate() {
-            let known_arn = shown
-                .text(arn_field)
-                .and_then(|it| self.memory.arns.get(it));
+            let known_arn = shown.text(arn_field).and_then(|it| self.memory.arns.get(it));
             let known = known_arn.and_then(|arn| models.iter().find(|it| it.is(arn_field, arn)));
-            let new = new_pair
-                .filter(|(_, entry)| *entry == shown)
-                .map(|(model, _)| model);
+            let new = new_pair.filter(|(_, entry)| *entry == shown).map(|(model, _)| model);
             let Some(model) = known.or(new) else {
                 if let Some(arn) = known_arn
                     && !page.has_time_filter()
@@ -229,8 +195,7 @@ impl Shadow {
             };
             let list = Part::Field(page.row.path.to_owned());
             let mut walk = self.walk(call, page.section, &[], [model, shown], found);
-            walk.variables
-                .extend(source.map(|it| ("listed".to_owned(), it)));
+            walk.variables.extend(source.map(|it| ("listed".to_owned(), it)));
             walk.position.parts = vec![list, Part::Element(index, selector)];
             walk.compare(Some(model), Some(shown));
         }
@@ -240,22 +205,11 @@ impl Shadow {
     /// Whether the model has lost an entry that nobody has deleted. The service may list it a little longer.
     async fn has_expired(&self, page: &Page<'_>, arn: &str) -> bool {
         let input = json!({ page.arn_field: arn });
-        !self.deleted.contains(arn)
-            && self
-                .ask(&page.describing_operation(), &input)
-                .await
-                .is_none()
+        !self.deleted.contains(arn) && self.ask(&page.describing_operation(), &input).await.is_none()
     }
 
     /// Adds a finding about the list as a whole.
-    fn report_list(
-        &mut self,
-        page: &Page<'_>,
-        how: How,
-        wrong: Wrong,
-        shown: &Value,
-        found: &mut Vec<Finding>,
-    ) {
+    fn report_list(&mut self, page: &Page<'_>, how: How, wrong: Wrong, shown: &Value, found: &mut Vec<Finding>) {
         let mut walk = self.walk(page.call, page.section, &[], [&Value::Null; 2], found);
         walk.position.parts = vec![Part::Field(page.row.path.to_owned())];
         walk.report(page.row, how, wrong, Some(shown));

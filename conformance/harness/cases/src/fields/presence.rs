@@ -45,10 +45,7 @@ impl DescriptionWalk<'_> {
         // The service may have the field. Some classes say what it can be, without a value of the model.
         let is_bounded = |row: &&KnowledgeRow| {
             let has_own_row = row.path == self.position.path();
-            let has_bounds = matches!(
-                row.class,
-                FieldClass::Statistic | FieldClass::Past | FieldClass::Text
-            );
+            let has_bounds = matches!(row.class, FieldClass::Statistic | FieldClass::Past | FieldClass::Text);
             has_own_row && has_bounds && !shown.is_object()
         };
         if let Some(row) = self.row().filter(is_bounded)
@@ -76,8 +73,7 @@ impl DescriptionWalk<'_> {
     fn counts_as_absent(&self, value: &Value, holder: Holder) -> bool {
         let name = self.position.name();
         // Only a table that is not provisioned is known to have a summary of its billing.
-        let is_default_billing =
-            name == "BillingMode" && self.section.subject == "table" && value == "PROVISIONED";
+        let is_default_billing = name == "BillingMode" && self.section.subject == "table" && value == "PROVISIONED";
         // A service may leave out a whole setting that is off, but not the status in one that it shows.
         let is_missing_status = holder == Holder::Model && value == "DISABLED";
         let is_empty = says_nothing(&name, value) && !is_missing_status;

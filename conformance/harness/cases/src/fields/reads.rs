@@ -1,4 +1,5 @@
-//! Compares the service's description of a table, a backup, an export or an import with the model's, once it is no longer in progress.
+//! Compares the service's description of a table, a backup, an export or an import with the model's, once it is no
+//! longer in progress.
 
 use std::sync::Arc;
 
@@ -32,16 +33,10 @@ impl Shadow {
         }
         let shown = answer.json.as_ref().ok_or(UnusableResponse)?;
         let status = status_of(description(shown));
-        let named = ["BackupArn", "ExportArn", "ImportArn"]
-            .iter()
-            .find_map(|it| input.text(it));
+        let named = ["BackupArn", "ExportArn", "ImportArn"].iter().find_map(|it| input.text(it));
         let subject = named.and_then(|it| self.memory.arns.get(it)).cloned();
-        let has_ended = subject
-            .as_ref()
-            .is_some_and(|it| self.memory.ended.contains_key(it));
-        let is_system_backup = subject
-            .as_ref()
-            .is_some_and(|it| self.system_backups.contains(it));
+        let has_ended = subject.as_ref().is_some_and(|it| self.memory.ended.contains_key(it));
+        let is_system_backup = subject.as_ref().is_some_and(|it| self.system_backups.contains(it));
         let must_exist = has_ended || is_system_backup;
         let may_reject = !must_exist || answer.is_throttle() || answer.not_implemented().is_some();
         if let Some(finding) = invalid_listing(operation, step, answer) {
@@ -84,13 +79,9 @@ impl Shadow {
         }
         let mut all = vec![Ok(self.compare_description(call, &mut model, shown)?)];
         if operation == "DescribeBackup" && !has_ended {
-            all.push(
-                self.writes
-                    .wrong_count(step, description(&model), description(shown)),
-            );
+            all.push(self.writes.wrong_count(step, description(&model), description(shown)));
         }
-        let is_final =
-            |it: &&Value| matches!(it.as_str(), Some("AVAILABLE" | "COMPLETED" | "FAILED"));
+        let is_final = |it: &&Value| matches!(it.as_str(), Some("AVAILABLE" | "COMPLETED" | "FAILED"));
         if let Some((subject, status)) = subject.zip(status.filter(is_final)) {
             let end = (status.clone(), now_s);
             self.memory.ended.entry(subject).or_insert(end);
@@ -99,18 +90,11 @@ impl Shadow {
     }
 
     /// Compares two successful responses.
-    fn compare_description(
-        &mut self,
-        call: DescribedCall<'_>,
-        model: &mut Value,
-        shown: &Value,
-    ) -> Differences {
+    fn compare_description(&mut self, call: DescribedCall<'_>, model: &mut Value, shown: &Value) -> Differences {
         let is_of_table = call.operation == "DescribeTable";
         let mut open = self.open_fields(call.input);
         let mut is_imported = false;
-        let copy = self
-            .copies
-            .remove(source_table(call.input).unwrap_or_default());
+        let copy = self.copies.remove(source_table(call.input).unwrap_or_default());
         if is_of_table && let Some(copy) = copy {
             open = copy.open;
             is_imported = copy.summary.is_none();
@@ -123,10 +107,7 @@ impl Shadow {
             }
         }
         open.extend(undetermined_fields(model, shown));
-        let call = DescribedCall {
-            open: &open,
-            ..call
-        };
+        let call = DescribedCall { open: &open, ..call };
         let mut found = self.compare_responses(call, [&*model, shown]);
         for finding in found.iter_mut().filter(|_| is_of_table) {
             fit_to_copy(finding, is_imported);
@@ -148,15 +129,15 @@ fn undetermined_fields(model: &Value, shown: &Value) -> Vec<&'static str> {
         fields.extend(["ProcessedItemCount", "ImportedItemCount", "ErrorCount"]);
     }
     // A new table may say DISABLED for a while, in which its recovery cannot be turned on (PITR-CFG-002).
-    let recovery =
-        "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
+    let recovery = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus";
     if model.is(recovery, "DISABLED") {
         fields.push("ContinuousBackupsStatus");
     }
     fields
 }
 
-/// The finding if a listing is called invalid. No state of the service explains that, so it counts wherever the model accepts the request.
+/// The finding if a listing is called invalid. No state of the service explains that, so it counts wherever the model
+/// accepts the request.
 fn invalid_listing(operation: &str, step: usize, answer: &Answer) -> Option<Finding> {
     if answer.error() != Some("ValidationException") || answer.not_implemented().is_some() {
         return None;
@@ -190,10 +171,7 @@ fn rejection(call: DescribedCall<'_>, answer: &Answer) -> Option<Finding> {
         _ => return None,
     };
     let assertion = Assertion {
-        title: format!(
-            "{} rejects an ARN that it has described before",
-            call.operation
-        ),
+        title: format!("{} rejects an ARN that it has described before", call.operation),
         topic: call.operation.to_owned(),
         may_follow_loss: true,
         step: call.step,
@@ -216,11 +194,7 @@ fn fit_to_copy(finding: &mut Finding, is_imported: bool) {
     let Some(assertion) = finding.assertion.as_mut().map(Arc::make_mut) else {
         return;
     };
-    let kind = if is_imported {
-        "an imported"
-    } else {
-        "a restored"
-    };
+    let kind = if is_imported { "an imported" } else { "a restored" };
     let name = format!("DescribeTable of {kind} table");
     assertion.title = assertion.title.replacen("DescribeTable", &name, 1);
     if is_imported && finding.clause.is_some() {

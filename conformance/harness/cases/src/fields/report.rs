@@ -8,7 +8,8 @@ use super::{Assertion, VariableSource};
 use crate::finding::{Finding, Got, Wanted};
 use crate::knowledge::changes::changes_of;
 
-/// The member of the document of an `export` step that has its summary, and the one that has the summary's times in seconds.
+/// The member of the document of an `export` step that has its summary, and the one that has the summary's times in
+/// seconds.
 const SUMMARY: &str = "summary";
 const TIMES_OF_SUMMARY: &str = "times";
 
@@ -52,20 +53,11 @@ pub(super) struct Wrong {
 
 impl Wrong {
     pub fn new(wanted: impl Into<String>, pattern: Value) -> Self {
-        Self {
-            wanted: wanted.into(),
-            pattern,
-            value: Value::Null,
-            variables: Vec::new(),
-            clause: None,
-        }
+        Self { wanted: wanted.into(), pattern, value: Value::Null, variables: Vec::new(), clause: None }
     }
 
     pub fn by(self, clause: &'static str) -> Self {
-        Self {
-            clause: Some(clause),
-            ..self
-        }
+        Self { clause: Some(clause), ..self }
     }
 
     pub fn with(mut self, name: &str, source: VariableSource) -> Self {
@@ -77,8 +69,8 @@ impl Wrong {
 impl DescriptionWalk<'_> {
     /// Adds a finding about the current field, where the service has `shown` this.
     pub fn report(&mut self, row: &KnowledgeRow, how: How, wrong: Wrong, shown: Option<&Value>) {
-        let is_of_restore_to_time = self.call.operation == "RestoreTableToPointInTime"
-            && self.position.member() == "RestoreSummary";
+        let is_of_restore_to_time =
+            self.call.operation == "RestoreTableToPointInTime" && self.position.member() == "RestoreSummary";
         let clause = match is_of_restore_to_time {
             true => "PITR-RESTORE-012",
             false => wrong.clause.unwrap_or(row.clause),
@@ -97,20 +89,14 @@ impl DescriptionWalk<'_> {
             ..self.assertion(how, pattern)
         };
         let (pointer, got) = (self.position.pointer(), Got::of(shown));
-        self.found
-            .push(finding(&pointer, clause, wrong.wanted, got, assertion));
+        self.found.push(finding(&pointer, clause, wrong.wanted, got, assertion));
     }
 
     /// Adds a finding about a member that the API does not have, and that no rule is about.
     pub fn report_unknown_member(&mut self, shown: &Value) {
         let of_root = self.position.pattern_of_root(json!({ "$any": true }));
-        let pattern = self
-            .position
-            .pattern_of_response(json!({ "$not": of_root }));
-        let assertion = Assertion {
-            variables: self.variables.clone(),
-            ..self.assertion(How::Extra, pattern)
-        };
+        let pattern = self.position.pattern_of_response(json!({ "$not": of_root }));
+        let assertion = Assertion { variables: self.variables.clone(), ..self.assertion(How::Extra, pattern) };
         let pointer = self.position.pointer();
         self.found.push(Finding {
             assertion: Some(assertion.into()),
@@ -159,14 +145,9 @@ impl DescriptionWalk<'_> {
         changes_of(self.call.operation).any(|it| it.member == self.position.member())
     }
 
-    /// The pattern for a response that is not wrong in the way that this one is. Unlike `wanted`, it accepts every state of a change.
-    fn pattern_against(
-        &self,
-        row: &KnowledgeRow,
-        how: How,
-        wanted: Value,
-        shown: Option<&Value>,
-    ) -> Value {
+    /// The pattern for a response that is not wrong in the way that this one is. Unlike `wanted`, it accepts every
+    /// state of a change.
+    fn pattern_against(&self, row: &KnowledgeRow, how: How, wanted: Value, shown: Option<&Value>) -> Value {
         let flaw = match (how, shown) {
             (How::WrongElements, Some(selectors)) => json!({ "$unordered": selectors }),
             (How::Wrong, Some(value)) if row.class == FieldClass::Equal => self.template(value),
@@ -174,18 +155,11 @@ impl DescriptionWalk<'_> {
             (_, None) => json!({ "$not": wanted }),
         };
         let of_root = self.position.pattern_of_root(flaw);
-        self.position
-            .pattern_of_response(json!({ "$not": of_root }))
+        self.position.pattern_of_response(json!({ "$not": of_root }))
     }
 }
 
-pub(super) fn finding(
-    pointer: &str,
-    clause: &str,
-    wanted: String,
-    got: Got,
-    assertion: Assertion,
-) -> Finding {
+pub(super) fn finding(pointer: &str, clause: &str, wanted: String, got: Got, assertion: Assertion) -> Finding {
     Finding {
         clause: Some(clause.to_owned()),
         assertion: Some(assertion.into()),

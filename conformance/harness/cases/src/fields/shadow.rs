@@ -1,7 +1,7 @@
 //! Keeps a reference model in step with the service.
 //!
-//! Whether a request should have been accepted is for the steps to judge. Where the two disagree about that, or an outcome is
-//! unknown, the table is *stale*: nothing more that is made from it is compared.
+//! Whether a request should have been accepted is for the steps to judge. Where the two disagree about that, or an
+//! outcome is unknown, the table is *stale*: nothing more that is made from it is compared.
 
 mod change;
 mod flaw;
@@ -68,8 +68,8 @@ pub struct Shadow {
     pub(super) deleted: BTreeSet<String>,
     flaws: Vec<Flaw>,
     reported: BTreeSet<String>,
-    /// Whether the runner has sent other requests for the current one, as after a fault. Its response may then be that of a
-    /// retry with another token, or put together. It says what was made, and is not judged.
+    /// Whether the runner has sent other requests for the current one, as after a fault. Its response may then be that
+    /// of a retry with another token, or put together. It says what was made, and is not judged.
     pub is_disturbed: bool,
 }
 
@@ -103,9 +103,7 @@ impl Shadow {
         if request.caller != Caller::Own || Access::of(&request.operation) != Access::Change {
             return;
         }
-        let is_retry = |it: &Unsettled| {
-            it.request.operation == request.operation && it.request.body == request.body
-        };
+        let is_retry = |it: &Unsettled| it.request.operation == request.operation && it.request.body == request.body;
         if !self.unsettled.as_ref().is_some_and(is_retry) {
             self.settle().await;
             let (request, sent_s) = (request.clone(), self.note_time(env).await.ok());
@@ -126,8 +124,7 @@ impl Shadow {
     }
 
     fn make_stale(&mut self, operation: &str, input: &Value) {
-        self.stale_tables
-            .extend(changed_table(operation, input).map(str::to_owned));
+        self.stale_tables.extend(changed_table(operation, input).map(str::to_owned));
     }
 
     /// Takes the last response to a request. One that describes neither a table nor a recovery gets no comparison.
@@ -176,11 +173,7 @@ impl Shadow {
     }
 
     /// Compares the responses of the model and the service by the sections about their operation.
-    pub(super) fn compare_responses(
-        &mut self,
-        call: DescribedCall<'_>,
-        responses: [&Value; 2],
-    ) -> Vec<Finding> {
+    pub(super) fn compare_responses(&mut self, call: DescribedCall<'_>, responses: [&Value; 2]) -> Vec<Finding> {
         let [model, shown] = responses.map(description);
         let mut found = Vec::new();
         for (section, root) in sections_of(call.operation) {
@@ -208,10 +201,7 @@ impl Shadow {
             call,
             section,
             described: Described::by(model, shown),
-            position: Position {
-                root: root.iter().map(|it| (*it).to_owned()).collect(),
-                parts: Vec::new(),
-            },
+            position: Position { root: root.iter().map(|it| (*it).to_owned()).collect(), parts: Vec::new() },
             variables: Vec::new(),
             found,
         }

@@ -50,10 +50,7 @@ pub(super) struct Memory {
 
 impl Memory {
     pub fn of_case(prefix: &str) -> Self {
-        Self {
-            prefix: prefix.to_owned(),
-            ..Self::default()
-        }
+        Self { prefix: prefix.to_owned(), ..Self::default() }
     }
 
     fn identity(&self, name: &str, model: &str) -> Option<&KnownValue> {
@@ -84,9 +81,7 @@ fn find_in(input: &Value, name: &str) -> Option<String> {
     let fields = input.as_object()?;
     match fields.contains_key(name) {
         true => Some(format!("/{name}")),
-        false => {
-            (fields.iter()).find_map(|(outer, it)| Some(format!("/{outer}{}", find_in(it, name)?)))
-        }
+        false => (fields.iter()).find_map(|(outer, it)| Some(format!("/{outer}{}", find_in(it, name)?))),
     }
 }
 
@@ -119,15 +114,8 @@ impl DescriptionWalk<'_> {
     /// A value of the model as a pattern. Outside lists, the shrinker can ask the model again after each edit.
     fn literal(&self, model: &Value) -> Wrong {
         let value = self.template(model);
-        let pattern = if self.position.is_in_list() {
-            value.clone()
-        } else {
-            FROM_MODEL.into()
-        };
-        Wrong {
-            value,
-            ..Wrong::new(model.to_string(), pattern)
-        }
+        let pattern = if self.position.is_in_list() { value.clone() } else { FROM_MODEL.into() };
+        Wrong { value, ..Wrong::new(model.to_string(), pattern) }
     }
 
     /// A value without the names of this run.
@@ -138,24 +126,16 @@ impl DescriptionWalk<'_> {
         }
     }
 
-    pub fn compare_values(
-        &mut self,
-        row: &KnowledgeRow,
-        model: &Value,
-        shown: &Value,
-    ) -> Option<Wrong> {
+    pub fn compare_values(&mut self, row: &KnowledgeRow, model: &Value, shown: &Value) -> Option<Wrong> {
         let name = self.position.name();
         let name = name.as_str();
         match row.class {
             FieldClass::Equal | FieldClass::Count => {
-                let is_passing =
-                    name.ends_with("Status") && (is_pending(shown) || is_pending(model));
+                let is_passing = name.ends_with("Status") && (is_pending(shown) || is_pending(model));
                 (!is_same(model, shown, 0.0) && !is_passing).then(|| self.literal(model))
             }
             FieldClass::Status => self.compare_statuses(name, model, shown),
-            FieldClass::Text => {
-                (!shown.is_string()).then(|| Wrong::new("a text", json!({ "$type": "string" })))
-            }
+            FieldClass::Text => (!shown.is_string()).then(|| Wrong::new("a text", json!({ "$type": "string" }))),
             FieldClass::Past => self.compare_with_present(shown),
             FieldClass::Statistic => {
                 let is_size = shown.as_f64().is_some_and(|it| it >= 0.0);
@@ -164,21 +144,14 @@ impl DescriptionWalk<'_> {
             FieldClass::Lines => {
                 let count = self.call.line_count.filter(|it| !is_same(it, shown, 0.0))?;
                 let wanted = format!("{count}, the number of lines in the data files");
-                Some(Wrong {
-                    wanted,
-                    ..self.literal(count)
-                })
+                Some(Wrong { wanted, ..self.literal(count) })
             }
             FieldClass::Key => {
                 let (arn, source) = self.memory.arn(self.described.arn)?;
                 let with_id = |id| Some(model.as_str()?.replace(id_of(self.described.arn), id));
                 let key = Value::from(with_id(id_of(arn))?);
-                let id =
-                    VariableSource::Before(self.call.step, json!({ "$last": ["${export}", "/"] }));
-                let wrong = Wrong::new(
-                    key.to_string(),
-                    self.template(&with_id("${export_id}")?.into()),
-                );
+                let id = VariableSource::Before(self.call.step, json!({ "$last": ["${export}", "/"] }));
+                let wrong = Wrong::new(key.to_string(), self.template(&with_id("${export_id}")?.into()));
                 (key != *shown).then(|| wrong.with("export", source.clone()).with("export_id", id))
             }
             // The label of a stream is a time of unknown precision, which two streams may share.
@@ -218,8 +191,7 @@ impl DescriptionWalk<'_> {
             _ => json!(["IN_PROGRESS", "COMPLETED", "FAILED"]),
         };
         let words = Vec::from_iter(elements(&allowed).iter().map(Value::to_string)).join(" or ");
-        (!elements(&allowed).contains(shown))
-            .then(|| Wrong::new(words, json!({ "$one_of": allowed })))
+        (!elements(&allowed).contains(shown)).then(|| Wrong::new(words, json!({ "$one_of": allowed })))
     }
 
     /// The model cannot know when the service has dated a change, but that is over.
@@ -233,17 +205,14 @@ impl DescriptionWalk<'_> {
         Some(Wrong::new(format!("a time until {now_s:.0}"), pattern).with("latest", latest))
     }
 
-    /// Identifies the fact that a field shows. Several fields can show one fact, as a table's creation time is in its backups too.
+    /// Identifies the fact that a field shows. Several fields can show one fact, as a table's creation time is in its
+    /// backups too.
     fn memory_key(&self, class: FieldClass, name: &str, model: &Value) -> (String, String) {
-        let value = model
-            .as_str()
-            .map_or_else(|| model.to_string(), str::to_owned);
+        let value = model.as_str().map_or_else(|| model.to_string(), str::to_owned);
         let (kind, owner) = match (class, name) {
             (FieldClass::Arn, _) => ("arn", value.as_str()),
             (FieldClass::Id, _) => ("id", value.as_str()),
-            (_, "CreationDateTime" | "TableCreationDateTime") => {
-                ("table time", self.described.table_id)
-            }
+            (_, "CreationDateTime" | "TableCreationDateTime") => ("table time", self.described.table_id),
             (_, "BackupCreationDateTime") => ("backup time", self.described.arn),
             (_, "RestoreDateTime") => match self.described.source_backup {
                 Some(backup) => ("backup time", backup),
@@ -261,27 +230,17 @@ impl DescriptionWalk<'_> {
     }
 
     /// The service chooses these values. Wherever the model repeats its own, the service has to repeat its own.
-    fn compare_with_known(
-        &mut self,
-        class: FieldClass,
-        name: &str,
-        model: &Value,
-        shown: &Value,
-    ) -> Option<Wrong> {
+    fn compare_with_known(&mut self, class: FieldClass, name: &str, model: &Value, shown: &Value) -> Option<Wrong> {
         let call = self.call;
         let key = self.memory_key(class, name, model);
-        let given = find_in(call.input, name)
-            .filter(|_| matches!(class, FieldClass::Kept | FieldClass::Time));
+        let given = find_in(call.input, name).filter(|_| matches!(class, FieldClass::Kept | FieldClass::Time));
         let given = given.and_then(|pointer| {
             let value = call.input.pointer(&pointer)?.clone();
             let source = VariableSource::Request(call.step, pointer);
             Some(KnownValue { value, source })
         });
         if let Some(known) = given.or_else(|| self.memory.known.get(&key).cloned()) {
-            self.memory
-                .known
-                .entry(key)
-                .or_insert_with(|| known.clone());
+            self.memory.known.entry(key).or_insert_with(|| known.clone());
             let (tolerance, pattern) = match class {
                 FieldClass::Time => (1.0, json!({ "$near": ["${original}", 1] })),
                 _ => (0.0, json!("${original}")),
@@ -291,30 +250,20 @@ impl DescriptionWalk<'_> {
                 _ => "the request".to_owned(),
             };
             let wrong = || Wrong::new(format!("{}, as in {origin}", known.value), pattern);
-            return (!is_same(&known.value, shown, tolerance))
-                .then(|| wrong().with("original", known.source.clone()));
+            return (!is_same(&known.value, shown, tolerance)).then(|| wrong().with("original", known.source.clone()));
         }
         let wrong = match class {
             FieldClass::Time => self.compare_times(name, model, shown),
-            FieldClass::Arn => self
-                .compare_new_arns(model, shown)
-                .or_else(|| self.repeated(&key.0, shown)),
+            FieldClass::Arn => self.compare_new_arns(model, shown).or_else(|| self.repeated(&key.0, shown)),
             FieldClass::Id => self.repeated(&key.0, shown),
             _ => None,
         };
         if let (FieldClass::Arn, Some(arn)) = (class, shown.as_str()) {
-            self.memory
-                .arns
-                .entry(arn.to_owned())
-                .or_insert_with(|| key.1.clone());
+            self.memory.arns.entry(arn.to_owned()).or_insert_with(|| key.1.clone());
         }
         // A wrong time says nothing about what later responses have to show, and no call returns a manifest.
         if (class != FieldClass::Time || wrong.is_none()) && !call.is_of_files() {
-            let source = VariableSource::Response(
-                call.step,
-                call.operation.to_owned(),
-                self.position.pointer(),
-            );
+            let source = VariableSource::Response(call.step, call.operation.to_owned(), self.position.pointer());
             let value = shown.clone();
             self.memory.known.insert(key, KnownValue { value, source });
         }
@@ -326,12 +275,10 @@ impl DescriptionWalk<'_> {
         let end = if wanted.ends_with('/') { "" } else { "$" };
         let pattern = json!({ "$regex": self.template(&format!(":{wanted}{end}").into()) });
         let wrong = Wrong::new(format!("an ARN with :{wanted}"), pattern);
-        (shown.as_str().and_then(resource) != Some(wanted)).then(|| {
-            match wanted.rsplit('/').nth(1) {
-                Some("backup") => wrong.by("VALIDATION-006"),
-                Some("export" | "import") => wrong.by("VALIDATION-007"),
-                _ => wrong,
-            }
+        (shown.as_str().and_then(resource) != Some(wanted)).then(|| match wanted.rsplit('/').nth(1) {
+            Some("backup") => wrong.by("VALIDATION-006"),
+            Some("export" | "import") => wrong.by("VALIDATION-007"),
+            _ => wrong,
         })
     }
 
@@ -339,10 +286,7 @@ impl DescriptionWalk<'_> {
     fn repeated(&self, kind: &str, shown: &Value) -> Option<Wrong> {
         let mut earlier = self.memory.known.iter();
         let (_, earlier) = earlier.find(|(key, it)| key.0 == kind && it.value == *shown)?;
-        let wrong = Wrong::new(
-            "a new value, and not that of an earlier response",
-            json!({ "$not": "${earlier}" }),
-        );
+        let wrong = Wrong::new("a new value, and not that of an earlier response", json!({ "$not": "${earlier}" }));
         Some(wrong.with("earlier", earlier.source.clone()))
     }
 
@@ -355,9 +299,7 @@ impl DescriptionWalk<'_> {
         let change = self.memory.step_at(model_s);
         let (early_s, late_s) = match name {
             "EarliestRestorableDateTime" => (change.map_or(LAG_S, |_| 0.0), 0.0),
-            "LatestRestorableDateTime" | "ExportToTime" | "exportToTime" | "RestoreDateTime" => {
-                (LAG_S, 0.0)
-            }
+            "LatestRestorableDateTime" | "ExportToTime" | "exportToTime" | "RestoreDateTime" => (LAG_S, 0.0),
             _ => (0.0, now_s - model_s),
         };
         let from_s = model_s - early_s - TOLERANCE_S;
@@ -372,9 +314,7 @@ impl DescriptionWalk<'_> {
         };
         let (operator, variable, offset_s) = match shown_s < from_s {
             true => ("$at_least", "earliest", offset_s - early_s - TOLERANCE_S),
-            false if shown_s > to_s + TEST_LATENCY_S => {
-                ("$at_most", "latest", offset_s + late_s + TEST_LATENCY_S)
-            }
+            false if shown_s > to_s + TEST_LATENCY_S => ("$at_most", "latest", offset_s + late_s + TEST_LATENCY_S),
             false => ("$at_most", "latest", offset_s + late_s + TOLERANCE_S),
         };
         let wrong = Wrong::new(
@@ -384,11 +324,9 @@ impl DescriptionWalk<'_> {
         let wrong = wrong.with(variable, clock_before(step, offset_s));
         let table = source_table(self.call.input).unwrap_or_default();
         let reaches_back = name == "EarliestRestorableDateTime" && shown_s < from_s;
-        Some(
-            match reaches_back && self.memory.lengthened.contains(table) {
-                true => wrong.by("PITR-CFG-018"),
-                false => wrong,
-            },
-        )
+        Some(match reaches_back && self.memory.lengthened.contains(table) {
+            true => wrong.by("PITR-CFG-018"),
+            false => wrong,
+        })
     }
 }

@@ -1,5 +1,5 @@
-//! A log of a program's writes of items, and of when each was sent. It bounds the [`count`] of a backup's items, and the [`times`]
-//! of an incremental export's records.
+//! A log of a program's writes of items, and of when each was sent. It bounds the [`count`] of a backup's items, and
+//! the [`times`] of an incremental export's records.
 //!
 //! Only plain puts and deletes are understood. Any other write widens the bounds.
 
@@ -82,16 +82,11 @@ impl KeyAction {
 
 impl KeyWrites {
     pub fn of(program: &Program) -> Self {
-        let races = program
-            .groups()
-            .filter(|(_, overlap, _)| *overlap == Overlap::Together);
-        let is_special =
-            |it: &_| matches!(it, program::Action::Round(_) | program::Action::Restart(_));
+        let races = program.groups().filter(|(_, overlap, _)| *overlap == Overlap::Together);
+        let is_special = |it: &_| matches!(it, program::Action::Round(_) | program::Action::Restart(_));
         Self {
             are_complete: !program.steps.iter().any(is_special),
-            racing_steps: races
-                .flat_map(|(first, _, steps)| first..first + steps.len())
-                .collect(),
+            racing_steps: races.flat_map(|(first, _, steps)| first..first + steps.len()).collect(),
             ..Self::default()
         }
     }
@@ -126,8 +121,6 @@ impl KeyWrites {
     }
 
     fn sent_until(&self, end_s: f64) -> impl Iterator<Item = &KeyWrite> {
-        self.list
-            .iter()
-            .take_while(move |it| self.sent_s(it) <= end_s)
+        self.list.iter().take_while(move |it| self.sent_s(it) <= end_s)
     }
 }

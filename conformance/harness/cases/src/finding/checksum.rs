@@ -1,12 +1,12 @@
-//! A checksum of a difference in data that is the same in every run against the same service. Expectations hold it, so it is
-//! stored, and changes only with a migration.
+//! A checksum of a difference in data that is the same in every run against the same service. Expectations hold it, so
+//! it is stored, and changes only with a migration.
 
 use std::sync::LazyLock;
 
 use regex::Regex;
 
-/// How much of the expected text counts. Names and times vary in length, which shifts the point at which a long text was
-/// truncated.
+/// How much of the expected text counts. Names and times vary in length, which shifts the point at which a long text
+/// was truncated.
 const EXPECTED_CHARS_MAX: usize = 150;
 
 /// Matches text that varies between runs: the name prefix, UUIDs, generated ids and times.
@@ -24,29 +24,16 @@ static VOLATILE: LazyLock<Option<Regex>> = LazyLock::new(|| {
 /// A text with `#` for everything that changes from run to run.
 pub fn mask_volatile(text: &str) -> String {
     // Each pattern has a hyphen or ten digits in a row, and the search is slow.
-    let has_long_number = || {
-        text.as_bytes()
-            .split(|it| !it.is_ascii_digit())
-            .any(|it| it.len() >= 10)
-    };
-    let volatile = VOLATILE
-        .as_ref()
-        .filter(|_| text.contains('-') || has_long_number());
-    volatile.map_or_else(
-        || text.to_owned(),
-        |it| it.replace_all(text, "#").into_owned(),
-    )
+    let has_long_number = || text.as_bytes().split(|it| !it.is_ascii_digit()).any(|it| it.len() >= 10);
+    let volatile = VOLATILE.as_ref().filter(|_| text.contains('-') || has_long_number());
+    volatile.map_or_else(|| text.to_owned(), |it| it.replace_all(text, "#").into_owned())
 }
 
-/// A checksum of the expected and the actual text at a pointer. It ignores the order of items, attributes and the elements of a
-/// set, which is undefined, but not the order within a string, a number or a list (`L`).
+/// A checksum of the expected and the actual text at a pointer. It ignores the order of items, attributes and the
+/// elements of a set, which is undefined, but not the order within a string, a number or a list (`L`).
 pub fn checksum(pointer: &str, expected: &str, got: &str) -> String {
     // A truncated response is left out, because the order decides which part was kept.
-    let got = if got.ends_with(" characters)") {
-        ""
-    } else {
-        got
-    };
+    let got = if got.ends_with(" characters)") { "" } else { got };
     let expected = mask_volatile(expected);
     let expected = String::from_iter(expected.chars().take(EXPECTED_CHARS_MAX));
     let is_list = pointer.ends_with("/L");
@@ -63,8 +50,8 @@ struct OpenBracket {
     elements: Vec<String>,
 }
 
-/// Sorts the elements of each JSON array and object in `text`, except those of lists. `is_list` says that the outermost array is
-/// one. A JSON parser would not do: the JSON is surrounded by words, masked, and possibly truncated.
+/// Sorts the elements of each JSON array and object in `text`, except those of lists. `is_list` says that the outermost
+/// array is one. A JSON parser would not do: the JSON is surrounded by words, masked, and possibly truncated.
 fn with_sorted_elements(text: &str, is_list: bool) -> String {
     let mut output = String::new();
     let mut open: Vec<OpenBracket> = Vec::new();
@@ -77,8 +64,7 @@ fn with_sorted_elements(text: &str, is_list: bool) -> String {
             _ if is_in_string => {}
             '[' | '{' => open.push(OpenBracket {
                 start: output.len() + 1,
-                is_ordered: character == '['
-                    && (output.ends_with("\"L\":") || (is_list && open.is_empty())),
+                is_ordered: character == '[' && (output.ends_with("\"L\":") || (is_list && open.is_empty())),
                 elements: Vec::new(),
             }),
             ',' => {
@@ -133,10 +119,7 @@ mod tests {
     fn the_order_of_items_and_of_sets_is_ignored() {
         for (one, other) in [
             (r#"2: [{"a":1},{"a":2}]"#, r#"2: [{"a":2},{"a":1}]"#),
-            (
-                r#"{"L":[{"SS":["é","],"]}]} for a"#,
-                r#"{"L":[{"SS":["],","é"]}]} for a"#,
-            ),
+            (r#"{"L":[{"SS":["é","],"]}]} for a"#, r#"{"L":[{"SS":["],","é"]}]} for a"#),
             (
                 r#"[{"at":1700000001,"k":1},{"at":1700000002,"k":2}]"#,
                 r#"[{"at":1700000003,"k":2},{"at":1700000004,"k":1}]"#,

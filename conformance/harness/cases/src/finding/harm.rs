@@ -19,13 +19,9 @@ pub enum Harm {
     StuckJob { operation: String, status: String },
     /// A retry of this operation, with the same token, has started another job.
     SecondJob { operation: String },
-    /// The request at this position of `keeps` gets another response. `field` is empty if its subject has gone, or come back.
-    ChangedDescription {
-        position: usize,
-        operation: String,
-        field: String,
-        has_come_back: bool,
-    },
+    /// The request at this position of `keeps` gets another response. `field` is empty if its subject has gone, or come
+    /// back.
+    ChangedDescription { position: usize, operation: String, field: String, has_come_back: bool },
     /// An acknowledged write of the load is missing.
     LostWrite,
     /// An item of the load differs from what was sent, or is there twice.
@@ -46,25 +42,17 @@ impl Harm {
             Self::FailedRestart => "the service does not start again".to_owned(),
             Self::StuckJob { operation, status } => format!("{operation} stays {status}"),
             Self::SecondJob { operation } => format!("{operation} runs twice despite its token"),
-            Self::ChangedDescription {
-                operation,
-                has_come_back: true,
-                ..
-            } => {
+            Self::ChangedDescription { operation, has_come_back: true, .. } => {
                 format!("{operation} finds what was deleted")
             }
-            Self::ChangedDescription {
-                operation, field, ..
-            } => match field.as_str() {
+            Self::ChangedDescription { operation, field, .. } => match field.as_str() {
                 "" => format!("{operation} fails"),
                 field => format!("{operation} reports another {field}"),
             },
             Self::LostWrite => "an acknowledged write is lost".to_owned(),
             Self::DamagedItem => "an item is damaged".to_owned(),
             Self::PartialTransaction => "half of a transaction is lost".to_owned(),
-            Self::WrongIndex {
-                has_extra: true, ..
-            } => "an index has items that its table lacks".to_owned(),
+            Self::WrongIndex { has_extra: true, .. } => "an index has items that its table lacks".to_owned(),
             Self::WrongIndex { .. } => "an index lacks items of its table".to_owned(),
         }
     }
@@ -82,10 +70,7 @@ impl Harm {
                 "DeleteTable" => Some("TABLE-012"),
                 _ => None,
             },
-            Self::Crash
-            | Self::FailedRestart
-            | Self::ChangedDescription { .. }
-            | Self::WrongIndex { .. } => None,
+            Self::Crash | Self::FailedRestart | Self::ChangedDescription { .. } | Self::WrongIndex { .. } => None,
         }
     }
 
@@ -93,12 +78,9 @@ impl Harm {
     pub(super) fn is_about_items(&self) -> bool {
         match self {
             Self::Crash | Self::StuckJob { .. } | Self::SecondJob { .. } => false,
-            Self::ChangedDescription {
-                operation,
-                field,
-                has_come_back,
-                ..
-            } => operation == "DescribeBackup" && field.is_empty() && !has_come_back,
+            Self::ChangedDescription { operation, field, has_come_back, .. } => {
+                operation == "DescribeBackup" && field.is_empty() && !has_come_back
+            }
             _ => true,
         }
     }
@@ -109,17 +91,11 @@ impl Harm {
 
     /// Whether two are the same defect, as far as their words tell. A shrunk case may have fewer tables to lose.
     pub fn is_like(&self, other: &Self) -> bool {
-        matches!(
-            (self, other),
-            (Self::LostTable { .. }, Self::LostTable { .. })
-        ) || self.words() == other.words()
+        matches!((self, other), (Self::LostTable { .. }, Self::LostTable { .. })) || self.words() == other.words()
     }
 
     pub(crate) fn finding(self, wanted: impl Into<String>, got: Got) -> Finding {
-        Finding {
-            insight: Some(Insight::Harm(self)),
-            ..Finding::at("", Wanted::words(wanted), got)
-        }
+        Finding { insight: Some(Insight::Harm(self)), ..Finding::at("", Wanted::words(wanted), got) }
     }
 }
 

@@ -46,10 +46,6 @@ pub enum Insight {
 
 impl Insight {
     pub(crate) fn cause(sentence: String) -> Self {
-        Self::Story {
-            sentence,
-            names_cause: true,
-            writes: Vec::new(),
-        }
+        Self::Story { sentence, names_cause: true, writes: Vec::new() }
     }
 }

@@ -4,9 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A mechanism through which stored data comes back: a kind of backup, export or import.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RecoveryPath {
     Backup,
@@ -18,14 +16,8 @@ pub enum RecoveryPath {
 }
 
 impl RecoveryPath {
-    pub const ALL: [Self; 6] = [
-        Self::Backup,
-        Self::SystemBackup,
-        Self::PointInTime,
-        Self::Export,
-        Self::Incremental,
-        Self::Import,
-    ];
+    pub const ALL: [Self; 6] =
+        [Self::Backup, Self::SystemBackup, Self::PointInTime, Self::Export, Self::Incremental, Self::Import];
 
     /// Its name on the command line and in files.
     pub fn name(self) -> &'static str {

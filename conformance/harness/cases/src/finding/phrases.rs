@@ -1,4 +1,5 @@
-//! The sides of a finding in the words that files hold. Expectations have checksums of them, so a change needs a migration.
+//! The sides of a finding in the words that files hold. Expectations have checksums of them, so a change needs a
+//! migration.
 
 use super::{Blamed, Finding, Got, Kind, Place, Reply, Shown, StepKind, Wanted};
 use crate::json::elements;

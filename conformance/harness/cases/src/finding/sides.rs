@@ -19,10 +19,7 @@ pub struct Shown {
 
 impl Shown {
     pub fn of(value: &Value) -> Self {
-        Self {
-            json: shortened(&value.to_string(), KEPT_CHARS_MAX),
-            length: None,
-        }
+        Self { json: shortened(&value.to_string(), KEPT_CHARS_MAX), length: None }
     }
 
     /// The value, unless it is truncated.

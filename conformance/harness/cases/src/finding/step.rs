@@ -55,10 +55,7 @@ impl StepId {
     /// The operation of the step, or else its name in case files.
     pub fn operation(&self) -> &str {
         match &self.kind {
-            StepKind::Call(name)
-            | StepKind::Pages(name)
-            | StepKind::Crash(name)
-            | StepKind::Other(name) => name,
+            StepKind::Call(name) | StepKind::Pages(name) | StepKind::Crash(name) | StepKind::Other(name) => name,
             StepKind::Preparation => "preparation",
             StepKind::GeneratedWrites => "$write",
             StepKind::Items { .. } => "items",

@@ -16,9 +16,7 @@ pub(crate) const ITEM_FIELDS: [&str; 4] = ["Item", "Items", "Responses", "Count"
 pub(crate) const EXPORT_FIELDS: [&str; 3] = ["Items", "items", "records"];
 
 /// What an expectation compares, the most important first.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Tier {
@@ -58,11 +56,9 @@ impl Finding {
     /// `None` for a check that could not be made.
     pub fn tier(&self) -> Option<Tier> {
         let pointer = self.pointer().unwrap_or_default();
-        let is_message =
-            self.place == Place::Message || pointer.to_lowercase().ends_with("message");
+        let is_message = self.place == Place::Message || pointer.to_lowercase().ends_with("message");
         // The fields of UnprocessedItems and UnprocessedKeys are table names.
-        let is_unknown_field =
-            self.wanted == Wanted::NoSuchMember && !pointer.contains("/Unprocessed");
+        let is_unknown_field = self.wanted == Wanted::NoSuchMember && !pointer.contains("/Unprocessed");
         match self.kind {
             Kind::NotReturned => Some(Tier::Data),
             Kind::NotCompared | Kind::EarlyEnd(_) => None,
@@ -75,17 +71,16 @@ impl Finding {
 
     /// Whether an export lacks a manifest, without which no consumer finds its items.
     pub fn lacks_manifest(&self) -> bool {
-        let is_of_export = self.step.kind == StepKind::Export
-            || self.assertion.as_ref().is_some_and(|it| it.is_of_files);
+        let is_of_export =
+            self.step.kind == StepKind::Export || self.assertion.as_ref().is_some_and(|it| it.is_of_files);
         let is_of_manifest = matches!(self.pointer(), Some("/files" | "/summary"));
-        is_of_export
-            && is_of_manifest
-            && [Got::Nothing, Got::of(Some(&Value::Null))].contains(&self.got)
+        is_of_export && is_of_manifest && [Got::Nothing, Got::of(Some(&Value::Null))].contains(&self.got)
     }
 
     fn is_about_items(&self) -> bool {
         let pointer = match (&self.place, &self.step.kind) {
-            // A Query or a parallel Scan is sent only after a plain Scan has returned the items, so its rejection loses no data.
+            // A Query or a parallel Scan is sent only after a plain Scan has returned the items, so its rejection loses
+            // no data.
             (Place::Read(read), _) => {
                 let is_second_look = matches!(read.by, ReadBy::Query | ReadBy::ParallelScan);
                 return !(is_second_look && matches!(self.wanted, Wanted::Success(_)));

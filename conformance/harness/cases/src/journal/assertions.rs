@@ -1,7 +1,8 @@
 //! Gives a finding the clause of the assertion that it breaks.
 //!
-//! The API says what a member of a response is for, so [the table](crate::knowledge) has the rule of one that is missing or malformed. Why a
-//! request has to be rejected, which entries a listing has, or which value a case has led up to, only the step knows.
+//! The API says what a member of a response is for, so [the table](crate::knowledge) has the rule of one that is
+//! missing or malformed. Why a request has to be rejected, which entries a listing has, or which value a case has led
+//! up to, only the step knows.
 
 use crate::finding::{Blamed, Finding, Place, Wanted};
 use crate::knowledge;
@@ -22,9 +23,7 @@ fn clause_of<'p>(program: &'p Program, finding: &Finding) -> Option<&'p str> {
     let is_last = index + 1 == program.steps.len();
     // What a generated program is reported under says nothing about its single steps.
     let is_written = !program.is_random() && !program.kind.is_data_case();
-    let mut candidates = steps
-        .into_iter()
-        .filter(|it| it.label() == finding.step.label);
+    let mut candidates = steps.into_iter().filter(|it| it.label() == finding.step.label);
     let step = candidates.find(|step| {
         let role = match own_clause(step) {
             Some(_) if is_written || step.polls() => Role::Named,
@@ -63,8 +62,7 @@ fn is_about_assertion(step: &Action, role: Role, finding: &Finding) -> bool {
         return role == Role::Named && !finding.got.is_server_error();
     }
     // No case prepares anything by waiting for a job to fail.
-    if matches!(&finding.wanted, Wanted::Pattern(it) if it.value().is_some_and(|it| it == "FAILED"))
-    {
+    if matches!(&finding.wanted, Wanted::Pattern(it) if it.value().is_some_and(|it| it == "FAILED")) {
         return true;
     }
     // A poll, and a call whose values later steps use, only prepare what the case is about.

@@ -1,11 +1,12 @@
-//! Collects the calls of a journal that explain a finding. `Journal::result` attaches them to the finding as a [`Told`], from which
-//! reports print the [story](lookback_reporting::story) of the failure.
+//! Collects the calls of a journal that explain a finding. `Journal::result` attaches them to the finding as a
+//! [`Told`], from which reports print the [story](lookback_reporting::story) of the failure.
 //!
-//! This module finds the failing call, and `relevance` and `feeds` the earlier ones that it depends on. A story shows only the
-//! writes of one wrong item. All writes are kept here nevertheless, because the code that reports the finding may later pick another of
-//! its wrong items as the example.
+//! This module finds the failing call, and `relevance` and `feeds` the earlier ones that it depends on. A story shows
+//! only the writes of one wrong item. All writes are kept here nevertheless, because the code that reports the finding
+//! may later pick another of its wrong items as the example.
 //!
-//! An [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may have changed the service.
+//! An [`TimelineEntry`] is a request, an upload to S3 or a restart. A *change* is an entry that is no read, and so may
+//! have changed the service.
 
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
@@ -28,13 +29,15 @@ use crate::json::{Json, elements};
 use crate::program::Program;
 use crate::story::{Earlier, EarlierCause, Last, StoryCalls, StoryItem, StoryWrite, Told};
 
-/// This many findings of a case get events, and then only the first of each further step, unless the case has bulk data.
+/// This many findings of a case get events, and then only the first of each further step, unless the case has bulk
+/// data.
 const FINDINGS_MAX: usize = 12;
 /// If at most this many changes precede the failing call, all count as relevant, even those of other tables.
 const UNFILTERED_CHANGES_MAX: usize = 5;
 /// The same for a shrunk program. Its failure needs what is left, even a call that seems to have nothing to do with it.
 const UNFILTERED_SHRUNK_CHANGES_MAX: usize = 14;
-/// A wrong field of a response depends on the items that were written if its JSON pointer contains one of these, as `/ItemCount` does.
+/// A wrong field of a response depends on the items that were written if its JSON pointer contains one of these, as
+/// `/ItemCount` does.
 const FIELDS_THAT_DEPEND_ON_ITEMS: [&str; 3] = ["Count", "Size", "/ImportStatus"];
 /// A failure is about billing if the name of a field of its request, or of the wrong field, contains one of these.
 const BILLING_WORDS: [&str; 3] = ["BillingMode", "Throughput", "IndexUpdates"];
@@ -50,7 +53,8 @@ const USES_OF_SETTINGS: [Operation; 7] = [
 ];
 
 impl Journal {
-    /// Attaches events to the first findings. Event times count only the case's own waits, so they are the same in every run.
+    /// Attaches events to the first findings. Event times count only the case's own waits, so they are the same in
+    /// every run.
     pub fn attach_events(&self, program: &Program, findings: &mut [Finding]) {
         let timeline = LazyCell::new(|| Timeline::of(self, program));
         let unfiltered_max = match program.is_shrunk {
@@ -62,8 +66,7 @@ impl Journal {
         // A finding without a tier is no defect. It only says that something was not checked.
         let defects = findings.iter_mut().filter(|it| it.tier().is_some());
         for (number, finding) in defects.enumerate() {
-            if number >= FINDINGS_MAX && (finding.step == previous_step || program.has_bulk_data())
-            {
+            if number >= FINDINGS_MAX && (finding.step == previous_step || program.has_bulk_data()) {
                 continue;
             }
             // Only the first finding of a step quotes its request, so later findings of that step reuse the quote.
@@ -71,13 +74,7 @@ impl Journal {
                 previous_step = finding.step.clone();
                 quoted_request.clone_from(&finding.request);
             }
-            let told = told_of(
-                &timeline,
-                program,
-                finding,
-                quoted_request.as_deref(),
-                unfiltered_max,
-            );
+            let told = told_of(&timeline, program, finding, quoted_request.as_deref(), unfiltered_max);
             finding.told = told.map(Into::into);
         }
     }
@@ -97,17 +94,14 @@ fn told_of(
     let position = failed_creation.unwrap_or(position);
     let (earlier, from_failing) = timeline.entries.split_at(position);
     let (failing, later) = from_failing.split_first()?;
-    let changes: Vec<&TimelineEntry<'_>> =
-        earlier.iter().filter(|entry| is_change(entry)).collect();
+    let changes: Vec<&TimelineEntry<'_>> = earlier.iter().filter(|entry| is_change(entry)).collect();
     let relevance = match changes.len() > unfiltered_max {
         true => Relevance::of(failing, &changes),
         false => None,
     };
     // Of a rejected BatchWriteItem, show only the write that has caused the rejection.
     let split = SplitBatch::of(failing, later);
-    let mut input = split
-        .as_ref()
-        .map_or_else(|| failing.input(), |split| split.input.clone());
+    let mut input = split.as_ref().map_or_else(|| failing.input(), |split| split.input.clone());
     // Wrong items are the result of all pages of a read, so do not show the cursor of the last page.
     if matches!(finding.step.kind, StepKind::Items { .. }) && !finding.got.is_error() {
         input.unset("ExclusiveStartKey");
@@ -146,9 +140,11 @@ struct Choice {
     feeding_steps: BTreeSet<usize>,
     /// Whether the failure is about billing or capacity, so that it matters how a table was defined.
     is_about_billing: bool,
-    /// Whether the failure is about a table and not about its items, so that the settings with which that was created matter.
+    /// Whether the failure is about a table and not about its items, so that the settings with which that was created
+    /// matter.
     is_about_settings: bool,
-    /// If the failing call is one of a series of invalid requests: their operation. Those that were rejected explain nothing.
+    /// If the failing call is one of a series of invalid requests: their operation. Those that were rejected explain
+    /// nothing.
     invalid_operation: Option<Operation>,
 }
 
@@ -160,9 +156,8 @@ impl Choice {
         changes: &[&TimelineEntry<'_>],
         relevance: Option<Relevance>,
     ) -> Self {
-        let is_shown = |it: &&TimelineEntry<'_>| {
-            !it.is_write() && relevance.as_ref().is_none_or(|all| all.includes(it))
-        };
+        let is_shown =
+            |it: &&TimelineEntry<'_>| !it.is_write() && relevance.as_ref().is_none_or(|all| all.includes(it));
         let shown = changes.iter().copied().filter(is_shown).chain([failing]);
         let shown = BTreeSet::from_iter(shown.filter_map(|it| it.step.index));
         let input = failing.input();
@@ -174,22 +169,16 @@ impl Choice {
             is_about_billing: !input.has("KeySchema")
                 && subjects.any(|it| BILLING_WORDS.iter().any(|word| it.contains(word))),
             is_about_settings: !is_about_items(finding, failing)
-                && failing
-                    .operation()
-                    .is_some_and(|it| USES_OF_SETTINGS.contains(&it)),
+                && failing.operation().is_some_and(|it| USES_OF_SETTINGS.contains(&it)),
             relevance,
-            invalid_operation: failing
-                .operation()
-                .filter(|_| is_invalid && !program.is_shrunk),
+            invalid_operation: failing.operation().filter(|_| is_invalid && !program.is_shrunk),
         }
     }
 
     fn is_relevant(&self, change: &TimelineEntry<'_>) -> bool {
         let is_rejected_sibling = change.error.is_some()
             && change.fault.is_none()
-            && self
-                .invalid_operation
-                .is_some_and(|it| change.operation() == Some(it));
+            && self.invalid_operation.is_some_and(|it| change.operation() == Some(it));
         !is_rejected_sibling && self.relevance.as_ref().is_none_or(|it| it.includes(change))
     }
 
@@ -200,9 +189,7 @@ impl Choice {
             let position = entry.step.index;
             // A story calls that by the name of its table anyway.
             let is_arn_of_table = matches!(entry.bound[..], [(it, _)] if it.ends_with("/TableArn"));
-            return is_last
-                && !is_arn_of_table
-                && position.is_some_and(|it| self.feeding_steps.contains(&it));
+            return is_last && !is_arn_of_table && position.is_some_and(|it| self.feeding_steps.contains(&it));
         }
         let defines_cause = entry.operation() == Some(CreateTable)
             && (self.is_about_billing || self.is_about_settings && has_settings(&entry.input()));
@@ -211,12 +198,7 @@ impl Choice {
 }
 
 /// Adds to `calls` every earlier write, marked as relevant or not, and the other entries that the `choice` shows.
-fn add_earlier_calls(
-    calls: &mut StoryCalls,
-    timeline: &Timeline<'_>,
-    earlier: &[TimelineEntry<'_>],
-    choice: &Choice,
-) {
+fn add_earlier_calls(calls: &mut StoryCalls, timeline: &Timeline<'_>, earlier: &[TimelineEntry<'_>], choice: &Choice) {
     let definition = match choice.is_about_billing {
         true => TableDefinition::Billing,
         false => TableDefinition::Hidden,
@@ -230,9 +212,7 @@ fn add_earlier_calls(
             }));
         } else if choice.shows(entry, earlier.get(position + 1)) {
             let input = entry.input();
-            calls
-                .recovery_points_s
-                .extend(recovery_points_s(timeline, &input));
+            calls.recovery_points_s.extend(recovery_points_s(timeline, &input));
             let remarks = remarks_on_earlier_call(entry);
             let mut event = event(timeline, entry, &input, &remarks, definition);
             if entry.is_read() {
@@ -243,7 +223,8 @@ fn add_earlier_calls(
     }
 }
 
-/// What later steps use of a response, as in ` returns EarliestRestorableDateTime=00:00:00`. Empty if that is no single value.
+/// What later steps use of a response, as in ` returns EarliestRestorableDateTime=00:00:00`. Empty if that is no single
+/// value.
 fn used_values(timeline: &Timeline<'_>, entry: &TimelineEntry<'_>) -> String {
     let named = entry.bound.iter().map(|&(pointer, value)| {
         let name = pointer.rsplit('/').next().unwrap_or_default();
@@ -256,21 +237,19 @@ fn used_values(timeline: &Timeline<'_>, entry: &TimelineEntry<'_>) -> String {
     }
 }
 
-/// The position in `calls` of the call that a finding is about. `quoted_request` is the text of a request, as the finding cites it.
+/// The position in `calls` of the call that a finding is about. `quoted_request` is the text of a request, as the
+/// finding cites it.
 ///
-/// Prefers the quoted call of the finding's step, then the last call of that step, and then the quoted call of any step. A step that has
-/// sent no call of its own, such as one that looks into S3, gets the last one before it.
+/// Prefers the quoted call of the finding's step, then the last call of that step, and then the quoted call of any
+/// step. A step that has sent no call of its own, such as one that looks into S3, gets the last one before it.
 fn position_of_failing_call(
     calls: &[TimelineEntry<'_>],
     finding: &Finding,
     quoted_request: Option<&str>,
 ) -> Option<usize> {
     let is_of_step = |entry: &TimelineEntry<'_>| *entry.step == finding.step;
-    let is_quoted =
-        |entry: &TimelineEntry<'_>| quoted_request.is_some_and(|quote| entry.is_quoted_by(quote));
-    let is_earlier = |entry: &TimelineEntry<'_>| {
-        entry.step.index.is_some() && entry.step.index < finding.step.index
-    };
+    let is_quoted = |entry: &TimelineEntry<'_>| quoted_request.is_some_and(|quote| entry.is_quoted_by(quote));
+    let is_earlier = |entry: &TimelineEntry<'_>| entry.step.index.is_some() && entry.step.index < finding.step.index;
     calls
         .iter()
         .rposition(|entry| is_of_step(entry) && is_quoted(entry))
@@ -279,7 +258,8 @@ fn position_of_failing_call(
         .or_else(|| calls.iter().rposition(is_earlier))
 }
 
-/// Whether an entry may have changed something. Of the runner's preparation of tables, only the initial items are of interest.
+/// Whether an entry may have changed something. Of the runner's preparation of tables, only the initial items are of
+/// interest.
 fn is_change(entry: &TimelineEntry<'_>) -> bool {
     let sets_up_table = entry.step.kind == StepKind::Preparation && !entry.is_write();
     !sets_up_table && !entry.is_read()
@@ -298,9 +278,7 @@ fn is_about_items(finding: &Finding, failing: &TimelineEntry<'_>) -> bool {
         || finding.step.kind == StepKind::Export
         || failing.is_write()
         || failing.request.is_some_and(|it| reads_items(&it.operation))
-        || FIELDS_THAT_DEPEND_ON_ITEMS
-            .iter()
-            .any(|word| pointer.contains(word))
+        || FIELDS_THAT_DEPEND_ON_ITEMS.iter().any(|word| pointer.contains(word))
 }
 
 /// The values of the fields of a request, at any depth, whose names pass a test. Items are not searched, because an
@@ -320,13 +298,11 @@ fn values_of_fields(input: &Value, is_wanted: &dyn Fn(&str) -> bool) -> Vec<Valu
     values
 }
 
-/// The keys that a request reads or changes. A case may send a `Key` that is empty or no object on purpose; it is left out.
+/// The keys that a request reads or changes. A case may send a `Key` that is empty or no object on purpose; it is left
+/// out.
 fn requested_keys(input: &Value) -> Vec<Value> {
     let mut keys = values_of_fields(input, &|name| name == "Key");
-    keys.retain(|key| {
-        key.as_object()
-            .is_some_and(|attributes| !attributes.is_empty())
-    });
+    keys.retain(|key| key.as_object().is_some_and(|attributes| !attributes.is_empty()));
     keys
 }
 
@@ -334,9 +310,7 @@ fn requested_keys(input: &Value) -> Vec<Value> {
 fn recovery_points_s(timeline: &Timeline<'_>, input: &Value) -> Vec<u64> {
     let times = values_of_fields(input, &|name| name.ends_with("Time"));
     let timestamps_s = times.iter().filter_map(Value::as_f64);
-    timestamps_s
-        .filter_map(|it| u64::try_from(timeline.clock.seconds_since_start(it)?).ok())
-        .collect()
+    timestamps_s.filter_map(|it| u64::try_from(timeline.clock.seconds_since_start(it)?).ok()).collect()
 }
 
 /// The request or the uploaded file by which a change has written items; `None` if it has written none.
@@ -345,10 +319,7 @@ fn written_by(change: &TimelineEntry<'_>) -> Option<StoryItem> {
         return Some(StoryItem::File(Arc::clone(file)));
     }
     let request = change.request.filter(|_| change.is_write())?;
-    Some(StoryItem::Request {
-        request: Arc::clone(request),
-        remarks: remarks_on_earlier_call(change),
-    })
+    Some(StoryItem::Request { request: Arc::clone(request), remarks: remarks_on_earlier_call(change) })
 }
 
 /// What is unusual about how a call was sent: its caller and its fault, each in parentheses.
@@ -375,7 +346,8 @@ fn remark_on_owner(program: &Program, entry: &TimelineEntry<'_>) -> &'static str
     }
 }
 
-/// The caller, the fault and the error of a call before the failing one. The failing call needs no remark on its error, which the story prints anyway.
+/// The caller, the fault and the error of a call before the failing one. The failing call needs no remark on its error,
+/// which the story prints anyway.
 fn remarks_on_earlier_call(entry: &TimelineEntry<'_>) -> String {
     match entry.error {
         Some(error) => format!("{}(fails with {error}) ", remarks_on_sending(entry)),
@@ -383,7 +355,8 @@ fn remarks_on_earlier_call(entry: &TimelineEntry<'_>) -> String {
     }
 }
 
-/// The last event of a story: the failing call with `input` as its body, or the reading of an export's files if those are wrong.
+/// The last event of a story: the failing call with `input` as its body, or the reading of an export's files if those
+/// are wrong.
 fn last_call(
     timeline: &Timeline<'_>,
     finding: &Finding,
@@ -391,18 +364,10 @@ fn last_call(
     input: &Value,
     remarks: &str,
 ) -> Last {
-    let is_of_description = finding
-        .pointer()
-        .is_some_and(|it| it.starts_with("/ExportDescription"));
+    let is_of_description = finding.pointer().is_some_and(|it| it.starts_with("/ExportDescription"));
     if finding.step.kind == StepKind::Export && !finding.got.is_error() && !is_of_description {
-        let download = timeline
-            .downloads
-            .iter()
-            .find(|(step, _)| **step == finding.step);
-        return Last::ReadOfExport {
-            at_s: failing.at_s,
-            lines: download.map(|(_, file)| Arc::clone(file)),
-        };
+        let download = timeline.downloads.iter().find(|(step, _)| **step == finding.step);
+        return Last::ReadOfExport { at_s: failing.at_s, lines: download.map(|(_, file)| Arc::clone(file)) };
     }
     if ["object", "objects"].contains(&finding.operation()) && failing.is_read() {
         return Last::Call(Event::new(failing.at_s, "(the bucket is read)", ""));
@@ -411,7 +376,8 @@ fn last_call(
     Last::Call(shown)
 }
 
-/// Formats a request, an upload or a restart as a line of a story. Earlier writes are formatted later, when the wrong item is chosen.
+/// Formats a request, an upload or a restart as a line of a story. Earlier writes are formatted later, when the wrong
+/// item is chosen.
 fn event(
     timeline: &Timeline<'_>,
     entry: &TimelineEntry<'_>,
@@ -429,19 +395,14 @@ fn event(
     let details = match input {
         // A case may send a body that is no JSON.
         Value::Null => Value::from(String::from_utf8_lossy(&request.body)).to_string(),
-        _ => plain::request(input, definition, &|timestamp| {
-            timeline.clock.seconds_since_start(timestamp)
-        }),
+        _ => plain::request(input, definition, &|timestamp| timeline.clock.seconds_since_start(timestamp)),
     };
-    Event::new(
-        entry.at_s,
-        &request.operation,
-        &format!("{remarks}{details}"),
-    )
+    Event::new(entry.at_s, &request.operation, &format!("{remarks}{details}"))
 }
 
-/// If the last of the `calls` has failed because its table was never created, returns the position of the rejected call that should have
-/// created it, such as a restore. That call may have no finding of its own, because a case may allow its error.
+/// If the last of the `calls` has failed because its table was never created, returns the position of the rejected call
+/// that should have created it, such as a restore. That call may have no finding of its own, because a case may allow
+/// its error.
 fn position_of_failed_creation(finding: &Finding, calls: &[TimelineEntry<'_>]) -> Option<usize> {
     let reads_table = matches!(finding.step.kind, StepKind::Table | StepKind::Items { .. });
     if !reads_table || finding.got.reply()?.error.as_deref() != Some("ResourceNotFoundException") {
@@ -450,8 +411,7 @@ fn position_of_failed_creation(finding: &Finding, calls: &[TimelineEntry<'_>]) -
     let table = calls.last()?.input().text("TableName")?.to_owned();
     // The retry after a fault may be rejected because the first try has succeeded.
     let is_rejected = |call: &TimelineEntry<'_>| call.error.is_some() && call.fault.is_none();
-    let has_made_table =
-        |call: &TimelineEntry<'_>| !is_rejected(call) && call.created_names().contains(&table);
+    let has_made_table = |call: &TimelineEntry<'_>| !is_rejected(call) && call.created_names().contains(&table);
     if calls.iter().any(has_made_table) {
         return None;
     }
@@ -466,12 +426,11 @@ fn deleted_backup(
     failing: &TimelineEntry<'_>,
     changes: &[&TimelineEntry<'_>],
 ) -> Option<EarlierCause> {
-    if failing.operation() != Some(ListBackups)
-        || !finding.pointer()?.starts_with("/BackupSummaries")
-    {
+    if failing.operation() != Some(ListBackups) || !finding.pointer()?.starts_with("/BackupSummaries") {
         return None;
     }
-    // A finding truncates a long response, which may cut off the backup. So prefer the unwanted entry that `$lacks` names, if any.
+    // A finding truncates a long response, which may cut off the backup. So prefer the unwanted entry that `$lacks`
+    // names, if any.
     let listed = match (&finding.wanted, &finding.got) {
         (Wanted::Operator(name, unwanted), _) if name == "$lacks" => unwanted,
         (_, Got::Value(got)) => got,
@@ -479,14 +438,7 @@ fn deleted_backup(
     };
     let is_listed = |deletion: &&TimelineEntry<'_>| {
         let is_deletion = deletion.operation() == Some(DeleteBackup) && deletion.error.is_none();
-        is_deletion
-            && deletion
-                .input()
-                .text("BackupArn")
-                .is_some_and(|arn| listed.json.contains(arn))
+        is_deletion && deletion.input().text("BackupArn").is_some_and(|arn| listed.json.contains(arn))
     };
-    changes
-        .iter()
-        .any(is_listed)
-        .then_some(EarlierCause::DeletedBackup)
+    changes.iter().any(is_listed).then_some(EarlierCause::DeletedBackup)
 }

@@ -1,5 +1,5 @@
-//! Finds the reads whose responses have fed the calls of a story. A request that is built from a wrong response may be wrong itself, which
-//! a reader can see only if the story has that response.
+//! Finds the reads whose responses have fed the calls of a story. A request that is built from a wrong response may be
+//! wrong itself, which a reader can see only if the story has that response.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,8 @@ use serde_json::Value;
 use crate::bind::mentions;
 use crate::program::{Action, Program};
 
-/// The positions of the steps that have set a variable which the steps at the `shown` positions use, directly or through a `let`.
+/// The positions of the steps that have set a variable which the steps at the `shown` positions use, directly or
+/// through a `let`.
 pub(super) fn feeding_steps(program: &Program, shown: &BTreeSet<usize>) -> BTreeSet<usize> {
     let mut feeding = BTreeSet::new();
     let mut users = Vec::from_iter(shown.iter().copied());

@@ -1,10 +1,10 @@
-//! Collects the failures in a journal, and the comparisons of items that were skipped because of them. A case can continue past a failed
-//! step, so it may have several failures. `Journal::result` merges them into one outcome. A case that is *suspended* at a long wait saves
-//! them for the invocation that resumes it.
+//! Collects the failures in a journal, and the comparisons of items that were skipped because of them. A case can
+//! continue past a failed step, so it may have several failures. `Journal::result` merges them into one outcome. A case
+//! that is *suspended* at a long wait saves them for the invocation that resumes it.
 //!
-//! A skipped comparison becomes a finding too, so that a report can say what became of each *path*: a way to recover items, such as a
-//! backup ([`RecoveryPath`]). In a case that puts items, backs them up, restores them and scans the copy, the Scan is skipped in either of
-//! two ways:
+//! A skipped comparison becomes a finding too, so that a report can say what became of each *path*: a way to recover
+//! items, such as a backup ([`RecoveryPath`]). In a case that puts items, backs them up, restores them and scans the
+//! copy, the Scan is skipped in either of two ways:
 //!
 //! | what fails | the finding for the Scan | what is blamed |
 //! | --- | --- | --- |
@@ -14,8 +14,8 @@
 use std::collections::BTreeSet;
 
 use lookback_protocol::wire::Operation::{
-    self, CreateBackup, CreateTable, DescribeBackup, DescribeExport, DescribeImport, DescribeTable,
-    UpdateTable, UpdateTimeToLive,
+    self, CreateBackup, CreateTable, DescribeBackup, DescribeExport, DescribeImport, DescribeTable, UpdateTable,
+    UpdateTimeToLive,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -35,12 +35,13 @@ const TABLE_CHANGES: [Operation; 3] = [CreateTable, UpdateTable, UpdateTimeToLiv
 
 /// What has gone wrong in a case so far.
 ///
-/// `F` is the type of a failure, and `S` that of a skipped check. Only [`Mismatches::read`] uses other types than the defaults, for
-/// the format of earlier releases.
+/// `F` is the type of a failure, and `S` that of a skipped check. Only [`Mismatches::read`] uses other types than the
+/// defaults, for the format of earlier releases.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Mismatches<F = Findings, S = Finding> {
     pub failures: Vec<F>,
-    /// A finding for each comparison of items that those failures have prevented, and for an early end of the case after them.
+    /// A finding for each comparison of items that those failures have prevented, and for an early end of the case
+    /// after them.
     #[serde(rename = "gaps")]
     skipped_checks: Vec<S>,
     /// The variables that have no value because the steps that set them failed.
@@ -91,11 +92,7 @@ impl Mismatches {
         let unknown_step = "";
         Self {
             failures: crate::stored::converted(&old.failures),
-            skipped_checks: old
-                .skipped_checks
-                .iter()
-                .map(|it| finding_of(unknown_step, it))
-                .collect(),
+            skipped_checks: old.skipped_checks.iter().map(|it| finding_of(unknown_step, it)).collect(),
             unbound: old.unbound,
             blocking: old.blocking,
             blocking_steps: BTreeSet::new(),
@@ -107,8 +104,8 @@ impl Mismatches {
         self.failures.last()?.first()
     }
 
-    /// Records that the latest failure prevented a comparison of items. `failed_index` is the index of the failed top-level step, or
-    /// `None` if the failure occurred while the case's tables were being prepared.
+    /// Records that the latest failure prevented a comparison of items. `failed_index` is the index of the failed
+    /// top-level step, or `None` if the failure occurred while the case's tables were being prepared.
     fn skip_comparison(&mut self, program: &Program, failed_index: Option<usize>, gap: Gap) {
         let Some(skipped) = SkippedComparison::of(program, failed_index.unwrap_or(0), &gap) else {
             return;
@@ -120,15 +117,11 @@ impl Mismatches {
                 // The skipped comparison may belong to another job than the one that has failed.
                 let failed_path = failed_index.and_then(|it| RecoveryPath::of_job_at(program, it));
                 let failed_path = failed_path.unwrap_or(compared_path);
-                Finding {
-                    blamed: Blamed::Path(failed_path),
-                    ..Finding::unchecked(step, Kind::NotReturned, cause)
-                }
+                Finding { blamed: Blamed::Path(failed_path), ..Finding::unchecked(step, Kind::NotReturned, cause) }
             }
             (Some(compared_path), None) => {
-                let is_fault_of_live_table =
-                    has_ended_at_live_table(program, failed_index, gap.continues)
-                        || self.has_blamed_live_table_at(skipped.index);
+                let is_fault_of_live_table = has_ended_at_live_table(program, failed_index, gap.continues)
+                    || self.has_blamed_live_table_at(skipped.index);
                 if is_fault_of_live_table {
                     not_compared(step, Blamed::LiveTable)
                 } else {
@@ -152,13 +145,11 @@ impl Mismatches {
 
     /// Whether the latest failure is in the step with this index, and was traced to the live table.
     fn has_blamed_live_table_at(&self, index: usize) -> bool {
-        self.last_finding().is_some_and(|finding| {
-            finding.blamed.is_live_table() && finding.step.index == Some(index)
-        })
+        self.last_finding().is_some_and(|finding| finding.blamed.is_live_table() && finding.step.index == Some(index))
     }
 
-    /// Merges the recorded failures into the `outcome` with which the case has ended at `last_step`. A failure outweighs a later stop
-    /// without a verdict, which then becomes a further finding.
+    /// Merges the recorded failures into the `outcome` with which the case has ended at `last_step`. A failure
+    /// outweighs a later stop without a verdict, which then becomes a further finding.
     pub(super) fn merged(
         mut self,
         program: &Program,
@@ -174,8 +165,8 @@ impl Mismatches {
                 self.failures.push(failure);
                 self.skip_comparison(program, last_step.index, Gap::default());
             }
-            // These outcomes are returned as they are. A `Fail` gets here only if `program.unspecified` is set: the right responses of such
-            // a case are unknown, so its result is only recorded.
+            // These outcomes are returned as they are. A `Fail` gets here only if `program.unspecified` is set: the
+            // right responses of such a case are unknown, so its result is only recorded.
             Err(Stop::Fail(_) | Stop::Suspend(_) | Stop::TargetLost(_)) => return outcome,
             // `Blocked` adds nothing: the later steps depend on a failure that is already recorded.
             Ok(()) | Err(Stop::Blocked) => {}
@@ -195,14 +186,16 @@ impl Mismatches {
         }
     }
 
-    /// Records that a case which had already failed ended at `step`, for a reason that would otherwise have given it this `verdict`.
+    /// Records that a case which had already failed ended at `step`, for a reason that would otherwise have given it
+    /// this `verdict`.
     fn note_early_end(&mut self, program: &Program, step: &StepId, verdict: Verdict, why: Reason) {
         let end = Finding::unchecked(step.clone(), Kind::EarlyEnd(verdict), why);
         self.skipped_checks.push(end);
         self.skip_comparison(program, step.index, Gap::default());
     }
 
-    /// The findings of the worst failure, then those of the others, and then the skipped checks. `None` if nothing has failed.
+    /// The findings of the worst failure, then those of the others, and then the skipped checks. `None` if nothing has
+    /// failed.
     fn into_findings(mut self) -> Option<Findings> {
         let worst = self.index_of_worst_failure()?;
         let Findings(mut all) = self.failures.remove(worst);
@@ -213,8 +206,8 @@ impl Mismatches {
         Some(Findings(all))
     }
 
-    /// The first failure of the worst *tier* (severity). Within a tier, the one that has blocked a recovery comes first, and then those
-    /// that blame a path.
+    /// The first failure of the worst *tier* (severity). Within a tier, the one that has blocked a recovery comes
+    /// first, and then those that blame a path.
     fn index_of_worst_failure(&self) -> Option<usize> {
         let failures = self.failures.iter().enumerate();
         let (worst, _) = failures.min_by_key(|(index, failure)| {
@@ -236,8 +229,8 @@ struct SkippedComparison<'p> {
 }
 
 impl<'p> SkippedComparison<'p> {
-    /// Finds the comparison that a failure prevented. If the case continues, that can only be the failed step's own. Otherwise it is the
-    /// first remaining comparison of recovered items or, if there is none, the first of any items.
+    /// Finds the comparison that a failure prevented. If the case continues, that can only be the failed step's own.
+    /// Otherwise it is the first remaining comparison of recovered items or, if there is none, the first of any items.
     fn of(program: &'p Program, failed_index: usize, gap: &Gap) -> Option<Self> {
         let mut first_of_any_items = None;
         for (index, top_level_step) in program.steps.iter().enumerate().skip(failed_index) {
@@ -278,18 +271,12 @@ fn operation_of(step: &Action) -> Option<Operation> {
 
 /// The finding of a comparison that was skipped, although no recovery is known to be blocked.
 fn not_compared(step: StepId, blamed: Blamed) -> Finding {
-    Finding {
-        blamed,
-        ..Finding::unchecked(step, Kind::NotCompared, "no comparison".to_owned())
-    }
+    Finding { blamed, ..Finding::unchecked(step, Kind::NotCompared, "no comparison".to_owned()) }
 }
 
-/// Whether the case has failed while preparing its tables (there is no `failed_index`), or has ended at a step that changes a live table.
-fn has_ended_at_live_table(
-    program: &Program,
-    failed_index: Option<usize>,
-    continues: bool,
-) -> bool {
+/// Whether the case has failed while preparing its tables (there is no `failed_index`), or has ended at a step that
+/// changes a live table.
+fn has_ended_at_live_table(program: &Program, failed_index: Option<usize>, continues: bool) -> bool {
     match failed_index {
         Some(index) => !continues && changes_live_table(program, index),
         None => true,
@@ -302,8 +289,7 @@ fn changes_live_table(program: &Program, index: usize) -> bool {
         return false;
     };
     let changes_table = operation_of(step).is_some_and(|it| TABLE_CHANGES.contains(&it));
-    step.writes_items()
-        || (changes_table && RecoveryPath::of_compared_items(program, index, step).is_none())
+    step.writes_items() || (changes_table && RecoveryPath::of_compared_items(program, index, step).is_none())
 }
 
 /// The kind of restore, export or import that the case has most recently started, as of the step with this index.
@@ -311,14 +297,9 @@ fn last_started(program: &Program, index: Option<usize>) -> Option<RecoveryPath>
     RecoveryPath::last_started(program, index?)
 }
 
-/// Whether a finding shows that a valid backup, restore, export or import was rejected or did not complete. The finding is in `step`,
-/// which is the top-level step at `index` or a part of it.
-pub fn blocks_recovery(
-    program: &Program,
-    index: Option<usize>,
-    step: &Action,
-    finding: &Finding,
-) -> bool {
+/// Whether a finding shows that a valid backup, restore, export or import was rejected or did not complete. The finding
+/// is in `step`, which is the top-level step at `index` or a part of it.
+pub fn blocks_recovery(program: &Program, index: Option<usize>, step: &Action, finding: &Finding) -> bool {
     let is_rejected = finding.is_wrong_rejection();
     let has_wrong_status = finding.pointer().is_some_and(|it| it.ends_with("Status"));
     let has_started_job = last_started(program, index).is_some();
@@ -326,36 +307,28 @@ pub fn blocks_recovery(
     match (step, operation_of(step)) {
         // A step that waits for a job, or describes it. An `export` step belongs here even if it also compares items.
         (Action::Table(wait), _) => wait.becomes == "ACTIVE" && is_job_unfinished,
-        (Action::Export(_), _) | (_, Some(DescribeImport | DescribeExport | DescribeTable)) => {
-            is_job_unfinished
-        }
+        (Action::Export(_), _) | (_, Some(DescribeImport | DescribeExport | DescribeTable)) => is_job_unfinished,
         // A backup precedes the restore that starts its path, so `has_started_job` says nothing about it.
         (_, Some(CreateBackup | DescribeBackup)) => is_rejected,
         // A read of a table's items.
-        _ if compares_data(step) => {
-            is_job_unfinished && !may_be_fault_of_live_table(program, index, step, finding)
-        }
+        _ if compares_data(step) => is_job_unfinished && !may_be_fault_of_live_table(program, index, step, finding),
         // Any other step blocks a recovery only if it is the request that starts one.
         _ => is_rejected && RecoveryPath::started_by(program, step).is_some(),
     }
 }
 
-/// Whether a failed read may have nothing to do with a recovery. That is so if it reads a live table. If it reads a copy, the runner
-/// decides what to blame by a *control request* to the live table. The recovery is then not blamed if that request has failed too, or has
-/// decided nothing (`Unjudged`).
-fn may_be_fault_of_live_table(
-    program: &Program,
-    index: Option<usize>,
-    read: &Action,
-    finding: &Finding,
-) -> bool {
+/// Whether a failed read may have nothing to do with a recovery. That is so if it reads a live table. If it reads a
+/// copy, the runner decides what to blame by a *control request* to the live table. The recovery is then not blamed if
+/// that request has failed too, or has decided nothing (`Unjudged`).
+fn may_be_fault_of_live_table(program: &Program, index: Option<usize>, read: &Action, finding: &Finding) -> bool {
     finding.blamed.is_live_table()
         || finding.blamed == Blamed::Unjudged
         || RecoveryPath::of_compared_items(program, index.unwrap_or(0), read).is_none()
 }
 
-/// The findings of a case that fails at the top-level step `failed_index`, and whose later steps are disregarded. They are those of
-/// `failure`, then those that `run` has for earlier steps, and then the comparison of items that the failure has prevented.
+/// The findings of a case that fails at the top-level step `failed_index`, and whose later steps are disregarded. They
+/// are those of `failure`, then those that `run` has for earlier steps, and then the comparison of items that the
+/// failure has prevented.
 ///
 /// If the failure has blocked a recovery, this also adds its step to `run.trail.blocking_steps`.
 pub fn failure_up_to_step(
@@ -370,9 +343,7 @@ pub fn failure_up_to_step(
         && let Some(rejection) = as_blocking_rejection(program, failed_index, first)
     {
         blocking_cause = Some(words::cause(&rejection));
-        run.trail
-            .blocking_steps
-            .insert(rejection.step.position.clone());
+        run.trail.blocking_steps.insert(rejection.step.position.clone());
         *first = rejection;
     }
 
@@ -382,10 +353,7 @@ pub fn failure_up_to_step(
         }
     }
 
-    let gap = Gap {
-        blocking_cause,
-        continues: false,
-    };
+    let gap = Gap { blocking_cause, continues: false };
     // An empty `Mismatches` serves only to make the finding for the skipped comparison.
     let mut skipped = Mismatches::default();
     skipped.skip_comparison(program, failed_index, gap);
@@ -393,24 +361,17 @@ pub fn failure_up_to_step(
     Findings(findings)
 }
 
-/// A server error that occurs in every attempt is as bad as a rejection. If the finding is about such an error, and that has blocked a
-/// recovery at the step `index`, this returns the finding reworded as the rejection of a valid request.
-fn as_blocking_rejection(
-    program: &Program,
-    index: Option<usize>,
-    finding: &Finding,
-) -> Option<Finding> {
+/// A server error that occurs in every attempt is as bad as a rejection. If the finding is about such an error, and
+/// that has blocked a recovery at the step `index`, this returns the finding reworded as the rejection of a valid
+/// request.
+fn as_blocking_rejection(program: &Program, index: Option<usize>, finding: &Finding) -> Option<Finding> {
     if !finding.is_wrong_status_or_error() {
         return None;
     }
     let top_level_step = program.steps.get(index?)?;
-    let step =
-        inner_steps(top_level_step).find(|it| it.operation() == Some(finding.operation()))?;
+    let step = inner_steps(top_level_step).find(|it| it.operation() == Some(finding.operation()))?;
     let is_valid_request = matches!(step, Action::Call(call) if !call.expects_error());
-    let rejection = Finding {
-        wanted: Wanted::HttpStatus(200),
-        ..finding.clone()
-    };
+    let rejection = Finding { wanted: Wanted::HttpStatus(200), ..finding.clone() };
     if !is_valid_request || !blocks_recovery(program, index, step, &rejection) {
         return None;
     }

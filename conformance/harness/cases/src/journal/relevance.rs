@@ -1,18 +1,21 @@
-//! Decides which earlier calls a failing call depends on. `journal::events` asks this, so that the report of a failure can omit the others.
+//! Decides which earlier calls a failing call depends on. `journal::events` asks this, so that the report of a failure
+//! can omit the others.
 //!
 //! It works backwards. Suppose that a Scan of the table `copy` lacks an item:
 //!
 //! 1. `copy` was made by a RestoreTableFromBackup, so that request is relevant, and so is its backup.
 //! 2. The backup was made by a CreateBackup of `music`, so that request is relevant too, and so is `music`.
-//! 3. Every request that has changed `music` is relevant. Requests to other tables, and other backups of `music`, are not.
+//! 3. Every request that has changed `music` is relevant. Requests to other tables, and other backups of `music`, are
+//!    not.
 //!
 //! An import makes the files below its prefix relevant, and the export that has written them.
 //!
-//! A *change* is a request that is no read, an upload to S3, or a restart. A *job* is a backup, a restore, an export or an import.
+//! A *change* is a request that is no read, an upload to S3, or a restart. A *job* is a backup, a restore, an export or
+//! an import.
 
 use lookback_protocol::wire::Operation::{
-    self, CreateBackup, DeleteBackup, DeleteTable, ExportTableToPointInTime, ImportTable,
-    ListBackups, ListExports, ListImports,
+    self, CreateBackup, DeleteBackup, DeleteTable, ExportTableToPointInTime, ImportTable, ListBackups, ListExports,
+    ListImports,
 };
 
 use super::timeline::TimelineEntry;
@@ -61,8 +64,7 @@ impl Relevance {
         if call.operation() == Some(ImportTable) {
             let input = call.input();
             let text = |field| input.at("S3BucketSource").text(field).unwrap_or_default();
-            self.imported_paths
-                .push(format!("{}/{}", text("S3Bucket"), text("S3KeyPrefix")));
+            self.imported_paths.push(format!("{}/{}", text("S3Bucket"), text("S3KeyPrefix")));
         }
     }
 
@@ -72,17 +74,11 @@ impl Relevance {
             let input = call.input();
             let text = |field| input.text(field).unwrap_or_default();
             let destination = format!("{}/{}", text("S3Bucket"), text("S3Prefix"));
-            if self
-                .imported_paths
-                .iter()
-                .any(|path| path.starts_with(&destination))
-            {
+            if self.imported_paths.iter().any(|path| path.starts_with(&destination)) {
                 return true;
             }
         }
-        call.created_names()
-            .iter()
-            .any(|name| self.names.contains(name))
+        call.created_names().iter().any(|name| self.names.contains(name))
     }
 
     /// Whether the failing call may depend on this earlier change.
@@ -92,20 +88,16 @@ impl Relevance {
             return true;
         }
         if let Some(file) = change.upload {
-            return self
-                .imported_paths
-                .iter()
-                .any(|path| file.path.starts_with(path));
+            return self.imported_paths.iter().any(|path| file.path.starts_with(path));
         }
-        let changes_listing = change
-            .operation()
-            .is_some_and(|operation| self.operations_of_entries.contains(&operation));
+        let changes_listing =
+            change.operation().is_some_and(|operation| self.operations_of_entries.contains(&operation));
         // A listing that names no table has the jobs of all tables.
         if self.names.is_empty() {
             return changes_listing;
         }
-        // A call that only makes something else from a relevant table, such as another backup, does not change that table. It matters
-        // only if the failing call lists such jobs.
+        // A call that only makes something else from a relevant table, such as another backup, does not change that
+        // table. It matters only if the failing call lists such jobs.
         let makes_something_else = !change.created_names().is_empty() && !changes_listing;
         !makes_something_else && self.names.iter().any(|name| change.mentions(name))
     }

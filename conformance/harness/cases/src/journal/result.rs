@@ -1,8 +1,8 @@
-//! Computes the result of a case from its journal: the verdict, the findings, and the [`Trail`] of the checks that ran. The runner calls
-//! [`Journal::result`] when the case has ended.
+//! Computes the result of a case from its journal: the verdict, the findings, and the [`Trail`] of the checks that ran.
+//! The runner calls [`Journal::result`] when the case has ended.
 //!
-//! Some cases only record responses, because DynamoDB's right response is not known. They give the reason in `Program::unspecified`,
-//! and can neither pass nor fail.
+//! Some cases only record responses, because DynamoDB's right response is not known. They give the reason in
+//! `Program::unspecified`, and can neither pass nor fail.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,8 @@ impl Journal {
         let Some((last_step, Fact::Ended(outcome))) = self.entries.last() else {
             return CaseResult::new(&program.id, Verdict::Pending, None);
         };
-        // A case goes on after some failures, so `outcome` alone may be `Ok` although it has failed. `mismatches` has those failures.
+        // A case goes on after some failures, so `outcome` alone may be `Ok` although it has failed. `mismatches` has
+        // those failures.
         let mismatches = Mismatches::of(self, program);
         let mut trail = self.trail();
         trail.blocking_steps.clone_from(&mismatches.blocking_steps);
@@ -36,10 +37,7 @@ impl Journal {
         }
         // If the correct response is unknown, nothing can count as a regression, so keep only the calls.
         if program.unspecified.is_some() {
-            trail = Trail {
-                calls: trail.calls,
-                ..Trail::default()
-            };
+            trail = Trail { calls: trail.calls, ..Trail::default() };
         }
         let mut result = match outcome {
             Ok(()) => of_completed_case(program),
@@ -72,8 +70,9 @@ fn note_comparisons(trail: &mut Trail, program: &Program, findings: &[Finding]) 
     }
 }
 
-/// Adds the broken [relations](Weight::Relation), the rules that all responses must satisfy, to the outcome of a case, except those that a
-/// step has reported itself. They fail a case that has otherwise passed, but do not change a stop without a verdict.
+/// Adds the broken [relations](Weight::Relation), the rules that all responses must satisfy, to the outcome of a case,
+/// except those that a step has reported itself. They fail a case that has otherwise passed, but do not change a stop
+/// without a verdict.
 fn with_broken_relations(journal: &Journal, outcome: Result<(), Stop>) -> Result<(), Stop> {
     let mut broken_relations: Vec<&Finding> = Vec::new();
     for fact in journal.facts() {
@@ -97,10 +96,7 @@ fn with_broken_relations(journal: &Journal, outcome: Result<(), Stop>) -> Result
 
 /// Whether a failure has a finding for the same operation, at the same place in the response.
 fn has_same_finding(failure: &Findings, finding: &Finding) -> bool {
-    failure
-        .counted()
-        .into_iter()
-        .any(|it| it.step.operation() == finding.step.operation() && it.has_place_of(finding))
+    failure.counted().into_iter().any(|it| it.step.operation() == finding.step.operation() && it.has_place_of(finding))
 }
 
 /// The result of a case whose steps all passed.
@@ -118,8 +114,8 @@ fn of_completed_case(program: &Program) -> CaseResult {
     }
 }
 
-/// The result of a case that has failed or ended early. `late_s` is by how many seconds a suspended case has missed its deadline for
-/// resuming, or 0.
+/// The result of a case that has failed or ended early. `late_s` is by how many seconds a suspended case has missed its
+/// deadline for resuming, or 0.
 fn of_stopped_case(program: &Program, stop: Stop, late_s: f64) -> CaseResult {
     let ended = |verdict, reason| CaseResult::ended(&program.id, verdict, reason);
     let bare = |verdict| CaseResult::new(&program.id, verdict, None);
@@ -134,16 +130,13 @@ fn of_stopped_case(program: &Program, stop: Stop, late_s: f64) -> CaseResult {
                 let why = format!("{reason}; recorded at {}", summary(&failure));
                 ended(Verdict::Unspecified, why.into())
             }
-            None => CaseResult {
-                failure: Some(failure),
-                ..bare(Verdict::Fail)
-            },
+            None => CaseResult { failure: Some(failure), ..bare(Verdict::Fail) },
         },
         // `Mismatches::merged` has normally replaced this by the failure that has blocked the case.
         Stop::Blocked => bare(Verdict::Fail),
         Stop::Unsupported(why) => ended(Verdict::Unsupported, why),
-        // The target never reached the state under test. The case has a known right response, so it counts as unsupported, which
-        // reduces the reported coverage.
+        // The target never reached the state under test. The case has a known right response, so it counts as
+        // unsupported, which reduces the reported coverage.
         Stop::StateNotReached(why) | Stop::StatusMissed(why) if program.unspecified.is_none() => {
             ended(Verdict::Unsupported, why)
         }
@@ -153,8 +146,8 @@ fn of_stopped_case(program: &Program, stop: Stop, late_s: f64) -> CaseResult {
         }
         Stop::TargetLost(why) => ended(Verdict::Indeterminate, why.into()),
         Stop::Indeterminate(why) => ended(Verdict::Indeterminate, why),
-        // A suspension gets here only if the runner has refused it, because a write may have been applied twice. The runner then
-        // fills in the reason.
+        // A suspension gets here only if the runner has refused it, because a write may have been applied twice. The
+        // runner then fills in the reason.
         Stop::Suspend(_) => bare(Verdict::Indeterminate),
     }
 }
@@ -162,9 +155,7 @@ fn of_stopped_case(program: &Program, stop: Stop, late_s: f64) -> CaseResult {
 /// Explains why any service would pass this case, if the case has such a mistake.
 fn why_a_pass_proves_nothing(program: &Program) -> Option<String> {
     if !flattened(&program.steps).into_iter().any(can_fail) {
-        return Some(
-            "no step checks anything; add a check, or give the reason in `unspecified`".to_owned(),
-        );
+        return Some("no step checks anything; add a check, or give the reason in `unspecified`".to_owned());
     }
     // Look for an attribute value without a type, such as `"a"` where `{"S": "a"}` was meant.
     let name = *untyped(program).first()?;
@@ -176,7 +167,8 @@ fn can_fail(step: &Action) -> bool {
     match step {
         Action::Call(call) => !call.observe,
         Action::Items(items) => {
-            // `are` lists all items of the table, so even an empty list checks something. An empty `contain` or `lack` does not.
+            // `are` lists all items of the table, so even an empty list checks something. An empty `contain` or `lack`
+            // does not.
             let mut partial_lists = items.contain.iter().chain(&items.lack);
             items.are.is_some() || partial_lists.any(|list| !list.is_empty())
         }

@@ -1,5 +1,6 @@
-//! Finds the write for which a BatchWriteItem was rejected. After such a rejection the runner sends the batch's writes one by one, so
-//! the journal shows which of them the service rejects alone. `journal::events` uses this to report that one write instead of the batch.
+//! Finds the write for which a BatchWriteItem was rejected. After such a rejection the runner sends the batch's writes
+//! one by one, so the journal shows which of them the service rejects alone. `journal::events` uses this to report that
+//! one write instead of the batch.
 
 use lookback_client::body;
 use lookback_protocol::wire::Operation::BatchWriteItem;
@@ -10,9 +11,11 @@ use crate::equality::items_equal;
 
 /// A rejected batch, reduced by what happened when its writes were sent one by one.
 pub struct SplitBatch {
-    /// The body of the batch with only the first write that is rejected alone, or the whole body if each write succeeds alone.
+    /// The body of the batch with only the first write that is rejected alone, or the whole body if each write succeeds
+    /// alone.
     pub input: Value,
-    /// What the report prints beside the request, such as "of its 25 writes, only this one fails when it is sent alone".
+    /// What the report prints beside the request, such as "of its 25 writes, only this one fails when it is sent
+    /// alone".
     pub remark: String,
 }
 
@@ -45,16 +48,12 @@ impl SplitBatch {
             return None;
         }
         *entries = vec![entries.get(culprit)?.clone()];
-        let rejected_count = singles
-            .iter()
-            .filter(|single| single.error.is_some())
-            .count();
+        let rejected_count = singles.iter().filter(|single| single.error.is_some()).count();
         let remark = match rejected_count {
             1 => format!("of its {count} writes, only this one fails when it is sent alone"),
-            _ => format!(
-                "of its {count} writes, this one and {} more fail when they are sent alone",
-                rejected_count - 1
-            ),
+            _ => {
+                format!("of its {count} writes, this one and {} more fail when they are sent alone", rejected_count - 1)
+            }
         };
         Some(Self { input, remark })
     }

@@ -1,8 +1,8 @@
 //! Tests which verdict a case gets from the facts in its journal, the log of its run.
 //!
-//! A *finding* is something that the service got wrong, and its `Weight` says how it counts. `Fails` is an unmet expectation of a step.
-//! `Relation` breaks a rule that all responses must satisfy, whatever their steps expect. `BesideBaseline` matters only when two builds of
-//! a service are compared.
+//! A *finding* is something that the service got wrong, and its `Weight` says how it counts. `Fails` is an unmet
+//! expectation of a step. `Relation` breaks a rule that all responses must satisfy, whatever their steps expect.
+//! `BesideBaseline` matters only when two builds of a service are compared.
 
 use super::Weight::{BesideBaseline, Fails, Relation};
 use super::*;
@@ -12,19 +12,12 @@ use crate::verdict::Verdict::{Fail, Indeterminate, Pass, Unsupported};
 
 /// Always the same finding, with this weight.
 fn wrong(weight: Weight) -> Fact {
-    Fact::Wrong(
-        weight,
-        Findings(vec![Finding::at("/A", Wanted::Absent, Got::Nothing)]),
-    )
+    Fact::Wrong(weight, Findings(vec![Finding::at("/A", Wanted::Absent, Got::Nothing)]))
 }
 
 /// A suspended case continues a minute after its deadline, so a guarantee with a time limit may have expired meanwhile.
 fn resumed_late() -> Fact {
-    Fact::Resumed {
-        mismatches: Mismatches::default(),
-        observed: Vec::new(),
-        late_s: 60.0,
-    }
+    Fact::Resumed { mismatches: Mismatches::default(), observed: Vec::new(), late_s: 60.0 }
 }
 
 fn completed() -> Fact {
@@ -42,7 +35,8 @@ fn result_of(facts: impl IntoIterator<Item = Fact>) -> CaseResult {
     for fact in facts {
         journal.note(StepId::default(), fact);
     }
-    // `result` needs a program. Any will do that checks something and compares no items, and this one only creates a table.
+    // `result` needs a program. Any will do that checks something and compares no items, and this one only creates a
+    // table.
     journal.result(&crate::baseline::table_probe().unwrap())
 }
 

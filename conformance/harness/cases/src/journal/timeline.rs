@@ -1,7 +1,8 @@
 //! The requests, uploads and restarts of a journal in order, each with its time and its outcome.
 //!
-//! The journal has separate facts for a request, its response and each wait. [`Timeline::of`] joins them into one [`TimelineEntry`] per request.
-//! The module `events` builds a timeline when a case has failed, and selects from it the requests that explain the failure.
+//! The journal has separate facts for a request, its response and each wait. [`Timeline::of`] joins them into one
+//! [`TimelineEntry`] per request. The module `events` builds a timeline when a case has failed, and selects from it the
+//! requests that explain the failure.
 //!
 //! Times are the sum of the case's waits so far, not wall-clock time, so they are the same in every run.
 
@@ -76,22 +77,13 @@ impl<'j> Timeline<'j> {
                         last.bound.push((pointer, value));
                     }
                 }
-                // The journal has no fact for the restart itself, so the other facts of a restarting step are taken as the sign of it.
+                // The journal has no fact for the restart itself, so the other facts of a restarting step are taken as
+                // the sign of it.
                 _ if is_restart => timeline.add_restart(entry),
-                Fact::Requested(request) => timeline.add_request(TimelineEntry {
-                    request: Some(request),
-                    ..entry
-                }),
-                Fact::Uploaded(file) => timeline.entries.push(TimelineEntry {
-                    upload: Some(file),
-                    ..entry
-                }),
+                Fact::Requested(request) => timeline.add_request(TimelineEntry { request: Some(request), ..entry }),
+                Fact::Uploaded(file) => timeline.entries.push(TimelineEntry { upload: Some(file), ..entry }),
                 Fact::Downloaded(file) => timeline.downloads.push((step, file)),
-                Fact::Responded {
-                    error,
-                    message,
-                    job,
-                } => {
+                Fact::Responded { error, message, job } => {
                     if let Some(last) = timeline.entries.last_mut() {
                         last.error = error.as_deref();
                         last.message = message.as_deref();
@@ -106,10 +98,7 @@ impl<'j> Timeline<'j> {
 
     /// A restart is one entry, however many calls its step makes around it.
     fn add_restart(&mut self, restart: TimelineEntry<'j>) {
-        let is_known = self
-            .entries
-            .last()
-            .is_some_and(|it| it.step == restart.step);
+        let is_known = self.entries.last().is_some_and(|it| it.step == restart.step);
         if !is_known {
             self.entries.push(restart);
         }
@@ -136,8 +125,7 @@ impl TimelineEntry<'_> {
     pub fn is_read(&self) -> bool {
         // A SELECT shows itself as a read by its pages.
         let has_pages = matches!(self.step.kind, StepKind::Pages(_));
-        self.request
-            .is_some_and(|it| has_pages || retry::is_read(&it.operation))
+        self.request.is_some_and(|it| has_pages || retry::is_read(&it.operation))
     }
 
     /// Whether it writes items, to a table or to a file that may be imported.
@@ -163,24 +151,21 @@ impl TimelineEntry<'_> {
             && request.body == next_request.body
     }
 
-    /// Whether the request refers to this name or ARN, or to an ARN below it, such as that of a table's backup. It searches the bytes of
-    /// the body, which is much cheaper than parsing a large one.
+    /// Whether the request refers to this name or ARN, or to an ARN below it, such as that of a table's backup. It
+    /// searches the bytes of the body, which is much cheaper than parsing a large one.
     pub fn mentions(&self, name: &str) -> bool {
         let Some(request) = self.request else {
             return false;
         };
-        // A name ends at the closing quote of a JSON string, or at a slash in an ARN. In a PartiQL statement, it ends at a space or at
-        // the backslash of an escaped quote.
+        // A name ends at the closing quote of a JSON string, or at a slash in an ARN. In a PartiQL statement, it ends
+        // at a space or at the backslash of an escaped quote.
         let is_end_of_name = |byte: &u8| b"\"/ \\".contains(byte);
-        memchr::memmem::find_iter(&request.body, name.as_bytes()).any(|start| {
-            request
-                .body
-                .get(start + name.len())
-                .is_some_and(is_end_of_name)
-        })
+        memchr::memmem::find_iter(&request.body, name.as_bytes())
+            .any(|start| request.body.get(start + name.len()).is_some_and(is_end_of_name))
     }
 
-    /// Whether this is the request that a finding quotes. `quote` is an operation, a space and a body, which may be truncated.
+    /// Whether this is the request that a finding quotes. `quote` is an operation, a space and a body, which may be
+    /// truncated.
     pub(crate) fn is_quoted_by(&self, quote: &str) -> bool {
         let Some(request) = self.request else {
             return false;
@@ -188,30 +173,19 @@ impl TimelineEntry<'_> {
         let Some((operation, quoted_body)) = quote.split_once(' ') else {
             return false;
         };
-        let mut byte_pairs = quoted_body
-            .bytes()
-            .zip(&request.body)
-            .take(QUOTED_BYTES_MIN);
+        let mut byte_pairs = quoted_body.bytes().zip(&request.body).take(QUOTED_BYTES_MIN);
         operation == request.operation && byte_pairs.all(|(quoted, sent)| quoted == *sent)
     }
 
     /// The table names and ARNs that the request refers to, including the name of the table within each ARN.
     pub fn used_names(&self) -> Vec<String> {
         let input = self.input();
-        let of_fields = plain::SUBJECT_FIELDS
-            .iter()
-            .filter_map(|field| input.text(field));
-        let of_batch = input
-            .fields("RequestItems")
-            .map(|(table, _)| table.as_str());
+        let of_fields = plain::SUBJECT_FIELDS.iter().filter_map(|field| input.text(field));
+        let of_batch = input.fields("RequestItems").map(|(table, _)| table.as_str());
         let mut names: Vec<&str> = of_fields.chain(of_batch).collect();
         // Each entry has one field, such as `Put` or `Delete`, whose value names the table.
         for entry in input.list("TransactItems") {
-            names.extend(
-                entry
-                    .fields("")
-                    .filter_map(|(_, action)| action.text("TableName")),
-            );
+            names.extend(entry.fields("").filter_map(|(_, action)| action.text("TableName")));
         }
         let mut used_names = Vec::new();
         for name in names {

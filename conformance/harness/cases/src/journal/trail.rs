@@ -1,8 +1,9 @@
-//! Builds the [`Trail`] of a journal: which checks ran, which steps belong to which restore, export or import (a [`TrailJob`]), and how the case
-//! ended. A *check* is one thing that a step judges, such as its response or one way of reading a table's items.
+//! Builds the [`Trail`] of a journal: which checks ran, which steps belong to which restore, export or import (a
+//! [`TrailJob`]), and how the case ended. A *check* is one thing that a step judges, such as its response or one way of
+//! reading a table's items.
 //!
-//! `Journal::result` calls this. The comparison with a baseline build needs the trail to tell a check that passed from one that never
-//! ran.
+//! `Journal::result` calls this. The comparison with a baseline build needs the trail to tell a check that passed from
+//! one that never ran.
 
 use std::collections::BTreeSet;
 
@@ -13,8 +14,8 @@ use crate::verdict::trail::{CheckId, RunEnding, Trail, TrailJob};
 impl Journal {
     pub(super) fn trail(&self) -> Trail {
         let mut trail = Trail::default();
-        // The keys of the items whose writes have not gone as the case planned. It is unknown what those items should be, so every later
-        // check is recorded as saying nothing about them.
+        // The keys of the items whose writes have not gone as the case planned. It is unknown what those items should
+        // be, so every later check is recorded as saying nothing about them.
         let mut diverged_keys = BTreeSet::new();
         for (step, fact) in &self.entries {
             let position = step.position.clone();
@@ -27,16 +28,13 @@ impl Journal {
                     trail.exchanges.insert(position, exchange.clone());
                 }
                 Fact::Checked(subject, unjudged_keys) => {
-                    let check = CheckId {
-                        position,
-                        subject: subject.clone(),
-                    };
+                    let check = CheckId { position, subject: subject.clone() };
                     let excluded_keys = diverged_keys.union(unjudged_keys).cloned().collect();
                     trail.note(check, excluded_keys);
                 }
-                // The verdict may leave out these two kinds of finding. A `Relation`, a broken rule that all responses must satisfy, is
-                // reported only if no step reports the same, and a `BesideBaseline` never fails a case. The trail keeps them all, so that
-                // two builds can be compared in them.
+                // The verdict may leave out these two kinds of finding. A `Relation`, a broken rule that all responses
+                // must satisfy, is reported only if no step reports the same, and a `BesideBaseline` never fails a
+                // case. The trail keeps them all, so that two builds can be compared in them.
                 Fact::Wrong(Weight::Relation | Weight::BesideBaseline, Findings(findings)) => {
                     trail.further_findings.extend_from_slice(findings);
                 }
@@ -45,18 +43,17 @@ impl Journal {
                     trail.unread_exports.insert(position);
                 }
                 Fact::Diverged(keys) => diverged_keys.extend(keys.iter().cloned()),
-                Fact::StartedJob(names) => trail.jobs.push(TrailJob {
-                    names: names.clone(),
-                    steps: vec![position],
-                    is_compared: false,
-                }),
+                Fact::StartedJob(names) => {
+                    trail.jobs.push(TrailJob { names: names.clone(), steps: vec![position], is_compared: false })
+                }
                 Fact::DescribedJob(arn) => {
                     if let Some(job) = last_job_named(&mut trail, arn) {
                         job.steps.push(position);
                     }
                 }
                 Fact::Used { name, compares } => {
-                    // Once the items of a job are compared, its table is an ordinary one, and later steps are not about the job.
+                    // Once the items of a job are compared, its table is an ordinary one, and later steps are not about
+                    // the job.
                     if let Some(job) = last_job_named(&mut trail, name)
                         && !job.is_compared
                     {
@@ -66,15 +63,12 @@ impl Journal {
                 }
                 Fact::Omitted(kinds) => trail.omitted_indexes.clone_from(kinds),
                 &Fact::NotRejected { can_be_watched } => {
-                    trail.ending = Some(RunEnding::NotRejected {
-                        position,
-                        can_be_watched,
-                    });
+                    trail.ending = Some(RunEnding::NotRejected { position, can_be_watched });
                 }
                 Fact::Ended(Ok(())) => trail.calls.is_complete = true,
                 Fact::Ended(Err(stop)) => {
-                    // If the case has stopped at an invalid request that the service did not reject, the arm for `NotRejected` has already
-                    // set that more precise ending, which stays.
+                    // If the case has stopped at an invalid request that the service did not reject, the arm for
+                    // `NotRejected` has already set that more precise ending, which stays.
                     trail.ending.get_or_insert(ending_of(stop, position));
                 }
                 _ => {}

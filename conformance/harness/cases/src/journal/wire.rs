@@ -1,7 +1,9 @@
-//! The raw requests and responses that the journal keeps when a run is recorded, and their serialised form in a recording.
+//! The raw requests and responses that the journal keeps when a run is recorded, and their serialised form in a
+//! recording.
 //!
-//! A *recording* is a file of the exchanges with a service, from which a run can be played back without that service. The runner and
-//! the module `recording` make a [`RecordedRequest`] and a [`Received`] of each exchange, and playback turns the latter into a response again.
+//! A *recording* is a file of the exchanges with a service, from which a run can be played back without that service.
+//! The runner and the module `recording` make a [`RecordedRequest`] and a [`Received`] of each exchange, and playback
+//! turns the latter into a response again.
 
 use std::time::Duration;
 
@@ -11,18 +13,14 @@ use lookback_client::{Caller, RawAnswer, Request};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::json;
 
-/// The body of a request or a response. It is stored as text where it is UTF-8, so that a user can search a recording for secrets
-/// before sharing it.
+/// The body of a request or a response. It is stored as text where it is UTF-8, so that a user can search a recording
+/// for secrets before sharing it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub(crate) enum RecordedBody {
     Text(String),
     Binary {
-        #[serde(
-            rename = "base64",
-            serialize_with = "to_base64",
-            deserialize_with = "from_base64"
-        )]
+        #[serde(rename = "base64", serialize_with = "to_base64", deserialize_with = "from_base64")]
         bytes: Vec<u8>,
     },
 }
@@ -32,18 +30,14 @@ fn to_base64<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Err
 }
 
 fn from_base64<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
-    STANDARD
-        .decode(String::deserialize(deserializer)?)
-        .map_err(serde::de::Error::custom)
+    STANDARD.decode(String::deserialize(deserializer)?).map_err(serde::de::Error::custom)
 }
 
 impl From<Vec<u8>> for RecordedBody {
     fn from(bytes: Vec<u8>) -> Self {
         match String::from_utf8(bytes) {
             Ok(text) => Self::Text(text),
-            Err(error) => Self::Binary {
-                bytes: error.into_bytes(),
-            },
+            Err(error) => Self::Binary { bytes: error.into_bytes() },
         }
     }
 }
@@ -65,19 +59,18 @@ pub(crate) struct RecordedRequest {
     pub operation: String,
     /// The account and region whose credentials sign it.
     pub caller: Caller,
-    /// For S3, the bucket and the key. For DynamoDB, the HTTP method, path and headers as JSON, if the case overrides any.
+    /// For S3, the bucket and the key. For DynamoDB, the HTTP method, path and headers as JSON, if the case overrides
+    /// any.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub address: String,
     pub body: RecordedBody,
 }
 
-/// The value of [`RecordedRequest::address`] for a DynamoDB request: its HTTP method, path, `X-Amz-Target` and headers as JSON, if the case has
-/// overridden any of them. Empty for an ordinary request.
+/// The value of [`RecordedRequest::address`] for a DynamoDB request: its HTTP method, path, `X-Amz-Target` and headers
+/// as JSON, if the case has overridden any of them. Empty for an ordinary request.
 fn address_overrides(request: &Request) -> String {
-    let has_usual_target =
-        request.target == Some(format!("DynamoDB_20120810.{}", request.operation));
-    let has_other_overrides =
-        request.method.is_some() || request.path.is_some() || !request.headers.is_empty();
+    let has_usual_target = request.target == Some(format!("DynamoDB_20120810.{}", request.operation));
+    let has_other_overrides = request.method.is_some() || request.path.is_some() || !request.headers.is_empty();
     if has_usual_target && !has_other_overrides {
         return String::new();
     }

@@ -10,9 +10,7 @@ pub use crate::pattern::index::{entries, key_names};
 /// The key attributes of an item, if it has them all.
 pub fn key_of(names: &[String], item: &Value) -> Option<Value> {
     let attributes = names.iter().map(|it| Some((it, item.get(it)?.clone())));
-    attributes
-        .collect::<Option<_>>()
-        .filter(|_| !names.is_empty())
+    attributes.collect::<Option<_>>().filter(|_| !names.is_empty())
 }
 
 /// The keys of these items, each once.
@@ -38,8 +36,8 @@ mod tests {
             "GlobalSecondaryIndexes": [{ "IndexName": "i", "KeySchema": key("g"), "Projection": projection }],
         });
         let a = json!({ "S": "a" });
-        let items = [a.clone(), json!({ "S": "" }), json!({ "N": "1" })]
-            .map(|g| json!({ "pk": a, "g": g, "x": a, "y": a }));
+        let items =
+            [a.clone(), json!({ "S": "" }), json!({ "N": "1" })].map(|g| json!({ "pk": a, "g": g, "x": a, "y": a }));
         let expected = vec![json!({ "pk": a, "g": a, "x": a })];
         assert_eq!(entries(&definition, "i", &items), Some(expected));
         assert_eq!(entries(&definition, "other", &items), None);

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use lookback_protocol::value::Item;
 use lookback_traffic::dataset::{Contents, Dataset, Key};
 
-/// For each key that was written inside the tolerance window: its item before the window, then after each write. `None` is an
-/// absent item.
+/// For each key that was written inside the tolerance window: its item before the window, then after each write. `None`
+/// is an absent item.
 #[derive(Default)]
 pub struct AllowedVersions(BTreeMap<Key, Vec<Option<Arc<Item>>>>);
 
@@ -30,11 +30,7 @@ impl AllowedVersions {
 
     /// Makes `found` the expected item, if the backup or export may legally hold it.
     pub fn accept_if_legal(&mut self, expected: &mut Contents, key: &Key, found: Option<&Item>) {
-        if self
-            .0
-            .remove(key)
-            .is_some_and(|versions| is_legal(&versions, found))
-        {
+        if self.0.remove(key).is_some_and(|versions| is_legal(&versions, found)) {
             expected.apply((key.clone(), found.cloned().map(Arc::new)));
         }
     }
@@ -60,12 +56,8 @@ mod tests {
 
     #[test]
     fn only_a_version_that_the_item_had_is_legal() {
-        let [a, b, c] = ["a", "b", "c"].map(|name| {
-            Some(Arc::new(Item::from_iter([(
-                name.to_owned(),
-                AttributeValue::Null,
-            )])))
-        });
+        let [a, b, c] =
+            ["a", "b", "c"].map(|name| Some(Arc::new(Item::from_iter([(name.to_owned(), AttributeValue::Null)]))));
         let versions = [a.clone(), b.clone(), a.clone()];
         assert!(is_legal(&versions, a.as_deref()) && is_legal(&versions, b.as_deref()));
         assert!(!is_legal(&versions, c.as_deref()) && !is_legal(&versions, None));

@@ -31,12 +31,8 @@ fn compare(expected: Option<&Canonical>, found: Option<&Canonical>) -> Vec<(Addr
         (Some(Map(expected)), Some(Map(found))) => {
             let names = BTreeSet::from_iter(expected.iter().chain(found).map(|it| &it.0));
             let places = names.into_iter().flat_map(|name| {
-                let [expected, found] =
-                    [expected, found].map(|all| all.iter().find(|it| it.0 == *name));
-                below(
-                    name,
-                    compare(expected.map(|it| &it.1), found.map(|it| &it.1)),
-                )
+                let [expected, found] = [expected, found].map(|all| all.iter().find(|it| it.0 == *name));
+                below(name, compare(expected.map(|it| &it.1), found.map(|it| &it.1)))
             });
             places.collect()
         }
@@ -77,9 +73,7 @@ fn compare_lists(expected: &[Canonical], found: &[Canonical]) -> Vec<(Address, D
         }
     });
     let extra = (expected.len()..found.len()).take(PLACES_MAX + 1);
-    places
-        .chain(extra.map(|it| (vec![it.to_string()], Damage::Other)))
-        .collect()
+    places.chain(extra.map(|it| (vec![it.to_string()], Damage::Other))).collect()
 }
 
 fn below(name: &str, mut places: Vec<(Address, Damage)>) -> Vec<(Address, Damage)> {
@@ -103,21 +97,9 @@ mod tests {
             (list("abc"), list("bc"), "0 Changed"),
             (list("abc"), list("xabc"), "3 Other"),
             (map(list("abc")), map(list("axc")), "a/1 Changed"),
-            (
-                map(list("a")),
-                json!({ "M": { "b": { "S": "" } } }),
-                "a Missing, b Other",
-            ),
-            (
-                json!({ "SS": ["a", "b"] }),
-                json!({ "SS": ["c", "b"] }),
-                r#"Text("a") Missing, Text("c") Other"#,
-            ),
-            (
-                json!({ "SS": ["a"] }),
-                json!({ "SS": ["a", "a"] }),
-                " Changed",
-            ),
+            (map(list("a")), json!({ "M": { "b": { "S": "" } } }), "a Missing, b Other"),
+            (json!({ "SS": ["a", "b"] }), json!({ "SS": ["c", "b"] }), r#"Text("a") Missing, Text("c") Other"#),
+            (json!({ "SS": ["a"] }), json!({ "SS": ["a", "a"] }), " Changed"),
             (json!({ "SS": ["a"] }), list("a"), " Changed"),
         ] {
             let found_places = wrong_places(Some(&expected), Some(&found)).into_iter();

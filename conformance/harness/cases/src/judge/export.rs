@@ -69,26 +69,20 @@ impl ExportCheck {
         let record = format.read_record(line.as_bytes())?;
         let (keys, old, new) = match (&record, &self.period) {
             (ExportRecord::Item(item), None) => (&**item, None, Some(&**item)),
-            (ExportRecord::Change(change), Some(_)) => (
-                &change.keys,
-                change.old_image.as_deref(),
-                change.new_image.as_deref(),
-            ),
+            (ExportRecord::Change(change), Some(_)) => {
+                (&change.keys, change.old_image.as_deref(), change.new_image.as_deref())
+            }
             _ => return Err("the record belongs to the other type of export".to_owned()),
         };
         let key = self.schema.key(keys).ok_or("the record has no key")?;
         let name = || item_name(&self.schema, &key);
-        self.allowed_versions
-            .accept_if_legal(&mut self.contents, &key, new);
+        self.allowed_versions.accept_if_legal(&mut self.contents, &key, new);
         let after = self.contents.get(&key);
         let wrongs = match &self.period {
             None => vec![mismatch(after, new, name)],
-            // No record is allowed for a key that was not written in the period, or that is absent both before and after it
-            // (EXPORT-INCR-015). A write that changed nothing may have a record (EXPORT-INCR-018).
-            Some(period)
-                if !period.written.contains(&key)
-                    || after.or(period.before.get(&key)).is_none() =>
-            {
+            // No record is allowed for a key that was not written in the period, or that is absent both before and
+            // after it (EXPORT-INCR-015). A write that changed nothing may have a record (EXPORT-INCR-018).
+            Some(period) if !period.written.contains(&key) || after.or(period.before.get(&key)).is_none() => {
                 let got = Got::Words(format!("a record of {}", name()));
                 vec![Some((Mismatch::Extra, ("no record".to_owned(), got)))]
             }
@@ -96,9 +90,7 @@ impl ExportCheck {
                 let before = period.old_image(&key);
                 let key_item = self.schema.key_item(&key);
                 vec![
-                    mismatch(Some(&key_item), Some(keys), || {
-                        format!("the Keys of {}", name())
-                    }),
+                    mismatch(Some(&key_item), Some(keys), || format!("the Keys of {}", name())),
                     mismatch(before, old, || format!("the OldImage of {}", name())),
                     mismatch(after, new, || format!("the NewImage of {}", name())),
                 ]
@@ -125,8 +117,7 @@ impl ExportCheck {
 
     /// `unreadable` describes the lines and files that could not be parsed.
     pub fn finish<'a>(mut self, unreadable: impl Iterator<Item = &'a str>) -> ComparedItems {
-        self.allowed_versions
-            .accept_legal_absences(&mut self.contents);
+        self.allowed_versions.accept_legal_absences(&mut self.contents);
         for why in unreadable {
             let wanted = Wanted::words("valid records");
             let got = Got::Words(shortened(why, REASON_CHARS_MAX));
@@ -143,8 +134,7 @@ impl ExportCheck {
                 let wanted = format!("a record of {}", item_name(&self.schema, key));
                 let words = (wanted, Got::Nothing);
                 let sides = [self.images((before, after)), FoundItem::Nothing];
-                self.tally
-                    .add(&self.schema, key, Mismatch::Missing, sides, words);
+                self.tally.add(&self.schema, key, Mismatch::Missing, sides, words);
             }
         }
         self.tally.finish(Read::default(), total)
@@ -169,12 +159,7 @@ mod tests {
         let mut contents = Contents::default();
         contents.apply((dataset.schema().key(&item).unwrap(), Some(Arc::new(item))));
         for copies in [[&right, &stale], [&stale, &right]] {
-            let mut check = ExportCheck::new(
-                dataset.schema(),
-                contents.clone(),
-                None,
-                AllowedVersions::default(),
-            );
+            let mut check = ExportCheck::new(dataset.schema(), contents.clone(), None, AllowedVersions::default());
             for copy in copies {
                 let line = json!({ "Item": copy }).to_string();
                 check.add(Format::DynamoDbJson, &line).unwrap();

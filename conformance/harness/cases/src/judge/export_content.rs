@@ -31,15 +31,11 @@ pub fn parse_line(key: &str, line: &str, content: &mut ExportContent) -> Result<
     if let Some(check) = &mut content.check {
         return check.add(format, line);
     }
-    let text = line
-        .strip_suffix('\n')
-        .ok_or("the line has no line feed at its end")?;
+    let text = line.strip_suffix('\n').ok_or("the line has no line feed at its end")?;
     content.lines.push(text.to_owned());
     let mut json = Vec::new();
     match format {
-        Format::Ion => {
-            Format::DynamoDbJson.write_record(&format.read_record(text.as_bytes())?, &mut json)
-        }
+        Format::Ion => Format::DynamoDbJson.write_record(&format.read_record(text.as_bytes())?, &mut json),
         Format::DynamoDbJson => json.extend_from_slice(text.as_bytes()),
     }
     let record: Value = serde_json::from_slice(&json).map_err(|error| error.to_string())?;
@@ -50,8 +46,7 @@ pub fn parse_line(key: &str, line: &str, content: &mut ExportContent) -> Result<
     let keys = record.get("Keys").ok_or("neither Item nor Keys")?;
     let timestamp = record.text("/Metadata/WriteTimestampMicros/N");
     let at_us = timestamp.and_then(|it| it.parse::<i64>().ok());
-    let mut change =
-        json!({ "keys": keys, "at_us": at_us, "at_s": at_us.map(|it| it as f64 / 1e6) });
+    let mut change = json!({ "keys": keys, "at_us": at_us, "at_s": at_us.map(|it| it as f64 / 1e6) });
     for (name, field) in [("old", "OldImage"), ("new", "NewImage")] {
         if let Some(image) = record.get(field) {
             change.set(name, image.clone());
@@ -74,16 +69,9 @@ mod tests {
 
     #[test]
     fn json_and_ion_lines_parse_to_the_same_item() {
-        let json = parse(
-            "x.json.gz",
-            "{\"Item\":{\"pk\":{\"S\":\"a\"},\"n\":{\"N\":\"2.5\"}}}\n",
-        )
-        .unwrap();
+        let json = parse("x.json.gz", "{\"Item\":{\"pk\":{\"S\":\"a\"},\"n\":{\"N\":\"2.5\"}}}\n").unwrap();
         let ion = parse("x.ion.gz", "$ion_1_0 {Item:{pk:\"a\",n:2.5}}\n").unwrap();
-        assert_eq!(
-            json.items,
-            [json!({ "pk": { "S": "a" }, "n": { "N": "2.5" } })]
-        );
+        assert_eq!(json.items, [json!({ "pk": { "S": "a" }, "n": { "N": "2.5" } })]);
         assert!(crate::pattern::item::differs(&json.items[0], &ion.items[0]).is_none());
     }
 
@@ -92,17 +80,16 @@ mod tests {
         let line = "{\"Metadata\":{\"WriteTimestampMicros\":{\"N\":\"1700000000123456\"}},\"Keys\":{\"pk\":{\"S\":\"a\"}},\"NewImage\":{\"pk\":{\"S\":\"a\"}}}\n";
         let content = parse("x.json.gz", line).unwrap();
         let image = json!({ "pk": { "S": "a" } });
-        let expected = json!({ "keys": image, "new": image, "at_us": 1_700_000_000_123_456_i64, "at_s": 1_700_000_000.123456 });
+        let expected =
+            json!({ "keys": image, "new": image, "at_us": 1_700_000_000_123_456_i64, "at_s": 1_700_000_000.123456 });
         assert_eq!(content.records, [expected]);
     }
 
     #[test]
     fn malformed_lines_are_reported() {
-        for (line, expected) in [
-            ("{\"Item\":{}}", "no line feed"),
-            ("{}\n", "neither Item nor Keys"),
-            ("x\n", "expected value"),
-        ] {
+        for (line, expected) in
+            [("{\"Item\":{}}", "no line feed"), ("{}\n", "neither Item nor Keys"), ("x\n", "expected value")]
+        {
             let why = parse("x.json.gz", line).err().unwrap();
             assert!(why.contains(expected), "{line}: {why}");
         }

@@ -28,12 +28,7 @@ pub struct Inconsistencies {
 
 impl Inconsistencies {
     /// Verifies the checksum file of a manifest (EXPORT-FORMAT-018), and returns its text.
-    pub fn manifest(
-        &mut self,
-        name: &str,
-        bytes: &[u8],
-        checksum: Option<FetchedObject>,
-    ) -> String {
+    pub fn manifest(&mut self, name: &str, bytes: &[u8], checksum: Option<FetchedObject>) -> String {
         let stated = checksum.map(|it| String::from_utf8_lossy(&it.bytes).trim().to_owned());
         if stated != Some(Md5::of(bytes).to_base64()) {
             let stated = stated.as_deref().unwrap_or("no checksum");
@@ -42,8 +37,8 @@ impl Inconsistencies {
         String::from_utf8_lossy(bytes).into_owned()
     }
 
-    /// Parses a data file into `content`, and compares it with its manifest entry `expected`. Returns the file's properties, such
-    /// as its size and item count; `None` if it is missing.
+    /// Parses a data file into `content`, and compares it with its manifest entry `expected`. Returns the file's
+    /// properties, such as its size and item count; `None` if it is missing.
     pub fn data_file(
         &mut self,
         key: &str,
@@ -106,10 +101,7 @@ impl DeadEnd {
             Self::MissingFileManifest => "no manifest at its manifestFilesS3Key",
         };
         let got = Got::Phrase(got.to_owned());
-        Finding {
-            clause: Some("EXPORT-FORMAT-025".to_owned()),
-            ..Finding::at("/manifests", Wanted::Manifests, got)
-        }
+        Finding { clause: Some("EXPORT-FORMAT-025".to_owned()), ..Finding::at("/manifests", Wanted::Manifests, got) }
     }
 }
 
@@ -130,8 +122,8 @@ pub fn other_format(asked: Option<&Value>) -> Finding {
     }
 }
 
-/// Makes a description name the bucket and the prefix that the export was asked to write to, because its files must be there.
-/// Returns where it has named others.
+/// Makes a description name the bucket and the prefix that the export was asked to write to, because its files must be
+/// there. Returns where it has named others.
 pub fn correct_destination(asked: Option<&Value>, description: &mut Value) -> Vec<Finding> {
     let mut differences = Vec::new();
     for field in ["S3Bucket", "S3Prefix"] {
@@ -169,21 +161,9 @@ struct ExportFile {
 }
 
 static EXPORT_FILES: [ExportFile; 3] = [
-    ExportFile {
-        name: "/summary",
-        proof: "/summary_text",
-        contents: &["/summary", "/times", "/sums/summary"],
-    },
-    ExportFile {
-        name: "/files",
-        proof: "/files_text",
-        contents: &["/files", "/sums/files"],
-    },
-    ExportFile {
-        name: "/data",
-        proof: "/data/0",
-        contents: &["/data", "/lines", "/sums/data", "/encryption"],
-    },
+    ExportFile { name: "/summary", proof: "/summary_text", contents: &["/summary", "/times", "/sums/summary"] },
+    ExportFile { name: "/files", proof: "/files_text", contents: &["/files", "/sums/files"] },
+    ExportFile { name: "/data", proof: "/data/0", contents: &["/data", "/lines", "/sums/data", "/encryption"] },
 ];
 
 /// The kinds of file that an export has not written.
@@ -214,10 +194,7 @@ pub fn unread_content(document: &Value) -> Option<Finding> {
         Insight::UnreadableManifest(_) => Got::UnreadableManifest,
         _ => Got::UnreadableFile,
     };
-    Some(Finding {
-        insight: Some(insight),
-        ..Finding::at("/items", Wanted::ReadableFiles, got)
-    })
+    Some(Finding { insight: Some(insight), ..Finding::at("/items", Wanted::ReadableFiles, got) })
 }
 
 #[cfg(test)]

@@ -77,10 +77,7 @@ pub fn mismatch(
 
 /// A further copy of an item. Each copy is compared as well, so that their order does not decide what is found.
 pub fn repetition(label: &str) -> (Mismatch, (String, Got)) {
-    (
-        Mismatch::Repeated,
-        (format!("{label} once"), Got::words("it again")),
-    )
+    (Mismatch::Repeated, (format!("{label} once"), Got::words("it again")))
 }
 
 pub fn item_json(item: &Item) -> Value {
@@ -110,10 +107,7 @@ pub struct ReadComparison<'a> {
 }
 
 impl<'a> ReadComparison<'a> {
-    pub fn new(
-        schema: &'a Schema,
-        expected: impl IntoIterator<Item = (&'a Key, &'a Item)>,
-    ) -> Self {
+    pub fn new(schema: &'a Schema, expected: impl IntoIterator<Item = (&'a Key, &'a Item)>) -> Self {
         let unreturned = expected.into_iter().map(|(key, item)| (key, (item, false)));
         Self {
             schema,
@@ -153,18 +147,13 @@ impl<'a> ReadComparison<'a> {
         self.compare(parsed, || found)
     }
 
-    fn compare<'j>(
-        &mut self,
-        parsed: Result<AnswerItem, String>,
-        found: impl Fn() -> &'j Value,
-    ) -> Option<AnswerItem> {
+    fn compare<'j>(&mut self, parsed: Result<AnswerItem, String>, found: impl Fn() -> &'j Value) -> Option<AnswerItem> {
         let keyed = parsed.and_then(|item| Ok((self.schema.key(&item).ok_or("no key")?, item)));
         let (key, item) = match keyed {
             Ok(keyed) => keyed,
             Err(why) => {
                 let got = Got::Words(format!("{}: {why}", format_brief(found())));
-                let mut wrong =
-                    Wrong::of_read(Mismatch::Unreadable, Wanted::words("a valid item"), got);
+                let mut wrong = Wrong::of_read(Mismatch::Unreadable, Wanted::words("a valid item"), got);
                 wrong.found = FoundItem::Items(vec![found().clone()]);
                 self.tally.0.push((None, wrong));
                 return None;
@@ -176,9 +165,7 @@ impl<'a> ReadComparison<'a> {
         }
         let item_label = || item_name(self.schema, &key);
         let (expected, was_returned) = match self.expected.get_mut(&key) {
-            Some((expected, was_returned)) => {
-                (Some(*expected), std::mem::replace(was_returned, true))
-            }
+            Some((expected, was_returned)) => (Some(*expected), std::mem::replace(was_returned, true)),
             None => (None, false),
         };
         let wrong = mismatch(expected, Some(&item), item_label);
@@ -209,8 +196,7 @@ impl<'a> ReadComparison<'a> {
             }
             let words = (item_name(self.schema, key), Got::Nothing);
             let sides = [FoundItem::Nothing, FoundItem::Nothing];
-            self.tally
-                .add(self.schema, key, Mismatch::Missing, sides, words);
+            self.tally.add(self.schema, key, Mismatch::Missing, sides, words);
         }
         let mut compared = self.tally.finish(read, self.expected.len());
         compared.is_aborted = self.is_aborted;
@@ -238,7 +224,8 @@ pub fn format_brief(value: &Value) -> String {
     if json.chars().count() <= DISPLAYED_CHARS_MAX {
         return escape_non_ascii(&json);
     }
-    // The plain form shortens each long string or number by itself, so that a long partition key does not hide the sort key.
+    // The plain form shortens each long string or number by itself, so that a long partition key does not hide the sort
+    // key.
     shortened(&plain::value(value), PLAIN_CHARS_MAX)
 }
 
@@ -252,10 +239,7 @@ pub fn first_change(expected: &Item, found: &Item) -> (String, String, String) {
     (format!("{name}{subpath}"), expected, found)
 }
 
-fn value_change(
-    expected: Option<&AttributeValue>,
-    found: Option<&AttributeValue>,
-) -> (String, String, String) {
+fn value_change(expected: Option<&AttributeValue>, found: Option<&AttributeValue>) -> (String, String, String) {
     match (expected, found) {
         (Some(AttributeValue::M(expected)), Some(AttributeValue::M(found))) => {
             let (subpath, expected, found) = first_change(expected, found);
@@ -273,11 +257,7 @@ fn value_change(
                 Some(own) => beside(own, other.as_ref()),
                 None => absent.to_owned(),
             };
-            (
-                String::new(),
-                shown(&expected, &found, "nothing"),
-                shown(&found, &expected, "no such attribute"),
-            )
+            (String::new(), shown(&expected, &found, "nothing"), shown(&found, &expected, "no such attribute"))
         }
     }
 }
@@ -287,17 +267,10 @@ mod tests {
     use super::*;
 
     fn difference_messages(expected: &[Value], found: &[Value]) -> Vec<String> {
-        let schema = crate::case::generated::dataset(&json!({ "kind": "documents" }))
-            .unwrap()
-            .schema();
-        let items = expected
-            .iter()
-            .map(|item| AnswerItem::deserialize(item).unwrap());
-        let items: Vec<_> = items
-            .map(|item| (schema.key(&item).unwrap(), item))
-            .collect();
-        let mut comparison =
-            ReadComparison::new(&schema, items.iter().map(|(key, item)| (key, &**item)));
+        let schema = crate::case::generated::dataset(&json!({ "kind": "documents" })).unwrap().schema();
+        let items = expected.iter().map(|item| AnswerItem::deserialize(item).unwrap());
+        let items: Vec<_> = items.map(|item| (schema.key(&item).unwrap(), item)).collect();
+        let mut comparison = ReadComparison::new(&schema, items.iter().map(|(key, item)| (key, &**item)));
         comparison.add_page(json!({ "Items": found }).to_string().as_bytes());
         let findings = comparison.finish(Read::default()).findings(&[]);
         findings.iter().map(crate::words::difference).collect()
@@ -335,12 +308,7 @@ mod tests {
         let set = |list: &[&str]| item("a", json!({ "NS": list }));
         let expected = [set(&["1", "200"])];
         assert!(difference_messages(&expected, &[set(&["2E+2", "1.0"])]).is_empty());
-        assert!(
-            difference_messages(&expected, &[set(&["1", "200"]), set(&["1", "200"])])[0]
-                .contains("1 repeated")
-        );
-        assert!(
-            difference_messages(&expected, &[set(&["1", "1", "200"])])[1].contains("1 unreadable")
-        );
+        assert!(difference_messages(&expected, &[set(&["1", "200"]), set(&["1", "200"])])[0].contains("1 repeated"));
+        assert!(difference_messages(&expected, &[set(&["1", "1", "200"])])[1].contains("1 unreadable"));
     }
 }

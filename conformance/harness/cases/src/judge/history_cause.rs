@@ -1,28 +1,26 @@
 //! Says in a few words what the wrong items of a backup or an export have in common.
 //!
-//! Many cases fill their table with one fixed *history*: rounds of writes. For these, it is known what has written each item.
+//! Many cases fill their table with one fixed *history*: rounds of writes. For these, it is known what has written each
+//! item.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
 use crate::case::generated::history::rounds::{
-    self, HistoryKey, HistoryWrite, LARGE_COUNT, LAST_ROUND, is_large, items_after, key_of,
-    typed_values,
+    self, HistoryKey, HistoryWrite, LARGE_COUNT, LAST_ROUND, is_large, items_after, key_of, typed_values,
 };
 use crate::equality::are_equal;
 use crate::finding::Mismatch;
 use crate::judge::wrong::Wrong;
 
-/// The cause of the `wrongs` of a step that expects these items. `None` if those are not the history's, or there is no one cause.
+/// The cause of the `wrongs` of a step that expects these items. `None` if those are not the history's, or there is no
+/// one cause.
 pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<String> {
     // Any other case is told apart without building the history.
     expected.first().and_then(key_of)?;
     let round = round_that_leaves(expected)?;
-    let keys: Vec<HistoryKey> = wrongs
-        .iter()
-        .map(|it| key_of(&it.key))
-        .collect::<Option<_>>()?;
+    let keys: Vec<HistoryKey> = wrongs.iter().map(|it| key_of(&it.key)).collect::<Option<_>>()?;
     let are_all = |mismatch| wrongs.iter().all(|it| it.mismatch == mismatch);
     if are_all(Mismatch::Missing) && wrongs.len() == expected.len() {
         return Some("it is empty".to_owned());
@@ -30,11 +28,7 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
     if are_all(Mismatch::Repeated) {
         return Some("it has items twice".to_owned());
     }
-    let fate = if are_all(Mismatch::Missing) {
-        "lost"
-    } else {
-        "wrong"
-    };
+    let fate = if are_all(Mismatch::Missing) { "lost" } else { "wrong" };
     if let Some(values) = kinds_of_value(&keys) {
         return Some(format!("{values} are {fate}"));
     }
@@ -44,16 +38,13 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
     if is_cut || large_count == keys.len() {
         return Some(format!("large items are {fate}"));
     }
-    let last_writes: Vec<&HistoryWrite> =
-        keys.iter().filter_map(|it| last_write(it, round)).collect();
+    let last_writes: Vec<&HistoryWrite> = keys.iter().filter_map(|it| last_write(it, round)).collect();
     let are_all_written = last_writes.len() == keys.len();
     if are_all_written && last_writes.iter().all(|it| it.error.is_some()) {
         return Some("rejected writes are in it".to_owned());
     }
     let mut pairs = keys.iter().zip(wrongs);
-    let is_late = pairs
-        .clone()
-        .all(|(key, wrong)| is_as_after(round + 1..=LAST_ROUND, key, wrong));
+    let is_late = pairs.clone().all(|(key, wrong)| is_as_after(round + 1..=LAST_ROUND, key, wrong));
     if is_late && !are_all(Mismatch::Missing) {
         return Some("later writes are in it".to_owned());
     }
@@ -69,9 +60,7 @@ pub(crate) fn common_cause(expected: &[Value], wrongs: &[&Wrong]) -> Option<Stri
         let are_of_many = keys.iter().all(|(group, _)| group == "many");
         return (!are_of_many).then(|| format!("what {operation} wrote is {fate}"));
     }
-    let is_early = pairs.all(|(key, wrong)| {
-        wrong.mismatch == Mismatch::Missing || is_as_after(0..round, key, wrong)
-    });
+    let is_early = pairs.all(|(key, wrong)| wrong.mismatch == Mismatch::Missing || is_as_after(0..round, key, wrong));
     is_early.then(|| "earlier writes are missing".to_owned())
 }
 
@@ -81,9 +70,7 @@ fn round_that_leaves(expected: &[Value]) -> Option<usize> {
     (0..=LAST_ROUND).find(|round| {
         let items = items_after(*round).into_iter().flatten();
         let small = items.filter(|(key, _)| !is_large(key));
-        small
-            .map(|(_, item)| item)
-            .eq(expected.iter().filter(is_small))
+        small.map(|(_, item)| item).eq(expected.iter().filter(is_small))
     })
 }
 
@@ -100,10 +87,7 @@ fn kinds_of_value(keys: &[HistoryKey]) -> Option<String> {
     if !keys.iter().all(is_typed) {
         return None;
     }
-    let mut kinds = Vec::from_iter(
-        all.into_iter()
-            .filter(|name| keys.iter().any(|(group, _)| group == *name)),
-    );
+    let mut kinds = Vec::from_iter(all.into_iter().filter(|name| keys.iter().any(|(group, _)| group == *name)));
     let is_document = |name: &&str| ["lists", "maps"].contains(name);
     if !kinds.iter().all(is_document) {
         kinds.retain(|it| !is_document(it));

@@ -35,9 +35,7 @@ pub fn of_files(export: &Value) -> Option<Insight> {
     match export.text("/wrong/lines/0") {
         Some(why) => Some(Insight::UnreadableFile(shortened(why, KEPT_CHARS_MAX))),
         // Only an empty file manifest shows that an export without data files is complete.
-        None if !has_data_files && manifest.is_none_or(|it| !it.trim().is_empty()) => {
-            Some(Insight::NoDataFile)
-        }
+        None if !has_data_files && manifest.is_none_or(|it| !it.trim().is_empty()) => Some(Insight::NoDataFile),
         None => None,
     }
 }
@@ -53,11 +51,10 @@ pub fn of_failure(finding: &Finding, answer: &Answer) -> Option<Insight> {
     let job = finding.pointer()?.split('/').nth(1)?;
     let text = |field| answer.json.as_ref()?.get(job)?.text(field);
     let has_failed = text("ExportStatus").or(text("ImportStatus")) == Some("FAILED");
-    let [code, message] = ["FailureCode", "FailureMessage"]
-        .map(|it| shortened(text(it).unwrap_or_default(), KEPT_CHARS_MAX));
+    let [code, message] =
+        ["FailureCode", "FailureMessage"].map(|it| shortened(text(it).unwrap_or_default(), KEPT_CHARS_MAX));
     let is_told = !(code.is_empty() && message.is_empty());
-    (has_failed && is_told && finding.pointer()?.ends_with("Status"))
-        .then_some(Insight::Failure { code, message })
+    (has_failed && is_told && finding.pointer()?.ends_with("Status")).then_some(Insight::Failure { code, message })
 }
 
 /// Whether an export without a file manifest has returned items that may be another's.
@@ -70,7 +67,8 @@ pub fn of_neighbours(export: &Value, compared: &ComparedItems) -> Option<Insight
     (!has_manifest && has_foreign_file && has_surplus).then_some(Insight::NoManifest)
 }
 
-/// What the keys of a fixed scenario say about the wrong items that lead the report. `note` and `list` are those of the step.
+/// What the keys of a fixed scenario say about the wrong items that lead the report. `note` and `list` are those of the
+/// step.
 pub fn of_fixed_scenario(
     note: Option<&str>,
     list: Option<&[Value]>,
@@ -86,9 +84,7 @@ pub fn of_fixed_scenario(
         Vec::from_iter(alike.map(|it| it.key.clone()))
     };
     // The writes of an item do not explain a further copy of it.
-    let example = wrongs
-        .first()
-        .filter(|it| it.mismatch != Mismatch::Repeated);
+    let example = wrongs.first().filter(|it| it.mismatch != Mismatch::Repeated);
     let wrong_keys = WrongKeys {
         missing: &keys(Mismatch::Missing),
         changed: &keys(Mismatch::Changed),
@@ -133,27 +129,18 @@ pub fn of_rejection(program: &Program, step: &Action, finding: &Finding) -> Opti
         return None;
     };
     let is_recovery = program.kind.is_fixed() && RecoveryPath::started_by(program, step).is_some();
-    let subject = call
-        .note
-        .as_ref()
-        .filter(|_| is_recovery && finding.is_wrong_rejection())?;
+    let subject = call.note.as_ref().filter(|_| is_recovery && finding.is_wrong_rejection())?;
     Some(Insight::cause(format!("the service rejects {subject}")))
 }
 
 /// A fixed scenario says what it has joined, where an export is right and the records that it is compared with are not.
 pub fn of_joined(program: &Program, step: &ExportStep) -> Option<Insight> {
     let subject = step.note.as_ref().filter(|_| program.kind.is_fixed())?;
-    Some(Insight::cause(format!(
-        "the expected records come from {subject}"
-    )))
+    Some(Insight::cause(format!("the expected records come from {subject}")))
 }
 
 /// What the wrong items of a dataset that lead the report have in common.
-pub fn of_generated(
-    dataset: &Dataset,
-    compared: &ComparedItems,
-    blames: &[Blamed],
-) -> Option<Insight> {
+pub fn of_generated(dataset: &Dataset, compared: &ComparedItems, blames: &[Blamed]) -> Option<Insight> {
     // Other reads return only a part of the items.
     let is_whole = compared.place == Place::Read(Read::default()) && !compared.is_aborted;
     if !is_whole || blames.is_empty() {
@@ -164,8 +151,5 @@ pub fn of_generated(
     let keys = wrongs.map(|it| schema.key(&*AnswerItem::deserialize(&it.key).ok()?));
     let keys = keys.collect::<Option<BTreeSet<_>>>()?;
     let common = dataset.common_to(&keys)?;
-    Some(Insight::Generated(format!(
-        "the wrong items are those that {common}, {} in all",
-        keys.len()
-    )))
+    Some(Insight::Generated(format!("the wrong items are those that {common}, {} in all", keys.len())))
 }

@@ -1,4 +1,5 @@
-//! Compares items and export records with those that a step lists explicitly. Each difference names the key and the attribute.
+//! Compares items and export records with those that a step lists explicitly. Each difference names the key and the
+//! attribute.
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -20,8 +21,8 @@ use crate::program::Program;
 
 const WHOLE: Place = Place::Member(String::new());
 
-/// The lists of an `items` or `export` step after substitution. `are` is the exact set of items; `contain` and `lack` are partial
-/// items that must and must not occur. A list that the step omits is null.
+/// The lists of an `items` or `export` step after substitution. `are` is the exact set of items; `contain` and `lack`
+/// are partial items that must and must not occur. A list that the step omits is null.
 pub struct ListedItems {
     pub are: Value,
     pub contain: Value,
@@ -32,7 +33,8 @@ pub struct ListedItems {
 struct Unmatched {
     key: Value,
     value: Value,
-    /// Of a description of the mismatch that is never shown. Files of known failures hold it, so that text must not change.
+    /// Of a description of the mismatch that is never shown. Files of known failures hold it, so that text must not
+    /// change.
     checksum: String,
 }
 
@@ -46,20 +48,13 @@ struct ListElement {
     parts: &'static [&'static str],
 }
 
-const ITEM: ListElement = ListElement {
-    noun: "item",
-    describe_change: item_change,
-    as_found: |it| FoundItem::Items(vec![it]),
-    parts: &[""],
-};
+const ITEM: ListElement =
+    ListElement { noun: "item", describe_change: item_change, as_found: |it| FoundItem::Items(vec![it]), parts: &[""] };
 
 const RECORD: ListElement = ListElement {
     noun: "record",
     describe_change: record_change,
-    as_found: |record| FoundItem::Record {
-        old: record.get("old").cloned(),
-        new: record.get("new").cloned(),
-    },
+    as_found: |record| FoundItem::Record { old: record.get("old").cloned(), new: record.get("new").cloned() },
     parts: &["/keys", "/old", "/new"],
 };
 
@@ -76,9 +71,7 @@ impl ListElement {
         let (words, found) = change.unzip();
         let (wanted, got) = words.unzip();
         Wrong {
-            mismatch: got
-                .as_ref()
-                .map_or(Mismatch::Missing, |_| Mismatch::Changed),
+            mismatch: got.as_ref().map_or(Mismatch::Missing, |_| Mismatch::Changed),
             key,
             expected: (self.as_found)(expected),
             found: found.map_or(FoundItem::Nothing, self.as_found),
@@ -88,12 +81,9 @@ impl ListElement {
         }
     }
 
-    /// Splits off the further copies among `extra`, which is a part of `read`. One copy of each element is no repetition.
-    fn repeated_and_others(
-        &self,
-        extra: Vec<Unmatched>,
-        read: &[Value],
-    ) -> (Vec<Unmatched>, Vec<Unmatched>) {
+    /// Splits off the further copies among `extra`, which is a part of `read`. One copy of each element is no
+    /// repetition.
+    fn repeated_and_others(&self, extra: Vec<Unmatched>, read: &[Value]) -> (Vec<Unmatched>, Vec<Unmatched>) {
         let content = |it: &Value| {
             let parts = self.parts.iter();
             Vec::from_iter(parts.map(|part| it.pointer(part).map(equality::canonical_item)))
@@ -125,8 +115,7 @@ impl ListedItems {
         });
         let mut wrongs = Vec::new();
         if let Some(exact_items) = self.are.as_array() {
-            let (missing, extra) =
-                equality::unmatched(exact_items.clone(), items.to_vec(), equality::items_equal);
+            let (missing, extra) = equality::unmatched(exact_items.clone(), items.to_vec(), equality::items_equal);
             let missing = missing.into_iter().map(|value| Unmatched {
                 key: key(&value),
                 checksum: checksum("", &format!("the item {}", shown(&value)), &all_items),
@@ -144,9 +133,7 @@ impl ListedItems {
             let expected = format!("an item with {}", shown(partial_item));
             let checksums = vec![checksum("", &expected, &all_items)];
             let partial_key = key(partial_item);
-            let found = items
-                .iter()
-                .find(|it| equality::items_equal(&partial_key, &key(it)));
+            let found = items.iter().find(|it| equality::items_equal(&partial_key, &key(it)));
             // The other attributes are right as they are.
             let attributes = found.into_iter().chain([partial_item]);
             let whole = attributes.filter_map(Value::as_object).flatten();
@@ -159,12 +146,7 @@ impl ListedItems {
             wrongs.push(ITEM.lacking(partial_key, whole, expected, change, checksums));
         }
         for partial_item in self.lack.as_array().into_iter().flatten() {
-            let found = Vec::from_iter(
-                items
-                    .iter()
-                    .filter(|it| equality::has(partial_item, it))
-                    .cloned(),
-            );
+            let found = Vec::from_iter(items.iter().filter(|it| equality::has(partial_item, it)).cloned());
             if let Some(first) = found.first() {
                 let expected = format!("no item with {}", shown(partial_item));
                 wrongs.push(Wrong {
@@ -186,10 +168,7 @@ impl ListedItems {
 /// The result of a Scan that failed.
 pub fn unread(wanted: Wanted, got: Got) -> ComparedItems {
     let wrongs = vec![Wrong::of_read(Mismatch::Unreadable, wanted, got)];
-    ComparedItems {
-        is_aborted: true,
-        ..ComparedItems::new(WHOLE, wrongs, 0, 0)
-    }
+    ComparedItems { is_aborted: true, ..ComparedItems::new(WHOLE, wrongs, 0, 0) }
 }
 
 /// Compares the records of an incremental export with the list `changes`.
@@ -200,12 +179,8 @@ pub fn compare_records(expected: &Value, found: Option<&Value>) -> ComparedItems
         checksum: checksum(&it.at, &it.expected, &it.got),
     };
     let (missing, extra) = records::unmatched(expected, found);
-    let missing = missing
-        .into_iter()
-        .map(|it| keyed(records::missing_record(&it, found), it));
-    let extra = extra
-        .into_iter()
-        .map(|it| keyed(records::extra_record(&it), it));
+    let missing = missing.into_iter().map(|it| keyed(records::missing_record(&it, found), it));
+    let extra = extra.into_iter().map(|it| keyed(records::extra_record(&it), it));
     let read = found.map_or(&[][..], elements);
     let wrongs = pair_by_key(&RECORD, missing, extra.collect(), read);
     let expected_count = expected.as_array().map_or(0, Vec::len);
@@ -225,19 +200,14 @@ fn pair_by_key(
     let mut wrongs = Vec::new();
     for expected in missing {
         let label = format!("the {noun} {}", format_brief(&expected.key));
-        let position = extra
-            .iter()
-            .position(|it| equality::items_equal(&expected.key, &it.key));
+        let position = extra.iter().position(|it| equality::items_equal(&expected.key, &it.key));
         let found = position.map(|index| extra.remove(index));
         let mut checksums = vec![expected.checksum];
         checksums.extend(found.as_ref().map(|it| it.checksum.clone()));
         let change = found.map(|it| (describe(&expected.value, &it.value, &label), it.value));
         wrongs.push(element.lacking(expected.key, expected.value, label, change, checksums));
     }
-    for (surplus, mismatch, suffix) in [
-        (extra, Mismatch::Extra, ""),
-        (repeated, Mismatch::Repeated, " again"),
-    ] {
+    for (surplus, mismatch, suffix) in [(extra, Mismatch::Extra, ""), (repeated, Mismatch::Repeated, " again")] {
         wrongs.extend(surplus.into_iter().map(|found| Wrong {
             mismatch,
             wanted: Wanted::Words(format!("no further {noun}")),
@@ -256,16 +226,10 @@ fn item_change(expected: &Value, found: &Value, item_label: &str) -> (String, St
     match [expected, found].map(AnswerItem::deserialize) {
         [Ok(expected), Ok(found)] if *expected != *found => {
             let (path, expected, found) = first_change(&expected, &found);
-            (
-                format!("{expected} in the attribute {path} of {item_label}"),
-                found,
-            )
+            (format!("{expected} in the attribute {path} of {item_label}"), found)
         }
         // One of them is not valid DynamoDB JSON.
-        _ => (
-            format!("{} as {item_label}", shown(expected)),
-            item::differs(expected, found).unwrap_or_default(),
-        ),
+        _ => (format!("{} as {item_label}", shown(expected)), item::differs(expected, found).unwrap_or_default()),
     }
 }
 
@@ -282,9 +246,7 @@ fn record_change(expected: &Value, found: &Value, item_label: &str) -> (String, 
             _ => None,
         }
     };
-    change("new", "NewImage")
-        .or_else(|| change("old", "OldImage"))
-        .unwrap_or_default()
+    change("new", "NewImage").or_else(|| change("old", "OldImage")).unwrap_or_default()
 }
 
 /// The names of the key attributes of each table that a case defines. They come from the case and not from the service,
@@ -295,9 +257,7 @@ fn key_schemas(program: &Program) -> Vec<Vec<String>> {
 
 /// The key of an item under the longest schema that fits it, or the whole item if none does.
 fn key_of(schemas: &[Vec<String>], item: &Value) -> Value {
-    let fitting = schemas
-        .iter()
-        .filter(|names| !names.is_empty() && names.iter().all(|name| item.get(name).is_some()));
+    let fitting = schemas.iter().filter(|names| !names.is_empty() && names.iter().all(|name| item.get(name).is_some()));
     match fitting.max_by_key(|names| names.len()) {
         Some(names) => project(item, |name| names.contains(name)),
         None => item.clone(),

@@ -1,4 +1,5 @@
-//! Shows an attribute's value beside the one that it differs from. A long one is given by its size and by the part that differs.
+//! Shows an attribute's value beside the one that it differs from. A long one is given by its size and by the part that
+//! differs.
 
 use lookback_files::grouped;
 use lookback_files::json::escape_non_ascii;
@@ -49,10 +50,7 @@ fn string(text: &str, other: &str) -> String {
         return quoted;
     }
     let size = grouped(text.len());
-    format!(
-        "a string of {size} bytes, with {quoted} from character {}",
-        grouped(skipped + 1)
-    )
+    format!("a string of {size} bytes, with {quoted} from character {}", grouped(skipped + 1))
 }
 
 /// Nothing if the value is short enough to be shown whole, or ends before it differs.
@@ -101,15 +99,9 @@ mod tests {
         let binary = |end: &str| json!({ "B": "AAAA".repeat(1000) + end });
         assert_eq!(
             both(&binary("+A=="), &binary("")),
-            [
-                r#"binary(3,001 bytes), with base64("+A==") from byte 3,001"#,
-                "binary(3,000 bytes)"
-            ]
+            [r#"binary(3,001 bytes), with base64("+A==") from byte 3,001"#, "binary(3,000 bytes)"]
         );
         let set = |count: u32| json!({ "NS": Vec::from_iter((0..count).map(|it| it.to_string())) });
-        assert_eq!(
-            both(&set(100), &set(99)),
-            [r#"a set of 100 with "99""#, r#"a set of 99 without "99""#]
-        );
+        assert_eq!(both(&set(100), &set(99)), [r#"a set of 100 with "99""#, r#"a set of 99 without "99""#]);
     }
 }

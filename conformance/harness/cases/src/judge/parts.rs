@@ -59,9 +59,7 @@ impl Wrong {
             (_, FoundItem::Record { .. }, FoundItem::Record { .. }) => {
                 let images = self.expected.images().into_iter().zip(self.found.images());
                 let named = ["OldImage", "NewImage"].into_iter().zip(images);
-                named
-                    .flat_map(|(name, (expected, found))| self.of_item(name, expected, found))
-                    .collect()
+                named.flat_map(|(name, (expected, found))| self.of_item(name, expected, found)).collect()
             }
             _ => Vec::new(),
         };
@@ -77,12 +75,7 @@ impl Wrong {
     }
 
     /// A part for each attribute or element that differs, or one for the whole if only one side has the item or image.
-    fn of_item(
-        &self,
-        noun: &str,
-        expected: Option<&Value>,
-        found: Option<&Value>,
-    ) -> Vec<WrongPart> {
+    fn of_item(&self, noun: &str, expected: Option<&Value>, found: Option<&Value>) -> Vec<WrongPart> {
         let label = format!("the {noun} {}", format_brief(&self.key));
         let whole = |damage, wanted, got| WrongPart {
             damage,
@@ -96,11 +89,7 @@ impl Wrong {
             (None, None) => return Vec::new(),
             (Some(_), None) => return vec![whole(Damage::Missing, label, "nothing".to_owned())],
             (None, Some(found)) => {
-                return vec![whole(
-                    Damage::Other,
-                    format!("not {label}"),
-                    format_brief(found),
-                )];
+                return vec![whole(Damage::Other, format!("not {label}"), format_brief(found))];
             }
         };
         let names = Vec::from_iter(differing_names(Some(expected), found));
@@ -114,10 +103,8 @@ impl Wrong {
             if !has_words {
                 let value = expected.map_or("nothing".to_owned(), format_brief);
                 let name = format_brief(&name.as_str().into());
-                attribute.wanted =
-                    Wanted::Words(format!("{value} in the attribute {name} of {label}"));
-                attribute.got =
-                    Got::Words(found.map_or("no such attribute".to_owned(), format_brief));
+                attribute.wanted = Wanted::Words(format!("{value} in the attribute {name} of {label}"));
+                attribute.got = Got::Words(found.map_or("no such attribute".to_owned(), format_brief));
             }
             for (below, damage) in wrong_places(expected, found) {
                 parts.push(WrongPart {

@@ -23,9 +23,7 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
         let mut list = Vec::new();
         for text in given.texts() {
             match bindings.text(text)? {
-                Value::Array(several) => {
-                    list.extend(several.iter().filter_map(Value::as_str).map(str::to_owned))
-                }
+                Value::Array(several) => list.extend(several.iter().filter_map(Value::as_str).map(str::to_owned)),
                 Value::String(text) => list.push(text),
                 other => list.push(other.to_string()),
             }
@@ -35,8 +33,7 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
     let status = match &expectation.status {
         Some(Quantity::Binding(name)) => {
             let value = bindings.text(name)?;
-            let not_a_number =
-                || BindError::Compute(format!("the status {name} is {value}, not a number"));
+            let not_a_number = || BindError::Compute(format!("the status {name} is {value}, not a number"));
             Some(Quantity::Number(value.as_f64().ok_or_else(not_a_number)?))
         }
         other => other.clone(),
@@ -45,16 +42,8 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
         status,
         error: substitute_texts(&expectation.error)?,
         message: substitute_texts(&expectation.message)?,
-        body: expectation
-            .body
-            .as_ref()
-            .map(|body| bindings.value(body))
-            .transpose()?,
-        absent: expectation
-            .absent
-            .iter()
-            .map(|pointer| bindings.string(pointer))
-            .collect::<Result<_, _>>()?,
+        body: expectation.body.as_ref().map(|body| bindings.value(body)).transpose()?,
+        absent: expectation.absent.iter().map(|pointer| bindings.string(pointer)).collect::<Result<_, _>>()?,
         headers: expectation
             .headers
             .iter()
@@ -62,11 +51,7 @@ pub fn bound(expectation: &Expectation, bindings: &Bindings) -> Result<Expectati
             .collect::<Result<_, BindError>>()?,
         crc: expectation.crc,
         empty: expectation.empty,
-        any_of: expectation
-            .any_of
-            .iter()
-            .map(|variant| bound(variant, bindings))
-            .collect::<Result<_, _>>()?,
+        any_of: expectation.any_of.iter().map(|variant| bound(variant, bindings)).collect::<Result<_, _>>()?,
     })
 }
 
@@ -107,8 +92,8 @@ pub fn statement_errors(answer: &Answer) -> Vec<Option<Reply>> {
     errors.collect()
 }
 
-/// Lists the differences. If `implies_success`, an expectation without a status or an error requires HTTP 200. The flag is false
-/// for a variant of `any_of` whose enclosing expectation already gives a status or an error.
+/// Lists the differences. If `implies_success`, an expectation without a status or an error requires HTTP 200. The flag
+/// is false for a variant of `any_of` whose enclosing expectation already gives a status or an error.
 fn compare(expectation: &Expectation, answer: &Answer, implies_success: bool) -> Vec<Finding> {
     let mut mismatches = Vec::new();
     let mut report = |place, wanted, got| mismatches.push(Finding::new(place, wanted, got));
@@ -189,8 +174,8 @@ fn compare_crc(mode: Crc, answer: &Answer, mismatches: &mut Vec<Finding>) {
     mismatches.push(Finding::new(place, Wanted::Words(actual), got));
 }
 
-/// Ranks how far a response is from one alternative of `any_of`. A difference only in message text or extra fields is the
-/// closest, and a wrong status or error type the farthest.
+/// Ranks how far a response is from one alternative of `any_of`. A difference only in message text or extra fields is
+/// the closest, and a wrong status or error type the farthest.
 fn mismatch_distance(findings: &[Finding]) -> (bool, usize, usize) {
     let is_beyond_wording = |it: &&Finding| it.tier() != Some(Tier::Wording);
     (

@@ -6,9 +6,7 @@ use lookback_client::Request;
 use serde_json::{Value, json};
 
 use crate::equality::{differing_names, items_equal};
-use crate::finding::{
-    Aspect, Blamed, Counts, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, Wanted, WrongItem,
-};
+use crate::finding::{Aspect, Blamed, Counts, EXACT_COUNT_MAX, Finding, Got, Kind, Mismatch, Place, Wanted, WrongItem};
 
 /// One item or export record that is not as the case expects.
 #[derive(Clone, Debug)]
@@ -86,17 +84,13 @@ impl Wrong {
         let is_same_found = match (&self.found, &other.found) {
             // A wrong value may be another at each read.
             (FoundItem::Items(own), FoundItem::Items(others))
-                if let ([expected], [own], [found]) =
-                    (self.expected.items(), &own[..], &others[..]) =>
+                if let ([expected], [own], [found]) = (self.expected.items(), &own[..], &others[..]) =>
             {
                 let of_other = other.expected.items().first().unwrap_or(expected);
                 differing_names(Some(expected), own).eq(differing_names(Some(of_other), found))
             }
             (FoundItem::Items(own), FoundItem::Items(others)) => {
-                own.len() == others.len()
-                    && own
-                        .iter()
-                        .all(|it| others.iter().any(|other| items_equal(it, other)))
+                own.len() == others.len() && own.iter().all(|it| others.iter().any(|other| items_equal(it, other)))
             }
             (FoundItem::Failure, FoundItem::Failure) => fails_alike(&self.got, &other.got),
             (own, others) => own == others,
@@ -132,11 +126,7 @@ pub struct ComparedItems {
 impl ComparedItems {
     /// A difference in a response, as a read with one wrong item.
     pub fn of_response(finding: &Finding) -> Self {
-        let mut wrong = Wrong::of_read(
-            Mismatch::Changed,
-            finding.wanted.clone(),
-            finding.got.clone(),
-        );
+        let mut wrong = Wrong::of_read(Mismatch::Changed, finding.wanted.clone(), finding.got.clone());
         if !finding.got.is_error() {
             wrong.found = FoundItem::Items(vec![json!(finding.got)]);
         }
@@ -171,25 +161,18 @@ impl ComparedItems {
     /// The request that has returned the first wrong item, or should have.
     pub fn request_of_example(&self, blames: &[Blamed]) -> Option<&Request> {
         let groups = self.by_blame(blames);
-        let example = groups
-            .values()
-            .next()?
-            .iter()
-            .min_by_key(|it| it.mismatch)?;
+        let example = groups.values().next()?.iter().min_by_key(|it| it.mismatch)?;
         let mut requests = self.requests.iter();
         let lookup = requests.find(|(_, keys)| keys.contains(&example.key));
         lookup.or(self.requests.first()).map(|(request, _)| request)
     }
 
-    /// The wrong items by whose fault they are. Those of the step's own path come first, and those of the live table last.
+    /// The wrong items by whose fault they are. Those of the step's own path come first, and those of the live table
+    /// last.
     fn by_blame(&self, blames: &[Blamed]) -> BTreeMap<Blamed, Vec<&Wrong>> {
         let mut groups = BTreeMap::<_, Vec<_>>::new();
         let (count, has_blames) = (self.wrongs.len(), !blames.is_empty());
-        assert!(
-            !has_blames || blames.len() == count,
-            "{} blames for {count} wrong items",
-            blames.len()
-        );
+        assert!(!has_blames || blames.len() == count, "{} blames for {count} wrong items", blames.len());
         for (index, wrong) in self.wrongs.iter().enumerate() {
             let blamed = blames.get(index).copied().unwrap_or_default();
             groups.entry(blamed).or_default().push(wrong);

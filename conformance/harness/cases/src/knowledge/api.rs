@@ -8,10 +8,7 @@ use serde::Deserialize;
 
 use super::ApiSubject;
 
-#[allow(
-    clippy::expect_used,
-    reason = "the text is embedded, and a test reads it"
-)]
+#[allow(clippy::expect_used, reason = "the text is embedded, and a test reads it")]
 static ERRORS: LazyLock<Errors> = LazyLock::new(|| {
     let text = include_str!("../../../../../corpus/api/errors.json");
     serde_json::from_str(text).expect("corpus/api/errors.json is valid")
@@ -32,9 +29,7 @@ pub(super) fn shapes_of(operation: &str) -> Option<&'static ApiOperation> {
 
 /// Whether an operation reads or writes items, as those do that consume capacity.
 pub(super) fn is_about_items(operation: &str) -> bool {
-    let mut members = shapes_of(operation)
-        .into_iter()
-        .flat_map(|it| members(&it.input, ""));
+    let mut members = shapes_of(operation).into_iter().flat_map(|it| members(&it.input, ""));
     members.any(|it| it.path == "ReturnConsumedCapacity")
 }
 
@@ -76,10 +71,7 @@ pub(super) fn members(shape: &'static Shape, outer: &str) -> Vec<Declared> {
     for member in own_members {
         let path = joined(outer, &member.name);
         let inner = members(&member.shape, &path);
-        all.push(Declared {
-            path,
-            structure: &shape.name,
-        });
+        all.push(Declared { path, structure: &shape.name });
         all.extend(inner);
     }
     all
@@ -100,10 +92,7 @@ pub fn subjects() -> Vec<ApiSubject> {
             all.push(ApiSubject::Response { operation, path });
         }
         for name in own_errors(operation).iter().chain(&ERRORS.common) {
-            all.push(ApiSubject::Error {
-                operation: operation.clone(),
-                name: name.clone(),
-            });
+            all.push(ApiSubject::Error { operation: operation.clone(), name: name.clone() });
         }
     }
     all
@@ -121,16 +110,11 @@ pub(super) fn path_in_response(operation: &str, pointer: &str) -> Option<String>
 pub fn is_number(operation: &str, pointer: &str) -> bool {
     let output = shapes_of(operation).and_then(|it| it.output.as_deref());
     let member = output.and_then(|it| follow(it, pointer.split('/').skip(1)));
-    member.is_some_and(|(_, shape)| {
-        matches!(shape.kind, Kind::Integer(_) | Kind::Long(_) | Kind::Double)
-    })
+    member.is_some_and(|(_, shape)| matches!(shape.kind, Kind::Integer(_) | Kind::Long(_) | Kind::Double))
 }
 
 /// The path and the shape of the member that the segments of a pointer lead to, or into.
-fn follow<'s>(
-    mut shape: &Shape,
-    segments: impl Iterator<Item = &'s str>,
-) -> Option<(String, &Shape)> {
+fn follow<'s>(mut shape: &Shape, segments: impl Iterator<Item = &'s str>) -> Option<(String, &Shape)> {
     let mut path = String::new();
     for segment in segments {
         shape = match &shape.kind {
@@ -145,10 +129,7 @@ fn follow<'s>(
     (!path.is_empty()).then_some((path, shape))
 }
 
-fn path_in_error<'s>(
-    operation: &str,
-    mut segments: impl Iterator<Item = &'s str>,
-) -> Option<String> {
+fn path_in_error<'s>(operation: &str, mut segments: impl Iterator<Item = &'s str>) -> Option<String> {
     let is_declared = |path: &String| paths_in_errors(operation).any(|it| it == path);
     let mut path = segments.next().map(str::to_owned).filter(is_declared)?;
     // The other segments are indices, or lie inside an item.

@@ -1,8 +1,8 @@
-//! The response to UpdateTable or DeleteTable may show a setting as it was before, or as it will be. The section `changes` of
-//! `corpus/api/fields.txt`, which is loaded as `TABLE`, lists those settings.
+//! The response to UpdateTable or DeleteTable may show a setting as it was before, or as it will be. The section
+//! `changes` of `corpus/api/fields.txt`, which is loaded as `TABLE`, lists those settings.
 //!
-//! The model's response is first made to agree with the service's wherever that shows such a state. Whatever still differs is wrong,
-//! and is compared like any other description of a table.
+//! The model's response is first made to agree with the service's wherever that shows such a state. Whatever still
+//! differs is wrong, and is compared like any other description of a table.
 
 use std::collections::BTreeSet;
 
@@ -38,13 +38,9 @@ pub(super) fn reason_for_absence(operation: &str, path: &str) -> Option<&'static
     may_be_absent.then_some(change.reason)
 }
 
-/// Replaces each changing member of the `expected` response by the allowed value that is nearest to what the service has `shown`.
-pub fn expect_nearest_state(
-    operation: &str,
-    expected: &mut Value,
-    shown: &Value,
-    states: States<'_>,
-) {
+/// Replaces each changing member of the `expected` response by the allowed value that is nearest to what the service
+/// has `shown`.
+pub fn expect_nearest_state(operation: &str, expected: &mut Value, shown: &Value, states: States<'_>) {
     for change in changes_of(operation) {
         let Some(Value::Object(description)) = expected.get_mut(change.root.path) else {
             continue;
@@ -63,7 +59,8 @@ pub fn expect_nearest_state(
     }
 }
 
-/// The value to expect for the member `name`: what the service has `shown`, with each part that is not `allowed` replaced by one that is.
+/// The value to expect for the member `name`: what the service has `shown`, with each part that is not `allowed`
+/// replaced by one that is.
 ///
 /// `None` stands for an absent member, in the arguments and in the result. An element of a list has an empty `name`.
 fn nearest(name: &str, allowed: &[Option<&Value>], shown: Option<&Value>) -> Option<Value> {
@@ -102,11 +99,7 @@ fn nearest_fields(allowed: &[&Value], shown: &Map<String, Value>) -> Value {
 }
 
 fn nearest_elements(allowed: &[Option<&Value>], shown: &[Value]) -> Value {
-    let lists = Vec::from_iter(
-        allowed
-            .iter()
-            .map(|it| it.map(elements).unwrap_or_default()),
-    );
+    let lists = Vec::from_iter(allowed.iter().map(|it| it.map(elements).unwrap_or_default()));
     let mut selectors = Vec::new();
     for selector in lists.iter().copied().flatten().chain(shown).map(selector) {
         if !selectors.contains(&selector) {
@@ -136,8 +129,8 @@ pub(crate) fn is_equal(one: &Value, other: &Value) -> bool {
     one == other || (one.is_number() && one.as_f64() == other.as_f64())
 }
 
-/// Whether a value is a status such as UPDATING, or a setting with such a status. It is always allowed, because DynamoDB may still be
-/// busy with an earlier change of that setting (record 20.14).
+/// Whether a value is a status such as UPDATING, or a setting with such a status. It is always allowed, because
+/// DynamoDB may still be busy with an earlier change of that setting (record 20.14).
 fn is_changing(name: &str, value: &Value) -> bool {
     let status = match name.ends_with("Status") {
         true => value,
@@ -146,20 +139,18 @@ fn is_changing(name: &str, value: &Value) -> bool {
     STATUSES_OF_CHANGE.iter().any(|it| status == it)
 }
 
-/// Whether a member says no more than its absence. A value without a name, such as a whole description, always says something.
+/// Whether a member says no more than its absence. A value without a name, such as a whole description, always says
+/// something.
 pub(crate) fn says_nothing(name: &str, value: &Value) -> bool {
     let is_off = |it: &Value| *it == false || it == "DISABLED";
     match value {
         _ if name.is_empty() => false,
         // The other fields of a setting that is switched off have no effect.
-        Value::Object(fields) => {
-            fields.values().any(is_off) || fields.iter().all(|(name, it)| says_nothing(name, it))
-        }
+        Value::Object(fields) => fields.values().any(is_off) || fields.iter().all(|(name, it)| says_nothing(name, it)),
         Value::Array(list) => list.is_empty(),
         Value::String(text) => text.is_empty() || text == DEFAULT_TABLE_CLASS,
         Value::Number(number) => {
-            number.as_i64() == Some(NO_THROUGHPUT_LIMIT)
-                || (name.ends_with("CapacityUnits") && *value == 0)
+            number.as_i64() == Some(NO_THROUGHPUT_LIMIT) || (name.ends_with("CapacityUnits") && *value == 0)
         }
         other => other.is_null() || is_off(other),
     }

@@ -1,17 +1,16 @@
-//! Chooses the rule that a story or a test cites for a finding: the one that its assertion carries, that of the row of what differs, or none.
+//! Chooses the rule that a story or a test cites for a finding: the one that its assertion carries, that of the row of
+//! what differs, or none.
 //!
-//! Wrong items are no fault of one member. They break the rule of the recovery path that is blamed, of the option by which a read
-//! selects them, or of the write that has stored them. Which options and writes matter is known only once a case has been shrunk,
-//! since the failure then needs all that is left.
+//! Wrong items are no fault of one member. They break the rule of the recovery path that is blamed, of the option by
+//! which a read selects them, or of the write that has stored them. Which options and writes matter is known only once
+//! a case has been shrunk, since the failure then needs all that is left.
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::Operation;
 use serde_json::Value;
 
 use super::api::{is_about_items, path_in_response};
-use super::differences::{
-    AnswerKind, DifferingRequest, rule_of_operation, rule_of_request, ruling_of_rows,
-};
+use super::differences::{AnswerKind, DifferingRequest, rule_of_operation, rule_of_request, ruling_of_rows};
 use super::request::Survey;
 use super::table::{self, FieldClass, KnowledgeRow, Placed, Topic};
 use crate::finding::{Blamed, Finding, Got, Insight, Mismatch, Place, RecoveryPath};
@@ -40,12 +39,8 @@ const DATA_FILES: &str = "EXPORT-FORMAT-007";
 const SURVIVAL: &str = "SURVIVAL-001";
 
 /// The operations that use a backup.
-const USES_OF_BACKUPS: [Operation; 4] = [
-    Operation::ListBackups,
-    Operation::DescribeBackup,
-    Operation::RestoreTableFromBackup,
-    Operation::DeleteBackup,
-];
+const USES_OF_BACKUPS: [Operation; 4] =
+    [Operation::ListBackups, Operation::DescribeBackup, Operation::RestoreTableFromBackup, Operation::DeleteBackup];
 
 /// The options that decide which items a recovery has, or how they are read.
 const OPTIONS_OF_CONTENT: [&str; 6] = [
@@ -57,7 +52,8 @@ const OPTIONS_OF_CONTENT: [&str; 6] = [
     "InputFormatOptions/Csv/Delimiter",
 ];
 
-/// The options that change neither the items nor the entries that a request is about, or that nearly every such request has.
+/// The options that change neither the items nor the entries that a request is about, or that nearly every such request
+/// has.
 const NEUTRAL_OPTIONS: [&str; 11] = [
     "TableName",
     "TableArn",
@@ -96,8 +92,9 @@ impl NeededCall<'_> {
 
 /// The rule that a finding breaks, in a case that was not shrunk.
 ///
-/// The description of a table has other rules if the table was restored, and the items of an export have another if it is of an earlier
-/// time. A finding says neither, nor whether its table has a time to live, nor which option has got a valid request rejected. `case_rules` are those that the case is about, and only choose between those rows.
+/// The description of a table has other rules if the table was restored, and the items of an export have another if it
+/// is of an earlier time. A finding says neither, nor whether its table has a time to live, nor which option has got a
+/// valid request rejected. `case_rules` are those that the case is about, and only choose between those rows.
 pub fn rule_of_finding<'f>(finding: &'f Finding, case_rules: &[&str]) -> Option<&'f str> {
     let citation = Citation::new(finding, &[]);
     let of_restored_table = citation.rule_of_restored_table();
@@ -108,33 +105,21 @@ pub fn rule_of_finding<'f>(finding: &'f Finding, case_rules: &[&str]) -> Option<
         .into_iter()
         .flatten()
         .chain(citation.rules_of_rejected_options());
-    citation
-        .own_rule()
-        .or(special_rules.find(|it| case_rules.contains(it)))
-        .or_else(|| citation.rule())
+    citation.own_rule().or(special_rules.find(|it| case_rules.contains(it))).or_else(|| citation.rule())
 }
 
 /// The rule that a finding breaks, in a case that needs all these calls to fail.
 pub fn rule_of_shrunk<'f>(finding: &'f Finding, calls: &[NeededCall<'_>]) -> Option<&'f str> {
     let citation = Citation::new(finding, calls);
-    let restores = [
-        Operation::RestoreTableFromBackup,
-        Operation::RestoreTableToPointInTime,
-    ];
+    let restores = [Operation::RestoreTableFromBackup, Operation::RestoreTableToPointInTime];
     let needs_restore = restores.into_iter().any(|it| citation.needs(it));
     let of_restored_table = citation.rule_of_restored_table().filter(|_| needs_restore);
-    citation
-        .own_rule()
-        .or(of_restored_table)
-        .or_else(|| citation.rule())
+    citation.own_rule().or(of_restored_table).or_else(|| citation.rule())
 }
 
-/// The rule that wrong items in the response to one request break. That is `rule_of_member`, unless options of a read select them.
-pub fn rule_of_items(
-    operation: &str,
-    request: &Value,
-    rule_of_member: &'static str,
-) -> Option<&'static str> {
+/// The rule that wrong items in the response to one request break. That is `rule_of_member`, unless options of a read
+/// select them.
+pub fn rule_of_items(operation: &str, request: &Value, rule_of_member: &'static str) -> Option<&'static str> {
     let options = deciding_options(operation, request);
     if options.is_empty() || !is_item_read(operation) {
         return Some(rule_of_member);
@@ -165,12 +150,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         let quoted = finding.request.as_deref().and_then(|it| it.split_once(' '));
         let own_request = quoted.filter(|(operation, _)| *operation == finding.operation());
         let request = own_request.and_then(|(_, body)| body.parse().ok());
-        Self {
-            finding,
-            operation: finding.operation(),
-            request: request.unwrap_or_default(),
-            needed,
-        }
+        Self { finding, operation: finding.operation(), request: request.unwrap_or_default(), needed }
     }
 
     fn is_minimal(&self) -> bool {
@@ -181,8 +161,9 @@ impl<'f, 'c> Citation<'f, 'c> {
         self.needed.iter().any(|it| it.is(operation))
     }
 
-    /// The rule of a finding that has a clause of its own. That of a relation is about a whole response, so the row of the wrong member
-    /// says more. DescribeTable has two rows for a member, and only the relation knows whether its table was restored.
+    /// The rule of a finding that has a clause of its own. That of a relation is about a whole response, so the row of
+    /// the wrong member says more. DescribeTable has two rows for a member, and only the relation knows whether its
+    /// table was restored.
     fn own_rule(&self) -> Option<&'f str> {
         let finding = self.finding;
         if finding.is_broken_relation()
@@ -244,9 +225,7 @@ impl<'f, 'c> Citation<'f, 'c> {
             return Some(RecoveryPath::Import);
         }
         let is_of_items = finding.tier() == Some(Tier::Data) && !finding.got.is_error();
-        finding
-            .recovery_path()
-            .filter(|_| is_of_items || has_job_failed)
+        finding.recovery_path().filter(|_| is_of_items || has_job_failed)
     }
 
     fn rule_of_path(&self, path: RecoveryPath) -> &'static str {
@@ -285,9 +264,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         };
         let call = self.needed.iter().rfind(|it| it.is(start))?;
         let options = Survey::of(call.operation, call.request).rows_of_options(call.operation);
-        let option = options
-            .iter()
-            .rfind(|it| OPTIONS_OF_CONTENT.contains(&it.path.as_str()))?;
+        let option = options.iter().rfind(|it| OPTIONS_OF_CONTENT.contains(&it.path.as_str()))?;
         Some(option.row.clause)
     }
 
@@ -320,12 +297,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         }
         // A Scan is how a case looks at a table, so the fault is as likely in the write.
         if is_of_read && self.operation != Operation::Scan.name() {
-            return Some(
-                table::rows_of(Topic::Response, self.operation)
-                    .first()?
-                    .row
-                    .clause,
-            );
+            return Some(table::rows_of(Topic::Response, self.operation).first()?.row.clause);
         }
         Some(DURABLE_WRITES)
     }
@@ -352,9 +324,7 @@ impl<'f, 'c> Citation<'f, 'c> {
             _ if self.finding.narrowed().is_wrong_rejection() => AnswerKind::Accepted,
             Wanted::Error(names) => AnswerKind::Rejected(names.first()?),
             Wanted::Invalid(_) => rejected(ErrorCode::ValidationException),
-            Wanted::FailedCondition(_) if is_transaction => {
-                rejected(ErrorCode::TransactionCanceledException)
-            }
+            Wanted::FailedCondition(_) if is_transaction => rejected(ErrorCode::TransactionCanceledException),
             Wanted::FailedCondition(_) => rejected(ErrorCode::ConditionalCheckFailedException),
             _ => return None,
         };
@@ -372,9 +342,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         }
         // The option that has the condition says when it holds.
         let failed_condition = rejected(ErrorCode::ConditionalCheckFailedException);
-        if (expected, found) == (failed_condition, AnswerKind::Accepted)
-            && self.request.get("Expected").is_some()
-        {
+        if (expected, found) == (failed_condition, AnswerKind::Accepted) && self.request.get("Expected").is_some() {
             return rule_of_request(self.operation, "Expected");
         }
         let call = DifferingRequest {
@@ -389,18 +357,16 @@ impl<'f, 'c> Citation<'f, 'c> {
 
     /// The rule that a valid request breaks if its error is not about any of its options.
     ///
-    /// A check may keep an option only because it expects something of the response, so a minimal case does not show that an option is to
-    /// blame. Requests about items are shrunk without their expectations.
+    /// A check may keep an option only because it expects something of the response, so a minimal case does not show
+    /// that an option is to blame. Requests about items are shrunk without their expectations.
     fn rule_of_failed_operation(&self, found: AnswerKind<'_>) -> Option<&'static str> {
         let uses_backup = USES_OF_BACKUPS.iter().any(|it| it.name() == self.operation);
-        let is_not_found =
-            matches!(found, AnswerKind::Rejected(it) if it.ends_with("NotFoundException"));
+        let is_not_found = matches!(found, AnswerKind::Rejected(it) if it.ends_with("NotFoundException"));
         if is_not_found && uses_backup && self.needs(Operation::DeleteTable) {
             return Some(SURVIVAL);
         }
         let is_of_operation = is_not_found || found == AnswerKind::ServerError;
-        rule_of_operation(self.operation)
-            .filter(|_| is_of_operation && !is_about_items(self.operation))
+        rule_of_operation(self.operation).filter(|_| is_of_operation && !is_about_items(self.operation))
     }
 
     /// If a valid request was rejected, the rules of its options.
@@ -422,12 +388,7 @@ impl<'f, 'c> Citation<'f, 'c> {
         }
         // The model returns no new item only if the update has made none.
         let lacks_new_item = pointer == "/Attributes" && self.finding.wanted == Wanted::Absent;
-        if lacks_new_item
-            && self
-                .request
-                .get("ReturnValues")
-                .is_some_and(|it| it == "ALL_NEW")
-        {
+        if lacks_new_item && self.request.get("ReturnValues").is_some_and(|it| it == "ALL_NEW") {
             return rule_of_operation(self.operation);
         }
         let row = row_at(self.operation, &pointer)?;
@@ -479,10 +440,7 @@ fn deciding_options(operation: &str, request: &Value) -> Vec<&'static Placed> {
 /// The rule of some options, if they all have the same.
 fn shared_rule(options: &[&Placed]) -> Option<&'static str> {
     let rule = options.first()?.row.clause;
-    options
-        .iter()
-        .all(|it| it.row.clause == rule)
-        .then_some(rule)
+    options.iter().all(|it| it.row.clause == rule).then_some(rule)
 }
 
 fn is_item_read(operation: &str) -> bool {
@@ -490,11 +448,7 @@ fn is_item_read(operation: &str) -> bool {
 }
 
 fn row_at(operation: &str, pointer: &str) -> Option<&'static KnowledgeRow> {
-    table::row(
-        Topic::Response,
-        operation,
-        &path_in_response(operation, pointer)?,
-    )
+    table::row(Topic::Response, operation, &path_in_response(operation, pointer)?)
 }
 
 fn name_of(option: &Placed) -> &str {

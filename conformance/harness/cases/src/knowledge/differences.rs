@@ -77,11 +77,7 @@ fn documented_member(operation: &str, pointer: &str) -> Option<(String, &'static
 }
 
 /// Its row alone, among those of a topic.
-pub(crate) fn row_of_member(
-    topic: Topic,
-    operation: &str,
-    pointer: &str,
-) -> Option<&'static KnowledgeRow> {
+pub(crate) fn row_of_member(topic: Topic, operation: &str, pointer: &str) -> Option<&'static KnowledgeRow> {
     let row = table::row(topic, operation, &path_in_response(operation, pointer)?)?;
     (row.class != FieldClass::Undocumented).then_some(row)
 }
@@ -103,19 +99,14 @@ pub fn ruling_of_member(operation: &str, pointer: &str, deviation: MemberDeviati
     }
     let rule = RowRuling::Rule(row.clause);
     let doubt = match (deviation, row.presence) {
-        (MemberDeviation::Value, _)
-            if row.class == FieldClass::Statistic && is_number(operation, pointer) =>
-        {
+        (MemberDeviation::Value, _) if row.class == FieldClass::Statistic && is_number(operation, pointer) => {
             APPROXIMATE
         }
         (MemberDeviation::Value, _) if row.class == FieldClass::Text => WORDING,
         (MemberDeviation::Value | MemberDeviation::Type, _) | (_, Presence::Literal) => {
             return rule;
         }
-        (
-            MemberDeviation::Missing { is_empty: true } | MemberDeviation::Extra { is_empty: true },
-            _,
-        ) => EMPTY_AS_ABSENT,
+        (MemberDeviation::Missing { is_empty: true } | MemberDeviation::Extra { is_empty: true }, _) => EMPTY_AS_ABSENT,
         (MemberDeviation::Missing { .. }, Presence::Optional) => MAY_BE_MISSING,
         // Only the response to a restore has such rows here, and its table is not ACTIVE yet.
         (_, Presence::Active) => NOT_YET_ACTIVE,
@@ -141,7 +132,8 @@ pub fn rule_of_operation(operation: &str) -> Option<&'static str> {
     table::rule_named(Topic::Operations, operation)
 }
 
-/// The ruling on an outcome other than the expected one. `None` if it is wrong, but no row is known to be the broken one.
+/// The ruling on an outcome other than the expected one. `None` if it is wrong, but no row is known to be the broken
+/// one.
 pub fn ruling_of_outcomes(
     call: DifferingRequest<'_>,
     expected: AnswerKind<'_>,
@@ -149,8 +141,7 @@ pub fn ruling_of_outcomes(
 ) -> Option<RowRuling> {
     let survey = Survey::of(call.operation, call.request);
     // What is certainly invalid has to be rejected, whatever else the request has.
-    let is_certainly_wrong =
-        is_wrongly_valid(expected, found) && survey.fault(call.operation, call.request).is_some();
+    let is_certainly_wrong = is_wrongly_valid(expected, found) && survey.fault(call.operation, call.request).is_some();
     match doubt_about_request(call, &survey, expected, found) {
         Some(reason) if !is_certainly_wrong => Some(RowRuling::Doubt(reason)),
         _ => ruling_of_rows(call, expected, found),
@@ -170,17 +161,16 @@ pub(super) fn ruling_of_rows(
         AnswerKind::Rejected(_) if found == AnswerKind::ServerError => {
             ruling_of_error(operation, ErrorCode::InternalServerError.name(), found)
         }
-        AnswerKind::Rejected(error) if is_wrongly_valid(expected, found) => {
-            rule_of_invalid_member(call, &survey)
-                .map(RowRuling::Rule)
-                .or_else(|| ruling_of_error(operation, error, found))
-        }
+        AnswerKind::Rejected(error) if is_wrongly_valid(expected, found) => rule_of_invalid_member(call, &survey)
+            .map(RowRuling::Rule)
+            .or_else(|| ruling_of_error(operation, error, found)),
         AnswerKind::Rejected(error) => ruling_of_error(operation, error, found),
         AnswerKind::ServerError => None,
     }
 }
 
-/// Whether the service has taken an invalid request for valid. So it has if it has evaluated the condition of that request.
+/// Whether the service has taken an invalid request for valid. So it has if it has evaluated the condition of that
+/// request.
 pub fn is_wrongly_valid(expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
     let failed_condition = AnswerKind::Rejected(ErrorCode::ConditionalCheckFailedException.name());
     expected == AnswerKind::Rejected(ErrorCode::ValidationException.name())
@@ -206,10 +196,7 @@ fn rule_of_options(operation: &str, survey: &Survey<'_>) -> Option<&'static str>
 
 /// The rule that the rejection of a valid request breaks.
 fn rule_of_rejection(call: DifferingRequest<'_>, survey: &Survey<'_>) -> Option<&'static str> {
-    let has_arn = call
-        .request
-        .text("TableName")
-        .is_some_and(|it| it.starts_with("arn:"));
+    let has_arn = call.request.text("TableName").is_some_and(|it| it.starts_with("arn:"));
     match rule_of_options(call.operation, survey) {
         Some(rule) => call.is_minimal.then_some(rule),
         None if !call.request.is_object() => None,
@@ -232,9 +219,7 @@ fn rule_of_invalid_member(call: DifferingRequest<'_>, survey: &Survey<'_>) -> Op
     match rule_of_options(call.operation, survey) {
         Some(rule) => call.is_minimal.then_some(rule),
         None => {
-            let keyed = KEYED_MEMBERS
-                .iter()
-                .find(|it| survey.members.contains(**it))?;
+            let keyed = KEYED_MEMBERS.iter().find(|it| survey.members.contains(**it))?;
             rule_of_request(call.operation, keyed)
         }
     }

@@ -1,4 +1,5 @@
-//! The section `doubts` of the table: the outcomes that are allowed in place of the model's, for requests with certain members or traits.
+//! The section `doubts` of the table: the outcomes that are allowed in place of the model's, for requests with certain
+//! members or traits.
 
 use super::differences::{AnswerKind, DifferingRequest};
 use super::request::{Irregularity, Survey};
@@ -17,12 +18,7 @@ pub enum Proviso {
 }
 
 /// Whether `found` is allowed in place of `expected`, if the proviso holds.
-pub fn is_allowed(
-    proviso: Proviso,
-    operation: &str,
-    expected: AnswerKind<'_>,
-    found: AnswerKind<'_>,
-) -> bool {
+pub fn is_allowed(proviso: Proviso, operation: &str, expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
     let condition = match proviso {
         Proviso::AtFirst => "at-first",
         Proviso::InvalidAction => "invalid-action",

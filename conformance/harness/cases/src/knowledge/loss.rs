@@ -1,6 +1,7 @@
 //! Tells whether a failure shows a *loss*: a table or a backup that is gone, or items that are missing or wrong.
 //!
-//! A case may rest on a single source, but that these last is documented. So a loss breaks a rule of its own, whatever its case is about.
+//! A case may rest on a single source, but that these last is documented. So a loss breaks a rule of its own, whatever
+//! its case is about.
 
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::Operation;
@@ -8,9 +9,7 @@ use lookback_reporting::losses::Loss;
 use serde_json::Value;
 
 use super::api::is_about_items;
-use crate::finding::{
-    Blamed, Finding, Findings, Got, Harm, Kind, Mismatch, RecoveryPath, StepKind, Wanted,
-};
+use crate::finding::{Blamed, Finding, Findings, Got, Harm, Kind, Mismatch, RecoveryPath, StepKind, Wanted};
 use crate::program::Program;
 use crate::words;
 
@@ -19,11 +18,8 @@ const LASTING_BACKUPS: &str = "LIFECYCLE-010";
 const LASTING_SYSTEM_BACKUPS: &str = "SYSTEM-BACKUP-005";
 
 /// The operations that find a backup by its ARN.
-const USES_OF_BACKUP: [Operation; 3] = [
-    Operation::DescribeBackup,
-    Operation::DeleteBackup,
-    Operation::RestoreTableFromBackup,
-];
+const USES_OF_BACKUP: [Operation; 3] =
+    [Operation::DescribeBackup, Operation::DeleteBackup, Operation::RestoreTableFromBackup];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Missing {
@@ -34,8 +30,8 @@ enum Missing {
     Item,
 }
 
-/// The clauses, by the start of their ids, that are themselves about whether something exists or is shown. Its absence is then what
-/// their sources are weak about, and no loss.
+/// The clauses, by the start of their ids, that are themselves about whether something exists or is shown. Its absence
+/// is then what their sources are weak about, and no loss.
 const CLAUSES_ABOUT_EXISTENCE: [(&str, Missing); 11] = [
     // A failed import may leave no table.
     ("IMPORT-", Missing::Table),
@@ -102,10 +98,10 @@ pub(crate) fn losses_at<'f>(
     losses.collect()
 }
 
-/// The cause of a finding that shows wrong items. Files of expectations hold it, so it depends on nothing but the blame and the kind.
+/// The cause of a finding that shows wrong items. Files of expectations hold it, so it depends on nothing but the blame
+/// and the kind.
 pub(crate) fn cause_of_items(finding: &Finding) -> String {
-    let is_missing =
-        finding.kind.mismatch() == Some(Mismatch::Missing) || finding.got == Got::Nothing;
+    let is_missing = finding.kind.mismatch() == Some(Mismatch::Missing) || finding.got == Got::Nothing;
     let how = if is_missing { "missing" } else { "wrong" };
     format!("{}: {how} items", finding.blamed.culprit())
 }
@@ -123,7 +119,8 @@ fn has_wrong_items(finding: &Finding, all: &[&Finding]) -> bool {
         && !finding.harm().is_some_and(Harm::is_outage)
 }
 
-/// Whether a finding only shows that an expired item is still in its table, as on any service without a working time to live.
+/// Whether a finding only shows that an expired item is still in its table, as on any service without a working time to
+/// live.
 fn is_overdue(finding: &Finding, clause: &str) -> bool {
     let is_still_there = match &finding.kind {
         Kind::Generated { mismatch, .. } => *mismatch == Mismatch::Extra,
@@ -140,7 +137,8 @@ fn was_requested(finding: &Finding, all: &[&Finding]) -> bool {
     earlier.any(|it| it.is_wrong_acceptance())
 }
 
-/// The rule that some `findings` break by showing that something is gone. `clause` is the one that their expectations rest on.
+/// The rule that some `findings` break by showing that something is gone. `clause` is the one that their expectations
+/// rest on.
 pub(crate) fn rule_of_loss(findings: &[&Finding], clause: &str) -> Option<&'static str> {
     findings.iter().find_map(|finding| {
         let missing = what_is_lost(finding, findings, clause)?;
@@ -160,11 +158,7 @@ fn what_is_lost(finding: &Finding, all: &[&Finding], clause: &str) -> Option<Mis
     let may_not_exist = exceptions.any(|(id, it)| clause.starts_with(id) && *it == missing);
     let is_one_of_several_outcomes = !finding.variants.is_empty();
     let was_never_written = finding.blamed == Blamed::MisansweredWrite;
-    if may_not_exist
-        || is_one_of_several_outcomes
-        || was_never_written
-        || was_requested(finding, all)
-    {
+    if may_not_exist || is_one_of_several_outcomes || was_never_written || was_requested(finding, all) {
         return None;
     }
     Some(missing)
@@ -179,10 +173,7 @@ fn what_is_missing(finding: &Finding, all: &[&Finding]) -> Option<Missing> {
         return finding.is_wrong_rejection().then_some(Missing::Backup);
     }
     // Which indexes a copy has is for the case's own evidence to say.
-    let names_index = finding
-        .request
-        .iter()
-        .any(|it| it.contains("\"IndexName\""));
+    let names_index = finding.request.iter().any(|it| it.contains("\"IndexName\""));
     if names_index || finding.step.kind == (StepKind::Items { reads_index: true }) {
         return None;
     }
@@ -204,8 +195,7 @@ fn expects_table(finding: &Finding) -> bool {
         StepKind::Items { .. } => true,
         StepKind::Table => finding.wanted == Wanted::Status("ACTIVE".to_owned()),
         _ => {
-            let uses_table =
-                is_about_items(operation) || operation == Operation::DescribeTable.name();
+            let uses_table = is_about_items(operation) || operation == Operation::DescribeTable.name();
             uses_table && finding.is_wrong_rejection()
         }
     }
@@ -230,14 +220,10 @@ fn is_list_too_short(finding: &Finding, all: &[&Finding]) -> bool {
         return false;
     };
     let whole = list.value();
-    let length = list
-        .length
-        .or(whole.as_ref().and_then(Value::as_array).map(Vec::len));
+    let length = list.length.or(whole.as_ref().and_then(Value::as_array).map(Vec::len));
     match &finding.wanted {
         Wanted::Elements(count, _) => length.is_some_and(|it| it < *count),
-        Wanted::Operator(name, count) if name == "$length" => {
-            length == Some(0) && count.json != "0"
-        }
+        Wanted::Operator(name, count) if name == "$length" => length == Some(0) && count.json != "0",
         Wanted::Element(_) => {
             let of_step = || all.iter().filter(|it| it.step == finding.step);
             let missing = of_step().filter(|it| matches!(it.wanted, Wanted::Element(_)));

@@ -1,7 +1,8 @@
-//! What a request shows by itself: which members it has, what is irregular about them, and what makes it invalid on any table.
+//! What a request shows by itself: which members it has, what is irregular about them, and what makes it invalid on any
+//! table.
 //!
-//! The reference model does not say why it rejects a request, except in a message for people. So the fault is found again here, by
-//! giving the parts of the request to the parsers that the model uses.
+//! The reference model does not say why it rejects a request, except in a message for people. So the fault is found
+//! again here, by giving the parts of the request to the parsers that the model uses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,9 +11,7 @@ use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Pro
 use lookback_protocol::item_op::update::check_expression_size;
 use lookback_protocol::shape::{Kind, Shape};
 use lookback_protocol::value::{ITEM_SIZE_BYTES_MAX, item_size_bytes};
-use lookback_protocol::wire::{
-    Operation, Request, WireItem, WireValue, item_from_wire, values_from_wire,
-};
+use lookback_protocol::wire::{Operation, Request, WireItem, WireValue, item_from_wire, values_from_wire};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -31,14 +30,16 @@ const EXPRESSIONS: [ExpressionKind; 5] = [
     ExpressionKind::Projection,
 ];
 
-/// A part of a request that is not plainly valid JSON for its shape. The reference model may only guess what DynamoDB makes of it.
+/// A part of a request that is not plainly valid JSON for its shape. The reference model may only guess what DynamoDB
+/// makes of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Irregularity {
     Null,
     /// An empty text, name, list or structure. The value of an attribute may be empty.
     Empty,
     UnknownMember,
-    /// A value of another type that spells a number or a flag, such as `"1"` or `"yes"`, or a fraction in place of an integer.
+    /// A value of another type that spells a number or a flag, such as `"1"` or `"yes"`, or a fraction in place of an
+    /// integer.
     Convertible,
     /// Any other text, number or flag in place of a number or a flag. Or an unfit part of an attribute value.
     OtherType,
@@ -110,9 +111,7 @@ impl<'r> Survey<'r> {
                 all.is_empty() || all.contains_key("")
             }
             // The API model allows some texts to be empty, such as the value of a tag.
-            (Kind::String { length, .. }, Value::String(text)) => {
-                text.is_empty() && length.min != Some(0)
-            }
+            (Kind::String { length, .. }, Value::String(text)) => text.is_empty() && length.min != Some(0),
             (Kind::Integer(_) | Kind::Long(_), Value::Number(number)) if number.is_i64() => false,
             (Kind::Double | Kind::Timestamp, Value::Number(_)) => false,
             (Kind::Boolean, Value::Bool(_)) => false,
@@ -121,17 +120,12 @@ impl<'r> Survey<'r> {
                 return self.visit_attribute_value(value);
             }
             // Nothing is converted to a text (record 16.15), to a list or a structure, or from one of the last two.
-            (
-                Kind::String { .. } | Kind::Structure(_) | Kind::List { .. } | Kind::Map { .. },
-                _,
-            )
+            (Kind::String { .. } | Kind::Structure(_) | Kind::List { .. } | Kind::Map { .. }, _)
             | (_, Value::Array(_) | Value::Object(_)) => false,
             (Kind::Boolean, _) if spells_flag(value) => {
                 return self.note(Irregularity::Convertible);
             }
-            (Kind::Integer(_) | Kind::Long(_) | Kind::Double | Kind::Timestamp, _)
-                if spells_number(value) =>
-            {
+            (Kind::Integer(_) | Kind::Long(_) | Kind::Double | Kind::Timestamp, _) if spells_number(value) => {
                 return self.note(Irregularity::Convertible);
             }
             _ => return self.note(Irregularity::OtherType),
@@ -153,9 +147,7 @@ impl<'r> Survey<'r> {
                         self.note_unfit(member);
                     }
                 }
-                ("L", Value::Array(all)) => {
-                    all.iter().for_each(|it| self.visit_attribute_value(it))
-                }
+                ("L", Value::Array(all)) => all.iter().for_each(|it| self.visit_attribute_value(it)),
                 ("M", Value::Object(all)) => {
                     all.values().for_each(|it| self.visit_attribute_value(it));
                 }
@@ -190,7 +182,8 @@ impl<'r> Survey<'r> {
         self.faults(operation, request).into_iter().next()
     }
 
-    /// Whether the `request` of an update has a value that is too deep for an item, or an expression that is too large for one.
+    /// Whether the `request` of an update has a value that is too deep for an item, or an expression that is too large
+    /// for one.
     pub fn is_formerly_invalid(&self, request: &Value) -> bool {
         let mut faults = self.attribute_values.iter().map(|it| fault_of_value(it));
         faults.any(|it| it == Some("nesting")) || is_update_too_large(request) == Some(true)
@@ -249,9 +242,7 @@ fn fault_of_value(value: &Value) -> Option<&'static str> {
         Some(("L", Value::Array(all))) => all.iter().find_map(fault_of_value).or(Some("nesting")),
         // No clause is about the name of an attribute.
         Some(("M", Value::Object(all))) if all.contains_key("") => None,
-        Some(("M", Value::Object(all))) => {
-            all.values().find_map(fault_of_value).or(Some("nesting"))
-        }
+        Some(("M", Value::Object(all))) => all.values().find_map(fault_of_value).or(Some("nesting")),
         _ => Some("type"),
     }
 }
@@ -269,15 +260,12 @@ fn is_update_too_large(request: &Value) -> Option<bool> {
     let values = Option::<WireItem>::deserialize(request.at(VALUES)).ok()?;
     let values = values_from_wire(values).ok()?;
     let mut placeholders = Placeholders::new(names.as_ref(), values.as_ref()).ok()?;
-    let update = Update::parse(
-        request.text(ExpressionKind::Update.name())?,
-        &mut placeholders,
-    )
-    .ok()?;
+    let update = Update::parse(request.text(ExpressionKind::Update.name())?, &mut placeholders).ok()?;
     Some(check_expression_size(&update).is_err())
 }
 
-/// The member of a structure that is an expression which cannot be read, or whose placeholders do not fit the expressions.
+/// The member of a structure that is an expression which cannot be read, or whose placeholders do not fit the
+/// expressions.
 fn member_with_wrong_expression(structure: &Value) -> Option<&'static str> {
     let names = Option::<BTreeMap<String, String>>::deserialize(structure.at(NAMES)).ok()?;
     let values = Option::<WireItem>::deserialize(structure.at(VALUES)).ok()?;

@@ -14,10 +14,7 @@ const TEXT: &str = include_str!("../../../../../corpus/api/fields.txt");
 /// Stands for every operation in the heading of a section of errors or doubts.
 pub(super) const COMMON: &str = "common";
 
-#[allow(
-    clippy::expect_used,
-    reason = "the text is embedded, and a test reads it"
-)]
+#[allow(clippy::expect_used, reason = "the text is embedded, and a test reads it")]
 pub(crate) static TABLE: LazyLock<KnowledgeTable> =
     LazyLock::new(|| KnowledgeTable::parse(TEXT).expect("corpus/api/fields.txt is valid"));
 
@@ -96,7 +93,8 @@ pub(crate) struct KnowledgeRow {
     pub presence: Presence,
     /// For an undocumented member, the record that has it.
     pub clause: &'static str,
-    /// What else is allowed: for an error the outcomes in its place, and for a member the values that it may have where the model has none.
+    /// What else is allowed: for an error the outcomes in its place, and for a member the values that it may have where
+    /// the model has none.
     pub alternatives: Vec<&'static str>,
     /// Why the row allows more than one outcome.
     pub doubt: Option<&'static str>,
@@ -122,7 +120,8 @@ pub(crate) struct Root {
     pub path: &'static str,
 }
 
-/// The outcomes that are allowed in place of the model's, for some requests. An outcome is `accepted`, `rejected`, the name of an error, or `any`.
+/// The outcomes that are allowed in place of the model's, for some requests. An outcome is `accepted`, `rejected`, the
+/// name of an error, or `any`.
 #[derive(Debug)]
 pub(crate) struct Doubt {
     pub operations: Vec<&'static str>,
@@ -160,10 +159,7 @@ struct Line {
 impl Line {
     fn of(text: &'static str) -> Self {
         let mut parts = text.splitn(2, " # ");
-        Self {
-            words: parts.next().unwrap_or(text).split_whitespace().collect(),
-            doubt: parts.next(),
-        }
+        Self { words: parts.next().unwrap_or(text).split_whitespace().collect(), doubt: parts.next() }
     }
 }
 
@@ -175,9 +171,7 @@ impl KnowledgeRow {
 
     fn parse(topic: Topic, line: &Line) -> Option<Self> {
         let (words, alternatives) = match &*line.words {
-            [words @ .., "or", others] if line.doubt.is_some() => {
-                (words, others.split('|').collect())
-            }
+            [words @ .., "or", others] if line.doubt.is_some() => (words, others.split('|').collect()),
             words => (words, Vec::new()),
         };
         let mut row = Self {
@@ -218,10 +212,7 @@ impl Section {
             Some(rest) => rest.is_empty() || row.class != FieldClass::Entries,
             None => false,
         };
-        self.rows
-            .iter()
-            .filter(covers)
-            .max_by_key(|it| it.path.len())
+        self.rows.iter().filter(covers).max_by_key(|it| it.path.len())
     }
 
     fn parse(heading: &'static str) -> Option<Self> {
@@ -245,12 +236,7 @@ impl Section {
             let (name, path) = word.split_once('/').unwrap_or((word, ""));
             Root { name, path }
         };
-        Some(Self {
-            topic,
-            subject,
-            roots: words.map(root).collect(),
-            rows: Vec::new(),
-        })
+        Some(Self { topic, subject, roots: words.map(root).collect(), rows: Vec::new() })
     }
 }
 
@@ -274,12 +260,7 @@ impl Change {
         let (&[root], &[member, states]) = (&*section.roots, &*line.words) else {
             return None;
         };
-        Some(Self {
-            root,
-            member,
-            states: states.split('|').map(named).collect::<Option<_>>()?,
-            reason: line.doubt?,
-        })
+        Some(Self { root, member, states: states.split('|').map(named).collect::<Option<_>>()?, reason: line.doubt? })
     }
 }
 
@@ -308,8 +289,7 @@ impl KnowledgeTable {
             Topic::Changes => self.changes.push(Change::parse(section, &line)?),
             Topic::Parts => {
                 let (structure, members) = line.words.split_first()?;
-                self.parts
-                    .extend(members.iter().map(|member| (*structure, *member)));
+                self.parts.extend(members.iter().map(|member| (*structure, *member)));
             }
             topic => section.rows.push(KnowledgeRow::parse(topic, &line)?),
         }
@@ -342,10 +322,7 @@ static PLACED: LazyLock<BTreeMap<Topic, BTreeMap<&str, Vec<Placed>>>> = LazyLock
     for section in &TABLE.sections {
         let of_topic = all.entry(section.topic).or_default();
         for root in &section.roots {
-            let rows = section.rows.iter().map(|row| Placed {
-                path: joined(root.path, row.path),
-                row,
-            });
+            let rows = section.rows.iter().map(|row| Placed { path: joined(root.path, row.path), row });
             of_topic.entry(root.name).or_default().extend(rows);
         }
     }
@@ -356,13 +333,15 @@ static PLACED: LazyLock<BTreeMap<Topic, BTreeMap<&str, Vec<Placed>>>> = LazyLock
 pub(super) fn rows_of(topic: Topic, operation: &str) -> &'static [Placed] {
     match PLACED.get(&topic).and_then(|it| it.get(operation)) {
         Some(rows) => rows,
-        // DescribeTable has rows of both topics. Those of a recovery are about restored tables only, so they come second.
+        // DescribeTable has rows of both topics. Those of a recovery are about restored tables only, so they come
+        // second.
         None if topic == Topic::Response => rows_of(Topic::Recovery, operation),
         None => &[],
     }
 }
 
-/// The row of a member, or else that of the nearest member around it. A structure that has neither takes the first row inside it.
+/// The row of a member, or else that of the nearest member around it. A structure that has neither takes the first row
+/// inside it.
 pub(super) fn row(topic: Topic, operation: &str, path: &str) -> Option<&'static KnowledgeRow> {
     let rows = rows_of(topic, operation);
     let around = rows.iter().filter(|it| below(path, &it.path).is_some());

@@ -32,10 +32,7 @@ fn names_of<T: serde::de::DeserializeOwned>() -> Vec<&'static str> {
     impl<'de> serde::Deserializer<'de> for Probe<'_> {
         type Error = serde::de::value::Error;
 
-        fn deserialize_any<V: serde::de::Visitor<'de>>(
-            self,
-            _: V,
-        ) -> Result<V::Value, Self::Error> {
+        fn deserialize_any<V: serde::de::Visitor<'de>>(self, _: V) -> Result<V::Value, Self::Error> {
             Err(serde::de::Error::custom("only the names are needed"))
         }
 
@@ -65,9 +62,7 @@ fn fields_of_records() -> Vec<String> {
     let change = json!({ "Metadata": { "WriteTimestampMicros": { "N": "1" } }, "Keys": item, "OldImage": item, "NewImage": item });
     let mut leaves = Vec::new();
     for line in [json!({ "Item": item }), change] {
-        let record: ExportRecord = Format::DynamoDbJson
-            .read_record(line.to_string().as_bytes())
-            .unwrap();
+        let record: ExportRecord = Format::DynamoDbJson.read_record(line.to_string().as_bytes()).unwrap();
         let mut written = Vec::new();
         Format::DynamoDbJson.write_record(&record, &mut written);
         let written: Value = serde_json::from_slice(&written).unwrap();
@@ -95,8 +90,7 @@ fn is_listed(topic: Topic, operation: &str, path: &str, structure: &str) -> bool
     let name = path.rsplit('/').next().unwrap();
     let is_part = TABLE.parts.contains(&(structure, name));
     rows.iter().any(|placed| {
-        let is_around =
-            below(path, &placed.path).is_some() && placed.row.class != FieldClass::Entries;
+        let is_around = below(path, &placed.path).is_some() && placed.row.class != FieldClass::Entries;
         below(&placed.path, path).is_some() || (is_around && is_part)
     })
 }
@@ -105,10 +99,7 @@ fn is_listed(topic: Topic, operation: &str, path: &str, structure: &str) -> bool
 fn every_member_and_error_of_the_api_model_has_a_row() {
     let mut missing = Vec::new();
     for (operation, shapes) in &shape::api().unwrap().operations {
-        let bodies = [
-            (Topic::Request, Some(&shapes.input)),
-            (Topic::Response, shapes.output.as_ref()),
-        ];
+        let bodies = [(Topic::Request, Some(&shapes.input)), (Topic::Response, shapes.output.as_ref())];
         for (topic, shape) in bodies {
             for member in shape.into_iter().flat_map(|it| members(it, "")) {
                 if !is_listed(topic, operation, &member.path, member.structure) {
@@ -136,12 +127,8 @@ fn every_served_operation_has_its_errors_listed() {
 
 #[test]
 fn no_row_covers_a_new_member_or_error() {
-    let is_listed_in_request =
-        |path, structure| is_listed(Topic::Request, "CreateTable", path, structure);
-    assert!(is_listed_in_request(
-        "KeySchema/KeyType",
-        "KeySchemaElement"
-    ));
+    let is_listed_in_request = |path, structure| is_listed(Topic::Request, "CreateTable", path, structure);
+    assert!(is_listed_in_request("KeySchema/KeyType", "KeySchemaElement"));
     assert!(!is_listed_in_request("KeySchema/New", "KeySchemaElement"));
     assert!(!is_listed_in_request("Limit", "CreateTableInput"));
     assert!(table::row_of_error("GetItem", "ResourceInUseException").is_none());
@@ -167,10 +154,7 @@ fn every_row_is_about_something_in_each_place_of_its_section() {
                 let whole_path = api::joined(root.name, &path);
                 let subject = match section.topic {
                     Topic::Request => ApiSubject::Request { operation, path },
-                    Topic::Errors => ApiSubject::Error {
-                        operation,
-                        name: path,
-                    },
+                    Topic::Errors => ApiSubject::Error { operation, name: path },
                     _ => ApiSubject::Response { operation, path },
                 };
                 let is_in_file = files.iter().any(|it| below(it, &whole_path).is_some());
@@ -197,11 +181,7 @@ fn every_member_that_may_change_is_one_of_its_response() {
 fn every_rule_has_evidence_and_names_its_member_or_error() {
     let corpus = Corpus::load_selected(&Source::BuiltIn, &|_| false).unwrap();
     for section in &TABLE.sections {
-        for row in section
-            .rows
-            .iter()
-            .filter(|it| it.class != FieldClass::Undocumented)
-        {
+        for row in section.rows.iter().filter(|it| it.class != FieldClass::Undocumented) {
             let clause = &corpus.clauses[row.clause];
             let is_guess = matches!(clause.strength, Strength::Inferred | Strength::Ambiguous);
             assert!(!is_guess, "{row:?}");
@@ -209,10 +189,7 @@ fn every_rule_has_evidence_and_names_its_member_or_error() {
             let name = row.path.rsplit('/').next().unwrap();
             assert!(section.roots.is_empty() || text.contains(name), "{row:?}");
             if let Some(id) = row.message_record {
-                assert!(
-                    format!("{:?}", corpus.records[id].exact).contains(name),
-                    "{row:?}"
-                );
+                assert!(format!("{:?}", corpus.records[id].exact).contains(name), "{row:?}");
             }
         }
     }

@@ -1,4 +1,5 @@
-//! Decides whether a difference has the evidence to fail a run. The catalogue, recovery programs and item programs all ask here.
+//! Decides whether a difference has the evidence to fail a run. The catalogue, recovery programs and item programs all
+//! ask here.
 //!
 //! | the difference | weight | it fails |
 //! | --- | --- | --- |
@@ -40,8 +41,7 @@ pub struct Strictness {
 impl Weight {
     /// The weight of `findings` whose expectations rest on this clause, which has this strength.
     pub fn of(findings: &[&Finding], clause: &str, strength: Strength) -> Self {
-        let has_only_unknown_members =
-            !findings.is_empty() && findings.iter().all(|it| it.is_of_unknown_member());
+        let has_only_unknown_members = !findings.is_empty() && findings.iter().all(|it| it.is_of_unknown_member());
         if rule_of_loss(findings, clause).is_some() {
             Self::Firm
         } else if strength.is_weak() || has_only_unknown_members {

@@ -7,9 +7,7 @@ use super::operators::NAMES;
 use crate::bind::text::{Piece, pieces};
 use crate::json::{check_each, is_operator, operator};
 
-const TYPES: [&str; 7] = [
-    "string", "number", "integer", "boolean", "object", "array", "null",
-];
+const TYPES: [&str; 7] = ["string", "number", "integer", "boolean", "object", "array", "null"];
 
 /// Checks that every `$` operator in `pattern` exists and has a valid argument.
 ///
@@ -17,8 +15,7 @@ const TYPES: [&str; 7] = [
 /// The JSON pointer inside the pattern, and what is wrong there.
 pub fn check(pattern: &Value) -> Result<(), (String, String)> {
     if let Some((name, argument)) = operator(pattern) {
-        return check_operator(name, argument)
-            .map_err(|(at, message)| (format!("/{name}{at}"), message));
+        return check_operator(name, argument).map_err(|(at, message)| (format!("/{name}{at}"), message));
     }
     let mut names = pattern.as_object().into_iter().flat_map(|it| it.keys());
     if let Some(name) = names.find(|name| is_operator(name)) {
@@ -35,20 +32,17 @@ fn check_operator(name: &str, argument: &Value) -> Result<(), (String, String)> 
         ("$any", Value::Bool(true)) | ("$item", Value::Object(_)) => Ok(()),
         ("$regex", Value::String(text)) => check_regex(text).or_else(error_here),
         ("$type", Value::String(kind)) if TYPES.contains(&kind.as_str()) => Ok(()),
-        ("$type", Value::String(kind)) => {
-            error_here(format!("{kind} is not one of {}", TYPES.join(", ")))
+        ("$type", Value::String(kind)) => error_here(format!("{kind} is not one of {}", TYPES.join(", "))),
+        ("$one_of" | "$all" | "$unordered" | "$contains", Value::Array(_)) | ("$exactly", Value::Object(_)) => {
+            check_each(argument, check)
         }
-        ("$one_of" | "$all" | "$unordered" | "$contains", Value::Array(_))
-        | ("$exactly", Value::Object(_)) => check_each(argument, check),
         ("$not" | "$lacks", pattern) => check(pattern),
         ("$members", Value::Array(names)) if names.iter().all(Value::is_string) => Ok(()),
         ("$length" | "$at_least" | "$at_most", Value::Number(_)) => Ok(()),
         ("$near", Value::Array(pair)) if pair.len() == 2 => Ok(()),
         // The type of a `${name}` variable is known only at run time.
         (known, _) if is_variable && NAMES.contains(&known) => Ok(()),
-        (known, _) if NAMES.contains(&known) => {
-            error_here(format!("this is not a valid argument for {known}"))
-        }
+        (known, _) if NAMES.contains(&known) => error_here(format!("this is not a valid argument for {known}")),
         (unknown, _) => error_here(format!("there is no operator {unknown}")),
     }
 }
@@ -65,7 +59,5 @@ pub(crate) fn check_regex(text: &str) -> Result<(), String> {
             Piece::Name(_) => "x",
         })
         .collect();
-    Regex::new(&with_placeholders)
-        .map(drop)
-        .map_err(|error| format!("this is not a regular expression: {error}"))
+    Regex::new(&with_placeholders).map(drop).map_err(|error| format!("this is not a regular expression: {error}"))
 }

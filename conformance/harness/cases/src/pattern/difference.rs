@@ -21,11 +21,7 @@ pub struct Difference {
 
 impl Difference {
     pub fn words(at: &str, expected: impl Into<String>, got: impl Into<String>) -> Self {
-        Self {
-            at: at.to_owned(),
-            expected: expected.into(),
-            got: got.into(),
-        }
+        Self { at: at.to_owned(), expected: expected.into(), got: got.into() }
     }
 
     /// Prepends `prefix` to the location, for a difference that was found in a nested value.

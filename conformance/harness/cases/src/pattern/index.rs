@@ -31,9 +31,7 @@ pub fn entries(definition: &Value, name: &str, items: &[Value]) -> Option<Vec<Va
             || table_keys.iter().chain(&index_keys).any(|it| it == name)
             || included.iter().any(|it| it == name)
     };
-    let indexed = items
-        .iter()
-        .filter(|item| index_keys.iter().all(|it| fits(item, it)));
+    let indexed = items.iter().filter(|item| index_keys.iter().all(|it| fits(item, it)));
     let projected = indexed.filter_map(Value::as_object).map(|item| {
         let attributes = item.iter().filter(|(name, _)| is_projected(name));
         Value::from_iter(attributes.map(|(name, value)| (name, value.clone())))

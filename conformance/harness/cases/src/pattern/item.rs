@@ -10,15 +10,11 @@ pub fn differs(expected: &Value, actual: &Value) -> Option<String> {
     let (Some(expected), Some(fields)) = (expected.as_object(), actual.as_object()) else {
         return (expected != actual).then(|| shown(actual));
     };
-    let first_mismatch = expected
-        .iter()
-        .find(|(name, value)| !fields.get(*name).is_some_and(|other| equal(value, other)));
+    let first_mismatch =
+        expected.iter().find(|(name, value)| !fields.get(*name).is_some_and(|other| equal(value, other)));
     if let Some((name, _)) = first_mismatch {
         let got = fields.get(name).map_or_else(|| "nothing".to_owned(), shown);
         return Some(format!("{got} for {name}"));
     }
-    fields
-        .keys()
-        .find(|name| !expected.contains_key(*name))
-        .map(|name| format!("also {name}: {}", shown(actual)))
+    fields.keys().find(|name| !expected.contains_key(*name)).map(|name| format!("also {name}: {}", shown(actual)))
 }

@@ -19,10 +19,7 @@ pub(super) fn compare(pattern: &Value, actual: Option<&Value>, at: &str, found: 
         }
         (Value::Array(expected), Some(value @ Value::Array(values))) => {
             if expected.len() != values.len() {
-                let got = Shown {
-                    length: Some(values.len()),
-                    ..Shown::of(value)
-                };
+                let got = Shown { length: Some(values.len()), ..Shown::of(value) };
                 let wanted = Wanted::Elements(expected.len(), Shown::of(pattern));
                 return found.push(Finding::at(at, wanted, Got::Value(got)));
             }
@@ -41,9 +38,7 @@ pub(super) fn compare(pattern: &Value, actual: Option<&Value>, at: &str, found: 
 /// Equality of scalars: numbers by value, so that 1 is 1.0.
 fn scalars_equal(left: &Value, right: &Value) -> bool {
     match (left, right) {
-        (Value::Number(left), Value::Number(right)) => {
-            left == right || left.as_f64() == right.as_f64()
-        }
+        (Value::Number(left), Value::Number(right)) => left == right || left.as_f64() == right.as_f64(),
         _ => left == right,
     }
 }

@@ -28,13 +28,7 @@ pub(super) const NAMES: [&str; 16] = [
 ];
 
 /// Appends the differences between an operator pattern and `actual` to `found`.
-pub(super) fn compare(
-    name: &str,
-    argument: &Value,
-    actual: Option<&Value>,
-    at: &str,
-    found: &mut Vec<Finding>,
-) {
+pub(super) fn compare(name: &str, argument: &Value, actual: Option<&Value>, at: &str, found: &mut Vec<Finding>) {
     let wanted = || Wanted::Operator(name.to_owned(), Shown::of(argument));
     let unmet = |got| Finding::at(at, wanted(), got);
     // These three can also match an absent value.
@@ -67,9 +61,7 @@ pub(super) fn compare(
             let expected = names.map(|name| (name, serde_json::json!({ "$any": true })));
             return compare_exactly(&expected.collect(), value, at, found);
         }
-        "$lacks" => value
-            .as_array()
-            .is_some_and(|values| !values.iter().any(|value| matches(argument, Some(value)))),
+        "$lacks" => value.as_array().is_some_and(|values| !values.iter().any(|value| matches(argument, Some(value)))),
         "$length" => length(value).is_some_and(|length| argument.as_f64() == Some(length as f64)),
         "$at_least" => numbers.is_some_and(|(bound, number)| number >= bound),
         "$at_most" => numbers.is_some_and(|(bound, number)| number <= bound),
@@ -105,9 +97,7 @@ fn has_type(kind: &str, value: &Value) -> bool {
 
 fn regex_holds(argument: &Value, value: &Value) -> bool {
     let regex = argument.as_str().and_then(|text| Regex::new(text).ok());
-    regex
-        .zip(value.as_str())
-        .is_some_and(|(regex, text)| regex.is_match(text))
+    regex.zip(value.as_str()).is_some_and(|(regex, text)| regex.is_match(text))
 }
 
 fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Finding>) {
@@ -127,19 +117,14 @@ fn compare_exactly(argument: &Value, value: &Value, at: &str, found: &mut Vec<Fi
 }
 
 fn length(value: &Value) -> Option<usize> {
-    value
-        .as_array()
-        .map(Vec::len)
-        .or_else(|| value.as_str().map(|text| text.chars().count()))
+    value.as_array().map(Vec::len).or_else(|| value.as_str().map(|text| text.chars().count()))
 }
 
 fn is_near(argument: &Value, value: &Value) -> bool {
     let parts = Vec::from_iter(elements(argument).iter().filter_map(Value::as_f64));
     match (parts.as_slice(), value.as_f64()) {
         // The extra 1e-6, a microsecond if the numbers are timestamps, absorbs floating-point error.
-        ([expected_number, tolerance], Some(number)) => {
-            (number - expected_number).abs() <= tolerance + 1e-6
-        }
+        ([expected_number, tolerance], Some(number)) => (number - expected_number).abs() <= tolerance + 1e-6,
         _ => false,
     }
 }

@@ -11,15 +11,9 @@ use crate::json::elements;
 /// The fields that identify the entries of listings.
 const ARNS: [&str; 3] = ["BackupArn", "ExportArn", "ImportArn"];
 
-/// `$unordered` requires one element for each pattern, in any order, and no other elements. `$contains` requires an element for
-/// each pattern; two patterns may share one.
-pub(super) fn compare(
-    name: &str,
-    argument: &Value,
-    value: &Value,
-    at: &str,
-    found: &mut Vec<Finding>,
-) {
+/// `$unordered` requires one element for each pattern, in any order, and no other elements. `$contains` requires an
+/// element for each pattern; two patterns may share one.
+pub(super) fn compare(name: &str, argument: &Value, value: &Value, at: &str, found: &mut Vec<Finding>) {
     let finding = |at: &str, wanted, it| Finding::at(at, wanted, Got::of(Some(it)));
     let Some(values) = value.as_array() else {
         return found.push(finding(at, Wanted::Array, value));
@@ -46,12 +40,11 @@ pub(super) fn compare(
     }
 }
 
-/// The first difference of the entry of a listing that a pattern is meant for: the one with its ARN, or else one that only lacks fields.
+/// The first difference of the entry of a listing that a pattern is meant for: the one with its ARN, or else one that
+/// only lacks fields.
 fn difference_of_meant_element(pattern: &Value, values: &[Value], at: &str) -> Option<Finding> {
     let fields = pattern.as_object()?;
-    let own_arn = fields
-        .iter()
-        .find(|(name, _)| ARNS.contains(&name.as_str()));
+    let own_arn = fields.iter().find(|(name, _)| ARNS.contains(&name.as_str()));
     let entries = values.iter().enumerate();
     let mut entries = entries.filter(|(_, it)| ARNS.iter().any(|name| it.get(name).is_some()));
     entries.find_map(|(index, value)| {
@@ -80,7 +73,8 @@ fn maximum_matching(patterns: &[Value], values: &[Value]) -> BTreeMap<usize, usi
     pairs
 }
 
-/// Tries to assign an element to `pattern` along an augmenting path. `candidates` holds the elements that each pattern matches.
+/// Tries to assign an element to `pattern` along an augmenting path. `candidates` holds the elements that each pattern
+/// matches.
 fn augment(
     pattern: usize,
     candidates: &[Vec<usize>],
@@ -89,8 +83,7 @@ fn augment(
 ) -> bool {
     for &element in candidates.get(pattern).into_iter().flatten() {
         let rival = pairs.get(&element).copied();
-        if visited.insert(element) && rival.is_none_or(|it| augment(it, candidates, pairs, visited))
-        {
+        if visited.insert(element) && rival.is_none_or(|it| augment(it, candidates, pairs, visited)) {
             pairs.insert(element, pattern);
             return true;
         }

@@ -11,8 +11,8 @@ use crate::case::fault::{Fault, RESTART, RestartInput};
 use crate::case::generated::{WRITE, WriteInput, data_reference};
 use crate::case::operations::Access;
 use crate::case::{
-    CallStep, Expectation, ExportStep, ItemsStep, LetStep, ObjectStep, ObjectsStep, PagesStep,
-    PutStep, Quantity, TableStep, WaitStep,
+    CallStep, Expectation, ExportStep, ItemsStep, LetStep, ObjectStep, ObjectsStep, PagesStep, PutStep, Quantity,
+    TableStep, WaitStep,
 };
 use crate::finding::StepKind;
 
@@ -63,11 +63,13 @@ pub struct Call {
     pub group: Option<Group>,
 }
 
-/// Neighbouring calls with an equal group overlap. Each stays a step of its own, because each is judged and named by itself.
+/// Neighbouring calls with an equal group overlap. Each stays a step of its own, because each is judged and named by
+/// itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Group {
     pub overlap: Overlap,
-    /// The position that its first call had when it was formed. It only tells groups apart, so no edit has to update it.
+    /// The position that its first call had when it was formed. It only tells groups apart, so no edit has to update
+    /// it.
     pub first: usize,
 }
 
@@ -269,9 +271,7 @@ impl Action {
             Self::Round(_) => StepKind::GeneratedWrites,
             Self::Restart(_) => StepKind::Call(RESTART.to_owned()),
             Self::Pages(it) => StepKind::Pages(it.pages.clone()),
-            Self::Items(it) => StepKind::Items {
-                reads_index: it.index.is_some(),
-            },
+            Self::Items(it) => StepKind::Items { reads_index: it.index.is_some() },
             Self::Export(_) => StepKind::Export,
             Self::Table(_) => StepKind::Table,
             Self::Wait(_) => other("wait"),

@@ -9,31 +9,19 @@ use crate::case::{Expectation, LetStep, OneOrMany, PagesStep, Quantity, TableSte
 pub const PAGES_OF_ITEMS: [&str; 3] = ["/Items", "/LastEvaluatedKey", "ExclusiveStartKey"];
 
 pub fn body(pattern: Value) -> Expectation {
-    Expectation {
-        body: Some(pattern),
-        ..Expectation::default()
-    }
+    Expectation { body: Some(pattern), ..Expectation::default() }
 }
 
 pub fn status(status: u16) -> Expectation {
-    Expectation {
-        status: Some(Quantity::Number(status.into())),
-        ..Expectation::default()
-    }
+    Expectation { status: Some(Quantity::Number(status.into())), ..Expectation::default() }
 }
 
 pub fn error(names: OneOrMany) -> Expectation {
-    Expectation {
-        error: Some(names),
-        ..Expectation::default()
-    }
+    Expectation { error: Some(names), ..Expectation::default() }
 }
 
 pub fn absent(pointer: &str) -> Expectation {
-    Expectation {
-        absent: vec![pointer.to_owned()],
-        ..Expectation::default()
-    }
+    Expectation { absent: vec![pointer.to_owned()], ..Expectation::default() }
 }
 
 impl Call {

@@ -19,8 +19,8 @@ pub struct Circumstances {
 }
 
 impl Circumstances {
-    /// A time of day that follows from a part of a program. A defect that depends on the hour then shows in every run of a seed, and in
-    /// every replay of its case.
+    /// A time of day that follows from a part of a program. A defect that depends on the hour then shows in every run
+    /// of a seed, and in every replay of its case.
     pub fn time_of_day_of(part: &Value) -> u32 {
         crc32fast::hash(part.to_string().as_bytes()) % DAY_S
     }
@@ -30,9 +30,6 @@ impl Program {
     /// The same steps under other circumstances.
     #[must_use]
     pub fn under(&self, circumstances: Circumstances) -> Self {
-        Self {
-            circumstances,
-            ..self.clone()
-        }
+        Self { circumstances, ..self.clone() }
     }
 }

@@ -6,7 +6,8 @@ pub const GENERATED: &str = "generated/";
 /// What a program is for. It follows from the id of its case, so a case has the same kind whenever it is loaded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ProgramKind {
-    /// Any program outside the catalogue's `data-*` groups: a case that tests one clause, a user's case, or a drawn program.
+    /// Any program outside the catalogue's `data-*` groups: a case that tests one clause, a user's case, or a drawn
+    /// program.
     #[default]
     Plain,
     /// Takes data through a recovery path.
@@ -16,16 +17,13 @@ pub enum ProgramKind {
 }
 
 impl ProgramKind {
-    /// The only place that reads a kind from an id. It serves loaded cases, and stored reports, which have nothing but ids.
+    /// The only place that reads a kind from an id. It serves loaded cases, and stored reports, which have nothing but
+    /// ids.
     pub fn of_id(id: &str) -> Self {
         if !id.starts_with("data-") {
             return Self::Plain;
         }
-        if id.contains("/story") {
-            Self::Fixed
-        } else {
-            Self::Data
-        }
+        if id.contains("/story") { Self::Fixed } else { Self::Data }
     }
 
     /// Whether the program is one of the catalogue's data cases, with generated or with fixed items.

@@ -31,10 +31,7 @@ fn a_step_is_written_as_it_was_read() {
         { "object": "a", "bucket": "b", "bind": { "a": "/text" } },
     ]);
     let actions = Vec::<Action>::deserialize(&steps).unwrap();
-    assert!(matches!(
-        actions[3..5],
-        [Action::Restart(_), Action::Round(_)]
-    ));
+    assert!(matches!(actions[3..5], [Action::Restart(_), Action::Round(_)]));
     assert_eq!(Value::from_iter(actions.iter().map(Action::file)), steps);
 }
 
@@ -52,10 +49,7 @@ fn a_text_in_an_item_or_a_note_says_nothing_about_the_program() {
 
 #[test]
 fn a_dataset_counts_wherever_a_step_names_it() {
-    let (many, round) = (
-        json!({ "kind": "many" }),
-        json!({ "table": "t", "data": "${d}" }),
-    );
+    let (many, round) = (json!({ "kind": "many" }), json!({ "table": "t", "data": "${d}" }));
     for steps in [
         json!([{ "call": "$write", "in": { "table": "t", "data": many } }]),
         json!([{ "let": { "d": many } }, { "call": "$write", "in": round }]),
@@ -65,18 +59,14 @@ fn a_dataset_counts_wherever_a_step_names_it() {
         json!([{ "put": "a", "bucket": "b", "lines": [{ "$data": many, "format": "ION" }] }]),
     ] {
         let program = program(json!({ "steps": steps }));
-        assert!(
-            program.has_generated_data() && program.has_bulk_data(),
-            "{steps}"
-        );
+        assert!(program.has_generated_data() && program.has_bulk_data(), "{steps}");
     }
 }
 
 #[test]
 fn overlaps_follow_their_calls_through_an_edit() {
     let steps = ["a", "b", "c", "d", "e", "f"].map(put);
-    let mut program =
-        program(json!({ "steps": steps, "together": { "1": 2 }, "meanwhile": { "4": 1 } }));
+    let mut program = program(json!({ "steps": steps, "together": { "1": 2 }, "meanwhile": { "4": 1 } }));
     let overlaps = |it: &Program| json!([it.file().at("together"), it.file().at("meanwhile")]);
     assert_eq!(overlaps(&program), json!([{ "1": 2 }, { "4": 1 }]));
     program.steps.drain(..2);

@@ -1,10 +1,11 @@
-//! Analyses a recording. Finds responses that differ from the reference model's, and collects the responses in unspecified cases.
+//! Analyses a recording. Finds responses that differ from the reference model's, and collects the responses in
+//! unspecified cases.
 //!
-//! Each case is run again on the model. The last response of each step is compared with the recorded one in full, including the
-//! parts that the case does not check.
+//! Each case is run again on the model. The last response of each step is compared with the recorded one in full,
+//! including the parts that the case does not check.
 //!
-//! The comparison leaves out times, identifiers, listings, pages and responses above 16 KiB. A different status may only be due
-//! to timing.
+//! The comparison leaves out times, identifiers, listings, pages and responses above 16 KiB. A different status may
+//! only be due to timing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -22,20 +23,12 @@ use crate::recording::JournalWriter;
 use crate::run::{CaseResult, Options, Verdict, run_alone};
 
 const DISPLAYED_CHARS_MAX: usize = 240;
-/// The largest response body that is compared with the model's. Larger ones hold generated data, which the case itself compares.
+/// The largest response body that is compared with the model's. Larger ones hold generated data, which the case itself
+/// compares.
 const COMPARED_BYTES_MAX: usize = 16 << 10;
 /// Name suffixes of the JSON fields whose values differ between two runs on one service.
-const VOLATILE_FIELD_SUFFIXES: [&str; 9] = [
-    "Time",
-    "Bytes",
-    "ItemCount",
-    "Token",
-    "Id",
-    "Arn",
-    "Label",
-    "Address",
-    "Timestamp",
-];
+const VOLATILE_FIELD_SUFFIXES: [&str; 9] =
+    ["Time", "Bytes", "ItemCount", "Token", "Id", "Arn", "Label", "Address", "Timestamp"];
 
 /// ARNs, resource names, identifiers, times and regions inside texts.
 static VOLATILE_TEXT: LazyLock<Option<Regex>> = LazyLock::new(|| {
@@ -60,13 +53,10 @@ pub(super) struct CaseAnalysis {
 impl CaseAnalysis {
     /// Analyses the result and the recorded events of a case, and runs the case on the reference model for comparison.
     pub async fn of(case: &Case, run: &CaseResult, recorded: &[RecordedEvent]) -> Self {
-        let mut analysis = Self {
-            failure: run.failure.as_ref().map(crate::words::summary),
-            ..Self::default()
-        };
+        let mut analysis = Self { failure: run.failure.as_ref().map(crate::words::summary), ..Self::default() };
         let reason = run.reason.as_deref().unwrap_or_default();
-        // An unspecified case ends at the first response that it does not expect. Its reason then names that step and mismatch
-        // after "; recorded at ".
+        // An unspecified case ends at the first response that it does not expect. Its reason then names that step and
+        // mismatch after "; recorded at ".
         let first_mismatch = reason.split_once("; recorded at ").map(|(_, rest)| rest);
         let last_step = format!("steps/{} ", case.steps.len().saturating_sub(1));
         if run.verdict == Verdict::Unspecified
@@ -80,10 +70,7 @@ impl CaseAnalysis {
         } else if case.unspecified.is_some() {
             analysis.early_stop_reason = Some(first_mismatch.unwrap_or(reason).to_owned());
         }
-        if run.verdict == Verdict::Indeterminate
-            || last_answers(recorded).is_empty()
-            || case.has_bulk_data()
-        {
+        if run.verdict == Verdict::Indeterminate || last_answers(recorded).is_empty() || case.has_bulk_data() {
             return analysis;
         }
         let model_events = events_on_model(case, recorded).await;
@@ -101,17 +88,11 @@ impl CaseAnalysis {
 
 /// Runs a case on the reference model, and records that.
 async fn events_on_model(case: &Case, recorded: &[RecordedEvent]) -> Vec<RecordedEvent> {
-    let model = Model::new(Settings {
-        choices: Choices::typical(),
-        ..Settings::default()
-    });
+    let model = Model::new(Settings { choices: Choices::typical(), ..Settings::default() });
     // Resource names are padded to their recorded length, because error messages mention lengths and columns.
     let prefix = last_attempt_events(recorded).find_map(|it| it.input("prefix")?.as_str());
     let id_chars = prefix.map_or(0, str::len).saturating_sub("lb--0".len());
-    let options = Options {
-        prefix: format!("lb-{}", "z".repeat(id_chars)),
-        ..Options::new()
-    };
+    let options = Options { prefix: format!("lb-{}", "z".repeat(id_chars)), ..Options::new() };
     let journal = JournalWriter::new(true);
     drop(run_alone(&model, case.program(), 0, &options, &journal).await);
     journal.into_events()
@@ -123,10 +104,9 @@ fn last_answers(events: &[RecordedEvent]) -> BTreeMap<(&str, &str), (&RecordedRe
     for event in last_attempt_events(events) {
         match event {
             RecordedEvent::Step(name) => step = name,
-            RecordedEvent::Exchange {
-                request,
-                answer: Ok(answer),
-            } if !request.operation.starts_with("s3:") && step != CONTROL_STEP => {
+            RecordedEvent::Exchange { request, answer: Ok(answer) }
+                if !request.operation.starts_with("s3:") && step != CONTROL_STEP =>
+            {
                 answers.insert((step, request.operation.as_str()), (request, answer));
             }
             _ => {}
@@ -148,9 +128,7 @@ fn flatten(path: &str, value: &Value, fields: &mut ValuesByPath) {
                 flatten(&format!("{path}/{name}"), value, fields);
             }
         }
-        Value::Array(values) if !values.is_empty() => {
-            values.iter().for_each(|value| flatten(path, value, fields))
-        }
+        Value::Array(values) if !values.is_empty() => values.iter().for_each(|value| flatten(path, value, fields)),
         _ => {
             let is_volatile = VOLATILE_FIELD_SUFFIXES.iter().any(|it| path.ends_with(it));
             let text = match is_volatile {
@@ -194,19 +172,16 @@ fn differences(request: &RecordedRequest, service: &Received, model: &Received) 
         fields
     });
     if service.status != model.status {
-        let [service, model] = [(service, &found), (model, &expected)].map(|(answer, fields)| {
-            match fields.get("/__type") {
+        let [service, model] =
+            [(service, &found), (model, &expected)].map(|(answer, fields)| match fields.get("/__type") {
                 None => format!("HTTP {}", answer.status),
                 error => format!("HTTP {} {}", answer.status, format_masked(error)),
-            }
-        });
+            });
         return vec![line("", &service, &model)];
     }
     // Listings include other cases' resources, and pages may end anywhere.
     let body = String::from_utf8_lossy(request.body.bytes());
-    let is_partial = ["ExclusiveStartKey", "Segment", "Limit"]
-        .iter()
-        .any(|it| body.contains(it));
+    let is_partial = ["ExclusiveStartKey", "Segment", "Limit"].iter().any(|it| body.contains(it));
     let is_paged = matches!(request.operation.as_str(), "Scan" | "Query");
     let is_page = request.operation.starts_with("List") || (is_paged && is_partial);
     if (service.status == 200 && is_page) || is_large(service) || is_large(model) {
@@ -215,9 +190,8 @@ fn differences(request: &RecordedRequest, service: &Received, model: &Received) 
     let mut paths = BTreeSet::from_iter(found.keys().chain(expected.keys()));
     paths.retain(|path| found.get(*path) != expected.get(*path));
     // If a field such as `TableStatus` differs, report only that: the other differences follow from it.
-    let is_status = |path: &&String| {
-        path.ends_with("Status") && found.contains_key(*path) && expected.contains_key(*path)
-    };
+    let is_status =
+        |path: &&String| path.ends_with("Status") && found.contains_key(*path) && expected.contains_key(*path);
     if paths.iter().any(is_status) {
         paths.retain(is_status);
     }
@@ -231,9 +205,7 @@ fn differences(request: &RecordedRequest, service: &Received, model: &Received) 
 }
 
 /// Formats the analyses of all cases, given by id. Each difference from the model is listed once.
-pub(super) fn format_report<'a>(
-    cases: impl Iterator<Item = (&'a String, &'a CaseAnalysis)>,
-) -> String {
+pub(super) fn format_report<'a>(cases: impl Iterator<Item = (&'a String, &'a CaseAnalysis)>) -> String {
     let one_line = |text: &str| shortened(&text.replace('\n', " "), DISPLAYED_CHARS_MAX);
     let mut ids_by_difference = BTreeMap::<&str, Vec<&str>>::new();
     let (mut failed, mut answered, mut unanswered) = (Vec::new(), Vec::new(), Vec::new());
@@ -262,9 +234,7 @@ pub(super) fn format_report<'a>(
         match ids.as_slice() {
             [] => {}
             [id] => disagreed.push(format!("  {difference} ({id})\n")),
-            [id, more @ ..] => {
-                disagreed.push(format!("  {difference} ({id} and {} more)\n", more.len()))
-            }
+            [id, more @ ..] => disagreed.push(format!("  {difference} ({id} and {} more)\n", more.len())),
         }
     }
     [

@@ -49,9 +49,7 @@ pub(super) fn events(journal: Journal) -> Vec<RecordedEvent> {
                     Sender::Other => {}
                 }
                 let wire = call.wire.map(|it| *it);
-                events.extend(
-                    wire.map(|(request, answer)| RecordedEvent::Exchange { request, answer }),
-                );
+                events.extend(wire.map(|(request, answer)| RecordedEvent::Exchange { request, answer }));
             }
             Fact::Input(name, value) => events.push(RecordedEvent::Input(name, value)),
             Fact::CleanUp => events.push(RecordedEvent::CleanUp),
@@ -62,13 +60,7 @@ pub(super) fn events(journal: Journal) -> Vec<RecordedEvent> {
 }
 
 /// The events that decide the verdict: those of the last attempt, without its clean-up.
-pub(crate) fn last_attempt_events(
-    events: &[RecordedEvent],
-) -> impl Iterator<Item = &RecordedEvent> {
-    let last = events
-        .rsplit(|it| matches!(it, RecordedEvent::Attempt))
-        .next();
-    last.into_iter()
-        .flatten()
-        .take_while(|it| !matches!(it, RecordedEvent::CleanUp))
+pub(crate) fn last_attempt_events(events: &[RecordedEvent]) -> impl Iterator<Item = &RecordedEvent> {
+    let last = events.rsplit(|it| matches!(it, RecordedEvent::Attempt)).next();
+    last.into_iter().flatten().take_while(|it| !matches!(it, RecordedEvent::CleanUp))
 }

@@ -92,12 +92,11 @@ pub struct Recorder {
     error: OnceLock<String>,
 }
 
-/// Encodes one JSON line. For a `.gz` file the line is a complete gzip member, so that the file is valid after each append.
+/// Encodes one JSON line. For a `.gz` file the line is a complete gzip member, so that the file is valid after each
+/// append.
 fn encode_line(path: &Path, value: &impl Serialize) -> io::Result<Vec<u8>> {
     let line = serde_json::to_string(value)? + "\n";
-    let line = lookback_command::hide_secrets(&line)
-        .into_owned()
-        .into_bytes();
+    let line = lookback_command::hide_secrets(&line).into_owned().into_bytes();
     if path.extension().is_none_or(|it| it != "gz") {
         return Ok(line);
     }
@@ -113,8 +112,7 @@ impl Recorder {
         cases: &[&Case],
         caller_arn: &str,
     ) -> Result<Arc<Self>, CommandError> {
-        let file =
-            encode_line(path, &header).and_then(|line| lookback_command::create(path, &line));
+        let file = encode_line(path, &header).and_then(|line| lookback_command::create(path, &line));
         let file = file.map_err(|error| CommandError::unwritable(path, error))?;
         let recorder = Self {
             path: path.to_owned(),
@@ -129,14 +127,12 @@ impl Recorder {
 
     /// Keeps the text of cases that are about to run, so that their entries can carry it.
     pub fn add_cases(&self, cases: &[&Case]) {
-        let sources = cases
-            .iter()
-            .map(|it| (it.id.clone(), it.source.to_string()));
+        let sources = cases.iter().map(|it| (it.id.clone(), it.source.to_string()));
         lock(&self.sources).extend(sources);
     }
 
-    /// Redacts and writes the events of a case. `is_target_broken` means that the target was found to be broken after the case
-    /// ran, so the recorded responses prove nothing.
+    /// Redacts and writes the events of a case. `is_target_broken` means that the target was found to be broken after
+    /// the case ran, so the recorded responses prove nothing.
     pub(crate) async fn append(
         self: &Arc<Self>,
         program: &crate::program::Program,
@@ -147,11 +143,7 @@ impl Recorder {
         let mut entry = RecordedCase {
             case: program.id.clone(),
             verdict: run.verdict,
-            invalid_reason: run
-                .reason
-                .as_deref()
-                .filter(|_| is_target_broken)
-                .map(str::to_owned),
+            invalid_reason: run.reason.as_deref().filter(|_| is_target_broken).map(str::to_owned),
             source: None,
             events: journal.into_events(),
         };
@@ -164,9 +156,7 @@ impl Recorder {
             let source = lock(&recorder.sources).get(&entry.case).cloned();
             let source = source.map(|it| RawValue::from_string(redactor.mask_accounts(&it)));
             entry.source = source.transpose()?;
-            entry.invalid_reason = entry
-                .invalid_reason
-                .map(|why| redactor.redact_message(&why, &case_text));
+            entry.invalid_reason = entry.invalid_reason.map(|why| redactor.redact_message(&why, &case_text));
             file.write_all(&encode_line(&recorder.path, &entry)?)
         });
         if let Err(error) = written.await.unwrap_or_else(|error| Err(error.into()))
@@ -204,11 +194,7 @@ impl Lines {
         } else {
             Box::new(file)
         };
-        Ok(Self {
-            path: path.to_owned(),
-            reader: Box::new(BufReader::new(decoded(bytes))),
-            line_number: 0,
-        })
+        Ok(Self { path: path.to_owned(), reader: Box::new(BufReader::new(decoded(bytes))), line_number: 0 })
     }
 
     /// The next line that is not blank; empty at the end.
@@ -255,12 +241,11 @@ impl Recording {
     /// # Errors
     /// The file is unreadable, is no recording, or has a later version.
     pub fn open(path: &Path) -> Result<Self, CommandError> {
-        let mut lines = Lines::open(path)
-            .map_err(|error| CommandError(format!("cannot read {}: {error}", path.display())))?;
+        let mut lines =
+            Lines::open(path).map_err(|error| CommandError(format!("cannot read {}: {error}", path.display())))?;
         let line = lines.next(FIRST_LINE)?;
         let text = String::from_utf8(line).map_err(|error| lines.error(error))?;
-        let header: Header =
-            lookback_files::read(&text, VERSION).map_err(|error| lines.error(error))?;
+        let header: Header = lookback_files::read(&text, VERSION).map_err(|error| lines.error(error))?;
         if header.wait_s_max.min(header.poll_s_max.unwrap_or(0.0)) < 0.0 {
             return Err(lines.error("a time limit is negative"));
         }

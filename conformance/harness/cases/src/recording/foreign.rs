@@ -1,7 +1,7 @@
 //! Hides what listings say about the tables, backups, exports and imports that are not the run's.
 //!
-//! Each name gets a placeholder on the same side of the run's own names, and in the same order, so that a replay finds the
-//! same pages. The requests that go on from such a name get the placeholder too.
+//! Each name gets a placeholder on the same side of the run's own names, and in the same order, so that a replay finds
+//! the same pages. The requests that go on from such a name get the placeholder too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,21 +13,12 @@ use crate::journal::wire::RecordedBody;
 use crate::json::Json;
 
 /// The fields whose values are names of tables.
-const NAMES: [&str; 4] = [
-    "TableName",
-    "TableNames",
-    "LastEvaluatedTableName",
-    "ExclusiveStartTableName",
-];
+const NAMES: [&str; 4] = ["TableName", "TableNames", "LastEvaluatedTableName", "ExclusiveStartTableName"];
 /// The other fields of an entry whose values its owner has chosen.
 const CHOSEN: [&str; 4] = ["BackupName", "IndexName", "S3Bucket", "S3KeyPrefix"];
 
 /// Calls `visit` for each string, with the name of its field.
-pub(super) fn for_each_text(
-    name: &str,
-    value: &mut Value,
-    visit: &mut impl FnMut(&str, &mut String),
-) {
+pub(super) fn for_each_text(name: &str, value: &mut Value, visit: &mut impl FnMut(&str, &mut String)) {
     match value {
         Value::String(text) => visit(name, text),
         Value::Array(values) => (values.iter_mut()).for_each(|it| for_each_text(name, it, visit)),
@@ -60,9 +51,7 @@ impl Placeholders<'_> {
 
     fn has_foreign(&self, value: &mut Value) -> bool {
         let mut is_found = false;
-        for_each_text("", value, &mut |field, text| {
-            is_found |= self.is_foreign(field, text)
-        });
+        for_each_text("", value, &mut |field, text| is_found |= self.is_foreign(field, text));
         is_found
     }
 
@@ -119,16 +108,10 @@ fn edit(body: &mut RecordedBody, change: impl FnOnce(&mut Value)) {
 /// Hides the foreign names in the events of a case. Those of the run begin with `prefix`.
 pub(super) fn hide(events: &mut [RecordedEvent], prefix: &str) {
     let mut listings = Vec::from_iter(events.iter_mut().filter_map(|it| match it {
-        RecordedEvent::Exchange { request, answer } if request.operation.starts_with("List") => {
-            Some((request, answer))
-        }
+        RecordedEvent::Exchange { request, answer } if request.operation.starts_with("List") => Some((request, answer)),
         _ => None,
     }));
-    let mut placeholders = Placeholders {
-        prefix,
-        names: BTreeMap::new(),
-        tokens: BTreeMap::new(),
-    };
+    let mut placeholders = Placeholders { prefix, names: BTreeMap::new(), tokens: BTreeMap::new() };
     let mut names = BTreeSet::new();
     let answers = listings.iter().filter_map(|(_, it)| it.as_ref().ok());
     for mut body in answers.filter_map(|it| parsed(&it.body)) {

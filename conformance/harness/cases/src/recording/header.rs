@@ -11,8 +11,8 @@ use crate::recording::file::{Header, Recorder, VERSION};
 use crate::run::Options;
 
 impl Recorder {
-    /// Starts the recording of a run. `lacks` names the capabilities that the target is declared not to offer. `caller_arn` is a
-    /// text with the caller's ARN, whose account is redacted, or empty.
+    /// Starts the recording of a run. `lacks` names the capabilities that the target is declared not to offer.
+    /// `caller_arn` is a text with the caller's ARN, whose account is redacted, or empty.
     ///
     /// # Errors
     /// The file cannot be written.

@@ -24,11 +24,7 @@ pub(crate) struct JournalledTarget<'a> {
 impl JournalWriter {
     /// Wraps `live` so that its requests and responses are recorded here.
     pub fn wrap_target<'a>(&'a self, live: &'a dyn Target) -> JournalledTarget<'a> {
-        JournalledTarget {
-            journal: self,
-            shared_bucket: live.buckets().map(Buckets::are_prefixes),
-            inner: live,
-        }
+        JournalledTarget { journal: self, shared_bucket: live.buckets().map(Buckets::are_prefixes), inner: live }
     }
 }
 
@@ -54,16 +50,11 @@ impl JournalledTarget<'_> {
 }
 
 fn success(body: impl Into<Vec<u8>>) -> Received {
-    Received {
-        status: 200,
-        headers: Vec::new(),
-        body: body.into().into(),
-        latency_ms: 0,
-    }
+    Received { status: 200, headers: Vec::new(), body: body.into().into(), latency_ms: 0 }
 }
 
-/// A reply of S3 as it is recorded. A listing loses its ETags: no step reads them, and a manifest's ETag would reveal the
-/// redacted account number to a brute-force search.
+/// A reply of S3 as it is recorded. A listing loses its ETags: no step reads them, and a manifest's ETag would reveal
+/// the redacted account number to a brute-force search.
 fn recorded(reply: S3Reply) -> Received {
     match reply {
         S3Reply::Done(()) | S3Reply::Deleted(_) | S3Reply::Names(_) => success(""),
@@ -71,10 +62,9 @@ fn recorded(reply: S3Reply) -> Received {
         S3Reply::Listed(listed) => {
             success(json!(Vec::from_iter(listed.iter().map(|it| (&it.key, it.size)))).to_string())
         }
-        S3Reply::Object(object) => Received {
-            headers: vec![("etag".to_owned(), object.etag)],
-            ..success(object.bytes)
-        },
+        S3Reply::Object(object) => {
+            Received { headers: vec![("etag".to_owned(), object.etag)], ..success(object.bytes) }
+        }
     }
 }
 
@@ -151,11 +141,7 @@ impl lookback_client::wrapper::Wrapper for JournalledTarget<'_> {
             }),
             S3Action::List => ("ListObjectsV2", |it| {
                 let listed = parse::<Vec<(String, u64)>>(&it)?.into_iter();
-                let listed = listed.map(|(key, size)| ListedObject {
-                    key,
-                    size,
-                    etag: String::new(),
-                });
+                let listed = listed.map(|(key, size)| ListedObject { key, size, etag: String::new() });
                 Ok(S3Reply::Listed(listed.collect()))
             }),
         };

@@ -45,7 +45,8 @@ impl Playback {
                     return answer;
                 }
                 RecordedEvent::Exchange { .. } => break,
-                // The recorded run waited before its next request and the case no longer does, so that response does not apply.
+                // The recorded run waited before its next request and the case no longer does, so that response does
+                // not apply.
                 RecordedEvent::Input(name, _) if name == "wait_s" => break,
                 _ => {}
             }
@@ -70,6 +71,5 @@ fn is_same(old: &RecordedRequest, new: &RecordedRequest) -> bool {
             }
             _ => false,
         };
-    has_same_body
-        && (&old.operation, old.caller, &old.address) == (&new.operation, new.caller, &new.address)
+    has_same_body && (&old.operation, old.caller, &old.address) == (&new.operation, new.caller, &new.address)
 }

@@ -1,7 +1,7 @@
 //! Removes account numbers and secrets from a case's recorded events without changing its verdict.
 //!
-//! Requests are recorded before they are signed, so a secret only appears where an error repeats it. Different accounts get
-//! different placeholders. Checksums are adjusted to the redacted text, but one that was wrong stays wrong.
+//! Requests are recorded before they are signed, so a secret only appears where an error repeats it. Different accounts
+//! get different placeholders. Checksums are adjusted to the redacted text, but one that was wrong stays wrong.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -20,14 +20,14 @@ use lookback_client::adapt_headers;
 
 /// The placeholder of the first account. Further ones count up from it.
 const FIRST_PLACEHOLDER: u64 = 111_122_223_333;
-/// The account numbers that emulators use, which are not redacted. They are no secret, and generated items contain the same
-/// digits.
+/// The account numbers that emulators use, which are not redacted. They are no secret, and generated items contain the
+/// same digits.
 const EXAMPLE_ACCOUNTS: [&str; 2] = ["123456789012", "000000000000"];
 const ACCOUNT_DIGITS: usize = 12;
 const SECRET_HEADERS: [&str; 4] = ["authorization", "cookie", "token", "credential"];
 
-/// Matches what must be hidden: a secret or a caller's name after a label such as `Signature=`, an access key, or the user and
-/// password of a URL. The capture groups hold the text to keep: the label, or `://`.
+/// Matches what must be hidden: a secret or a caller's name after a label such as `Signature=`, an access key, or the
+/// user and password of a URL. The capture groups hold the text to keep: the label, or `://`.
 static SECRET: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(concat!(
         r"((?i:security-token)[:=] ?|Credential=|Signature=|<(?:Token-0|AWSAccessKeyId|SignatureProvided)>|:(?:user|assumed-role|federated-user)/)",
@@ -35,8 +35,8 @@ static SECRET: LazyLock<Option<Regex>> = LazyLock::new(|| {
     )).ok()
 });
 
-/// Calls `replace` for each run of exactly twelve digits, with the preceding text and the digits. If it returns a text, that
-/// replaces the digits.
+/// Calls `replace` for each run of exactly twelve digits, with the preceding text and the digits. If it returns a text,
+/// that replaces the digits.
 fn replace_accounts(text: &str, mut replace: impl FnMut(&str, &str) -> Option<String>) -> String {
     let (mut result, mut start) = (text.to_owned(), 0);
     for digit_run in text.as_bytes().split(|byte| !byte.is_ascii_digit()) {
@@ -69,10 +69,7 @@ fn hex(text: &str) -> String {
 }
 
 /// Applies `change` to each string in a value.
-fn map_strings<T: Serialize + DeserializeOwned>(
-    value: &mut T,
-    change: &mut dyn FnMut(&str) -> String,
-) {
+fn map_strings<T: Serialize + DeserializeOwned>(value: &mut T, change: &mut dyn FnMut(&str) -> String) {
     let mut tree = serde_json::json!(value);
     for_each_text("", &mut tree, &mut |_, text| *text = change(text));
     if let Ok(changed) = serde_json::from_value(tree) {
@@ -90,14 +87,13 @@ pub(crate) struct Redactor {
 impl Redactor {
     /// `caller` is a text with the caller's ARN, if known. `other_account` is the made-up number that cases use.
     pub fn new(caller: &str, other_account: &str) -> Self {
-        let mut redactor = Self {
-            accounts: [(other_account.to_owned(), other_account.to_owned())].into(),
-        };
+        let mut redactor = Self { accounts: [(other_account.to_owned(), other_account.to_owned())].into() };
         redactor.register_accounts(caller, "");
         redactor
     }
 
-    /// Assigns a placeholder to the account of each ARN in `text`, unless the account also appears in the case's source.
+    /// Assigns a placeholder to the account of each ARN in `text`, unless the account also appears in the case's
+    /// source.
     fn register_accounts(&mut self, text: &str, case_text: &str) {
         if !text.contains("arn:") {
             return;
@@ -108,9 +104,7 @@ impl Redactor {
                 && !case_text.contains(&format!(":{digits}:"))
             {
                 let next = FIRST_PLACEHOLDER + self.accounts.len() as u64 - 1;
-                self.accounts
-                    .entry(digits.to_owned())
-                    .or_insert_with(|| next.to_string());
+                self.accounts.entry(digits.to_owned()).or_insert_with(|| next.to_string());
             }
             None
         });
@@ -119,9 +113,9 @@ impl Redactor {
     pub fn mask_accounts(&self, text: &str) -> String {
         let text = replace_accounts(text, |_, digits| self.accounts.get(digits).cloned());
         // Pagination tokens may be ARNs in hexadecimal.
-        self.accounts.iter().fold(text, |text, (real, new)| {
-            text.replace(&hex(&format!(":{real}:")), &hex(&format!(":{new}:")))
-        })
+        self.accounts
+            .iter()
+            .fold(text, |text, (real, new)| text.replace(&hex(&format!(":{real}:")), &hex(&format!(":{new}:"))))
     }
 
     /// Redacts a message. `case_text` is the text of the case, whose own made-up keys are kept.
@@ -132,10 +126,7 @@ impl Redactor {
         };
         let text = secret.replace_all(text, |found: &Captures| match found.get_match().as_str() {
             whole if case_text.contains(whole) => whole.to_owned(),
-            _ => format!(
-                "{}REDACTED",
-                found.get(1).or(found.get(2)).map_or("", |it| it.as_str())
-            ),
+            _ => format!("{}REDACTED", found.get(1).or(found.get(2)).map_or("", |it| it.as_str())),
         });
         self.mask_accounts(&text)
     }
@@ -169,12 +160,8 @@ impl Redactor {
                         request.body = RecordedBody::Text(self.mask_accounts(text));
                     }
                     match answer {
-                        Ok(answer) => {
-                            self.redact_answer(request, answer, case_text, &mut checksums)
-                        }
-                        Err(error) => {
-                            map_strings(error, &mut |text| self.redact_message(text, case_text))
-                        }
+                        Ok(answer) => self.redact_answer(request, answer, case_text, &mut checksums),
+                        Err(error) => map_strings(error, &mut |text| self.redact_message(text, case_text)),
                     }
                 }
                 RecordedEvent::Input(_, value) if value.is_object() => {
@@ -186,8 +173,8 @@ impl Redactor {
         }
     }
 
-    /// Redacts one response. `checksums` collects the MD5 of each S3 object before and after redaction, so that a checksum file,
-    /// which is read after its manifest, can be adjusted to match.
+    /// Redacts one response. `checksums` collects the MD5 of each S3 object before and after redaction, so that a
+    /// checksum file, which is read after its manifest, can be adjusted to match.
     fn redact_answer(
         &mut self,
         request: &RecordedRequest,
@@ -195,9 +182,7 @@ impl Redactor {
         case_text: &str,
         checksums: &mut Vec<(Md5, Md5)>,
     ) {
-        answer
-            .headers
-            .retain(|(name, _)| !SECRET_HEADERS.iter().any(|it| name.contains(it)));
+        answer.headers.retain(|(name, _)| !SECRET_HEADERS.iter().any(|it| name.contains(it)));
         for (name, value) in &mut answer.headers {
             *value = if answer.status != 200 && name.contains("error") {
                 self.redact_message(value, case_text)
@@ -214,9 +199,7 @@ impl Redactor {
             self.mask_accounts(old)
         };
         if request.operation == "s3:GetObject" {
-            new = checksums.iter().fold(new, |text, (old, new)| {
-                text.replace(&old.to_base64(), &new.to_base64())
-            });
+            new = checksums.iter().fold(new, |text, (old, new)| text.replace(&old.to_base64(), &new.to_base64()));
             let (old, new) = (Md5::of(old), Md5::of(&new));
             for (_, etag) in &mut answer.headers {
                 *etag = etag.replace(&old.to_hex(), &new.to_hex());

@@ -1,7 +1,7 @@
 //! Checks cases offline, against the responses that an earlier run recorded with `--record`.
 //!
-//! Today's case judges the responses if it sends the recorded requests, so that a corrected expectation applies to them. Otherwise
-//! the case that the recording carries does.
+//! Today's case judges the responses if it sends the recorded requests, so that a corrected expectation applies to
+//! them. Otherwise the case that the recording carries does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -46,8 +46,8 @@ pub struct Replay {
     pub prefix: String,
     /// The verdicts, sorted by id.
     pub results: Vec<CaseResult>,
-    /// The number of cases without a verdict because the recording lacks some or all of their responses, or marks them as
-    /// invalid.
+    /// The number of cases without a verdict because the recording lacks some or all of their responses, or marks them
+    /// as invalid.
     pub unrecorded: usize,
     /// The cases of the recording that have judged in place of those that were given.
     pub carried: Vec<Case>,
@@ -55,8 +55,8 @@ pub struct Replay {
     pub not_replayed: BTreeSet<String>,
     /// One line for each verdict that differs from the recorded one.
     pub changed: Vec<String>,
-    /// The report for the user: verdicts that changed, recorded responses that differ from the reference model's, and the
-    /// responses in cases whose correct result is not yet known.
+    /// The report for the user: verdicts that changed, recorded responses that differ from the reference model's, and
+    /// the responses in cases whose correct result is not yet known.
     pub text: String,
 }
 
@@ -103,7 +103,8 @@ impl Recording {
                 continue;
             };
             let mut replayed = self.replay_entry(case, &entry).await?;
-            // A case that was rerun has several entries. The last one decides its result, but progress is reported only once.
+            // A case that was rerun has several entries. The last one decides its result, but progress is reported only
+            // once.
             match all.get(&entry.case) {
                 Some(Replayed { result, .. }) => {
                     result.cast_doubt_on_losses(RERUN);
@@ -120,11 +121,7 @@ impl Recording {
         Ok(self.header.summary(all))
     }
 
-    async fn replay_entry(
-        &mut self,
-        case: &Case,
-        entry: &RecordedCase,
-    ) -> Result<Replayed, CommandError> {
+    async fn replay_entry(&mut self, case: &Case, entry: &RecordedCase) -> Result<Replayed, CommandError> {
         let mut run = match case.is_placeholder() {
             true => Err(NO_CASE.to_owned()),
             false => self.header.replay_case(case, entry).await,
@@ -150,14 +147,7 @@ impl Recording {
             true => None,
             false => Some(CaseAnalysis::of(case, &result, &entry.events).await),
         };
-        Ok(Replayed {
-            result,
-            recorded_verdict: entry.verdict,
-            is_recorded,
-            carried,
-            keeps_verdict,
-            analysis,
-        })
+        Ok(Replayed { result, recorded_verdict: entry.verdict, is_recorded, carried, keeps_verdict, analysis })
     }
 }
 
@@ -186,13 +176,8 @@ impl Header {
             "Changed or gone since, and judged by the case in the recording",
             &ids(|it| it.carried.is_some() && !it.keeps_verdict),
         );
-        text += &note(
-            "Changed or gone since, and not judged again: these keep their recorded verdicts",
-            &not_replayed,
-        );
-        let analyses = all
-            .iter()
-            .filter_map(|(id, it)| Some((id, it.analysis.as_ref()?)));
+        text += &note("Changed or gone since, and not judged again: these keep their recorded verdicts", &not_replayed);
+        let analyses = all.iter().filter_map(|(id, it)| Some((id, it.analysis.as_ref()?)));
         text += &format!(
             "\nVerdicts that differ from the recorded ones: {}\n{}{}\n",
             changed.len(),
@@ -217,8 +202,8 @@ impl Header {
         }
     }
 
-    /// Runs one case against its recorded responses, with the settings of the recorded run. The error says why the recording
-    /// cannot give the case a verdict.
+    /// Runs one case against its recorded responses, with the settings of the recorded run. The error says why the
+    /// recording cannot give the case a verdict.
     async fn replay_case(&self, case: &Case, entry: &RecordedCase) -> Result<CaseResult, String> {
         // The service was found to be broken after this case ran, so the recorded responses prove nothing.
         if let Some(why) = &entry.invalid_reason {
@@ -239,18 +224,13 @@ impl Header {
             wait_s_max: self.wait_s_max,
             poll_s_max: self.poll_s_max,
             reconnect_pause: Duration::ZERO,
-            shared: Arc::new(Shared::with_unsupported(
-                UnsupportedCapabilities::from_validated(&self.lacks),
-            )),
+            shared: Arc::new(Shared::with_unsupported(UnsupportedCapabilities::from_validated(&self.lacks))),
             ..Options::new()
         };
         // The playback returns the recorded responses in order, and notes the first request that it does not contain.
         let journal = JournalWriter::replaying(&entry.events);
-        let target = JournalledTarget {
-            journal: &journal,
-            shared_bucket: self.shared_bucket,
-            inner: &Offline(&description),
-        };
+        let target =
+            JournalledTarget { journal: &journal, shared_bucket: self.shared_bucket, inner: &Offline(&description) };
         let run = run_alone(&target, case.program(), 0, &options, &journal).await;
         match journal.playback().and_then(|it| it.divergence.clone()) {
             Some(missing_event) => Err(format!(

@@ -28,14 +28,9 @@ async fn record_as(text: &str, caller: &str) -> String {
     let (file, case) = (tempfile::NamedTempFile::new().unwrap(), case(text));
     let model: Arc<dyn Target> = Arc::new(Model::new(Default::default()));
     let mut options = Options::new();
-    let recorder =
-        Recorder::create(file.path(), model.as_ref(), &[&case], &options, &[], caller).unwrap();
+    let recorder = Recorder::create(file.path(), model.as_ref(), &[&case], &options, &[], caller).unwrap();
     options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
-    let seat = Seat {
-        target: &*model,
-        instance: None,
-        slot: &Slot::default(),
-    };
+    let seat = Seat { target: &*model, instance: None, slot: &Slot::default() };
     let (result, recording) = judge_in(seat, &case, 0, &options).await;
     recording.append(&result.unwrap(), false).await;
     std::fs::read_to_string(file.path()).unwrap()
@@ -45,11 +40,7 @@ async fn record_as(text: &str, caller: &str) -> String {
 async fn replay(recording: &str, text: &str) -> Replay {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), recording).unwrap();
-    Recording::open(file.path())
-        .unwrap()
-        .replay(&[&case(text)], |_| {})
-        .await
-        .unwrap()
+    Recording::open(file.path()).unwrap().replay(&[&case(text)], |_| {}).await.unwrap()
 }
 
 #[tokio::test(start_paused = true)]
@@ -65,10 +56,7 @@ async fn a_wait_for_the_recovery_window_replays_after_another_wait() {
 #[tokio::test(start_paused = true)]
 async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
     let recording = record().await;
-    assert_eq!(
-        replay(&recording, CASE).await.results[0].verdict,
-        Verdict::Pass
-    );
+    assert_eq!(replay(&recording, CASE).await.results[0].verdict, Verdict::Pass);
     let (before, after) = recording.rsplit_once("right").unwrap();
     let damaged = format!("{before}wrong{after}");
     let result = replay(&damaged, CASE).await;
@@ -77,10 +65,7 @@ async fn a_replay_judges_the_answers_and_not_the_recorded_verdict() {
     assert!(result.text.contains(line), "{}", result.text);
     let unspecified = CASE.replacen('{', r#"{"unspecified": "unknown","#, 1);
     let text = replay(&damaged, &unspecified).await.text;
-    assert!(
-        text.contains("settles: 1\n  g/n (the model disagrees)"),
-        "{text}"
-    );
+    assert!(text.contains("settles: 1\n  g/n (the model disagrees)"), "{text}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -88,11 +73,8 @@ async fn a_changed_case_is_judged_by_the_one_in_the_recording() {
     let recording = record().await;
     let (before, after) = recording.rsplit_once("right").unwrap();
     // A changed request, a changed wait, and a removed wait.
-    for changed in [
-        CASE.replace("true", "false"),
-        CASE.replace(": 5}", ": 6}"),
-        CASE.replace(r#"{"wait_s": 5},"#, ""),
-    ] {
+    for changed in [CASE.replace("true", "false"), CASE.replace(": 5}", ": 6}"), CASE.replace(r#"{"wait_s": 5},"#, "")]
+    {
         for (word, verdict) in [("right", Verdict::Pass), ("wrong", Verdict::Fail)] {
             let result = replay(&format!("{before}{word}{after}"), &changed).await;
             assert_eq!((result.results[0].verdict, result.unrecorded), (verdict, 0));
@@ -114,10 +96,7 @@ async fn only_the_verdict_of_another_release_stands_in_for_missing_responses() {
         (&earlier[..earlier.len() - 9], Verdict::Indeterminate, 1, 0),
     ] {
         let it = replay(recording, CASE).await;
-        assert_eq!(
-            (it.results[0].verdict, it.unrecorded, it.not_replayed.len()),
-            (verdict, unrecorded, not_replayed)
-        );
+        assert_eq!((it.results[0].verdict, it.unrecorded, it.not_replayed.len()), (verdict, unrecorded, not_replayed));
     }
 }
 
@@ -134,10 +113,7 @@ fn secrets_that_an_error_repeats_are_removed() {
         ASIAEXAMPLEEXAMPLE12 x-amz-security-token:Fwo\/GZ+=\nhost <Token-0>Fwo</Token-0>";
     let expected = r"User: arn:aws-cn:sts::111122223333:assumed-role/REDACTED of 111122223333, not arn:aws:iam::111122223334:root
         REDACTED x-amz-security-token:REDACTED\nhost <Token-0>REDACTED</Token-0>";
-    assert_eq!(
-        Redactor::new("", "444455556666").redact_message(message, ""),
-        expected
-    );
+    assert_eq!(Redactor::new("", "444455556666").redact_message(message, ""), expected);
 }
 
 #[test]
@@ -151,12 +127,8 @@ fn redaction_keeps_other_arns_in_items_and_leaves_a_wrong_checksum_wrong() {
         } }])
         };
         let mut events: Vec<RecordedEvent> = serde_json::from_value(exchange(body)).unwrap();
-        Redactor::new("arn:aws:iam::210987654321:root", "444455556666")
-            .redact_events(&mut events, "");
-        assert_eq!(
-            json!(events),
-            exchange(&body.replacen("210987654321", "111122223333", 1))
-        );
+        Redactor::new("arn:aws:iam::210987654321:root", "444455556666").redact_events(&mut events, "");
+        assert_eq!(json!(events), exchange(&body.replacen("210987654321", "111122223333", 1)));
     }
 }
 

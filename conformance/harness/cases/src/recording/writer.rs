@@ -1,4 +1,5 @@
-//! Appends to the journal of a running case. Whatever comes from outside passes through here, so a replay can replace it.
+//! Appends to the journal of a running case. Whatever comes from outside passes through here, so a replay can replace
+//! it.
 
 use std::sync::{Mutex, MutexGuard};
 
@@ -24,19 +25,13 @@ pub(crate) struct JournalWriter {
 
 impl JournalWriter {
     pub fn new(is_recorded: bool) -> Self {
-        Self {
-            recorded: is_recorded.then(Mutex::default),
-            ..Self::default()
-        }
+        Self { recorded: is_recorded.then(Mutex::default), ..Self::default() }
     }
 
     pub fn replaying(events: &[RecordedEvent]) -> Self {
         let events = without_former_requests(last_attempt_events(events).cloned().collect());
         let divergence = None;
-        Self {
-            playback: Some(Mutex::new(Playback { events, divergence })),
-            ..Self::default()
-        }
+        Self { playback: Some(Mutex::new(Playback { events, divergence })), ..Self::default() }
     }
 
     pub fn is_replay(&self) -> bool {
@@ -76,8 +71,8 @@ impl JournalWriter {
         journals.into_iter().flatten().flat_map(events).collect()
     }
 
-    /// Makes a non-deterministic value, such as a clock reading, repeatable. Notes and returns `live`. A replay instead returns
-    /// the value that was recorded under `name` between the same two requests.
+    /// Makes a non-deterministic value, such as a clock reading, repeatable. Notes and returns `live`. A replay instead
+    /// returns the value that was recorded under `name` between the same two requests.
     pub fn input<T: Serialize + DeserializeOwned>(&self, name: &str, live: T) -> T {
         if let Some(mut playback) = self.playback() {
             match playback.input(name) {
@@ -90,7 +85,8 @@ impl JournalWriter {
         live
     }
 
-    /// Like [`Self::input`], for a decision that is recorded only when it is true. Older recordings thus lack it harmlessly.
+    /// Like [`Self::input`], for a decision that is recorded only when it is true. Older recordings thus lack it
+    /// harmlessly.
     pub fn flag(&self, name: &str, live: bool) -> bool {
         let is_set = self.playback().map_or(live, |playback| {
             // A decision that follows a later wait belongs to that wait, although no request lies between them.
@@ -100,13 +96,10 @@ impl JournalWriter {
         is_set && self.input(name, true)
     }
 
-    /// Like [`Self::input`], for a time in seconds. It is stored as text, because parsing a JSON number may change its last bit.
+    /// Like [`Self::input`], for a time in seconds. It is stored as text, because parsing a JSON number may change its
+    /// last bit.
     pub fn input_seconds(&self, name: &str, live: f64) -> f64 {
-        self.input(name, live.to_string())
-            .parse()
-            .ok()
-            .filter(|it: &f64| it.is_finite())
-            .unwrap_or(live)
+        self.input(name, live.to_string()).parse().ok().filter(|it: &f64| it.is_finite()).unwrap_or(live)
     }
 
     /// Notes a duration that the responses depend on, such as a wait. A replay with a different duration is abandoned.
@@ -118,8 +111,8 @@ impl JournalWriter {
         }
     }
 
-    /// Like [`Self::input`], for a value that all cases share in `cell`. The first case that needs it runs `measure`. A replay
-    /// skips the recorded requests of that measurement.
+    /// Like [`Self::input`], for a value that all cases share in `cell`. The first case that needs it runs `measure`. A
+    /// replay skips the recorded requests of that measurement.
     pub async fn shared_input<T: Clone + Serialize + DeserializeOwned, E>(
         &self,
         name: &str,

@@ -1,4 +1,5 @@
-//! A case as the state file carries it. The file is rewritten at every change, so the case is gzipped, and then in Base64.
+//! A case as the state file carries it. The file is rewritten at every change, so the case is gzipped, and then in
+//! Base64.
 
 use std::io::{self, Write as _};
 

@@ -30,9 +30,7 @@ impl CreatedResources {
                 Resource::Bucket(name) => saved.buckets.insert(name),
                 Resource::NamelessTable(caller) => saved.nameless.insert(caller),
                 // Backups with unknown ARNs are found through their tables. A case owns no export or folder.
-                Resource::BackupsOf(..) | Resource::RunningExport(_) | Resource::Folder { .. } => {
-                    false
-                }
+                Resource::BackupsOf(..) | Resource::RunningExport(_) | Resource::Folder { .. } => false,
             };
         }
         saved
@@ -63,13 +61,12 @@ impl CreatedResources {
 
     /// Each table with its owner.
     pub fn tables(&self) -> impl Iterator<Item = (Caller, &str)> {
-        self.tables
-            .iter()
-            .map(|(caller, name)| (*caller, name.as_str()))
+        self.tables.iter().map(|(caller, name)| (*caller, name.as_str()))
     }
 
-    /// Adds the backups that ListBackups shows for the tracked tables, in case the response to a CreateBackup was lost. Only
-    /// tables with a name of Lookback's are considered: another name may have had an earlier table, whose backups survive it.
+    /// Adds the backups that ListBackups shows for the tracked tables, in case the response to a CreateBackup was lost.
+    /// Only tables with a name of Lookback's are considered: another name may have had an earlier table, whose backups
+    /// survive it.
     pub async fn find_backups(&mut self, target: &dyn Target) {
         let mut ledger = self.added_to(Ledger::default());
         let is_own = |name: &str| name.starts_with(lookback_account::names::PREFIX);
@@ -84,13 +81,11 @@ impl CreatedResources {
         *self = Self::of(&ledger);
     }
 
-    /// Adds the table that a request creates if it takes effect. The caller must know that no other table has that name.
+    /// Adds the table that a request creates if it takes effect. The caller must know that no other table has that
+    /// name.
     pub(crate) fn note_sent(&mut self, request: &Request) {
         if lookback_client::ledger::created_table_pointer(&request.operation).is_some() {
-            let success = RawAnswer {
-                status: 200,
-                ..RawAnswer::default()
-            };
+            let success = RawAnswer { status: 200, ..RawAnswer::default() };
             let mut ledger = self.added_to(Ledger::default());
             ledger.note(request, Some(&Answer::new(success)));
             *self = Self::of(&ledger);

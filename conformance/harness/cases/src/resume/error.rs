@@ -6,9 +6,7 @@ use std::path::PathBuf;
 #[derive(Debug, thiserror::Error)]
 pub enum ResumeError {
     /// Another process holds the file's lock.
-    #[error(
-        "{path} is in use by another lookback process{who}; wait for its end, or give another FILE"
-    )]
+    #[error("{path} is in use by another lookback process{who}; wait for its end, or give another FILE")]
     InUse {
         path: PathBuf,
         /// The lock holder as a message fragment, such as ` (process 12)`; empty if unknown.

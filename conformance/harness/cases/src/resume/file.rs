@@ -1,7 +1,7 @@
 //! Locks, reads and atomically replaces the state file of `--resume`.
 //!
-//! A change is written to `FILE.new`, synced and renamed, and then the folder is synced. `FILE.lock` is never deleted: only the
-//! operating system's lock on it matters, which is released when the process ends.
+//! A change is written to `FILE.new`, synced and renamed, and then the folder is synced. `FILE.lock` is never deleted:
+//! only the operating system's lock on it matters, which is released when the process ends.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read, Seek, Write};
@@ -43,10 +43,7 @@ impl StateFile {
         // Resolves symbolic links, so that the rename replaces the file and not the link.
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let lock_path = with_suffix(&path, ".lock");
-        let io_error = |error: io::Error| ResumeError::Io {
-            path: lock_path.clone(),
-            reason: error.to_string(),
-        };
+        let io_error = |error: io::Error| ResumeError::Io { path: lock_path.clone(), reason: error.to_string() };
         let mut lock = OpenOptions::new()
             .read(true)
             .write(true)
@@ -60,19 +57,13 @@ impl StateFile {
             Err(TryLockError::WouldBlock) => {
                 let mut id = String::new();
                 let has_process_id = lock.read_to_string(&mut id).is_ok() && !id.trim().is_empty();
-                let who = if has_process_id {
-                    format!(" (process {})", id.trim())
-                } else {
-                    String::new()
-                };
+                let who = if has_process_id { format!(" (process {})", id.trim()) } else { String::new() };
                 return Err(ResumeError::InUse { path, who });
             }
         }
         // The process id is only used in the error message of a second process.
-        let saved = lock
-            .set_len(0)
-            .and_then(|()| lock.rewind())
-            .and_then(|()| writeln!(lock, "{}", std::process::id()));
+        let saved =
+            lock.set_len(0).and_then(|()| lock.rewind()).and_then(|()| writeln!(lock, "{}", std::process::id()));
         saved.map_err(io_error)?;
         Ok(Self { path, _lock: lock })
     }
@@ -106,10 +97,7 @@ impl StateFile {
     }
 
     fn io_error(&self, error: &io::Error) -> ResumeError {
-        ResumeError::Io {
-            path: self.path.clone(),
-            reason: error.to_string(),
-        }
+        ResumeError::Io { path: self.path.clone(), reason: error.to_string() }
     }
 }
 
@@ -145,12 +133,7 @@ fn parse(path: &Path, bytes: &[u8]) -> Result<RunProgress, ResumeError> {
         _ => return Err(ResumeError::NotOurs { path }),
     };
     if !(1..=VERSION).contains(&head.version) {
-        return Err(ResumeError::Newer {
-            path,
-            version: head.version,
-            tool: head.tool,
-            known: VERSION,
-        });
+        return Err(ResumeError::Newer { path, version: head.version, tool: head.tool, known: VERSION });
     }
     let file: Envelope<RunProgress> = lookback_files::json::parse(bytes).map_err(damaged)?;
     Ok(file.state)

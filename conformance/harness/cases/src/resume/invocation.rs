@@ -19,7 +19,8 @@ fn write_error(why: String) -> CommandError {
     CommandError(format!("--resume {why}"))
 }
 
-/// Reads a state file for `lookback sweep`, which deletes leftover resources. The returned [`StateFile`] holds the lock.
+/// Reads a state file for `lookback sweep`, which deletes leftover resources. The returned [`StateFile`] holds the
+/// lock.
 ///
 /// # Errors
 /// The file is missing, locked, damaged or not a state file.
@@ -36,11 +37,7 @@ pub fn read(path: &Path) -> Result<(StateFile, RunProgress), CommandError> {
 }
 
 /// The cases without a verdict, among those in the state file and those requested now.
-pub fn unjudged<'c>(
-    store: &ResumeStore,
-    corpus: &'c Corpus,
-    requested: &[&'c Case],
-) -> Vec<&'c Case> {
+pub fn unjudged<'c>(store: &ResumeStore, corpus: &'c Corpus, requested: &[&'c Case]) -> Vec<&'c Case> {
     let state = store.state();
     let has_verdict = |id: &str| {
         let entry = state.cases.get(id);
@@ -69,12 +66,12 @@ pub fn completion_notice(store: &ResumeStore, remaining: &[&Case]) -> Option<Str
     })
 }
 
-/// Registers this invocation, and deletes the resources of interrupted cases. `account` is the caller's on AWS, if STS has named it.
-/// `warn` receives messages for the user.
+/// Registers this invocation, and deletes the resources of interrupted cases. `account` is the caller's on AWS, if STS
+/// has named it. `warn` receives messages for the user.
 ///
 /// # Errors
-/// The target has a simulated clock (so that no case needs to be suspended), the file may be that of another AWS account, or
-/// it cannot be written.
+/// The target has a simulated clock (so that no case needs to be suspended), the file may be that of another AWS
+/// account, or it cannot be written.
 pub async fn prepare(
     store: &ResumeStore,
     target: &dyn Target,
@@ -89,26 +86,16 @@ pub async fn prepare(
         ));
     }
     let lost = cases_with_lost_tables(store, target, account).await?;
-    store
-        .begin_run(&options.prefix, cases)
-        .map_err(write_error)?;
+    store.begin_run(&options.prefix, cases).map_err(write_error)?;
     for (id, table) in lost {
-        warn(&format!(
-            "{id}: the table {} is gone; the case fails, and starts again to judge the rest",
-            table.arn
-        ));
-        store
-            .give_up_waiting(&id, &loss_of(&table))
-            .map_err(write_error)?;
+        warn(&format!("{id}: the table {} is gone; the case fails, and starts again to judge the rest", table.arn));
+        store.give_up_waiting(&id, &loss_of(&table)).map_err(write_error)?;
     }
     for (id, mut created) in store.leftovers() {
         created.find_backups(target).await;
         let leftovers = created.delete(target, options).await;
         for line in &leftovers {
-            warn(&format!(
-                "left by {id}: {line}; lookback sweep --resume {} deletes it",
-                store.path().display()
-            ));
+            warn(&format!("left by {id}: {line}; lookback sweep --resume {} deletes it", store.path().display()));
         }
         store.record_cleanup(&id);
     }
@@ -144,9 +131,7 @@ async fn cases_with_lost_tables(
         Some(account) => {
             format!("this is the account {account}; use the credentials that the run began with")
         }
-        None => {
-            "STS has not said whether this is their account; try again when it answers".to_owned()
-        }
+        None => "STS has not said whether this is their account; try again when it answers".to_owned(),
     };
     Err(CommandError(format!(
         "--resume {}: the tables of its {} are not found, such as {arn} of {id}, and {doubt}, or give another FILE",
@@ -163,17 +148,10 @@ fn loss_of(table: &ExistingTable) -> Findings {
         label: "items of a waiting table".to_owned(),
         kind: StepKind::Items { reads_index: false },
     };
-    let harm = Harm::LostTable {
-        table: table.table.clone(),
-        are_all: false,
-    };
+    let harm = Harm::LostTable { table: table.table.clone(), are_all: false };
     let wanted = "the table, which existed when the case began to wait";
     let got = Got::Words(format!("{} is gone", table.table));
-    Findings(vec![Finding {
-        step,
-        blamed: Blamed::LiveTable,
-        ..harm.finding(wanted, got)
-    }])
+    Findings(vec![Finding { step, blamed: Blamed::LiveTable, ..harm.finding(wanted, got) }])
 }
 
 /// Adds the verdicts and the findings of earlier invocations to those of this one, sorted by id.
@@ -197,9 +175,7 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
     }
     let path = store.path().display().to_string();
     if store.finish_if_complete().map_err(write_error)? {
-        return Ok(format!(
-            "every case in {path} is judged: nothing is left to do\n"
-        ));
+        return Ok(format!("every case in {path} is judged: nothing is left to do\n"));
     }
     let state = store.state();
     let due_s = state.suspended().map(|(.., waiting)| waiting.due_s);
@@ -218,9 +194,7 @@ pub fn finish(store: &ResumeStore) -> Result<String, CommandError> {
     match without_verdict {
         0 => {}
         1 => text.push_str("1 case is not judged; the next run starts it again\n"),
-        count => text.push_str(&format!(
-            "{count} cases are not judged; the next run starts them again\n"
-        )),
+        count => text.push_str(&format!("{count} cases are not judged; the next run starts them again\n")),
     }
     Ok(text)
 }

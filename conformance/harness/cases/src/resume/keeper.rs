@@ -1,7 +1,7 @@
 //! Updates the state file of `--resume` while cases run.
 //!
-//! A case is `Open` until its first mutating request, then `Begun`, `Waiting` while it is suspended, and `Judged` once it has a
-//! verdict.
+//! A case is `Open` until its first mutating request, then `Begun`, `Waiting` while it is suspended, and `Judged` once
+//! it has a verdict.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -23,8 +23,9 @@ use crate::sync::lock;
 use crate::transcript::requests::is_read;
 use crate::verdict::{CaseResult, Throttles};
 
-/// The state file of `--resume`, shared by the running cases. If the file cannot be written, the store remembers that, and
-/// the run reports it at its end. Only an update after which the caller must send no further request returns that error too.
+/// The state file of `--resume`, shared by the running cases. If the file cannot be written, the store remembers that,
+/// and the run reports it at its end. Only an update after which the caller must send no further request returns that
+/// error too.
 #[derive(Debug)]
 pub struct ResumeStore {
     file: StateFile,
@@ -50,13 +51,8 @@ impl ResumeStore {
     pub fn open(path: &Path, identity: &TargetIdentity) -> Result<Self, ResumeError> {
         let file = StateFile::lock(path)?;
         let state = file.read()?;
-        let state = state.unwrap_or_else(|| RunProgress {
-            about: identity.clone(),
-            ..RunProgress::default()
-        });
-        for ((member, theirs), (_, ours)) in
-            state.about.members().into_iter().zip(identity.members())
-        {
+        let state = state.unwrap_or_else(|| RunProgress { about: identity.clone(), ..RunProgress::default() });
+        for ((member, theirs), (_, ours)) in state.about.members().into_iter().zip(identity.members()) {
             // The file has no secret, and an access key may equal one.
             if lookback_command::hide_secrets(theirs) != lookback_command::hide_secrets(ours) {
                 return Err(ResumeError::Foreign {
@@ -67,13 +63,7 @@ impl ResumeStore {
                 });
             }
         }
-        Ok(Self {
-            file,
-            inner: Mutex::new(Inner {
-                state,
-                ..Inner::default()
-            }),
-        })
+        Ok(Self { file, inner: Mutex::new(Inner { state, ..Inner::default() }) })
     }
 
     /// The path of the file.
@@ -81,8 +71,8 @@ impl ResumeStore {
         self.file.path()
     }
 
-    /// Puts the cases of the file into the corpus, where that lacks them or has changed them since they were suspended or judged.
-    /// Returns a note about each.
+    /// Puts the cases of the file into the corpus, where that lacks them or has changed them since they were suspended
+    /// or judged. Returns a note about each.
     ///
     /// # Errors
     /// A case in the file is damaged.
@@ -92,8 +82,7 @@ impl ResumeStore {
         for (id, entry) in &mut inner.state.cases {
             let today = corpus.cases.iter().find(|it| it.id == *id);
             // What a case has found belongs to its text.
-            let restarts =
-                matches!(entry.stage, Stage::Open | Stage::Begun) && entry.findings.is_empty();
+            let restarts = matches!(entry.stage, Stage::Open | Stage::Begun) && entry.findings.is_empty();
             if let Some(case) = today.filter(|it| restarts || is_unchanged(it, &entry.hash)) {
                 if entry.case.is_empty() && !restarts {
                     entry.case = carried::pack(case).map_err(|error| self.damaged(id, &error))?;
@@ -127,15 +116,14 @@ impl ResumeStore {
         }
     }
 
-    /// Registers cases of this invocation, and the prefix of its resource names. It writes nothing to the file before that.
+    /// Registers cases of this invocation, and the prefix of its resource names. It writes nothing to the file before
+    /// that.
     ///
     /// # Errors
     /// The file cannot be written.
     pub fn begin_run(&self, run_prefix: &str, cases: &[&Case]) -> Result<(), String> {
         let packed = cases.iter().map(|it| carried::pack(it));
-        let packed: Vec<String> = packed
-            .collect::<Result<_, _>>()
-            .map_err(|error| error.to_string())?;
+        let packed: Vec<String> = packed.collect::<Result<_, _>>().map_err(|error| error.to_string())?;
         self.update(|state| {
             if state.runs.last().is_none_or(|it| it != run_prefix) {
                 state.runs.push(run_prefix.to_owned());
@@ -178,17 +166,12 @@ impl ResumeStore {
         lock(&self.inner).resumed_ids.contains(id)
     }
 
-    /// Call before sending a request. A mutating request marks the case as [`Stage::Begun`], and the name of the table that it
-    /// may create is saved.
+    /// Call before sending a request. A mutating request marks the case as [`Stage::Begun`], and the name of the table
+    /// that it may create is saved.
     ///
     /// # Errors
     /// The file cannot be written; the request must not be sent.
-    pub(crate) fn record_request(
-        &self,
-        id: &str,
-        prefix: &str,
-        request: &Request,
-    ) -> Result<(), String> {
+    pub(crate) fn record_request(&self, id: &str, prefix: &str, request: &Request) -> Result<(), String> {
         if is_read(&request.operation) {
             return Ok(());
         }
@@ -203,13 +186,7 @@ impl ResumeStore {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub fn suspend(
-        &self,
-        id: &str,
-        prefix: &str,
-        created: &CreatedResources,
-        waiting: Waiting,
-    ) -> Result<(), String> {
+    pub fn suspend(&self, id: &str, prefix: &str, created: &CreatedResources, waiting: Waiting) -> Result<(), String> {
         self.update_entry(id, |entry| {
             entry.prefix = prefix.to_owned();
             entry.made = created.clone();
@@ -233,8 +210,8 @@ impl ResumeStore {
         self.note_in_entry(id, |entry| entry.keep_findings(failure))
     }
 
-    /// Adds to the final result of a case what it has found before. A failure then replaces the saved verdict, which lacks what
-    /// second runs and probes of the service have added.
+    /// Adds to the final result of a case what it has found before. A failure then replaces the saved verdict, which
+    /// lacks what second runs and probes of the service have added.
     pub(super) fn with_kept_findings(&self, latest: CaseResult) -> CaseResult {
         let result = match lock(&self.inner).state.cases.get(&latest.id) {
             Some(entry) => entry.with_kept_findings(latest),
@@ -338,9 +315,11 @@ impl ResumeStore {
 
     /// Marks the run as finished if every case has a verdict, and returns whether it did.
     pub(crate) fn finish_if_complete(&self) -> Result<bool, String> {
-        let is_complete = lock(&self.inner).state.cases.values().all(
-            |entry| matches!(&entry.stage, Stage::Judged(run) if run.verdict != Verdict::Pending),
-        );
+        let is_complete = lock(&self.inner)
+            .state
+            .cases
+            .values()
+            .all(|entry| matches!(&entry.stage, Stage::Judged(run) if run.verdict != Verdict::Pending));
         if is_complete {
             self.update(|state| state.finished = true)?;
         }

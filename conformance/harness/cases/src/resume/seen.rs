@@ -11,9 +11,7 @@ const NOT_FOUND_AGAIN: &str = "an earlier run of the case has found this";
 
 fn has(findings: &[Finding], finding: &Finding) -> bool {
     let is_same = |it: &Finding| {
-        it.step.position == finding.step.position
-            && it.operation() == finding.operation()
-            && it.has_place_of(finding)
+        it.step.position == finding.step.position && it.operation() == finding.operation() && it.has_place_of(finding)
     };
     findings.iter().any(is_same)
 }
@@ -37,7 +35,8 @@ impl CaseProgress {
         }
     }
 
-    /// Adds the findings that the latest result of the case lacks. A case that waits fails at once only for wrong items.
+    /// Adds the findings that the latest result of the case lacks. A case that waits fails at once only for wrong
+    /// items.
     pub(super) fn with_kept_findings(&self, latest: CaseResult) -> CaseResult {
         let mut all = latest.failure.clone().unwrap_or_default();
         let mut forgotten = Findings(self.findings.clone());
@@ -48,10 +47,7 @@ impl CaseProgress {
             return latest;
         }
         // A table is lost between two runs of its case, and not in one.
-        let is_of_a_run = forgotten
-            .0
-            .iter()
-            .any(|it| it.step.position != WHILE_WAITING);
+        let is_of_a_run = forgotten.0.iter().any(|it| it.step.position != WHILE_WAITING);
         let reason = match latest.verdict {
             Verdict::Fail => latest.reason.clone().map(|it| it.text),
             _ => is_of_a_run.then(|| NOT_FOUND_AGAIN.to_owned()),

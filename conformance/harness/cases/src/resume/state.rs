@@ -63,7 +63,8 @@ impl TargetIdentity {
         format!("{scheme}://{}", rest.get(host_at..).unwrap_or(rest))
     }
 
-    /// Whether the credentials come from the environment, so that they may be those of another account at each invocation.
+    /// Whether the credentials come from the environment, so that they may be those of another account at each
+    /// invocation.
     pub(super) fn is_on_aws(&self) -> bool {
         self.access_key.is_empty()
     }
@@ -118,7 +119,8 @@ pub enum Stage {
 /// The saved state of a suspended case.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Waiting {
-    /// The suspended step, as indices into the case's nested steps. A loop (`each`) adds its iteration and the index in its body.
+    /// The suspended step, as indices into the case's nested steps. A loop (`each`) adds its iteration and the index in
+    /// its body.
     pub path: Vec<usize>,
     /// The label of the suspended step, for messages.
     pub step: String,
@@ -126,7 +128,8 @@ pub struct Waiting {
     pub since_s: f64,
     /// The end of the wait, or the earliest time to poll again.
     pub due_s: f64,
-    /// The deadline for resuming. If the case is resumed after it, a failure may be caused by the delay and does not count.
+    /// The deadline for resuming. If the case is resumed after it, a failure may be caused by the delay and does not
+    /// count.
     pub until_s: f64,
     /// The most by which an earlier resumption of this case missed its deadline, in seconds.
     pub late_s: f64,
@@ -177,9 +180,7 @@ mod tests {
     use crate::stored::resume::is_unchanged;
 
     fn case(title: &str, call: &str) -> Case {
-        let text = format!(
-            r#"{{"title": "{title}", "clauses": ["WIRE-001"], "steps": [{{"call": "{call}"}}]}}"#
-        );
+        let text = format!(r#"{{"title": "{title}", "clauses": ["WIRE-001"], "steps": [{{"call": "{call}"}}]}}"#);
         parse("g/n", "n.json", &text).unwrap()
     }
 
@@ -188,10 +189,7 @@ mod tests {
         let stored = r#"{"target": "", "endpoint": "http://me:p@ss@host:1/a@b", "region": "", "access_key": ""}"#;
         let identity: TargetIdentity = serde_json::from_str(stored).unwrap();
         assert_eq!(identity.endpoint, "http://host:1/a@b");
-        assert_eq!(
-            identity.endpoint,
-            TargetIdentity::endpoint_of("http://me:new@host:1/a@b/")
-        );
+        assert_eq!(identity.endpoint, TargetIdentity::endpoint_of("http://me:new@host:1/a@b/"));
     }
 
     #[test]

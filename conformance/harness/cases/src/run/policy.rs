@@ -3,8 +3,8 @@
 /// A step asks these, and never which command or profile it runs in.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Policy {
-    /// No request depends on an earlier verdict, so that two builds get the same work. Otherwise a run leaves out what could only
-    /// repeat a finding, and files of expectations rely on that.
+    /// No request depends on an earlier verdict, so that two builds get the same work. Otherwise a run leaves out what
+    /// could only repeat a finding, and files of expectations rely on that.
     pub makes_every_check: bool,
     /// No step waits for a real timer to delete expired items.
     pub skips_real_timers: bool,
@@ -12,7 +12,8 @@ pub struct Policy {
     pub repeats_unexplained_loss: bool,
     /// No further attempt is made that could only say whose fault wrong items are.
     pub spares_blame: bool,
-    /// Every field of a recovery is [compared](crate::fields) with the reference model's, in the programs that allow it.
+    /// Every field of a recovery is [compared](crate::fields) with the reference model's, in the programs that allow
+    /// it.
     pub compares_fields: bool,
     /// The trail of a program that comes to its end has its variables.
     pub keeps_variables: bool,

@@ -1,7 +1,9 @@
-//! The steps of a case, one file for each kind. Each observes, hands what it saw to [`crate::judge`], and has wrong items blamed.
+//! The steps of a case, one file for each kind. Each observes, hands what it saw to [`crate::judge`], and has wrong
+//! items blamed.
 //!
-//! [`prepare`] comes before the first step and [`teardown`] after the last. [`step`] runs them in order, [`mismatch`] decides
-//! whether a case goes on after a finding, and [`suspend`] saves one that waits for days. [`notes`] fills the journal.
+//! [`prepare`] comes before the first step and [`teardown`] after the last. [`step`] runs them in order, [`mismatch`]
+//! decides whether a case goes on after a finding, and [`suspend`] saves one that waits for days. [`notes`] fills the
+//! journal.
 
 mod aftermath;
 mod agreement;

@@ -55,12 +55,7 @@ impl ScriptedTarget {
 
     /// The names of the operations that were called, in order.
     fn operations(&self) -> Vec<String> {
-        self.requests
-            .lock()
-            .unwrap()
-            .iter()
-            .map(|request| request.operation.clone())
-            .collect()
+        self.requests.lock().unwrap().iter().map(|request| request.operation.clone()).collect()
     }
 }
 
@@ -72,11 +67,7 @@ impl Target for ScriptedTarget {
     fn call<'a>(&'a self, request: &'a Request) -> BoxFuture<'a, Result<RawAnswer, Unreachable>> {
         self.requests.lock().unwrap().push(request.clone());
         let mut answers = self.answers.lock().unwrap();
-        let next = if answers.len() > 1 {
-            answers.pop_front()
-        } else {
-            answers.front().cloned()
-        };
+        let next = if answers.len() > 1 { answers.pop_front() } else { answers.front().cloned() };
         let answer = next.unwrap().map(|(status, body)| RawAnswer {
             status,
             body: body.to_string().into_bytes(),
@@ -97,18 +88,14 @@ impl Target for ScriptedTarget {
 
 /// Parses a case with these steps. `extra_fields` is empty, or further JSON fields that start with a comma.
 fn case(extra_fields: &str, steps: &str) -> Case {
-    let text =
-        format!(r#"{{"title": "t", "clauses": ["WIRE-001"]{extra_fields}, "steps": {steps}}}"#);
+    let text = format!(r#"{{"title": "t", "clauses": ["WIRE-001"]{extra_fields}, "steps": {steps}}}"#);
     load::parse("g/n", "g/n.json", &text).unwrap()
 }
 
 /// Runs a case with `lb-r-7` as the prefix of its resource names.
 async fn try_run(scripted: &ScriptedTarget, case: &Case) -> Result<StoredResult, TargetLost> {
-    let options = Options {
-        prefix: "lb-r".to_owned(),
-        reconnect_pause: std::time::Duration::from_millis(1),
-        ..Options::new()
-    };
+    let options =
+        Options { prefix: "lb-r".to_owned(), reconnect_pause: std::time::Duration::from_millis(1), ..Options::new() };
     Ok((&judge_case(scripted, case, 7, &options).await?).into())
 }
 
@@ -119,10 +106,7 @@ async fn run_steps(scripted: &ScriptedTarget, steps: &str) -> StoredResult {
 
 /// A DynamoDB error response of this type.
 fn error(status: u16, name: &str) -> ScriptedAnswer {
-    Ok((
-        status,
-        json!({ "__type": format!("x#{name}"), "message": "m" }),
-    ))
+    Ok((status, json!({ "__type": format!("x#{name}"), "message": "m" })))
 }
 
 const LIST_TABLES_STEPS: &str = r#"[{"call": "ListTables"}]"#;

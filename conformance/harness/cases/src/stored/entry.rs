@@ -1,8 +1,8 @@
 //! A known difference as expectations hold it: `TIER | STEP | LOCATION`.
 //!
-//! The step ends with who is blamed. For a wrong HTTP status, the location ends with the returned error type. For wrong items, it
-//! ends with a checksum of the difference, so that a new loss of data in the same step makes a new entry, or with `all`. Any other
-//! field that is missing is marked as `absent`.
+//! The step ends with who is blamed. For a wrong HTTP status, the location ends with the returned error type. For wrong
+//! items, it ends with a checksum of the difference, so that a new loss of data in the same step makes a new entry, or
+//! with `all`. Any other field that is missing is marked as `absent`.
 
 use super::reading::{finding_of, origin_of};
 use super::wording;
@@ -47,12 +47,9 @@ impl KnownFinding {
                 vec![String::new()]
             }
             // Only the counts are stable: the item that a finding names is just an example.
-            Kind::Generated {
-                count,
-                count_blamed_elsewhere,
-                expected_count,
-                ..
-            } if is_data && count.saturating_add(*count_blamed_elsewhere) == *expected_count => {
+            Kind::Generated { count, count_blamed_elsewhere, expected_count, .. }
+                if is_data && count.saturating_add(*count_blamed_elsewhere) == *expected_count =>
+            {
                 vec![ALL.to_owned()]
             }
             Kind::Differs if is_data => vec![wording::checksum(finding)],
@@ -139,9 +136,7 @@ impl KnownFinding {
     }
 
     pub(crate) fn has_place_of(&self, other: &Self) -> bool {
-        self.tier == other.tier
-            && self.step_name == other.step_name
-            && self.pointer == other.pointer
+        self.tier == other.tier && self.step_name == other.step_name && self.pointer == other.pointer
     }
 
     pub(crate) fn is_same(&self, other: &Self) -> bool {
@@ -150,7 +145,6 @@ impl KnownFinding {
 
     /// Whether it is the same difference, whoever is blamed.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
-        (self.tier, &self.step_name) == (other.tier, &other.step_name)
-            && self.location() == other.location()
+        (self.tier, &self.step_name) == (other.tier, &other.step_name) && self.location() == other.location()
     }
 }

@@ -1,4 +1,5 @@
-//! Migrates the expectations of `check`, for the length of one run. The file keeps an old entry until an update runs its case.
+//! Migrates the expectations of `check`, for the length of one run. The file keeps an old entry until an update runs
+//! its case.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Summarises a failure without case-specific details, for callers that generate cases. Expectations of `explore` hold these texts.
+//! Summarises a failure without case-specific details, for callers that generate cases. Expectations of `explore` hold
+//! these texts.
 
 use super::wording;
 use crate::finding::{Blamed, Finding, Findings, Kind, Place, ReadBy, Tier, phrases};

@@ -2,12 +2,10 @@
 //! It undoes [`super::wording`] as far as tier, identity and blame need, and keeps the rest as it is worded.
 
 use super::Failure;
-use super::wording::{
-    CHECKSUMS_START, NO_ITEMS, NO_SECOND_EFFECT, NOT_COMPARED, NOT_RETURNED, SEPARATOR, origin,
-};
+use super::wording::{CHECKSUMS_START, NO_ITEMS, NO_SECOND_EFFECT, NOT_COMPARED, NOT_RETURNED, SEPARATOR, origin};
 use crate::finding::{
-    Blamed, Finding, Findings, Got, Kind, Mismatch, Place, Read, ReadBy, RecoveryPath, Reply,
-    Shown, StepId, StepKind, Variant, Verdict, Wanted,
+    Blamed, Finding, Findings, Got, Kind, Mismatch, Place, Read, ReadBy, RecoveryPath, Reply, Shown, StepId, StepKind,
+    Variant, Verdict, Wanted,
 };
 use crate::pattern::Difference;
 
@@ -29,11 +27,7 @@ impl From<&Failure> for Findings {
             };
             let counts = all.iter().filter(is_beside).map(|it| it.kind.count());
             let sum = counts.fold(0, u64::saturating_add);
-            if let Kind::Generated {
-                count_blamed_elsewhere,
-                ..
-            } = &mut finding.kind
-            {
+            if let Kind::Generated { count_blamed_elsewhere, .. } = &mut finding.kind {
                 *count_blamed_elsewhere = sum;
             }
         }
@@ -64,29 +58,16 @@ pub fn finding_of(main_step: &str, difference: &Difference) -> Finding {
         }
         kind => {
             let wanted = wanted_of(&step, &place, expected);
-            Finding {
-                step,
-                kind,
-                clause: clause.map(str::to_owned),
-                ..Finding::new(place, wanted, got_of(got))
-            }
+            Finding { step, kind, clause: clause.map(str::to_owned), ..Finding::new(place, wanted, got_of(got)) }
         }
     };
-    Finding {
-        variants,
-        blamed,
-        ..finding
-    }
+    Finding { variants, blamed, ..finding }
 }
 
 /// The name of a step without its suffix, and whom that blames.
 pub fn origin_of(step: &str) -> (&str, Blamed) {
     let origins = RecoveryPath::ALL.map(Blamed::Path).into_iter();
-    let mut origins = origins.chain([
-        Blamed::LiveTable,
-        Blamed::MisansweredWrite,
-        Blamed::Unjudged,
-    ]);
+    let mut origins = origins.chain([Blamed::LiveTable, Blamed::MisansweredWrite, Blamed::Unjudged]);
     let found = origins.find_map(|it| Some((step.strip_suffix(&origin(it))?, it)));
     found.unwrap_or((step, Blamed::Step))
 }
@@ -105,9 +86,7 @@ fn step_of(name: &str) -> StepId {
         _ if position == "crash" => StepKind::Crash(word),
         (_, Some(operation)) => StepKind::Pages(first_word(operation)),
         ("$write", _) => StepKind::GeneratedWrites,
-        ("items", _) => StepKind::Items {
-            reads_index: label.contains(" by index "),
-        },
+        ("items", _) => StepKind::Items { reads_index: label.contains(" by index ") },
         ("export", _) => StepKind::Export,
         ("table", _) => StepKind::Table,
         _ if !position.starts_with("steps/") => StepKind::Preparation,
@@ -141,9 +120,7 @@ fn clause_of(expected: &str) -> (&str, Option<&str>) {
 /// Whether a text has the form of `BACKUP-CREATE-003`.
 fn is_clause_id(text: &str) -> bool {
     let (group, number) = text.rsplit_once('-').unwrap_or_default();
-    let is_group = group
-        .bytes()
-        .all(|it| it.is_ascii_uppercase() || it == b'-');
+    let is_group = group.bytes().all(|it| it.is_ascii_uppercase() || it == b'-');
     is_group && number.parse::<u16>().is_ok()
 }
 
@@ -160,9 +137,7 @@ fn kind_of<'g>(step: &StepId, at: &str, got: &'g str) -> (Kind, Place, &'g str) 
         Some("message") => Place::Message,
         Some("body") => Place::Body,
         Some("rate") => Place::Rate,
-        Some(text) if let Some(name) = text.strip_prefix("header ") => {
-            Place::Header(name.to_owned())
-        }
+        Some(text) if let Some(name) = text.strip_prefix("header ") => Place::Header(name.to_owned()),
         _ => Place::Member(at.to_owned()),
     };
     // An error message of the service may end like a list of checksums.
@@ -210,8 +185,7 @@ fn generated_of<'g>(at: &str, got: &'g str) -> Option<(Kind, Place, &'g str)> {
 
 fn wanted_of(step: &StepId, place: &Place, text: &str) -> Wanted {
     let operation = |ending: &str| Some(text.strip_suffix(ending)?.to_owned());
-    let succeeding =
-        operation(" to succeed while the case is prepared").or(operation(" to succeed"));
+    let succeeding = operation(" to succeed while the case is prepared").or(operation(" to succeed"));
     let invalid = operation(" to be rejected with a ValidationException");
     let failing = operation(" to fail its condition");
     let status = text.strip_prefix("HTTP ").and_then(|it| it.parse().ok());
@@ -250,8 +224,5 @@ fn reply_of(text: &str) -> Option<Reply> {
 }
 
 fn shown(text: &str) -> Shown {
-    Shown {
-        json: text.to_owned(),
-        length: None,
-    }
+    Shown { json: text.to_owned(), length: None }
 }

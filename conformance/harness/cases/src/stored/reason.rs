@@ -77,10 +77,7 @@ mod tests {
             ("not settled in time, the case allows 300 s", RunTimeLimit),
             ("continued too late by 90 s: steps/3", ResumedLate),
             ("not shown: the status was never CREATING", StateNotReached),
-            (
-                "not shown: the status ended too soon: CREATING",
-                TransientStatusMissed,
-            ),
+            ("not shown: the status ended too soon: CREATING", TransientStatusMissed),
             ("needs a movable clock", Missing(Prerequisite::MovableClock)),
             ("needs S3: --s3-endpoint", Missing(Prerequisite::S3)),
             ("CreateBackup: HTTP 501", Refused("CreateBackup")),

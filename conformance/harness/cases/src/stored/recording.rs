@@ -1,4 +1,5 @@
-//! Replays the recordings of earlier releases: without the requests that only they sent, and without what was added since.
+//! Replays the recordings of earlier releases: without the requests that only they sent, and without what was added
+//! since.
 
 use std::collections::VecDeque;
 
@@ -12,8 +13,8 @@ use crate::recording::file::{Header, RecordedCase};
 use crate::transcript::Omissions;
 use crate::verdict::{CaseResult, Verdict};
 
-/// The result of an entry that cannot be replayed, if another release has recorded it. Its case or the runner then sent other
-/// requests, and the verdict of that release stands.
+/// The result of an entry that cannot be replayed, if another release has recorded it. Its case or the runner then sent
+/// other requests, and the verdict of that release stands.
 pub(crate) fn recorded_result(header: &Header, entry: &RecordedCase) -> Option<CaseResult> {
     let lacks_verdict = matches!(entry.verdict, Verdict::Indeterminate | Verdict::Pending);
     let is_of_this_release = header.lookback == env!("CARGO_PKG_VERSION");
@@ -61,8 +62,8 @@ impl JournalWriter {
         }
     }
 
-    /// Whether the next recorded request is a further read of items in this step. Without controls, a replay goes on where its
-    /// recording did.
+    /// Whether the next recorded request is a further read of items in this step. Without controls, a replay goes on
+    /// where its recording did.
     pub fn reads_on_in(&self, step: &str) -> bool {
         let playback = self.playback();
         let events = playback.iter().flat_map(|it| &it.events);
@@ -88,9 +89,7 @@ fn without_waits_for_neighbours(mut events: Vec<RecordedEvent>) -> Vec<RecordedE
     events.retain(|event| {
         match event {
             RecordedEvent::Input(name, _) => is_waiting |= name == "awaits_neighbours",
-            RecordedEvent::Exchange { request, .. } => {
-                is_waiting &= request.operation == "DescribeExport"
-            }
+            RecordedEvent::Exchange { request, .. } => is_waiting &= request.operation == "DescribeExport",
             _ => {}
         }
         !is_waiting
@@ -98,7 +97,8 @@ fn without_waits_for_neighbours(mut events: Vec<RecordedEvent>) -> Vec<RecordedE
     events
 }
 
-/// In release 0.3.0, a control was a Scan that followed a flag, or followed the requests of the step whose items were wrong.
+/// In release 0.3.0, a control was a Scan that followed a flag, or followed the requests of the step whose items were
+/// wrong.
 fn without_late_controls(events: Vec<RecordedEvent>) -> VecDeque<RecordedEvent> {
     let mut kept = VecDeque::new();
     // The events since the last request. The next request decides which of them stay.
@@ -170,8 +170,8 @@ fn field(body: &[u8], name: &str) -> Value {
     body.get_mut(name).map(Value::take).unwrap_or_default()
 }
 
-/// Leaves out the requests with which releases up to 0.2.0 repeated a comparison on a live table. They followed a flag, and
-/// belonged to the step that had just sent a request, or to the generated writes that came next.
+/// Leaves out the requests with which releases up to 0.2.0 repeated a comparison on a live table. They followed a flag,
+/// and belonged to the step that had just sent a request, or to the generated writes that came next.
 fn without_repetitions(mut events: Vec<RecordedEvent>) -> VecDeque<RecordedEvent> {
     let is_flag = |event: &RecordedEvent| {
         let RecordedEvent::Input(name, _) = event else {
@@ -181,17 +181,13 @@ fn without_repetitions(mut events: Vec<RecordedEvent>) -> VecDeque<RecordedEvent
     };
     while let Some(start) = events.iter().position(is_flag) {
         let (before, after) = events.split_at(start);
-        let is_before_writes = after
-            .first()
-            .is_some_and(|it| it.input("reads_source_before_write").is_some());
+        let is_before_writes = after.first().is_some_and(|it| it.input("reads_source_before_write").is_some());
         let step = before.iter().rev().find_map(|it| match it {
             RecordedEvent::Step(name) => Some(name),
             _ => None,
         });
         let is_later = |it: &RecordedEvent| match it {
-            RecordedEvent::Exchange { request, .. } => {
-                is_before_writes && request.operation != "Scan"
-            }
+            RecordedEvent::Exchange { request, .. } => is_before_writes && request.operation != "Scan",
             RecordedEvent::Step(name) => !is_before_writes && Some(name) != step,
             _ => false,
         };

@@ -10,12 +10,9 @@ pub(crate) fn is_unchanged(case: &Case, saved: &str) -> bool {
     hash(case) == saved || checksum(&case.source) == saved
 }
 
-/// Goes on with an entry whose case has changed to `today`, or is gone. Returns the case that stands for it, and what becomes of it.
-pub(crate) fn migrate(
-    id: &str,
-    entry: &mut CaseProgress,
-    today: Option<&Case>,
-) -> (Case, &'static str) {
+/// Goes on with an entry whose case has changed to `today`, or is gone. Returns the case that stands for it, and what
+/// becomes of it.
+pub(crate) fn migrate(id: &str, entry: &mut CaseProgress, today: Option<&Case>) -> (Case, &'static str) {
     let mut case = today.cloned().unwrap_or_else(|| Case::placeholder(id));
     let fate = match (&entry.stage, today) {
         (Stage::Judged(_), _) => {

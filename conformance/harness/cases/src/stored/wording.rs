@@ -21,8 +21,7 @@ impl From<&Findings> for Failure {
         let first_step = first.map(step).unwrap_or_default();
         let differences = findings.0.iter().enumerate().map(|(position, finding)| {
             let (step, difference) = (step(finding), difference(finding));
-            let is_later_gap =
-                position > 0 && finding.wanted == Wanted::Items && finding.step.is_listed();
+            let is_later_gap = position > 0 && finding.wanted == Wanted::Items && finding.step.is_listed();
             match step != first_step || is_later_gap {
                 true => difference.below(&(step.replace(SEPARATOR, " > ") + SEPARATOR)),
                 false => difference,
@@ -44,8 +43,7 @@ pub fn step(finding: &Finding) -> String {
 
 pub fn difference(finding: &Finding) -> Difference {
     let variants = finding.variants.iter();
-    let variants =
-        variants.map(|it| format!("(closest of {} variants, number {}) ", it.of, it.number));
+    let variants = variants.map(|it| format!("(closest of {} variants, number {}) ", it.of, it.number));
     Difference {
         at: String::from_iter(variants) + &place(finding),
         expected: expected(finding),
@@ -96,18 +94,12 @@ pub fn checksum(finding: &Finding) -> String {
 
 fn counts(finding: &Finding) -> String {
     match &finding.kind {
-        Kind::Generated {
-            mismatch,
-            count,
-            expected_count,
-            ..
-        } => format!(" ({count} {mismatch:?}, {expected_count} expected in all)").to_lowercase(),
+        Kind::Generated { mismatch, count, expected_count, .. } => {
+            format!(" ({count} {mismatch:?}, {expected_count} expected in all)").to_lowercase()
+        }
         Kind::Listed { counts, checksums } => {
             let counts = counts.map(|it| {
-                format!(
-                    " ({} missing, {} extra, {} changed; {} read)",
-                    it.missing, it.extra, it.changed, it.read
-                )
+                format!(" ({} missing, {} extra, {} changed; {} read)", it.missing, it.extra, it.changed, it.read)
             });
             let counts = counts.unwrap_or_default();
             format!("{counts}{CHECKSUMS_START}{}]", checksums.join(" "))

@@ -1,8 +1,8 @@
-//! Chooses the *events* of a story, the lines that show what led to a failure. `journal::events` collects the [`StoryCalls`], and `Told` asks
-//! [`StoryCalls::events`] for the lines about one wrong item.
+//! Chooses the *events* of a story, the lines that show what led to a failure. `journal::events` collects the
+//! [`StoryCalls`], and `Told` asks [`StoryCalls::events`] for the lines about one wrong item.
 //!
-//! A few writes are all shown. Of many, only those of the wrong item are, and without such an item they are counted. A long series of
-//! similar events keeps its first and its last ones.
+//! A few writes are all shown. Of many, only those of the wrong item are, and without such an item they are counted. A
+//! long series of similar events keeps its first and its last ones.
 
 use std::sync::Arc;
 
@@ -33,8 +33,8 @@ pub(crate) struct StoryCalls {
     pub last: Last,
     /// The keys that the last call asks for. If the finding names no wrong item, the writes of these keys are shown.
     pub requested_keys: Vec<Value>,
-    /// The times that restores and exports ask for, in seconds since the start. A series of writes ends at each of them, so that
-    /// abridging never drops the last write before such a time.
+    /// The times that restores and exports ask for, in seconds since the start. A series of writes ends at each of
+    /// them, so that abridging never drops the last write before such a time.
     pub recovery_points_s: Vec<u64>,
     /// Whether writes of items can explain the failure.
     pub is_about_items: bool,
@@ -50,7 +50,8 @@ pub(crate) enum Earlier {
 /// A request that writes items, or the upload of a file that may be imported.
 pub(crate) struct StoryWrite {
     pub at_s: f64,
-    /// Whether the last call depends on its table or its file. An item from elsewhere may still turn up where it should not.
+    /// Whether the last call depends on its table or its file. An item from elsewhere may still turn up where it should
+    /// not.
     pub is_relevant: bool,
     pub written: StoryItem,
 }
@@ -67,22 +68,24 @@ pub(crate) enum StoryItem {
 /// The action that has shown the failure.
 pub(crate) enum Last {
     Call(Event),
-    /// The files of an export were read. `lines` is `None` for a generated dataset, whose lines are compared as they come and are not
-    /// kept.
+    /// The files of an export were read. `lines` is `None` for a generated dataset, whose lines are compared as they
+    /// come and are not kept.
     ReadOfExport {
         at_s: f64,
         lines: Option<Arc<S3File>>,
     },
 }
 
-/// Which writes a story shows. *Relevant* means [`StoryWrite::is_relevant`], and the *keys* are those of the items that the story is about.
+/// Which writes a story shows. *Relevant* means [`StoryWrite::is_relevant`], and the *keys* are those of the items that
+/// the story is about.
 #[derive(Clone, Copy, PartialEq)]
 enum ShownWrites {
     /// All relevant writes, because there are few.
     Relevant,
     /// Only the relevant writes that have one of the keys.
     RelevantOfKeys,
-    /// The other writes that have one of the keys. No relevant write has them, so the item has come from another table or file.
+    /// The other writes that have one of the keys. No relevant write has them, so the item has come from another table
+    /// or file.
     OthersOfKeys,
     /// Only the number of the relevant writes, because there are many and none has the keys.
     OnlyCounts,
@@ -121,9 +124,7 @@ impl StoryCalls {
             StoryItem::File(file) => file.bytes.len(),
         });
         let of_export = match &self.last {
-            Last::ReadOfExport {
-                lines: Some(file), ..
-            } => file.bytes.len(),
+            Last::ReadOfExport { lines: Some(file), .. } => file.bytes.len(),
             _ => 0,
         };
         of_writes.sum::<usize>() + of_export
@@ -135,10 +136,7 @@ impl StoryCalls {
         let mut events = abridged(&self.earlier_events(self.writes_to_show(keys), keys));
         match &self.last {
             Last::Call(event) => events.push(event.clone()),
-            Last::ReadOfExport {
-                at_s,
-                lines: Some(file),
-            } => events.extend(file.download(*at_s, keys)),
+            Last::ReadOfExport { at_s, lines: Some(file) } => events.extend(file.download(*at_s, keys)),
             Last::ReadOfExport { at_s, lines: None } => {
                 events.push(Event::new(*at_s, "(the export's files are read)", ""));
             }
@@ -149,22 +147,10 @@ impl StoryCalls {
     fn writes_to_show(&self, keys: &[Value]) -> ShownWrites {
         let (relevant, others): (Vec<&StoryWrite>, Vec<&StoryWrite>) =
             self.writes().partition(|write| write.is_relevant);
-        let has_keys = |writes: &[&StoryWrite]| {
-            writes
-                .iter()
-                .any(|write| !write.events_of_keys(keys).is_empty())
-        };
-        let few = if self.is_about_items {
-            FEW_WRITES
-        } else {
-            FEW_UNRELATED_WRITES
-        };
+        let has_keys = |writes: &[&StoryWrite]| writes.iter().any(|write| !write.events_of_keys(keys).is_empty());
+        let few = if self.is_about_items { FEW_WRITES } else { FEW_UNRELATED_WRITES };
         if has_keys(&relevant) {
-            return if relevant.len() <= few {
-                ShownWrites::Relevant
-            } else {
-                ShownWrites::RelevantOfKeys
-            };
+            return if relevant.len() <= few { ShownWrites::Relevant } else { ShownWrites::RelevantOfKeys };
         }
         if has_keys(&others) {
             ShownWrites::OthersOfKeys
@@ -197,9 +183,7 @@ impl StoryCalls {
                     chosen.extend(self.in_series_of_writes(summary_of(&counted)));
                     counted.clear();
                     chosen.push(Chosen {
-                        series: Series::Calls {
-                            operation: event.operation.clone(),
-                        },
+                        series: Series::Calls { operation: event.operation.clone() },
                         event: event.clone(),
                     });
                 }
@@ -215,10 +199,7 @@ impl StoryCalls {
         for event in events {
             let points = self.recovery_points_s.iter();
             let earlier_points = points.filter(|point_s| **point_s < event.at_s).count();
-            chosen.push(Chosen {
-                series: Series::Writes { earlier_points },
-                event,
-            });
+            chosen.push(Chosen { series: Series::Writes { earlier_points }, event });
         }
         chosen
     }
@@ -226,22 +207,12 @@ impl StoryCalls {
 
 /// Sums up consecutive writes in one event, such as `(40 writes of items)`. A single write is shown as it is.
 fn summary_of(writes: &[&StoryWrite]) -> Vec<Event> {
-    let are_files = writes
-        .iter()
-        .all(|write| matches!(write.written, StoryItem::File(_)));
-    let nouns = if are_files {
-        "files are put into S3"
-    } else {
-        "writes of items"
-    };
+    let are_files = writes.iter().all(|write| matches!(write.written, StoryItem::File(_)));
+    let nouns = if are_files { "files are put into S3" } else { "writes of items" };
     match writes {
         [] => Vec::new(),
         [only] => only.events(),
-        [first, ..] => vec![Event::new(
-            first.at_s,
-            &format!("({} {nouns})", writes.len()),
-            "",
-        )],
+        [first, ..] => vec![Event::new(first.at_s, &format!("({} {nouns})", writes.len()), "")],
     }
 }
 
@@ -260,11 +231,7 @@ fn abridged(chosen: &[Chosen]) -> Vec<Event> {
                     format!("({} more times {operation})", omitted.len())
                 }
             };
-            let remark = Event {
-                at_s: first_omitted.event.at_s,
-                operation: remark,
-                details: String::new(),
-            };
+            let remark = Event { at_s: first_omitted.event.at_s, operation: remark, details: String::new() };
             kept.splice(omitted, [remark]);
         }
         events.extend(kept);
@@ -303,16 +270,12 @@ impl StoryWrite {
 
     fn event(&self, request: &Request, remarks: &str, input: &Value) -> Event {
         let details = plain::request(input, TableDefinition::Hidden, &|_timestamp| None);
-        Event::new(
-            self.at_s,
-            &request.operation,
-            &format!("{remarks}{details}"),
-        )
+        Event::new(self.at_s, &request.operation, &format!("{remarks}{details}"))
     }
 }
 
-/// Removes the entries of a long batch or transaction that `is_kept` rejects. Returns a remark such as `(1 of 25 writes shown) `, which
-/// is empty if nothing was removed.
+/// Removes the entries of a long batch or transaction that `is_kept` rejects. Returns a remark such as
+/// `(1 of 25 writes shown) `, which is empty if nothing was removed.
 fn keep_only_entries(input: &mut Value, is_kept: &dyn Fn(&Value) -> bool) -> String {
     let mut lists = body::entry_lists(input);
     lists.retain(|list| list.kind != ListKind::BatchKeys);

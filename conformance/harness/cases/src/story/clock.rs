@@ -6,9 +6,9 @@ use std::sync::LazyLock;
 use lookback_reporting::story::plain::MOMENT;
 use regex::{Captures, Regex};
 
-/// A number of seconds since 1970 that has ten digits, with the character before it. One in quotes belongs to an item or a name.
-static TIMESTAMP: LazyLock<Option<Regex>> =
-    LazyLock::new(|| Regex::new(r"(^|[ \[,:])([1-9]\d{9}(?:\.\d+)?)\b").ok());
+/// A number of seconds since 1970 that has ten digits, with the character before it. One in quotes belongs to an item
+/// or a name.
+static TIMESTAMP: LazyLock<Option<Regex>> = LazyLock::new(|| Regex::new(r"(^|[ \[,:])([1-9]\d{9}(?:\.\d+)?)\b").ok());
 
 /// Ten years. A timestamp beyond them, such as 0 or one in milliseconds, says more as it is.
 const DISTANCE_S_MAX: f64 = 3_650.0 * 86_400.0;
@@ -62,9 +62,7 @@ impl StoryClock {
             moments.insert(moment_s);
             format!("{before}{{\"{MOMENT}\":{moment_s}}}")
         };
-        let relative = sides
-            .each_ref()
-            .map(|side| pattern.replace_all(side, &mut replace).into_owned());
+        let relative = sides.each_ref().map(|side| pattern.replace_all(side, &mut replace).into_owned());
         let is_single_value = sides.iter().all(|it| pattern.find_iter(it).count() == 1);
         match is_single_value && moments.len() < timestamps.len() {
             true => sides,
@@ -90,10 +88,7 @@ mod tests {
     fn timestamps_become_times_of_the_story() {
         assert_eq!(
             shown(r#"{"Expiry":{"$near":[1803024000.2,3600]}}"#, "1791360000"),
-            [
-                "{Expiry: 35d 00:00:00 give or take 3600}",
-                "100 days before the start"
-            ]
+            ["{Expiry: 35d 00:00:00 give or take 3600}", "100 days before the start"]
         );
     }
 

@@ -1,7 +1,8 @@
 //! Shows the lines of an imported or exported file that are about a wrong item.
 //!
-//! `calls` asks an [`S3File`] for the events of its upload or download, and gets one event for each line that is shown, such as
-//! `PutObject files/a (gzip, line 3 of 4): k1,b`. The format (DynamoDB JSON, Ion or CSV) and the compression are inferred from the bytes.
+//! `calls` asks an [`S3File`] for the events of its upload or download, and gets one event for each line that is shown,
+//! such as `PutObject files/a (gzip, line 3 of 4): k1,b`. The format (DynamoDB JSON, Ion or CSV) and the compression
+//! are inferred from the bytes.
 
 use std::io::Read as _;
 
@@ -18,8 +19,8 @@ use crate::json::Json;
 
 /// A file with at most this many lines is shown whole. Of a longer file, at most this many lines with a key are shown.
 const FEW_LINES: usize = 3;
-/// In a file with more lines than this, only those that contain the text of a key are parsed. That saves time, but misses a key which is
-/// written with escapes.
+/// In a file with more lines than this, only those that contain the text of a key are parsed. That saves time, but
+/// misses a key which is written with escapes.
 const PARSED_LINES_MAX: usize = 2000;
 /// A longer line is shown as its item, which can be summarised.
 const LINE_CHARS_MAX: usize = 200;
@@ -56,10 +57,7 @@ impl S3File {
             bytes.extend(line.bytes());
             bytes.push(b'\n');
         }
-        Self {
-            path: "the export's data".to_owned(),
-            bytes,
-        }
+        Self { path: "the export's data".to_owned(), bytes }
     }
 
     fn compression(&self) -> Option<&'static str> {
@@ -141,21 +139,11 @@ impl S3File {
             }
             count => counted(count, "line"),
         };
-        vec![Event::new(
-            at_s,
-            &format!("(the export's files are read: {content})"),
-            "",
-        )]
+        vec![Event::new(at_s, &format!("(the export's files are read: {content})"), "")]
     }
 
     /// One event for each of `lines`. `line_count` is the number of lines in the whole file.
-    fn events(
-        &self,
-        at_s: f64,
-        operation: &str,
-        lines: &[&Line<'_>],
-        line_count: usize,
-    ) -> Vec<Event> {
+    fn events(&self, at_s: f64, operation: &str, lines: &[&Line<'_>], line_count: usize) -> Vec<Event> {
         let mut events = Vec::new();
         for line in lines {
             let mut remarks = Vec::from_iter(self.compression().map(str::to_owned));
@@ -169,11 +157,7 @@ impl S3File {
             if !remarks.is_empty() {
                 details += &format!(" ({})", remarks.join(", "));
             }
-            events.push(Event::new(
-                at_s,
-                operation,
-                &format!("{details}: {}", printable(line.text)),
-            ));
+            events.push(Event::new(at_s, operation, &format!("{details}: {}", printable(line.text))));
         }
         events
     }
@@ -181,12 +165,11 @@ impl S3File {
 
 fn lines_of(text: &str) -> Vec<Line<'_>> {
     let numbered = text.split_inclusive('\n').zip(1..);
-    numbered
-        .map(|(text, number)| Line { number, text })
-        .collect()
+    numbered.map(|(text, number)| Line { number, text }).collect()
 }
 
-/// Parses a line of DynamoDB JSON or of Ion, and returns it as DynamoDB JSON. `None` for a row of CSV, and for a malformed line.
+/// Parses a line of DynamoDB JSON or of Ion, and returns it as DynamoDB JSON. `None` for a row of CSV, and for a
+/// malformed line.
 fn parse_record(line: &str) -> Option<Value> {
     if let Ok(json @ Value::Object(_)) = line.parse::<Value>() {
         return Some(json);
@@ -207,25 +190,17 @@ fn has_word(line: &str, word: &str) -> bool {
     })
 }
 
-/// Whether a row of CSV has a key in the columns of its attributes. `None` if the header does not name those, or if the row has quotes,
-/// which may enclose delimiters.
+/// Whether a row of CSV has a key in the columns of its attributes. `None` if the header does not name those, or if the
+/// row has quotes, which may enclose delimiters.
 fn has_key_in_columns(header: &str, row: &str, key: &Value) -> Option<bool> {
-    let delimiter = header
-        .chars()
-        .find(|character| CSV_DELIMITERS.contains(character))?;
+    let delimiter = header.chars().find(|character| CSV_DELIMITERS.contains(character))?;
     if row.contains('"') {
         return None;
     }
-    let cells: Vec<&str> = row
-        .trim_end_matches(['\r', '\n'])
-        .split(delimiter)
-        .collect();
+    let cells: Vec<&str> = row.trim_end_matches(['\r', '\n']).split(delimiter).collect();
     let mut has_key = true;
     for (name, value) in key.fields("") {
-        let column = header
-            .trim_end()
-            .split(delimiter)
-            .position(|it| it == name)?;
+        let column = header.trim_end().split(delimiter).position(|it| it == name)?;
         has_key &= cells.get(column) == Some(&bare_text(value));
     }
     Some(has_key)
@@ -235,9 +210,7 @@ fn has_key_in_columns(header: &str, row: &str, key: &Value) -> Option<bool> {
 fn lines_with_keys<'l, 't>(lines: &'l [Line<'t>], keys: &[Value]) -> Vec<&'l Line<'t>> {
     let header = lines.first().map_or("", |line| line.text);
     let is_about = |line: &str, key: &Value| {
-        let has_text = key
-            .fields("")
-            .all(|(_, value)| has_word(line, bare_text(value)));
+        let has_text = key.fields("").all(|(_, value)| has_word(line, bare_text(value)));
         if !has_text && lines.len() > PARSED_LINES_MAX {
             return false;
         }
@@ -247,13 +220,12 @@ fn lines_with_keys<'l, 't>(lines: &'l [Line<'t>], keys: &[Value]) -> Vec<&'l Lin
             None => has_text && has_key_in_columns(header, line, key).unwrap_or(true),
         }
     };
-    let found = lines
-        .iter()
-        .filter(|line| keys.iter().any(|key| is_about(line.text, key)));
+    let found = lines.iter().filter(|line| keys.iter().any(|key| is_about(line.text, key)));
     found.take(FEW_LINES).collect()
 }
 
-/// A line as a story shows it: as it is written, with its invisible characters as escapes. A long line is summarised or cut.
+/// A line as a story shows it: as it is written, with its invisible characters as escapes. A long line is summarised or
+/// cut.
 fn printable(line: &str) -> String {
     let line = line.strip_suffix('\n').unwrap_or(line);
     if line.is_empty() {
@@ -306,9 +278,7 @@ mod tests {
         let json = lines(|key| format!(r#"{{"Item":{{"pk":{{"S":"{key}"}},"v":{{"S":"k1"}}}}}}"#));
         assert_eq!(
             uploads(gzip(&json)),
-            [
-                r#"files/a (gzip, line 4 of 4, without a line feed): {"Item":{"pk":{"S":"k1"},"v":{"S":"k1"}}}"#
-            ]
+            [r#"files/a (gzip, line 4 of 4, without a line feed): {"Item":{"pk":{"S":"k1"},"v":{"S":"k1"}}}"#]
         );
         let ion = lines(|key| format!(r#"$ion_1_0 {{Item:{{pk:"{key}",v:"k1"}}}}"#)) + "\n";
         assert_eq!(
@@ -317,10 +287,7 @@ mod tests {
         );
         assert_eq!(
             uploads("pk,v\r\nk10,k1\r\nk1,b\r\nk2,c\r\n".into()),
-            [
-                r"files/a (line 1 of 4): pk,v\r",
-                r"files/a (line 3 of 4): k1,b\r"
-            ]
+            [r"files/a (line 1 of 4): pk,v\r", r"files/a (line 3 of 4): k1,b\r"]
         );
     }
 }

@@ -1,7 +1,7 @@
 //! The lines `expected` and `got` of a story.
 //!
-//! [`words`] has the same for lists of findings. A story differs where those would show how a case is written: its operators, and the one
-//! JSON document in which a step sums up the files of an export.
+//! [`words`] has the same for lists of findings. A story differs where those would show how a case is written: its
+//! operators, and the one JSON document in which a step sums up the files of an export.
 
 use lookback_reporting::story::plain;
 use serde_json::Value;
@@ -19,10 +19,7 @@ pub fn expected(finding: &Finding) -> String {
     if let Some(EarlierCause::FailedCreation { operation, .. }) = earlier_cause(finding) {
         return format!("{operation} to make the table");
     }
-    let finding = &Finding {
-        clause: None,
-        ..finding.clone()
-    };
+    let finding = &Finding { clause: None, ..finding.clone() };
     match field_of_manifest(finding) {
         Some(_) if finding.assertion.is_some() => return words::wanted(finding),
         Some(field) => return format!("the true {field} of each file"),
@@ -57,9 +54,7 @@ pub(super) fn got(finding: &Finding) -> String {
 fn plainly_wanted(finding: &Finding) -> Option<String> {
     match &finding.wanted {
         // The pattern has a variable for a value that an earlier response has lacked too.
-        Wanted::Pattern(it) if it.json == "null" && finding.got == Got::Nothing => {
-            Some("a value".to_owned())
-        }
+        Wanted::Pattern(it) if it.json == "null" && finding.got == Got::Nothing => Some("a value".to_owned()),
         Wanted::Binding(_) => Some("a value".to_owned()),
         Wanted::Elements(0, _) => Some("an empty list".to_owned()),
         Wanted::Operator(name, argument) => operator(name, argument),
@@ -86,8 +81,8 @@ fn operator(name: &str, argument: &Shown) -> Option<String> {
     }
 }
 
-/// If a finding says that a manifest of an export disagrees with the files: the name of the wrong field, as users know it. The document
-/// lists such contradictions under `/wrong/md5s`, `/wrong/etags` and so on.
+/// If a finding says that a manifest of an export disagrees with the files: the name of the wrong field, as users know
+/// it. The document lists such contradictions under `/wrong/md5s`, `/wrong/etags` and so on.
 fn field_of_manifest(finding: &Finding) -> Option<&'static str> {
     let within_wrong = finding.pointer()?.strip_prefix("/wrong/")?;
     match within_wrong.split('/').next()? {
@@ -102,9 +97,7 @@ fn field_of_manifest(finding: &Finding) -> Option<&'static str> {
 /// Where in S3 a finding is, if it is about files and not about their items.
 fn place_in_files(finding: &Finding) -> Option<String> {
     let is_of_files = finding.step.kind == StepKind::Export || finding.operation() == "objects";
-    let pointer = finding
-        .pointer()
-        .filter(|_| is_of_files && finding.kind == Kind::Differs)?;
+    let pointer = finding.pointer().filter(|_| is_of_files && finding.kind == Kind::Differs)?;
     let segments = pointer.split('/').skip(1);
     let fields = Vec::from_iter(segments.filter(|it| it.parse::<usize>().is_err()));
     let (file, inner) = match fields.split_first()? {
@@ -155,10 +148,7 @@ mod tests {
         let call = StepKind::Call("CreateBackup".to_owned());
         assert_eq!(
             sides(call, "/Arn", &json!({ "$regex": "/0\\d+$" }), &arn),
-            [
-                "/Arn: a text that matches `/0\\d+$`",
-                "\"<backup 7 of music>\""
-            ]
+            ["/Arn: a text that matches `/0\\d+$`", "\"<backup 7 of music>\""]
         );
     }
 }

@@ -1,17 +1,17 @@
-//! Words the title of a story: one sentence about what was seen, such as "the restore of a backup lacks 3 items". `story::of` calls
-//! [`title`] for reports, and the shrinker calls it for the failures that it has no more specific words for.
+//! Words the title of a story: one sentence about what was seen, such as "the restore of a backup lacks 3 items".
+//! `story::of` calls [`title`] for reports, and the shrinker calls it for the failures that it has no more specific
+//! words for.
 //!
-//! Each `title_of_*` function recognises one kind of finding, and returns `None` for any other. A finding may be of several kinds, so
-//! [`title`] tries them from the most specific to the most general, and the first that fits wins. For example, a ListBackups that returns
-//! an empty list "lists no backup", although "returns no BackupSummaries" and "returns a wrong BackupSummaries" would fit too.
+//! Each `title_of_*` function recognises one kind of finding, and returns `None` for any other. A finding may be of
+//! several kinds, so [`title`] tries them from the most specific to the most general, and the first that fits wins. For
+//! example, a ListBackups that returns an empty list "lists no backup", although "returns no BackupSummaries" and
+//! "returns a wrong BackupSummaries" would fit too.
 
 use lookback_command::counted;
 use lookback_reporting::story::plain;
 
 use super::told::EarlierCause;
-use crate::finding::{
-    Blamed, Finding, Got, Insight, Kind, Mismatch, Place, RecoveryPath, StepKind, Tier, Wanted,
-};
+use crate::finding::{Blamed, Finding, Got, Insight, Kind, Mismatch, Place, RecoveryPath, StepKind, Tier, Wanted};
 use crate::words;
 
 /// Each List operation, with the field of its response that holds the list, and the noun for one entry.
@@ -60,23 +60,18 @@ fn general_title(finding: &Finding) -> String {
     without_usual_status(&plain::names(&words::cause(finding)))
 }
 
-/// Shortens an error as `words` writes it, such as `HTTP 400 ValidationException`, to its type. Most errors of DynamoDB have the status
-/// 400, so a title keeps only other statuses.
+/// Shortens an error as `words` writes it, such as `HTTP 400 ValidationException`, to its type. Most errors of DynamoDB
+/// have the status 400, so a title keeps only other statuses.
 fn without_usual_status(text: &str) -> String {
     text.replace("HTTP 400 ", "")
 }
 
-/// How many items are wrong in what way, as in `lacks 3 items`. `None` if the finding is not from a comparison of items. `Kind::Listed`
-/// compares with items that the case lists, and `Kind::Generated` with a generated dataset.
+/// How many items are wrong in what way, as in `lacks 3 items`. `None` if the finding is not from a comparison of
+/// items. `Kind::Listed` compares with items that the case lists, and `Kind::Generated` with a generated dataset.
 pub fn wrong_items(finding: &Finding) -> Option<String> {
     let [missing, extra, changed] = match finding.kind {
-        Kind::Listed {
-            counts: Some(counts),
-            ..
-        } => [counts.missing, counts.extra, counts.changed].map(|it| it as u64),
-        Kind::Generated {
-            mismatch, count, ..
-        } if !finding.got.is_error() => match mismatch {
+        Kind::Listed { counts: Some(counts), .. } => [counts.missing, counts.extra, counts.changed].map(|it| it as u64),
+        Kind::Generated { mismatch, count, .. } if !finding.got.is_error() => match mismatch {
             Mismatch::Missing => [count, 0, 0],
             Mismatch::Extra | Mismatch::Repeated => [0, count, 0],
             Mismatch::Misordered => return Some("has its items out of order".to_owned()),
@@ -89,10 +84,7 @@ pub fn wrong_items(finding: &Finding) -> Option<String> {
     Some(match (missing, extra, changed) {
         (_, 0, 0) => format!("lacks {}", counted(missing, noun)),
         (0, _, 0) => format!("has {}", counted(extra, &format!("extra {noun}"))),
-        _ => format!(
-            "has {}",
-            counted(missing + extra + changed, &format!("wrong {noun}"))
-        ),
+        _ => format!("has {}", counted(missing + extra + changed, &format!("wrong {noun}"))),
     })
 }
 
@@ -113,14 +105,13 @@ fn holder_of_items(finding: &Finding) -> &'static str {
 /// The title of a finding that only an earlier call explains.
 pub fn title_of_earlier_cause(finding: &Finding) -> Option<String> {
     Some(match super::earlier_cause(finding)? {
-        EarlierCause::FailedCreation {
-            operation, error, ..
-        } => format!("{operation} fails with {error}"),
+        EarlierCause::FailedCreation { operation, error, .. } => format!("{operation} fails with {error}"),
         EarlierCause::DeletedBackup => "ListBackups lists a deleted backup".to_owned(),
     })
 }
 
-/// The title of wrong items about which no more is known than their number. If a read other than Scan has found them, it is named.
+/// The title of wrong items about which no more is known than their number. If a read other than Scan has found them,
+/// it is named.
 fn title_of_counted_items(finding: &Finding) -> Option<String> {
     if !words::has_no_known_cause(finding) {
         return None;
@@ -142,9 +133,7 @@ fn title_of_wrong_kind_of_export(finding: &Finding) -> Option<String> {
             let export = holder_of_items(finding);
             Some(format!("{export} is COMPLETED without a data file"))
         }
-        (Some(Insight::NotIncremental), _) => {
-            Some("an incremental export has the lines of a full one".to_owned())
-        }
+        (Some(Insight::NotIncremental), _) => Some("an incremental export has the lines of a full one".to_owned()),
         (_, Got::OtherFormat) => Some("an export ignores ExportFormat".to_owned()),
         _ if finding.wanted == Wanted::Manifests => Some(words::cause(finding)),
         _ => None,
@@ -160,10 +149,10 @@ fn title_of_table_status(finding: &Finding) -> Option<String> {
     Some(format!("a table stays {status}"))
 }
 
-/// The title of an export or an import whose failure the runner has noted as the finding's insight, with the service's code for it.
+/// The title of an export or an import whose failure the runner has noted as the finding's insight, with the service's
+/// code for it.
 fn title_of_failed_job(finding: &Finding) -> Option<String> {
-    let Some(Insight::FailedImport { code, .. } | Insight::Failure { code, .. }) = &finding.insight
-    else {
+    let Some(Insight::FailedImport { code, .. } | Insight::Failure { code, .. }) = &finding.insight else {
         return None;
     };
     // The job is not at fault if the source table was already wrong.
@@ -218,8 +207,8 @@ fn is_about_items(finding: &Finding) -> bool {
     finding.tier() == Some(Tier::Data)
 }
 
-/// If a finding is a difference from the *pattern*, the JSON that its step expects: the JSON pointer to it, with `*` for each index. A
-/// finding with an `assertion` comes from the comparison with the reference model instead.
+/// If a finding is a difference from the *pattern*, the JSON that its step expects: the JSON pointer to it, with `*`
+/// for each index. A finding with an `assertion` comes from the comparison with the reference model instead.
 fn pointer_into_pattern(finding: &Finding) -> Option<String> {
     if finding.kind != Kind::Differs || finding.assertion.is_some() {
         return None;
@@ -233,8 +222,8 @@ fn fields_in(pointer: &str) -> Vec<&str> {
     segments.filter(|it| !["", "*"].contains(it)).collect()
 }
 
-/// If a response differs from its pattern in a field: the name of the innermost one. The pattern of an `export` step is not that of a
-/// response (see [`title_of_export_files`]).
+/// If a response differs from its pattern in a field: the name of the innermost one. The pattern of an `export` step is
+/// not that of a response (see [`title_of_export_files`]).
 fn wrong_field_of_response(finding: &Finding) -> Option<String> {
     if finding.step.kind == StepKind::Export {
         return None;
@@ -275,8 +264,7 @@ fn title_of_listing(finding: &Finding) -> Option<String> {
 /// The title of a call that returns an empty list where something else is expected.
 fn title_of_empty_list(finding: &Finding) -> Option<String> {
     let field = wrong_field_of_response(finding)?;
-    (is_empty_list(&finding.got) && finding.is_of_call())
-        .then(|| format!("{} returns no {field}", finding.operation()))
+    (is_empty_list(&finding.got) && finding.is_of_call()).then(|| format!("{} returns no {field}", finding.operation()))
 }
 
 /// The title of wrong items in a response, if the operation that has returned them is itself to blame.
@@ -284,14 +272,14 @@ fn title_of_returned_items(finding: &Finding) -> Option<String> {
     let has_pages = matches!(finding.step.kind, StepKind::Pages(_));
     let is_of_response = has_pages || wrong_field_of_response(finding).is_some();
     let has_wrong_items = is_of_response && is_about_items(finding);
-    (has_wrong_items && finding.blamed == Blamed::Step)
-        .then(|| format!("{} returns wrong items", finding.operation()))
+    (has_wrong_items && finding.blamed == Blamed::Step).then(|| format!("{} returns wrong items", finding.operation()))
 }
 
 /// The title of a wrong field that is not about items, and has no known cause.
 fn title_of_field(finding: &Finding) -> Option<String> {
     let field = wrong_field_of_response(finding)?;
-    // An insight is a cause that the runner has found. `words::cause` states it, which says more than the name of the field.
+    // An insight is a cause that the runner has found. `words::cause` states it, which says more than the name of the
+    // field.
     if is_about_items(finding) || finding.insight.is_some() {
         return None;
     }
@@ -326,11 +314,11 @@ fn how_listing_is_wrong(finding: &Finding, noun: &str) -> String {
     }
 }
 
-/// The title of a file of an export that is wrong in something other than its items. An `export` step sums up the files in one JSON
-/// document (see `ExportStep::expect`), and compares that with its pattern.
+/// The title of a file of an export that is wrong in something other than its items. An `export` step sums up the files
+/// in one JSON document (see `ExportStep::expect`), and compares that with its pattern.
 ///
-/// The title names the file and the field as AWS does. The comparison with the reference model uses the same words, so that a failure
-/// keeps its title once it is saved as a case.
+/// The title names the file and the field as AWS does. The comparison with the reference model uses the same words, so
+/// that a failure keeps its title once it is saved as a case.
 fn title_of_export_files(finding: &Finding) -> Option<String> {
     if finding.step.kind != StepKind::Export || is_about_items(finding) {
         return None;
@@ -354,9 +342,7 @@ fn title_of_export_files(finding: &Finding) -> Option<String> {
         ["summary" | "times", ..] => format!("manifest-summary.json has {how}"),
         ["files", ..] => format!("manifest-files.json has {how}"),
         ["description", ..] => format!("DescribeExport returns {how}"),
-        ["records", ..] => {
-            "a record of an incremental export has a wrong Metadata/WriteTimestampMicros".to_owned()
-        }
+        ["records", ..] => "a record of an incremental export has a wrong Metadata/WriteTimestampMicros".to_owned(),
         ["sums", ..] => "an export reports a wrong number of items".to_owned(),
         ["keys", ..] => "an export writes other objects to S3 than DynamoDB does".to_owned(),
         ["data", ..] => "an export has other data files than DynamoDB writes".to_owned(),
@@ -366,17 +352,16 @@ fn title_of_export_files(finding: &Finding) -> Option<String> {
     })
 }
 
-/// Whether a finding is one that `words::cause` has specific words for: a difference from the reference model, a harm such as a crash, or
-/// a missing response. The two titles below would say less, so they leave it to [`general_title`].
+/// Whether a finding is one that `words::cause` has specific words for: a difference from the reference model, a harm
+/// such as a crash, or a missing response. The two titles below would say less, so they leave it to [`general_title`].
 fn has_specific_cause(finding: &Finding) -> bool {
-    finding.assertion.is_some()
-        || finding.harm().is_some()
-        || matches!(finding.got, Got::NoResponse { .. })
+    finding.assertion.is_some() || finding.harm().is_some() || matches!(finding.got, Got::NoResponse { .. })
 }
 
 /// The title of a read of items that has got an error.
 fn title_of_rejected_read(finding: &Finding) -> Option<String> {
-    // `is_about_items` is not enough: a Query or a parallel Scan may only reread the items of a Scan, so that its rejection loses no data.
+    // `is_about_items` is not enough: a Query or a parallel Scan may only reread the items of a Scan, so that its
+    // rejection loses no data.
     let reads_items = is_about_items(finding) || matches!(finding.place, Place::Read(_));
     if !reads_items || has_specific_cause(finding) {
         return None;
@@ -393,15 +378,14 @@ fn title_of_rejected_read(finding: &Finding) -> Option<String> {
     Some(format!("{holder} rejects a valid {read} with {error}"))
 }
 
-/// The most general title of a finding about items. It says why they could not be had or trusted if that is known, and otherwise only
-/// that they are wrong.
+/// The most general title of a finding about items. It says why they could not be had or trusted if that is known, and
+/// otherwise only that they are wrong.
 fn title_of_other_data_failure(finding: &Finding) -> Option<String> {
     if !is_about_items(finding) || has_specific_cause(finding) {
         return None;
     }
     let holder = holder_of_items(finding);
-    let has_got_no_items =
-        finding.kind == Kind::NotReturned || finding.wanted == Wanted::ReadableFiles;
+    let has_got_no_items = finding.kind == Kind::NotReturned || finding.wanted == Wanted::ReadableFiles;
     Some(match &finding.insight {
         Some(Insight::UnreadableFile(_)) => format!("{holder} has a data file that cannot be read"),
         Some(Insight::UnreadableManifest(_)) => {
@@ -409,9 +393,7 @@ fn title_of_other_data_failure(finding: &Finding) -> Option<String> {
         }
         Some(Insight::ChangedSource(_)) => "the items of a table change without a write".to_owned(),
         // Such as "a full export has no items, because ...".
-        _ if has_got_no_items => {
-            without_usual_status(&format!("{holder} has {}", words::got_alone(finding)))
-        }
+        _ if has_got_no_items => without_usual_status(&format!("{holder} has {}", words::got_alone(finding))),
         _ => format!("{holder} has wrong items"),
     })
 }

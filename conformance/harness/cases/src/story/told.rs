@@ -1,8 +1,8 @@
 //! What a finding keeps of its journal, so that its story can be told after the run.
 //!
-//! `journal::events` attaches a [`Told`] to a finding, and `story::events` asks it for the *events*, the calls that a report prints. These
-//! depend on which wrong item the report takes as its example, and that may change after the run. So the calls themselves are kept, unless
-//! they are too large.
+//! `journal::events` attaches a [`Told`] to a finding, and `story::events` asks it for the *events*, the calls that a
+//! report prints. These depend on which wrong item the report takes as its example, and that may change after the run.
+//! So the calls themselves are kept, unless they are too large.
 
 use lookback_reporting::story::Event;
 use serde_json::Value;
@@ -11,7 +11,8 @@ use super::calls::StoryCalls;
 use super::{StoryClock, keys};
 use crate::finding::Finding;
 
-/// A finding keeps the requests and files of its case only up to this size, because a run may have hundreds of failures.
+/// A finding keeps the requests and files of its case only up to this size, because a run may have hundreds of
+/// failures.
 const KEPT_BYTES_MAX: usize = 512 << 10;
 
 /// The calls that have led to a finding.
@@ -39,31 +40,18 @@ enum Kept {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum EarlierCause {
     /// A table is missing because the call that should have made it was rejected.
-    FailedCreation {
-        operation: String,
-        error: String,
-        message: String,
-    },
+    FailedCreation { operation: String, error: String, message: String },
     /// A listing has a backup that was deleted.
     DeletedBackup,
 }
 
 impl Told {
-    pub(crate) fn new(
-        calls: StoryCalls,
-        cause: Option<EarlierCause>,
-        clock: StoryClock,
-        finding: &Finding,
-    ) -> Self {
+    pub(crate) fn new(calls: StoryCalls, cause: Option<EarlierCause>, clock: StoryClock, finding: &Finding) -> Self {
         let kept = if calls.size_bytes() <= KEPT_BYTES_MAX {
             Kept::Calls(calls)
         } else {
             let key = keys::of_example(finding);
-            Kept::Events {
-                key: key.cloned(),
-                of_key: calls.events(key),
-                of_others: calls.events(None),
-            }
+            Kept::Events { key: key.cloned(), of_key: calls.events(key), of_others: calls.events(None) }
         };
         Self { kept, cause, clock }
     }

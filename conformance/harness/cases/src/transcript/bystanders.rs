@@ -1,6 +1,7 @@
 //! The tables that an event has to leave alone, and who is blamed if one of them changes during it.
 //!
-//! Each is read before the event and after it. Otherwise the last path that has had the table would be blamed for all that follows.
+//! Each is read before the event and after it. Otherwise the last path that has had the table would be blamed for all
+//! that follows.
 
 use lookback_client::Request;
 use lookback_client::ledger::created_table_pointer;
@@ -34,9 +35,7 @@ impl Transcript {
                 let deleted = field("TableName").and_then(|it| self.state_for(request.caller, &it));
                 // A copy may share its items with its source.
                 let source = deleted.and_then(|it| self.source_of(it));
-                let source = source.and_then(|it| {
-                    Some((self.current(*it.states.last()?)?, Blamed::Path(it.path)))
-                });
+                let source = source.and_then(|it| Some((self.current(*it.states.last()?)?, Blamed::Path(it.path))));
                 let mut others = self.bystanders_of_time();
                 others.retain(|(it, _)| Some(*it) != deleted && Some(*it) != source.map(|it| it.0));
                 self.steady(others.into_iter().chain(source))
@@ -69,10 +68,7 @@ impl Transcript {
 
     /// Notes that the event of a step has taken place since the last reading of its bystanders.
     pub(super) fn note_bystanders(&mut self, bystanders: &[Bystander], step: &StepId) {
-        let tables = self
-            .tables
-            .iter_mut()
-            .filter(|_| step.operation() == "DeleteTable");
+        let tables = self.tables.iter_mut().filter(|_| step.operation() == "DeleteTable");
         for span in tables.filter_map(|it| it.spans.last_mut()) {
             span.deletions.push(step.clone());
         }
@@ -97,8 +93,6 @@ impl Transcript {
         let is_steady = |it: &Bystander| self.readable(it.0).is_some_and(|it| !it.is_volatile);
         let is_watched = self.reads_first && !self.omits.bystanders;
         let bystanders = bystanders.into_iter();
-        bystanders
-            .filter(|it| is_watched && is_steady(it))
-            .collect()
+        bystanders.filter(|it| is_watched && is_steady(it)).collect()
     }
 }

@@ -24,11 +24,7 @@ pub struct Control {
 
 impl Control {
     pub fn of_scan(key_names: Vec<String>, scan: Result<Vec<Value>, Got>) -> Self {
-        let mut control = Self {
-            key_names,
-            failure: scan.as_ref().err().cloned(),
-            ..Self::default()
-        };
+        let mut control = Self { key_names, failure: scan.as_ref().err().cloned(), ..Self::default() };
         control.add(scan.unwrap_or_default(), true);
         control
     }
@@ -90,8 +86,8 @@ impl Control {
         repeated.filter_map(|it| key_of(&self.key_names, it))
     }
 
-    /// The number of attributes that only the control has, or only `expected`. A defect may change every item, so their number
-    /// would not tell two states apart.
+    /// The number of attributes that only the control has, or only `expected`. A defect may change every item, so their
+    /// number would not tell two states apart.
     pub fn distance(&self, expected: &[Value]) -> usize {
         let mut surplus = BTreeMap::<_, isize>::new();
         let own = self.items().map(|it| (it, 1));

@@ -37,9 +37,7 @@ impl Transcript {
     pub fn follow(&mut self, step: &StepId, evidence: &TableEvidence) {
         match evidence {
             TableEvidence::Wrote(request, is_accepted) => {
-                let overlaps = step
-                    .index
-                    .is_some_and(|it| self.overlapping_steps.contains(&it));
+                let overlaps = step.index.is_some_and(|it| self.overlapping_steps.contains(&it));
                 self.note_write(request, *is_accepted, overlaps)
             }
             TableEvidence::Misanswered(request) => self.note_misanswered(request),
@@ -61,9 +59,7 @@ impl Transcript {
             }
             TableEvidence::Ended(state, ended_s, expire) => self.end(*state, *ended_s, *expire),
             TableEvidence::Read(state, control) => self.note_reading(*state, control.clone()),
-            TableEvidence::ReadTwin(twin, control) => {
-                drop(self.twins.insert(*twin, control.clone()))
-            }
+            TableEvidence::ReadTwin(twin, control) => drop(self.twins.insert(*twin, control.clone())),
             TableEvidence::Imported(state, items) => {
                 if let Some(table) = self.tables.get_mut(state.table) {
                     table.revise();

@@ -1,10 +1,11 @@
 //! When the tables of a case are read.
 //!
-//! A state is read before it is handed to a path, and before it ends if a path can still be asked for it. That first reading is
-//! its *control*. It is read again before anything else may change it, which shows what the path has done to it.
+//! A state is read before it is handed to a path, and before it ends if a path can still be asked for it. That first
+//! reading is its *control*. It is read again before anything else may change it, which shows what the path has done to
+//! it.
 //!
-//! No reading lies between a job and a request that follows at once, since the case is about what happens beside that job. The
-//! control is then read before the job, and what changes until the next reading may be the doing of either.
+//! No reading lies between a job and a request that follows at once, since the case is about what happens beside that
+//! job. The control is then read before the job, and what changes until the next reading may be the doing of either.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -41,8 +42,7 @@ impl Reading {
     }
 
     pub(super) fn hand_to(&mut self, holder: Blamed, step: &StepId) {
-        self.deletions
-            .extend((step.operation() == "DeleteTable").then(|| step.clone()));
+        self.deletions.extend((step.operation() == "DeleteTable").then(|| step.clone()));
         self.is_shared |= self.handed_to.get_or_insert((holder, step.clone())).0 != holder;
     }
 
@@ -89,9 +89,7 @@ impl Transcript {
     pub fn states_to_read_before(&self, request: &Request) -> Vec<State> {
         let handed = self.handed_by(request);
         let tables = self.tables().filter(|(state, table)| match handed {
-            Some((handed, path)) if handed == *state => {
-                self.holder(handed) != Some(Blamed::Path(path))
-            }
+            Some((handed, path)) if handed == *state => self.holder(handed) != Some(Blamed::Path(path)),
             _ => self.is_unsettled(*state) && table.is_touched_by(request),
         });
         tables.map(|(state, _)| state).collect()
@@ -107,12 +105,10 @@ impl Transcript {
             return;
         };
         // A table that is not ACTIVE yet cannot be read, and no path has taken it.
-        span.readings
-            .pop_if(|it| !it.is_handed() && it.scanned().is_none());
+        span.readings.pop_if(|it| !it.is_handed() && it.scanned().is_none());
         let before = span.readings.last().filter(|it| it.is_handed());
         let scanned = control.as_ref().filter(|it| it.failure.is_none());
-        let is_unconfirmed =
-            (before.zip(scanned)).is_some_and(|(it, now)| it.control.as_ref() != Some(now));
+        let is_unconfirmed = (before.zip(scanned)).is_some_and(|(it, now)| it.control.as_ref() != Some(now));
         span.readings.push(Reading {
             control,
             handed_to: None,

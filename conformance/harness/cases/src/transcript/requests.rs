@@ -62,9 +62,7 @@ impl Transcript {
         if !(is_deletion || writes_items(&request.operation) || may_start_expiry(request)) {
             return Vec::new();
         }
-        self.kept_states(|it| {
-            (it.is_held || is_deletion) && it.caller == request.caller && it.is_touched_by(request)
-        })
+        self.kept_states(|it| (it.is_held || is_deletion) && it.caller == request.caller && it.is_touched_by(request))
     }
 
     /// The same for a restart, after which any table may have other items.
@@ -85,9 +83,7 @@ impl Transcript {
                 let of = self.backups.get(input.text("BackupArn")?)?.last()?;
                 (self.tables().nth(of.table)?.0, RecoveryPath::Backup)
             }
-            "UpdateContinuousBackups" | "RestoreTableToPointInTime" => {
-                (named?, RecoveryPath::PointInTime)
-            }
+            "UpdateContinuousBackups" | "RestoreTableToPointInTime" => (named?, RecoveryPath::PointInTime),
             "ExportTableToPointInTime" => match input.pointer(PERIOD_START) {
                 Some(_) => (named?, RecoveryPath::Incremental),
                 None => (named?, RecoveryPath::Export),
@@ -106,10 +102,7 @@ impl Transcript {
     /// Whether the transcript needs the time of this request.
     pub fn needs_time_of(&self, request: &Request) -> bool {
         let operations = ["RestoreTableToPointInTime", "ExportTableToPointInTime"];
-        let has_past = |it: &Table| {
-            it.recoverable_from
-                .is_some_and(|from| from + 1 < it.spans.len())
-        };
+        let has_past = |it: &Table| it.recoverable_from.is_some_and(|from| from + 1 < it.spans.len());
         operations.contains(&request.operation.as_str()) && self.tables.iter().any(has_past)
     }
 
@@ -122,12 +115,7 @@ impl Transcript {
         }
     }
 
-    pub(super) fn note_success(
-        &mut self,
-        request: &Request,
-        answer: &Answer,
-        now_s: Option<f64>,
-    ) -> Option<()> {
+    pub(super) fn note_success(&mut self, request: &Request, answer: &Answer, now_s: Option<f64>) -> Option<()> {
         let input: &Value = &serde_json::from_slice(&request.body).ok()?;
         let caller = request.caller;
         let state = self.state_named(caller, input);
@@ -144,11 +132,7 @@ impl Transcript {
             "ImportTable" => self.add_imported(caller, input, answer)?,
             "RestoreTableToPointInTime" => {
                 let states = states_at("/RestoreDateTime", LAG_S);
-                self.add_restored(
-                    caller,
-                    input,
-                    CopySource::of(input, RecoveryPath::PointInTime, states),
-                );
+                self.add_restored(caller, input, CopySource::of(input, RecoveryPath::PointInTime, states));
             }
             "RestoreTableFromBackup" => {
                 let backup = input.text("BackupArn")?;
@@ -160,18 +144,10 @@ impl Transcript {
             }
             "ExportTableToPointInTime" => {
                 let source = match input.pointer(PERIOD_START) {
-                    None => CopySource::of(
-                        input,
-                        RecoveryPath::Export,
-                        states_at("/ExportTime", EXPORT_BAND_S),
-                    ),
+                    None => CopySource::of(input, RecoveryPath::Export, states_at("/ExportTime", EXPORT_BAND_S)),
                     Some(_) => CopySource {
                         since: states_at(PERIOD_START, 0.0).pop(),
-                        ..CopySource::of(
-                            input,
-                            RecoveryPath::Incremental,
-                            states_at(PERIOD_END, 0.0),
-                        )
+                        ..CopySource::of(input, RecoveryPath::Incremental, states_at(PERIOD_END, 0.0))
                     },
                 };
                 // A repeated token returns the first export.
@@ -210,7 +186,8 @@ impl Transcript {
     /// An import of an export has the source of that export.
     fn add_imported(&mut self, caller: Caller, input: &Value, answer: &Answer) -> Option<()> {
         let arn = answer.text("/ImportTableDescription/ImportArn");
-        // A request that is repeated with its token gets the first import again, and does not bring back a table that was deleted.
+        // A request that is repeated with its token gets the first import again, and does not bring back a table that
+        // was deleted.
         if arn.is_some() && self.tables.iter().any(|it| it.import_arn.as_deref() == arn) {
             return None;
         }
@@ -218,10 +195,7 @@ impl Transcript {
         let prefix = input.text("/S3BucketSource/S3KeyPrefix");
         let path = RecoveryPath::Import;
         let source = match prefix.and_then(|it| self.export_at(it)) {
-            Some(export) => CopySource {
-                path,
-                ..export.clone()
-            },
+            Some(export) => CopySource { path, ..export.clone() },
             None => CopySource::of(input, path, Vec::new()),
         };
         let name = parameters.text("TableName")?;
@@ -232,11 +206,7 @@ impl Transcript {
 
     /// The full export whose files lie under this prefix.
     fn export_at(&self, prefix: &str) -> Option<&CopySource> {
-        let is_named = |arn: &str| {
-            arn.rsplit('/')
-                .next()
-                .is_some_and(|id| prefix.contains(&format!("/{id}/")))
-        };
+        let is_named = |arn: &str| arn.rsplit('/').next().is_some_and(|id| prefix.contains(&format!("/{id}/")));
         let (_, export) = self.exports.iter().find(|(arn, _)| is_named(arn))?;
         (export.path == RecoveryPath::Export).then_some(export)
     }
@@ -278,8 +248,8 @@ impl Transcript {
         deleted.map(|(state, _)| state).collect()
     }
 
-    /// Ties listed SYSTEM backups to the tables that were asked for: those deleted since `since_s`. A known backup gets a further
-    /// table only while one lacks its own, since the case may then take it for that.
+    /// Ties listed SYSTEM backups to the tables that were asked for: those deleted since `since_s`. A known backup gets
+    /// a further table only while one lacks its own, since the case may then take it for that.
     fn note_listing(&mut self, caller: Caller, arns: &[&str], since_s: f64) {
         let mut ties = Vec::new();
         for arn in arns {
@@ -316,9 +286,7 @@ impl Transcript {
 
     /// Whether a copy is of a SYSTEM backup that any of several tables may have left.
     pub fn is_ambiguous(&self, source: &CopySource) -> bool {
-        !self.omits.namesakes
-            && source.path == RecoveryPath::SystemBackup
-            && source.states.len() > 1
+        !self.omits.namesakes && source.path == RecoveryPath::SystemBackup && source.states.len() > 1
     }
 
     fn add_restored(&mut self, caller: Caller, input: &Value, source: CopySource) -> Option<()> {

@@ -1,7 +1,7 @@
 //! A *twin* is a new live table that gets the writes of another, up to one of its states.
 //!
-//! It is the control where no live table has been in that state: for an import, for a copy that was written to, and for other
-//! reads than a Scan. It does not depend on when it is made, so it is made only after wrong items.
+//! It is the control where no live table has been in that state: for an import, for a copy that was written to, and for
+//! other reads than a Scan. It does not depend on when it is made, so it is made only after wrong items.
 
 use lookback_client::Request;
 use serde_json::{Value, json};
@@ -83,7 +83,8 @@ impl KnownItems {
 }
 
 impl CopySource {
-    /// The state whose writes a twin of the copy gets. A backup has a later one only if it was also listed as a SYSTEM backup.
+    /// The state whose writes a twin of the copy gets. A backup has a later one only if it was also listed as a SYSTEM
+    /// backup.
     fn original(&self) -> Option<State> {
         match self.path {
             RecoveryPath::Backup => self.states.first().copied(),
@@ -94,11 +95,7 @@ impl CopySource {
 
 impl Transcript {
     pub fn twin_of(&self, state: State) -> Twin {
-        Twin {
-            state,
-            is_sample: false,
-            revision: self.table(state).map_or(0, |it| it.revision),
-        }
+        Twin { state, is_sample: false, revision: self.table(state).map_or(0, |it| it.revision) }
     }
 
     /// What a twin, or its sample, has shown; `None` if that will never be known.
@@ -106,10 +103,7 @@ impl Transcript {
         if self.may_have_expired(state) {
             self.control(state)?;
         }
-        let twin = Twin {
-            is_sample,
-            ..self.twin_of(state)
-        };
+        let twin = Twin { is_sample, ..self.twin_of(state) };
         let shown = self.twins.get(&twin).ok_or(Lack::Twin(twin))?;
         Ok(shown.as_deref())
     }
@@ -148,19 +142,14 @@ impl Transcript {
                 }
             }
             written_count = written_count.max(self.write_count(state));
-            recipe
-                .history
-                .extend(self.expiry_in(state).map(TwinEvent::Expiry));
+            recipe.history.extend(self.expiry_in(state).map(TwinEvent::Expiry));
         }
         Some(recipe)
     }
 
     /// Whether the twin starts from its table's own items. It then inherits their defects.
     pub fn copies_into_twin(&self, state: State) -> bool {
-        self.omits.expiry_in_twins
-            && self
-                .table(state)
-                .is_some_and(|it| it.expiry_attribute.is_some())
+        self.omits.expiry_in_twins && self.table(state).is_some_and(|it| it.expiry_attribute.is_some())
     }
 
     /// Whether items may have expired by a state, so that its twin needs a reading of it.
@@ -172,14 +161,8 @@ impl Transcript {
     fn expiry_in(&self, state: State) -> Option<Expiry> {
         let reading = |it: State| self.readings(it).last()?.control.as_deref();
         let now = reading(state).filter(|_| self.may_have_expired(state))?;
-        let before = state
-            .and_earlier()
-            .skip(1)
-            .find_map(|it| Some((it, reading(it)?)));
-        let absent = self
-            .keys(state, &Vec::new)
-            .into_values()
-            .filter(|it| now.item(it) == Some(None));
+        let before = state.and_earlier().skip(1).find_map(|it| Some((it, reading(it)?)));
+        let absent = self.keys(state, &Vec::new).into_values().filter(|it| now.item(it) == Some(None));
         let vanished = Vec::from_iter(absent.filter_map(|key| {
             match before.filter(|it| self.last_write(it.0, &key) == self.last_write(state, &key)) {
                 Some((_, before)) => before.item(&key)?.map(|it| (key, Some(it.clone()))),
@@ -187,19 +170,13 @@ impl Transcript {
             }
         }));
         let attribute = self.table(state)?.expiry_attribute.clone()?;
-        (!vanished.is_empty()).then_some(Expiry {
-            attribute,
-            vanished,
-        })
+        (!vanished.is_empty()).then_some(Expiry { attribute, vanished })
     }
 }
 
 impl TwinRecipe {
     pub fn of(items: Vec<Value>) -> Self {
-        Self {
-            items,
-            history: Vec::new(),
-        }
+        Self { items, history: Vec::new() }
     }
 }
 
@@ -245,14 +222,9 @@ fn addressed_to(write: &Request, name: &str, twin: &str, is_shared: bool) -> Opt
 pub fn definition_of(table: &Value, restore: Option<&Value>) -> Option<Value> {
     let key_schema = table.get("KeySchema")?;
     let mut keys = elements(key_schema).to_vec();
-    let mut fields = vec![
-        ("KeySchema", key_schema.clone()),
-        ("BillingMode", json!("PAY_PER_REQUEST")),
-    ];
+    let mut fields = vec![("KeySchema", key_schema.clone()), ("BillingMode", json!("PAY_PER_REQUEST"))];
     for (field, override_field) in INDEX_LISTS {
-        let indexes = restore
-            .and_then(|it| it.get(override_field))
-            .or(table.get(field));
+        let indexes = restore.and_then(|it| it.get(override_field)).or(table.get(field));
         let indexes = Vec::from_iter(indexes.into_iter().flat_map(elements).map(|index| {
             keys.extend_from_slice(index.get("KeySchema").map_or(&[], elements));
             let kept = ["IndexName", "KeySchema", "Projection"].into_iter();

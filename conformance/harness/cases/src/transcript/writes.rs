@@ -38,7 +38,8 @@ pub(super) struct TranscribedWrite {
     is_inconclusive: bool,
 }
 
-/// Whether a write may be accepted without its effect: a transaction that repeats a token, or one of several statements.
+/// Whether a write may be accepted without its effect: a transaction that repeats a token, or one of several
+/// statements.
 fn may_have_no_effect(request: &Request) -> bool {
     match request.operation.as_str() {
         "PutItem" | "UpdateItem" | "DeleteItem" | "BatchWriteItem" => false,
@@ -73,12 +74,7 @@ impl Table {
             is_inconclusive: overlaps || may_have_no_effect(request),
         };
         if let Some(mut all) = self.writes.by_key.take() {
-            all.add_write(
-                &self.name,
-                &self.key_names(),
-                self.writes.list.len() + 1,
-                &write,
-            );
+            all.add_write(&self.name, &self.key_names(), self.writes.list.len() + 1, &write);
             self.writes.by_key = all.into();
         }
         self.revision += 1;
@@ -108,13 +104,7 @@ impl Table {
 }
 
 impl ByKey {
-    fn add_write(
-        &mut self,
-        table: &str,
-        names: &[String],
-        number: usize,
-        write: &TranscribedWrite,
-    ) {
+    fn add_write(&mut self, table: &str, names: &[String], number: usize, write: &TranscribedWrite) {
         if !write.is_accepted && !write.is_misanswered {
             return;
         }
@@ -172,15 +162,13 @@ impl Transcript {
         let table = self.table(state)?;
         let (all, key) = (table.by_key(), canonical_key(&table.key_names(), key));
         let own = key.and_then(|it| all.known.get(&it));
-        let effects = own
-            .into_iter()
-            .flat_map(|(_, it)| it)
-            .chain(&all.of_any_key);
+        let effects = own.into_iter().flat_map(|(_, it)| it).chain(&all.of_any_key);
         let so_far = effects.filter(|(number, _)| *number <= self.write_count(state));
         so_far.max_by_key(|(number, _)| *number)
     }
 
-    /// The number of the write that has last concerned a key of a live table, and what the key holds if that write alone says so.
+    /// The number of the write that has last concerned a key of a live table, and what the key holds if that write
+    /// alone says so.
     pub fn promise(&self, state: State, key: &Value) -> (usize, Option<Option<&Value>>) {
         let Some((number, effect)) = self.last_write(state, key) else {
             return (0, Some(None));
@@ -203,9 +191,7 @@ impl Transcript {
 
     /// What a key has to hold in a state, by the writes to its table and to the tables that this one is a copy of.
     pub fn effect(&self, state: State, key: &Value) -> &KeyEffect {
-        let knows_start = self
-            .table(state)
-            .is_some_and(|it| it.writes.imported.is_some());
+        let knows_start = self.table(state).is_some_and(|it| it.writes.imported.is_some());
         match (self.last_write(state, key), self.source_of(state)) {
             (Some((_, effect)), _) => effect,
             (None, Some(source)) if !knows_start => match source.states.as_slice() {
@@ -221,18 +207,16 @@ impl Transcript {
         let mut writes = self.tables.iter().flat_map(|it| &it.writes.list);
         writes.any(|it| it.is_misanswered)
             && match key {
-                Value::Null => (self.keys(state, &Vec::new).values())
-                    .any(|it| *self.effect(state, it) == KeyEffect::Misanswered),
+                Value::Null => {
+                    (self.keys(state, &Vec::new).values()).any(|it| *self.effect(state, it) == KeyEffect::Misanswered)
+                }
                 key => *self.effect(state, key) == KeyEffect::Misanswered,
             }
     }
 
-    /// The keys that may hold an item in a state. After a write whose keys are unknown, those of the `listed` items count too.
-    pub fn keys(
-        &self,
-        state: State,
-        listed: &dyn Fn() -> Vec<Value>,
-    ) -> BTreeMap<Canonical, Value> {
+    /// The keys that may hold an item in a state. After a write whose keys are unknown, those of the `listed` items
+    /// count too.
+    pub fn keys(&self, state: State, listed: &dyn Fn() -> Vec<Value>) -> BTreeMap<Canonical, Value> {
         let Some(table) = self.table(state) else {
             return BTreeMap::new();
         };

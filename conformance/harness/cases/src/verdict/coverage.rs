@@ -24,8 +24,7 @@ impl RecoveryPath {
 /// The coverage of any path by a case that a crash has ended. The service offers the path, so `--lacks` is no remedy.
 pub fn of_crash(run: &CaseResult) -> Option<Coverage> {
     let (trail, (verdict, reason)) = (&run.trail, run.ending());
-    let has_crashed =
-        trail.met_broken_service || trail.outage.is_some() || trail.calls.fatal.is_some();
+    let has_crashed = trail.met_broken_service || trail.outage.is_some() || trail.calls.fatal.is_some();
     (has_crashed && verdict == Verdict::Indeterminate)
         .then(|| Coverage::missing(plain_names(&reason), "repair the crashes, or run again"))
 }
@@ -68,10 +67,7 @@ mod tests {
     #[test]
     fn only_a_wait_that_has_run_out_asks_for_a_longer_one() {
         for (kind, advice) in [
-            (
-                ReasonKind::RunTimeLimit,
-                "run again with a higher --max-wait",
-            ),
+            (ReasonKind::RunTimeLimit, "run again with a higher --max-wait"),
             (ReasonKind::NotRun, "see why the service does not start"),
             (ReasonKind::Other, "run again"),
         ] {

@@ -9,8 +9,7 @@ use super::{CaseResult, Verdict};
 use crate::finding::{Finding, Findings, Kind};
 
 /// The reason of a case whose loss has not come again.
-pub const UNREPEATED: &str =
-    "the defect comes and goes: a second attempt did not return the same wrong items";
+pub const UNREPEATED: &str = "the defect comes and goes: a second attempt did not return the same wrong items";
 
 /// An entry of the [record of losses](lookback_reporting::losses), with the finding that shows it.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,27 +31,20 @@ impl CaseResult {
         let check = CheckId::of(finding);
         let reported = self.failure.iter().flat_map(Findings::counted);
         reported.chain(&self.trail.further_findings).any(|it| {
-            CheckId::of(it) == check
-                && it.tier() == finding.tier()
-                && it.got.is_error() == finding.got.is_error()
+            CheckId::of(it) == check && it.tier() == finding.tier() && it.got.is_error() == finding.got.is_error()
         })
     }
 
-    /// Adds what other runs of the same case have `seen`. A loss that this result does not show fails it, or leaves it without a verdict
-    /// if there is a doubt about that loss.
+    /// Adds what other runs of the same case have `seen`. A loss that this result does not show fails it, or leaves it
+    /// without a verdict if there is a doubt about that loss.
     #[must_use]
     pub fn with_losses(mut self, seen: &[SeenLoss]) -> Self {
         for loss in seen {
-            if !self
-                .losses
-                .iter()
-                .any(|it| Arc::ptr_eq(&it.entry, &loss.entry))
-            {
+            if !self.losses.iter().any(|it| Arc::ptr_eq(&it.entry, &loss.entry)) {
                 self.losses.push(loss.clone());
             }
         }
-        let (doubted, certain): (Vec<&SeenLoss>, Vec<_>) =
-            seen.iter().partition(|it| it.entry.doubt().is_some());
+        let (doubted, certain): (Vec<&SeenLoss>, Vec<_>) = seen.iter().partition(|it| it.entry.doubt().is_some());
         for loss in certain {
             if !self.shows(&loss.finding) {
                 self = self.failed_by(&loss.finding);
@@ -73,9 +65,7 @@ impl CaseResult {
             // The rest of the case is still not judged.
             verdict => {
                 let (step, why) = (finding.step.clone(), self.reason.take().unwrap_or_default());
-                failure
-                    .0
-                    .push(Finding::unchecked(step, Kind::EarlyEnd(verdict), why));
+                failure.0.push(Finding::unchecked(step, Kind::EarlyEnd(verdict), why));
                 None
             }
         };
@@ -86,10 +76,7 @@ impl CaseResult {
         if self.ending().0 == Verdict::Indeterminate {
             return self;
         }
-        let (finding, why) = (
-            &loss.finding,
-            format!("a loss is in doubt ({})", loss.entry.cause()),
-        );
+        let (finding, why) = (&loss.finding, format!("a loss is in doubt ({})", loss.entry.cause()));
         let Some(Findings(findings)) = &mut self.failure else {
             return self.not_judged(why);
         };

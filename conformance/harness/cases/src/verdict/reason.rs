@@ -115,10 +115,7 @@ impl ReasonKind {
 
     /// Whether the case had no bucket to work with.
     pub fn lacks_buckets(self) -> bool {
-        matches!(
-            self,
-            Self::NoS3 | Self::NoBucket | Self::Missing(Prerequisite::S3)
-        )
+        matches!(self, Self::NoS3 | Self::NoBucket | Self::Missing(Prerequisite::S3))
     }
 }
 

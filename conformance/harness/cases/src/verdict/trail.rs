@@ -1,5 +1,5 @@
-//! The evidence of a run: each check that it has made. Without it, a step that has no finding could not be told from one that
-//! was never judged. No file keeps it.
+//! The evidence of a run: each check that it has made. Without it, a step that has no finding could not be told from
+//! one that was never judged. No file keeps it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,34 +38,24 @@ impl CheckSubject {
 
 impl CheckId {
     pub fn of_step(position: impl Into<String>) -> Self {
-        Self {
-            position: position.into(),
-            subject: CheckSubject::Step,
-        }
+        Self { position: position.into(), subject: CheckSubject::Step }
     }
 
     /// The check that has led to a finding.
     pub fn of(finding: &Finding) -> Self {
         let (step, position) = (&finding.step, finding.step.position.clone());
         match &finding.place {
-            _ if step.index.is_none() && !position.is_empty() => Self {
-                position,
-                subject: CheckSubject::Calls(step.operation().to_owned()),
-            },
-            Place::Read(read) => Self {
-                position,
-                subject: CheckSubject::of_read(read, finding.aspect),
-            },
+            _ if step.index.is_none() && !position.is_empty() => {
+                Self { position, subject: CheckSubject::Calls(step.operation().to_owned()) }
+            }
+            Place::Read(read) => Self { position, subject: CheckSubject::of_read(read, finding.aspect) },
             _ => Self::of_step(position),
         }
     }
 
     /// Whether it is made on the way, so that a run has made it if it has come far enough.
     pub fn is_incidental(&self) -> bool {
-        matches!(
-            self.subject,
-            CheckSubject::Calls(_) | CheckSubject::Read(_, Aspect::Source)
-        )
+        matches!(self.subject, CheckSubject::Calls(_) | CheckSubject::Read(_, Aspect::Source))
     }
 }
 
@@ -100,9 +90,7 @@ impl TrailExchange {
     const KEPT_BYTES_MAX: usize = 4_096;
 
     pub fn of(request: &Request, answer: Option<&Answer>) -> Self {
-        let kept = |body: &[u8]| {
-            String::from_utf8_lossy(body.get(..Self::KEPT_BYTES_MAX).unwrap_or(body)).into_owned()
-        };
+        let kept = |body: &[u8]| String::from_utf8_lossy(body.get(..Self::KEPT_BYTES_MAX).unwrap_or(body)).into_owned();
         Self {
             operation: request.operation.clone(),
             request: kept(&request.body),
@@ -149,9 +137,9 @@ impl SentRequests {
     /// Whether this run has sent an operation wherever the other has, and with no less success.
     pub fn cover(&self, other: &Self, operation: &str) -> bool {
         match [self, other].map(|it| it.by_operation.get(operation)) {
-            [own, Some(other)] => other.iter().all(|(step, has_succeeded)| {
-                own.and_then(|it| it.get(step)) >= Some(has_succeeded)
-            }),
+            [own, Some(other)] => {
+                other.iter().all(|(step, has_succeeded)| own.and_then(|it| it.get(step)) >= Some(has_succeeded))
+            }
             // A crash may come in the clean-up, or end a run before it has returned what it has sent.
             [own, None] => own.is_some() || self.is_complete,
         }
@@ -221,7 +209,8 @@ pub struct Trail {
     pub blocking_steps: BTreeSet<String>,
     /// The positions of the steps that could not tell the format of an export, because they have not read its files.
     pub unread_exports: BTreeSet<String>,
-    /// The positions of the failed steps that expect what earlier responses have had, so that each build is asked for other items.
+    /// The positions of the failed steps that expect what earlier responses have had, so that each build is asked for
+    /// other items.
     pub relative_steps: BTreeSet<String>,
     /// The path by which the items of each failed comparison came, by its position.
     pub paths: BTreeMap<String, RecoveryPath>,
@@ -255,10 +244,7 @@ impl Trail {
 
     /// Notes that a check was made, which says nothing about these keys.
     pub(crate) fn note(&mut self, id: CheckId, unchecked_keys: BTreeSet<String>) {
-        self.checks.entry(id).or_insert(TrailCheck {
-            has_findings: false,
-            unchecked_keys,
-        });
+        self.checks.entry(id).or_insert(TrailCheck { has_findings: false, unchecked_keys });
     }
 
     pub(crate) fn note_findings(&mut self, findings: &[Finding]) {

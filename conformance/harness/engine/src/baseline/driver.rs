@@ -10,20 +10,17 @@ use tokio::sync::{Notify, watch};
 use super::whole_run::WholeRun;
 use super::{Job, Logs, Rules, RunPair, SampleRun, Suspect, Suspects};
 
-/// Repeats samples on both builds. Each turn gets new processes if Lookback starts the builds, because some defects last as long as a
-/// process, such as those that depend on the seed of a hash.
+/// Repeats samples on both builds. Each turn gets new processes if Lookback starts the builds, because some defects
+/// last as long as a process, such as those that depend on the seed of a hash.
 pub trait Repeater<R> {
     /// How many turns can run side by side.
     fn turns_max(&self) -> impl Future<Output = usize>;
 
     /// Runs the jobs of each turn, and returns its pairs. A turn that cannot be judged has none.
-    fn repeat(
-        &self,
-        turns: &[Vec<Job>],
-    ) -> impl Future<Output = Result<Vec<Vec<RunPair<R>>>, CommandError>>;
+    fn repeat(&self, turns: &[Vec<Job>]) -> impl Future<Output = Result<Vec<Vec<RunPair<R>>>, CommandError>>;
 
-    /// Runs again the `suspected` samples and all that may have led to their failures, or else everything. Returns whether the pairs
-    /// can be judged.
+    /// Runs again the `suspected` samples and all that may have led to their failures, or else everything. Returns
+    /// whether the pairs can be judged.
     fn repeat_whole_run(
         &self,
         suspected: &[&str],
@@ -105,8 +102,7 @@ impl<'a, R: SampleRun> Driver<'a, R> {
         let turns = async {
             while !builds.is_interrupted() {
                 let has_ended = has_search_ended.load(Ordering::Relaxed);
-                let has_worked = self.retry_baseline(builds).await?
-                    || self.take_turns(builds, has_ended).await?;
+                let has_worked = self.retry_baseline(builds).await? || self.take_turns(builds, has_ended).await?;
                 if has_worked {
                     continue;
                 }
@@ -142,11 +138,7 @@ impl<'a, R: SampleRun> Driver<'a, R> {
     }
 
     /// Takes the turns that are due. Returns whether there were any.
-    async fn take_turns(
-        &self,
-        builds: &impl Repeater<R>,
-        has_search_ended: bool,
-    ) -> Result<bool, CommandError> {
+    async fn take_turns(&self, builds: &impl Repeater<R>, has_search_ended: bool) -> Result<bool, CommandError> {
         // To learn how many turns can run at once may take processes, which most comparisons never need.
         if self.next_turns(1, has_search_ended).is_empty() {
             return Ok(false);
@@ -170,16 +162,12 @@ impl<'a, R: SampleRun> Driver<'a, R> {
         Ok(true)
     }
 
-    /// Stops the builds, and repeats what may show the incidents of the change again. Call this last. The turns run one at a time,
-    /// because a log does not say which process has had an incident.
+    /// Stops the builds, and repeats what may show the incidents of the change again. Call this last. The turns run one
+    /// at a time, because a log does not say which process has had an incident.
     ///
     /// # Errors
     /// A build cannot be reached.
-    pub async fn decide_incidents(
-        &self,
-        builds: &impl Repeater<R>,
-        logs: Logs<'_>,
-    ) -> Result<(), CommandError> {
+    pub async fn decide_incidents(&self, builds: &impl Repeater<R>, logs: Logs<'_>) -> Result<(), CommandError> {
         builds.stop().await;
         while !builds.is_interrupted() {
             let Some(turn) = self.suspects().next_incident_turn(logs) else {

@@ -1,4 +1,5 @@
-//! Makes suspects of the incidents of the change, such as its crashes, because they too may come by chance. It sends nothing.
+//! Makes suspects of the incidents of the change, such as its crashes, because they too may come by chance. It sends
+//! nothing.
 //!
 //! | the change has | the suspect | its first turns run |
 //! | --- | --- | --- |
@@ -15,7 +16,8 @@ use super::{Job, SampleRun, Suspect, Suspects};
 
 /// A turn runs the samples of this many incidents of one suspect.
 const EXAMPLES_MAX: usize = 3;
-/// Once a regression has settled the exit status, incidents get no turns. If the baseline has none, this many are listed with it.
+/// Once a regression has settled the exit status, incidents get no turns. If the baseline has none, this many are
+/// listed with it.
 const LISTED_COUNT_MIN: usize = 3;
 
 /// The incidents of both builds.
@@ -34,10 +36,7 @@ pub(super) struct Positions {
 
 impl Logs<'_> {
     pub(super) fn positions(self) -> Positions {
-        Positions {
-            baseline: self.baseline.next_position(),
-            change: self.change.next_position(),
-        }
+        Positions { baseline: self.baseline.next_position(), change: self.change.next_position() }
     }
 }
 
@@ -73,9 +72,7 @@ impl<R: SampleRun> Suspects<'_, R> {
     /// The incidents in a log, with the excuses of `--accept`.
     fn with_accepted(&self, log: &IncidentLog) -> Incidents {
         let incidents = log.incidents().accepting(&self.rules.accepted);
-        incidents.excused(Excuse::Accepted, |incident| {
-            !incident.cases.is_disjoint(&self.accepted_samples)
-        })
+        incidents.excused(Excuse::Accepted, |incident| !incident.cases.is_disjoint(&self.accepted_samples))
     }
 
     /// Raises the suspects of the incidents so far, and returns the next turn.
@@ -84,10 +81,10 @@ impl<R: SampleRun> Suspects<'_, R> {
         for incident in change.iter().filter(|it| it.fails()) {
             let cause = incident.cause();
             let (of_baseline, of_change) = (failing(&baseline, &cause), failing(&change, &cause));
-            // Other incidents come once in each process. And a repair may lead the change to a crash that the baseline would have too.
+            // Other incidents come once in each process. And a repair may lead the change to a crash that the baseline
+            // would have too.
             let is_countable = incident.is_outage() && !self.has_uncompared_crash;
-            let has_more =
-                of_baseline.is_empty() || (is_countable && of_change.len() > of_baseline.len());
+            let has_more = of_baseline.is_empty() || (is_countable && of_change.len() > of_baseline.len());
             if has_more && !self.trial().has_confirmed_regression() {
                 self.accuse(incident, of_change, &of_baseline);
             }
@@ -108,11 +105,7 @@ impl<R: SampleRun> Suspects<'_, R> {
             Charge::Grave
         };
         let samples = self.samples_that_may_show(&new);
-        let scope = if samples.is_empty() {
-            Scope::WholeRun
-        } else {
-            Scope::Alone
-        };
+        let scope = if samples.is_empty() { Scope::WholeRun } else { Scope::Alone };
         let suspect = Suspect::Incidents(first.cause());
         self.queue.trial.raise(suspect.clone(), charge, scope);
         self.accused.entry(suspect).or_insert(Accused {
@@ -140,18 +133,11 @@ impl<R: SampleRun> Suspects<'_, R> {
     /// What a turn of [`Scope::Alone`] runs.
     pub(super) fn incident_jobs(&self, turn: &Turn<Suspect>) -> Vec<Job> {
         let mut jobs = Vec::new();
-        for (suspect, incidents) in self
-            .accused
-            .iter()
-            .filter(|it| turn.suspects.contains(it.0))
-        {
+        for (suspect, incidents) in self.accused.iter().filter(|it| turn.suspects.contains(it.0)) {
             let samples = &incidents.samples;
             let cost_s = samples.iter().filter_map(|it| self.costs_s.get(it)).sum();
-            let run_count = if self.trial().has_missed_a_rerun(suspect) {
-                rare_run_count(incidents.is_outage, cost_s)
-            } else {
-                1
-            };
+            let run_count =
+                if self.trial().has_missed_a_rerun(suspect) { rare_run_count(incidents.is_outage, cost_s) } else { 1 };
             for sample in samples.iter().cloned() {
                 let last_step = None;
                 jobs.extend(vec![Job { sample, last_step }; run_count]);
@@ -160,26 +146,14 @@ impl<R: SampleRun> Suspects<'_, R> {
         jobs
     }
 
-    /// Tells the trial how many incidents each build has had since the `start` of a turn. That is `None` if the turn was not judged.
-    pub(super) fn note_incident_turn(
-        &mut self,
-        turn: &Turn<Suspect>,
-        logs: Logs<'_>,
-        start: Option<Positions>,
-    ) {
-        let (baseline, change) = (
-            self.with_accepted(logs.baseline),
-            self.with_accepted(logs.change),
-        );
+    /// Tells the trial how many incidents each build has had since the `start` of a turn. That is `None` if the turn
+    /// was not judged.
+    pub(super) fn note_incident_turn(&mut self, turn: &Turn<Suspect>, logs: Logs<'_>, start: Option<Positions>) {
+        let (baseline, change) = (self.with_accepted(logs.baseline), self.with_accepted(logs.change));
         for suspect in &turn.suspects {
-            let both = start
-                .zip(self.accused.get(suspect))
-                .map(|(start, accused)| {
-                    [
-                        accused.badness(&baseline, start.baseline),
-                        accused.badness(&change, start.change),
-                    ]
-                });
+            let both = start.zip(self.accused.get(suspect)).map(|(start, accused)| {
+                [accused.badness(&baseline, start.baseline), accused.badness(&change, start.change)]
+            });
             self.queue.trial.note(suspect, turn.scope, both);
         }
     }
@@ -190,20 +164,13 @@ impl<R: SampleRun> Suspects<'_, R> {
         let incidents = change.clone().beside(&logs.baseline.incidents());
         after_trial(incidents, |incident| {
             if let Some((suspect, _)) = self.accused.iter().find(|(_, it)| it.covers(incident)) {
-                let standing = trial
-                    .standing(suspect)
-                    .unwrap_or(BaselineStanding::Undecided);
+                let standing = trial.standing(suspect).unwrap_or(BaselineStanding::Undecided);
                 return Some((standing, trial.evidence(suspect)));
             }
             let is_listed = trial.has_confirmed_regression()
                 && incident.excuse == Some(Excuse::Unproven)
                 && failing(&change, &incident.cause()).len() >= LISTED_COUNT_MIN;
-            is_listed.then(|| {
-                (
-                    BaselineStanding::Worse,
-                    "the baseline has had none".to_owned(),
-                )
-            })
+            is_listed.then(|| (BaselineStanding::Worse, "the baseline has had none".to_owned()))
         })
     }
 }

@@ -1,7 +1,9 @@
-//! Decides about the [losses](lookback_reporting::losses) of the change, in whichever run they were seen. It sends nothing.
+//! Decides about the [losses](lookback_reporting::losses) of the change, in whichever run they were seen. It sends
+//! nothing.
 //!
-//! Only the trial can show that a loss is a regression. It cannot let one pass, though. That takes `--accept`, or a loss with the same cause on
-//! the baseline, or a baseline that has not got the same data back either. Any other loss leaves the gate without a verdict.
+//! Only the trial can show that a loss is a regression. It cannot let one pass, though. That takes `--accept`, or a
+//! loss with the same cause on the baseline, or a baseline that has not got the same data back either. Any other loss
+//! leaves the gate without a verdict.
 
 use lookback_cases::baseline::CheckId;
 use lookback_cases::baseline::cause::DefectCause;
@@ -11,7 +13,8 @@ use lookback_reporting::losses::{Excuse, Group, LossRecord, Losses};
 
 use super::{RunPair, SampleRun, Suspects};
 
-const UNPROVEN: &str = "the baseline has shown no such loss, but it never got that far, or the loss is too rare to prove a regression";
+const UNPROVEN: &str =
+    "the baseline has shown no such loss, but it never got that far, or the loss is too rare to prove a regression";
 
 /// The losses of both builds.
 #[derive(Clone, Copy)]
@@ -28,8 +31,7 @@ pub fn name_of_loss(cause: &str) -> String {
 impl<R: SampleRun> Suspects<'_, R> {
     /// Notes the causes of the losses that this pair excuses.
     pub(super) fn note_losses(&mut self, pair: &RunPair<R>) {
-        let (Some(baseline), Some(change)) = (pair.baseline.of_case(), pair.change.of_case())
-        else {
+        let (Some(baseline), Some(change)) = (pair.baseline.of_case(), pair.change.of_case()) else {
             return;
         };
         if change.run.losses.is_empty() {
@@ -46,25 +48,21 @@ impl<R: SampleRun> Suspects<'_, R> {
             } else {
                 continue;
             };
-            self.excused_causes
-                .entry(loss.entry.cause().to_owned())
-                .or_insert(excuse);
+            self.excused_causes.entry(loss.entry.cause().to_owned()).or_insert(excuse);
         }
     }
 
-    /// The losses of the change, with their excuses. Those that none of the `entries` of the comparison stands for get one.
+    /// The losses of the change, with their excuses. Those that none of the `entries` of the comparison stands for get
+    /// one.
     pub fn conclude_losses(&self, records: LossRecords<'_>, entries: &mut Vec<Entry>) -> Losses {
         let of_baseline = Losses::from_iter(records.baseline.losses());
-        let is_red = entries
-            .iter()
-            .any(|it| it.standing == BaselineStanding::Worse);
+        let is_red = entries.iter().any(|it| it.standing == BaselineStanding::Worse);
         let mut losses = records.change.losses();
         for loss in &mut losses {
             let accepted = &self.rules.accepted;
             loss.excuse = if of_baseline.iter().any(|it| it.cause == loss.cause) {
                 Some(Excuse::Baseline)
-            } else if accepted.contains(&loss.case) || accepted.contains(&name_of_loss(&loss.cause))
-            {
+            } else if accepted.contains(&loss.case) || accepted.contains(&name_of_loss(&loss.cause)) {
                 Some(Excuse::Accepted)
             } else {
                 self.excused_causes.get(&loss.cause).copied()
@@ -75,18 +73,12 @@ impl<R: SampleRun> Suspects<'_, R> {
         }
         let mut losses = Losses::from_iter(losses);
         losses.mark_told(|loss| {
-            let mut undecided = entries
-                .iter()
-                .filter(|it| it.standing == BaselineStanding::Undecided);
+            let mut undecided = entries.iter().filter(|it| it.standing == BaselineStanding::Undecided);
             is_red || undecided.any(|it| it.cases.contains(&loss.case) && it.sides.is_some())
         });
         entries.extend(losses.untold().iter().map(entry));
         for group in losses.excused_by(Excuse::Accepted) {
-            if self
-                .rules
-                .accepted
-                .contains(&name_of_loss(&group.first.cause))
-            {
+            if self.rules.accepted.contains(&name_of_loss(&group.first.cause)) {
                 entries.push(Entry::new(BaselineStanding::Accepted, title(&group)));
             }
         }
@@ -105,8 +97,5 @@ fn entry(group: &Group<'_>) -> Entry {
         entry = entry.with(label, text);
     }
     entry.cases = vec![group.first.case.clone()];
-    entry.with(
-        "accept",
-        format!("--accept {}", name_of_loss(&group.first.cause)),
-    )
+    entry.with("accept", format!("--accept {}", name_of_loss(&group.first.cause)))
 }

@@ -29,8 +29,8 @@ pub trait SampleRun: Clone {
 
     fn is_crash(defect: &Self::Defect) -> bool;
 
-    /// Whether this run has got the value that is a defect of the run `wrong`. Its check may have passed all the same, because what
-    /// a check demands can depend on the rest of the response, or on earlier ones.
+    /// Whether this run has got the value that is a defect of the run `wrong`. Its check may have passed all the same,
+    /// because what a check demands can depend on the rest of the response, or on earlier ones.
     fn has_same_value_as(&self, _wrong: &Self, _defect: &Self::Defect) -> bool {
         false
     }
@@ -107,13 +107,7 @@ impl<R: SampleRun> RunPair<R> {
             } else {
                 difference.standing = BaselineStanding::NewlyVisible;
             }
-            Sighting {
-                sample: &self.sample,
-                standing: difference.standing,
-                wrong,
-                other,
-                difference,
-            }
+            Sighting { sample: &self.sample, standing: difference.standing, wrong, other, difference }
         });
         sightings.collect()
     }
@@ -132,10 +126,7 @@ impl<R: SampleRun> RunPair<R> {
         let mut left = self.defects_of_change(tier);
         left.retain(|it| it.standing == BaselineStanding::NewlyVisible);
         sightings.retain(|it| {
-            it.standing == BaselineStanding::Worse
-                && left
-                    .iter()
-                    .all(|left| left.difference.id != it.difference.id)
+            it.standing == BaselineStanding::Worse && left.iter().all(|left| left.difference.id != it.difference.id)
         });
         for sighting in &mut sightings {
             sighting.standing = BaselineStanding::Better;

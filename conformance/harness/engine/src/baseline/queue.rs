@@ -92,12 +92,7 @@ pub(super) struct Queue {
 
 impl Queue {
     pub fn new(listing: Listing) -> Self {
-        Self {
-            listing,
-            waiting: BTreeMap::new(),
-            on_trial: BTreeMap::new(),
-            trial: Trial::default(),
-        }
+        Self { listing, waiting: BTreeMap::new(), on_trial: BTreeMap::new(), trial: Trial::default() }
     }
 
     pub fn push(&mut self, suspect: Suspect, accusation: Accusation) {
@@ -117,10 +112,7 @@ impl Queue {
 
     /// `Undecided` while the suspect is open, and `None` if it was never raised or was needless.
     pub fn standing(&self, suspect: &Suspect) -> Option<BaselineStanding> {
-        let standing = self
-            .trial
-            .standing(suspect)
-            .unwrap_or(BaselineStanding::Undecided);
+        let standing = self.trial.standing(suspect).unwrap_or(BaselineStanding::Undecided);
         self.has(suspect).then_some(standing)
     }
 
@@ -160,7 +152,8 @@ impl Queue {
         alike.map(|(suspect, _)| suspect)
     }
 
-    /// Gives waiting suspects to the trial: defects before early ends, and the quickest first, because earlier ones need fewer turns.
+    /// Gives waiting suspects to the trial: defects before early ends, and the quickest first, because earlier ones
+    /// need fewer turns.
     pub fn start_trials(&mut self) {
         let mut waiting = Vec::from_iter(std::mem::take(&mut self.waiting));
         waiting.sort_by(|(_, a), (_, b)| {
@@ -179,7 +172,8 @@ impl Queue {
         }
     }
 
-    /// The suspect that is most likely to be the first regression. One that has shown in every turn is preferred, and then the quickest.
+    /// The suspect that is most likely to be the first regression. One that has shown in every turn is preferred, and
+    /// then the quickest.
     pub fn likely_regression(&self) -> Option<&Suspect> {
         let trial = &self.trial;
         if self.listing == Listing::All || trial.has_confirmed_regression() {
@@ -205,10 +199,7 @@ impl Queue {
     /// At most `count_max` turns, which may run side by side. A likely regression gets every turn.
     pub fn next_turns(&self, count_max: usize, has_search_ended: bool) -> Vec<Turn<Suspect>> {
         match self.likely_regression() {
-            Some(suspect) => vec![Turn {
-                scope: Scope::Alone,
-                suspects: vec![suspect.clone()],
-            }],
+            Some(suspect) => vec![Turn { scope: Scope::Alone, suspects: vec![suspect.clone()] }],
             None => self.trial.next_turns(count_max, has_search_ended),
         }
     }
@@ -217,8 +208,7 @@ impl Queue {
     pub fn jobs(&self, turn: &Turn<Suspect>) -> Vec<Job> {
         let mut by_sample = BTreeMap::<&str, (Option<usize>, usize)>::new();
         for suspect in &turn.suspects {
-            let Some((sample, accusation)) = suspect.sample().zip(self.on_trial.get(suspect))
-            else {
+            let Some((sample, accusation)) = suspect.sample().zip(self.on_trial.get(suspect)) else {
                 continue;
             };
             let (last_step, run_count) = by_sample.entry(sample).or_insert((Some(0), 1));

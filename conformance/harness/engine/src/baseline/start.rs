@@ -1,4 +1,5 @@
-//! Tries the incidents that have ended a comparison before it had samples to repeat, such as a stale lock after the first kill.
+//! Tries the incidents that have ended a comparison before it had samples to repeat, such as a stale lock after the
+//! first kill.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,7 @@
 //! Keeps the pairs of runs, raises their suspects, and says how each difference stands. It sends nothing.
 //!
-//! Each check that is worse is a suspect of its own, so the grouping by causes has no part in the exit status, except through `--accept`.
+//! Each check that is worse is a suspect of its own, so the grouping by causes has no part in the exit status, except
+//! through `--accept`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,14 +95,14 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         self.pairs_of(sample).iter().find(|it| it.compares(check))
     }
 
-    /// Makes a regression without harm a note. Of any other, the harmful defects come first, because the first one names it.
+    /// Makes a regression without harm a note. Of any other, the harmful defects come first, because the first one
+    /// names it.
     pub(super) fn weighed<'p>(&self, mut sighting: Sighting<'p, R>) -> Sighting<'p, R> {
         if sighting.standing != BaselineStanding::Worse {
             return sighting;
         }
         let defects = sighting.difference.defects.iter().copied();
-        let (mut harmful, harmless): (Vec<_>, Vec<_>) =
-            defects.partition(|it| (self.rules.does_harm)(&sighting, it));
+        let (mut harmful, harmless): (Vec<_>, Vec<_>) = defects.partition(|it| (self.rules.does_harm)(&sighting, it));
         if harmful.is_empty() {
             sighting.standing = BaselineStanding::Note;
         }
@@ -121,8 +122,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
     pub(super) fn add(&mut self, pair: RunPair<R>) {
         self.note_losses(&pair);
         let is_first = self.pairs_of(&pair.sample).is_empty();
-        let is_new =
-            |check: &CheckId| pair.compares(check) && self.comparing(&pair.sample, check).is_none();
+        let is_new = |check: &CheckId| pair.compares(check) && self.comparing(&pair.sample, check).is_none();
         if !is_first && !pair.checks().any(is_new) {
             return;
         }
@@ -130,10 +130,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         for sighting in self.regressions(&pair) {
             if self.accepts(&sighting) {
                 self.accepted_samples.insert(pair.sample.clone());
-            } else if self
-                .comparing(&pair.sample, sighting.difference.id)
-                .is_none()
-            {
+            } else if self.comparing(&pair.sample, sighting.difference.id).is_none() {
                 let accusation = Accusation {
                     tier: Some(sighting.difference.tier),
                     cause: self.cause_in_queue(|| (self.rules.name_of)(&sighting)),
@@ -159,8 +156,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         }
         // A crash counts whatever the tier is.
         let mut defects = pair.defects_of_change(Tier::Wording).into_iter();
-        self.has_uncompared_crash |=
-            defects.any(|it| it.standing == BaselineStanding::NewlyVisible && it.is_crash());
+        self.has_uncompared_crash |= defects.any(|it| it.standing == BaselineStanding::NewlyVisible && it.is_crash());
         // A defect that ends the sample says more than that it has ended.
         let ends_early = pair.change.is_behind(&pair.baseline) && self.regressions(pair).is_empty();
         if ends_early && !self.accepts_early_end(sample) {
@@ -206,10 +202,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
             let mut pairs = self.pairs.get(sample).into_iter().flatten();
             if *left > 0 && pairs.all(|it| it.lacks_baseline(self.rules.tier)) {
                 *left -= 1;
-                jobs.push(Job {
-                    sample: sample.clone(),
-                    last_step: None,
-                });
+                jobs.push(Job { sample: sample.clone(), last_step: None });
             }
         }
         jobs
@@ -269,7 +262,8 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
         accepted.contains(sample) || accepted.contains(&name_of_early_end())
     }
 
-    /// How it stands that the change has ended a sample earlier than the baseline. `None` if there is nothing to report.
+    /// How it stands that the change has ended a sample earlier than the baseline. `None` if there is nothing to
+    /// report.
     pub fn early_end(&self, sample: &str) -> Option<BaselineStanding> {
         let first = self.pairs_of(sample).first()?;
         if first.change.is_behind(&first.baseline) && self.accepts_early_end(sample) {
@@ -296,10 +290,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
                 if decisive.is_some_and(|it| std::ptr::eq(it, pair))
                     && let Some(standing) = self.standing(&sighting)
                 {
-                    sightings.push(Sighting {
-                        standing,
-                        ..sighting
-                    });
+                    sightings.push(Sighting { standing, ..sighting });
                 }
             }
         }
@@ -309,8 +300,7 @@ impl<'a, R: SampleRun> Suspects<'a, R> {
     /// How a difference stands after the trial. `None` if its proof was needless.
     fn standing(&self, sighting: &Sighting<'_, R>) -> Option<BaselineStanding> {
         let mut pairs = self.pairs_of(sighting.sample).iter();
-        let may_be_worse =
-            sighting.is_grave_and_uncompared() && pairs.all(|it| it.baseline.was_unavailable());
+        let may_be_worse = sighting.is_grave_and_uncompared() && pairs.all(|it| it.baseline.was_unavailable());
         if sighting.standing != BaselineStanding::Worse && !may_be_worse {
             Some(sighting.standing)
         } else if self.accepts(sighting) {

@@ -114,8 +114,7 @@ impl Process<'_> {
     /// Aborts at the stop of this share of its processes, and loses nothing.
     fn aborts(&self, percent: u64) -> Option<Vec<u64>> {
         if self.age == 0 && self.luck < 10 * percent {
-            self.log
-                .add(Incident::new(IncidentKind::AbortAtStop, "it has aborted"));
+            self.log.add(Incident::new(IncidentKind::AbortAtStop, "it has aborted"));
         }
         Some(Vec::new())
     }
@@ -155,11 +154,7 @@ impl Simulation<'_> {
                     luck: lucks[side],
                 }))
             });
-            RunPair {
-                sample: sample.to_string(),
-                baseline,
-                change,
-            }
+            RunPair { sample: sample.to_string(), baseline, change }
         });
         pairs.collect()
     }
@@ -175,8 +170,7 @@ impl Repeater<Restore> for Simulation<'_> {
     }
 
     async fn repeat(&self, turns: &[Vec<Job>]) -> Result<Vec<Vec<RunPair<Restore>>>, CommandError> {
-        let samples =
-            |jobs: &[Job]| Vec::from_iter(jobs.iter().map(|it| it.sample.parse().unwrap()));
+        let samples = |jobs: &[Job]| Vec::from_iter(jobs.iter().map(|it| it.sample.parse().unwrap()));
         Ok(turns.iter().map(|it| self.run(&samples(it))).collect())
     }
 
@@ -246,17 +240,16 @@ fn gate(builds: [Build<'_>; 2], listing: Listing, accepted: &[&str], seed: u64) 
     let mut evidence = Evidence::default();
     evidence.add_judged("samples", true);
     evidence.add_incidents(suspects.incidents(logs));
-    let comparison = Comparison {
-        entries: standings.into_iter().map(|it| Entry::new(it, "")).collect(),
-        ..Comparison::default()
-    };
+    let comparison =
+        Comparison { entries: standings.into_iter().map(|it| Entry::new(it, "")).collect(), ..Comparison::default() };
     Gate {
         status: comparison.resting_on(evidence).exit_status(),
         has_seen_a_defect: has_lost || !change.incidents().is_empty(),
     }
 }
 
-/// How many comparisons that have seen a defect of the change end with each exit status. Half of them are those of `explore`.
+/// How many comparisons that have seen a defect of the change end with each exit status. Half of them are those of
+/// `explore`.
 fn statuses(baseline: Build<'_>, change: Build<'_>, seed_count: u64) -> BTreeMap<u8, u64> {
     let mut counts = BTreeMap::new();
     for seed in 0..seed_count {
@@ -274,16 +267,9 @@ fn count_of(statuses: &BTreeMap<u8, u64>, status: u8) -> u64 {
 }
 
 /// Behaves in one way in the first run, and in another later.
-fn changing<'a>(
-    first: Build<'a>,
-    later: Build<'a>,
-) -> impl Fn(&Process<'_>) -> Option<Vec<u64>> + 'a {
+fn changing<'a>(first: Build<'a>, later: Build<'a>) -> impl Fn(&Process<'_>) -> Option<Vec<u64>> + 'a {
     move |it| {
-        if it.is_first_run {
-            first(it)
-        } else {
-            later(it)
-        }
+        if it.is_first_run { first(it) } else { later(it) }
     }
 }
 
@@ -291,12 +277,10 @@ fn changing<'a>(
 fn equal_builds_are_called_worse_less_than_once_in_a_thousand_gates_whatever_their_defect() {
     let (mut gate_count, mut worse_count) = (0, 0);
     for percent in [1, 4, 20, 50, 90] {
-        let builds: [Build<'_>; 4] = [
-            &|it| it.crashes(percent, "DeleteBackup"),
-            &|it| it.aborts(percent),
-            &|it| it.loses(percent),
-            &|it| it.wears_out(),
-        ];
+        let builds: [Build<'_>; 4] =
+            [&|it| it.crashes(percent, "DeleteBackup"), &|it| it.aborts(percent), &|it| it.loses(percent), &|it| {
+                it.wears_out()
+            }];
         for (number, build) in builds.into_iter().enumerate() {
             for seed in 0..200 {
                 let listing = [Listing::All, Listing::First][seed as usize % 2];
@@ -306,10 +290,7 @@ fn equal_builds_are_called_worse_less_than_once_in_a_thousand_gates_whatever_the
             }
         }
     }
-    assert!(
-        1_000 * worse_count < gate_count,
-        "{worse_count} of {gate_count}"
-    );
+    assert!(1_000 * worse_count < gate_count, "{worse_count} of {gate_count}");
 }
 
 #[test]
@@ -317,27 +298,18 @@ fn equal_builds_that_crash_now_and_then_nearly_always_pass() {
     let build: Build<'_> = &|it| it.crashes(4, "DeleteBackup");
     let statuses = statuses(build, build, 400);
     assert_eq!(count_of(&statuses, 1), 0, "{statuses:?}");
-    assert!(
-        count_of(&statuses, 0) > 20 * count_of(&statuses, 3),
-        "{statuses:?}"
-    );
+    assert!(count_of(&statuses, 0) > 20 * count_of(&statuses, 3), "{statuses:?}");
 }
 
 #[test]
 fn a_defect_that_only_the_change_has_never_passes_however_rare_it_is() {
     for percent in [1, 4, 20, 100] {
-        let changes: [Build<'_>; 3] = [
-            &|it| it.crashes(percent, "DeleteBackup"),
-            &|it| it.aborts(percent),
-            &|it| it.loses(percent),
-        ];
+        let changes: [Build<'_>; 3] =
+            [&|it| it.crashes(percent, "DeleteBackup"), &|it| it.aborts(percent), &|it| it.loses(percent)];
         for (number, change) in changes.into_iter().enumerate() {
             let statuses = statuses(RIGHT, change, 200);
             let about = format!("defect {number} at {percent} %: {statuses:?}");
-            assert!(
-                !statuses.is_empty() && count_of(&statuses, 0) == 0,
-                "{about}"
-            );
+            assert!(!statuses.is_empty() && count_of(&statuses, 0) == 0, "{about}");
             assert!(percent < 100 || count_of(&statuses, 3) == 0, "{about}");
         }
     }
@@ -346,32 +318,20 @@ fn a_defect_that_only_the_change_has_never_passes_however_rare_it_is() {
 #[test]
 fn a_new_crash_at_one_request_in_25_is_nearly_always_proven() {
     let statuses = statuses(RIGHT, &|it| it.crashes(4, "DeleteBackup"), 200);
-    assert!(
-        count_of(&statuses, 1) > 10 * count_of(&statuses, 3),
-        "{statuses:?}"
-    );
+    assert!(count_of(&statuses, 1) > 10 * count_of(&statuses, 3), "{statuses:?}");
 }
 
 #[test]
 fn a_known_crash_hides_no_other() {
-    let in_sample = |it: &Process<'_>, sample, operation| {
-        it.crashes(100 * u64::from(it.sample == sample), operation)
-    };
+    let in_sample = |it: &Process<'_>, sample, operation| it.crashes(100 * u64::from(it.sample == sample), operation);
     let known: Build<'_> = &|it| in_sample(it, 0, "Query");
     let more: Build<'_> = &|it| known(it).and(in_sample(it, 1, "Query"));
     let other: Build<'_> = &|it| known(it).and(in_sample(it, 1, "Scan"));
     let other_once: Build<'_> = &changing(other, known);
-    for (change, accepted, status) in [
-        (known, &[][..], 0),
-        (more, &[], 1),
-        (other, &[], 1),
-        (other, &["1"], 0),
-        (other_once, &[], 3),
-    ] {
-        assert_eq!(
-            gate([known, change], Listing::All, accepted, 0).status,
-            status
-        );
+    for (change, accepted, status) in
+        [(known, &[][..], 0), (more, &[], 1), (other, &[], 1), (other, &["1"], 0), (other_once, &[], 3)]
+    {
+        assert_eq!(gate([known, change], Listing::All, accepted, 0).status, status);
     }
 }
 
@@ -382,9 +342,7 @@ fn a_new_loss_is_worse_whatever_else_is_lost() {
         (RIGHT, &|it| it.wears_out()),
         (LOSES_TWO, &|_| Some(vec![1, 3, 4])),
         (LOSES_TWO, &|it| Some([vec![1, 2], it.loses(33)?].concat())),
-        (&|it| it.loses(33), &|it| {
-            Some([vec![1_001], it.loses(33)?].concat())
-        }),
+        (&|it| it.loses(33), &|it| Some([vec![1_001], it.loses(33)?].concat())),
     ];
     for (number, (baseline, change)) in pairs.into_iter().enumerate() {
         assert_eq!(statuses(baseline, change, 6), [(1, 6)].into(), "{number}");

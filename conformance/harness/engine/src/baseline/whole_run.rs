@@ -1,8 +1,8 @@
 //! Measures a repetition of the whole run, for the suspects that did not recur alone.
 //!
-//! A service that wears out fails in other samples each time, so every new defect counts that is at least as severe as the suspect.
-//! Each build is measured against the first runs. Against each other, one of two equal builds would be the only wrong one in every
-//! second turn, and the trial counts on at most one in four.
+//! A service that wears out fails in other samples each time, so every new defect counts that is at least as severe as
+//! the suspect. Each build is measured against the first runs. Against each other, one of two equal builds would be the
+//! only wrong one in every second turn, and the trial counts on at most one in four.
 
 use lookback_cases::baseline::CheckResults;
 use lookback_cases::finding::Tier;
@@ -53,13 +53,8 @@ impl<R: SampleRun> Suspects<'_, R> {
         };
         let other = first.unwrap_or(of_other_build);
         for difference in differences {
-            let sighting = self.weighed(Sighting {
-                sample,
-                standing: BaselineStanding::Worse,
-                wrong: run,
-                other,
-                difference,
-            });
+            let sighting =
+                self.weighed(Sighting { sample, standing: BaselineStanding::Worse, wrong: run, other, difference });
             if sighting.standing == BaselineStanding::Worse
                 && self.is_unexplained(&sighting.suspect())
                 && !self.accepts(&sighting)

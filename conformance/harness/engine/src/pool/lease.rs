@@ -37,13 +37,7 @@ impl<'a> Lease<'a> {
         let has_process = available.is_some();
         let process = available.unwrap_or_else(|| Process::new(None));
         let target = factory(pool, &process)();
-        Self {
-            pool,
-            process,
-            has_process,
-            target,
-            slot,
-        }
+        Self { pool, process, has_process, target, slot }
     }
 
     /// Starts a process if the lease has none, or one that has to be replaced. Returns false if it is left without any.
@@ -134,11 +128,7 @@ impl<'a> Lease<'a> {
     }
 
     pub fn seat(&self) -> Seat<'_> {
-        Seat {
-            target: &*self.target,
-            instance: self.instance(),
-            slot: &self.slot,
-        }
+        Seat { target: &*self.target, instance: self.instance(), slot: &self.slot }
     }
 
     pub(crate) fn health(&self) -> &Health {
@@ -152,10 +142,7 @@ impl<'a> Lease<'a> {
 
     /// Notes that a program begins on the process, which makes it the company of others.
     pub(crate) fn log(&self, program: &Program, time_of_day_s: Option<u32>) -> Arc<Program> {
-        let circumstances = Circumstances {
-            time_of_day_s,
-            ..Circumstances::default()
-        };
+        let circumstances = Circumstances { time_of_day_s, ..Circumstances::default() };
         let logged = Arc::new(program.under(circumstances));
         self.process.log(logged.clone());
         logged
@@ -197,12 +184,7 @@ fn factory(pool: &Pool, process: &Process) -> TargetFactory {
         None => pool.first.clone(),
     };
     let request_count = pool.request_count.clone();
-    Arc::new(move || {
-        Arc::new(Counted {
-            target: uncounted(),
-            request_count: request_count.clone(),
-        })
-    })
+    Arc::new(move || Arc::new(Counted { target: uncounted(), request_count: request_count.clone() }))
 }
 
 /// A target that counts its requests.

@@ -1,10 +1,11 @@
 //! Suspects the clock that Lookback moves before it blames the service.
 //!
-//! A failure that a jump of the clock [may have caused](Doubts) counts only if it repeats in a careful run: its work gets real time,
-//! and its monotonic clocks jump too.
+//! A failure that a jump of the clock [may have caused](Doubts) counts only if it repeats in a careful run: its work
+//! gets real time, and its monotonic clocks jump too.
 //!
-//! A loss that goes away in a careful run may be a race of the service, or a defect that strikes only at times, so it stays in doubt. The
-//! tracer moves monotonic clocks only for Go, so for any other traced program a case that needs that is not judged.
+//! A loss that goes away in a careful run may be a race of the service, or a defect that strikes only at times, so it
+//! stays in doubt. The tracer moves monotonic clocks only for Go, so for any other traced program a case that needs
+//! that is not judged.
 
 use std::sync::Once;
 use std::time::Duration;
@@ -35,19 +36,15 @@ impl Engine {
     ) -> Result<CaseResult, TargetLost> {
         lease.wait_until(program.circumstances.time_of_day_s).await;
         let Some(instance) = lease.instance().filter(|it| it.has_moved_clock()) else {
-            return self
-                .run_once(lease, program, number, options, recorded)
-                .await;
+            return self.run_once(lease, program, number, options, recorded).await;
         };
-        // A correct service may time a token by its monotonic clock. If that stood still, the service would seem to lose a write.
+        // A correct service may time a token by its monotonic clock. If that stood still, the service would seem to
+        // lose a write.
         instance.begin_with(Care {
-            moves_monotonic: program.repeats_expired_token()
-                && instance.monotonic() == Monotonic::Movable,
+            moves_monotonic: program.repeats_expired_token() && instance.monotonic() == Monotonic::Movable,
             ..Care::default()
         });
-        let mut result = self
-            .run_once(lease, program, number, options, recorded)
-            .await?;
+        let mut result = self.run_once(lease, program, number, options, recorded).await?;
         let doubts = instance.begin_with(Care::default());
         if !self.policy.doubts_clock {
             return Ok(result);
@@ -61,21 +58,11 @@ impl Engine {
                 Remedy::Impossible => with_unmoved_timers(result),
                 Remedy::Careful(care) => {
                     // Without its second run, what the first has found would be lost.
-                    let options = Options {
-                        stops_at: None,
-                        ..options.clone()
-                    };
+                    let options = Options { stops_at: None, ..options.clone() };
                     lease.seat().slot.release();
                     lease.wait_until(program.circumstances.time_of_day_s).await;
                     instance.begin_with(care);
-                    let second = Box::pin(self.run_once(
-                        lease,
-                        program,
-                        self.new_number(),
-                        &options,
-                        recorded,
-                    ))
-                    .await;
+                    let second = Box::pin(self.run_once(lease, program, self.new_number(), &options, recorded)).await;
                     instance.begin_with(Care::default());
                     after_careful_run(result, second?, care)
                 }
@@ -85,12 +72,7 @@ impl Engine {
     }
 
     /// A result counts only if the service still follows the clock afterwards.
-    async fn if_clock_holds(
-        &self,
-        lease: &Lease<'_>,
-        instance: &Instance,
-        result: CaseResult,
-    ) -> CaseResult {
+    async fn if_clock_holds(&self, lease: &Lease<'_>, instance: &Instance, result: CaseResult) -> CaseResult {
         let can_prove = !lease.health().is_broken() && !self.options.is_interrupted();
         if !can_prove && instance.tracer_error().is_none() {
             return result;
@@ -99,11 +81,7 @@ impl Engine {
             return result;
         };
         static WARNING: Once = Once::new();
-        WARNING.call_once(|| {
-            tracing::warn!(
-                "{why}. No case is judged by such a clock, and a new instance takes over"
-            )
-        });
+        WARNING.call_once(|| tracing::warn!("{why}. No case is judged by such a clock, and a new instance takes over"));
         lease.spend();
         result.cast_doubt_on_losses(&why);
         result.not_judged(why)
@@ -118,9 +96,7 @@ enum Remedy {
 }
 
 fn care_for(doubts: Doubts, instance: &Instance, options: &Options) -> Remedy {
-    let monotonic = doubts
-        .has_jumped_over_interval
-        .then(|| instance.monotonic());
+    let monotonic = doubts.has_jumped_over_interval.then(|| instance.monotonic());
     let moves_monotonic = monotonic == Some(Monotonic::Movable);
     if monotonic == Some(Monotonic::Real) {
         return Remedy::Impossible;
@@ -129,10 +105,7 @@ fn care_for(doubts: Doubts, instance: &Instance, options: &Options) -> Remedy {
         return Remedy::None;
     }
     let work_limit = Duration::from_secs_f64(options.wait_s_max.clamp(0.0, WORK_S_MAX));
-    Remedy::Careful(Care {
-        work_limit,
-        moves_monotonic,
-    })
+    Remedy::Careful(Care { work_limit, moves_monotonic })
 }
 
 fn summary(result: &CaseResult) -> String {
@@ -164,10 +137,7 @@ fn after_careful_run(first: CaseResult, mut second: CaseResult, care: Care) -> C
     }
     second.trail.clock_doubt = Some(clock_doubt);
     if second.verdict == Verdict::Pass {
-        second.add_note(&format!(
-            "passed {change}; before that it failed at {}",
-            summary(&first)
-        ));
+        second.add_note(&format!("passed {change}; before that it failed at {}", summary(&first)));
     }
     second.with_losses(&first.losses)
 }

@@ -1,8 +1,7 @@
-//! Turns a crash into a failure: a request that has broken one instance, and then breaks a fresh one on which nothing else runs.
+//! Turns a crash into a failure: a request that has broken one instance, and then breaks a fresh one on which nothing
+//! else runs.
 
-use lookback_cases::finding::{
-    Finding, Findings, Got, Harm, Kind, Place, StepId, StepKind, Wanted,
-};
+use lookback_cases::finding::{Finding, Findings, Got, Harm, Kind, Place, StepId, StepKind, Wanted};
 use lookback_cases::program::Program;
 use lookback_cases::run::{CaseResult, PROCESS_ENDED, TargetLost, Verdict};
 use lookback_client::{Request, Target as _, shortened};
@@ -15,8 +14,8 @@ use crate::{Engine, lock};
 /// A server may close the connection instead of reading a larger request to its end.
 const ORDINARY_BODY_BYTES_MAX: usize = 1 << 20;
 const REQUEST_CHARS_MAX: usize = 2_000;
-/// How many lines of the output are shown from its start, where a panic has its message, and as many from its end, where a
-/// traceback has it.
+/// How many lines of the output are shown from its start, where a panic has its message, and as many from its end,
+/// where a traceback has it.
 const OUTPUT_EDGE_LINES: usize = 3;
 
 /// Whether a program has no verdict because its process was broken.
@@ -26,7 +25,8 @@ pub(super) fn met_broken_service(result: &CaseResult) -> bool {
 }
 
 impl Engine {
-    /// The result of a program that may have had an outage. A failed restart is its own, but a crash may be the work of another.
+    /// The result of a program that may have had an outage. A failed restart is its own, but a crash may be the work of
+    /// another.
     pub(crate) fn with_outage(&self, result: CaseResult) -> CaseResult {
         let Some(failure) = result.trail.outage.clone() else {
             return result;
@@ -51,37 +51,18 @@ impl Engine {
     }
 
     /// Runs a program that has met a crash again, on a process on which nothing else has run.
-    pub(super) async fn isolate_crash(
-        &self,
-        program: &Program,
-        first: CaseResult,
-    ) -> Result<CaseResult, TargetLost> {
+    pub(super) async fn isolate_crash(&self, program: &Program, first: CaseResult) -> Result<CaseResult, TargetLost> {
         let lease = self.pool.lease_unused().await.ok();
-        let Some((lease, instance)) = lease.as_ref().and_then(|it| Some((it, it.instance()?)))
-        else {
+        let Some((lease, instance)) = lease.as_ref().and_then(|it| Some((it, it.instance()?))) else {
             return Ok(first);
         };
         instance.take_broken_requests();
         instance.avoid_keep_alive();
-        let second = self
-            .run_on(
-                lease,
-                program,
-                self.new_number(),
-                &self.options,
-                Recorded::Always,
-            )
-            .await?;
-        let of_request = self
-            .crash(instance)
-            .filter(|_| second.verdict == Verdict::Indeterminate);
+        let second = self.run_on(lease, program, self.new_number(), &self.options, Recorded::Always).await?;
+        let of_request = self.crash(instance).filter(|_| second.verdict == Verdict::Indeterminate);
         // A crash that comes by itself, or after a fault, breaks no request.
         let step = |it: &CaseResult| Some(it.trail.outage.as_ref()?.first()?.step.position.clone());
-        let repeated = second
-            .trail
-            .outage
-            .clone()
-            .filter(|_| step(&first) == step(&second));
+        let repeated = second.trail.outage.clone().filter(|_| step(&first) == step(&second));
         Ok(match of_request.or(repeated) {
             Some(failure) => failed(program, second, failure),
             None => second,
@@ -91,32 +72,20 @@ impl Engine {
     /// The failure, if the first request that broke on this instance is of an operation that has broken before.
     fn crash(&self, instance: &Instance) -> Option<Findings> {
         let broken = instance.take_broken_requests().into_iter().next()?;
-        let Request {
-            operation, body, ..
-        } = &broken.request;
+        let Request { operation, body, .. } = &broken.request;
         let has_broken_before = !lock(&self.broken_operations).insert(operation.clone());
         let has_crashed = instance.has_ended();
         if !has_broken_before || !(has_crashed || is_ordinary(&broken.request)) {
             return None;
         }
-        let step = StepId {
-            kind: StepKind::Crash(operation.clone()),
-            ..StepId::of_any_call("crash", operation)
-        };
+        let step = StepId { kind: StepKind::Crash(operation.clone()), ..StepId::of_any_call("crash", operation) };
         let body = shortened(&String::from_utf8_lossy(body), REQUEST_CHARS_MAX);
         let name = &instance.describe().name;
         let crash = Finding {
             step: step.clone(),
             request: Some(format!("{operation} {body}")),
-            response: Some(format!(
-                "none; {name} printed: {}",
-                output(instance, &broken)
-            )),
-            ..Finding::new(
-                Place::Status,
-                Wanted::words("a response"),
-                Got::NoResponse { has_crashed },
-            )
+            response: Some(format!("none; {name} printed: {}", output(instance, &broken))),
+            ..Finding::new(Place::Status, Wanted::words("a response"), Got::NoResponse { has_crashed })
         };
         // Otherwise the case would pass under `--tier data`.
         let end = Kind::EarlyEnd(Verdict::Indeterminate);
@@ -139,26 +108,17 @@ fn is_ordinary(request: &Request) -> bool {
 fn output(instance: &Instance, broken: &BrokenRequest) -> String {
     let output = instance.output_since(broken, OUTPUT_EDGE_LINES);
     let lines = Vec::from_iter(output.iter().map(|it| it.trim()));
-    if lines.is_empty() {
-        "nothing".to_owned()
-    } else {
-        lines.join(" | ")
-    }
+    if lines.is_empty() { "nothing".to_owned() } else { lines.join(" | ") }
 }
 
 fn failed(program: &Program, mut run: CaseResult, failure: Findings) -> CaseResult {
     run.trail.calls.fatal = failure.first().map(|it| it.operation().to_owned());
     match &program.unspecified {
-        // No response counts against a service in such a case. A crash does, and as a failure it can be listed in expectations.
+        // No response counts against a service in such a case. A crash does, and as a failure it can be listed in
+        // expectations.
         Some(why) if run.trail.outage.is_none() => CaseResult {
             verdict: Verdict::Unspecified,
-            reason: Some(
-                format!(
-                    "{why}; recorded at {}",
-                    lookback_cases::words::summary(&failure)
-                )
-                .into(),
-            ),
+            reason: Some(format!("{why}; recorded at {}", lookback_cases::words::summary(&failure)).into()),
             ..run
         },
         _ => run.failed(failure, None),

@@ -58,14 +58,10 @@ impl Explanation {
     /// What a report adds to a failure whose case may pass when the user repeats it.
     pub fn note(&self) -> Option<String> {
         match self {
-            Self::Sometimes => {
-                Some("it happens only sometimes: the same check passed in a second run".to_owned())
-            }
+            Self::Sometimes => Some("it happens only sometimes: the same check passed in a second run".to_owned()),
             Self::Beside(company) => {
                 let ids = Vec::from_iter(company.iter().map(|it| it.id.as_str())).join(", ");
-                Some(format!(
-                    "it happens only beside other work: the case passes alone, and fails with {ids}"
-                ))
+                Some(format!("it happens only beside other work: the case passes alone, and fails with {ids}"))
             }
             _ => None,
         }
@@ -91,11 +87,7 @@ impl Recheck {
             Some(made) => !made.has_findings && made.unchecked_keys.is_empty(),
             None => check.is_incidental() && run.trail.calls.is_complete,
         };
-        if has_passed {
-            Self::Passed
-        } else {
-            Self::NotMade
-        }
+        if has_passed { Self::Passed } else { Self::NotMade }
     }
 
     /// Of all checks that `first` has failed: passed if any has, and else failed if any has.
@@ -104,15 +96,13 @@ impl Recheck {
         let failed = findings.filter(|it| it.tier().is_some());
         let rechecks = Vec::from_iter(failed.map(|it: &Finding| Self::of(&CheckId::of(it), run)));
         let mut by_precedence = [Self::Passed, Self::Failed].into_iter();
-        by_precedence
-            .find(|it| rechecks.contains(it))
-            .unwrap_or(Self::NotMade)
+        by_precedence.find(|it| rechecks.contains(it)).unwrap_or(Self::NotMade)
     }
 }
 
 impl Engine {
-    /// Finds out when a program fails. `company` was there when it did, and `recheck` says what a run has made of the failed check.
-    /// Also returns the result of its run alone.
+    /// Finds out when a program fails. `company` was there when it did, and `recheck` says what a run has made of the
+    /// failed check. Also returns the result of its run alone.
     ///
     /// # Errors
     /// The service has become unreachable.
@@ -131,12 +121,10 @@ impl Engine {
             (_, Some(ClockDoubt::Open)) => Explanation::ClockInDoubt,
             (Recheck::Passed, Some(ClockDoubt::IsCause)) => Explanation::CausedByClock,
             (Recheck::NotMade, _) => Explanation::Unknown,
-            (Recheck::Passed, None) => {
-                match self.least_company(program, company, &recheck).await? {
-                    Some(needed) => Explanation::Beside(needed),
-                    None => Explanation::Sometimes,
-                }
-            }
+            (Recheck::Passed, None) => match self.least_company(program, company, &recheck).await? {
+                Some(needed) => Explanation::Beside(needed),
+                None => Explanation::Sometimes,
+            },
         };
         Ok((explanation, alone))
     }
@@ -167,7 +155,8 @@ impl Engine {
         Box::pin(self.run_on(&lease, program, number, &options, Recorded::Never)).await
     }
 
-    /// The fewest programs of `company` beside which a program fails that has passed alone. `None` if they make no difference.
+    /// The fewest programs of `company` beside which a program fails that has passed alone. `None` if they make no
+    /// difference.
     async fn least_company(
         &self,
         program: &Program,
@@ -175,10 +164,7 @@ impl Engine {
         recheck: &(impl Fn(&CaseResult) -> Recheck + Sync),
     ) -> Result<Option<Vec<Arc<Program>>>, TargetLost> {
         let mut needed = Vec::from_iter(company.iter().filter(|it| !self.waits_long(it)).cloned());
-        if needed.is_empty()
-            || self.waits_long(program)
-            || !self.fails_beside(program, &needed, recheck).await?
-        {
+        if needed.is_empty() || self.waits_long(program) || !self.fails_beside(program, &needed, recheck).await? {
             return Ok(None);
         }
         // Most often one is enough, and most often the latest.

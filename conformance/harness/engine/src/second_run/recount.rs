@@ -1,9 +1,10 @@
 //! Tells a known loss whose size varies by chance from one that has grown or is gone.
 //!
-//! Expectations hold one sample of such a loss. So a case that differs from them only in how much it loses runs again, and the
-//! difference counts if it is the same each time, or is far beyond the spread of the runs.
+//! Expectations hold one sample of such a loss. So a case that differs from them only in how much it loses runs again,
+//! and the difference counts if it is the same each time, or is far beyond the spread of the runs.
 //!
-//! It runs up to five more times, and passes as flaky if its loss varies and has grown by no more than twice the spread.
+//! It runs up to five more times, and passes as flaky if its loss varies and has grown by no more than twice the
+//! spread.
 
 use lookback_cases::expectations::changes::Change;
 use lookback_cases::expectations::{Criteria, Standing};
@@ -32,10 +33,7 @@ struct Deviation {
 /// `None` if the run differs from the expectations in any other way.
 fn deviation(criteria: &Criteria, run: &CaseResult) -> Option<Deviation> {
     let known = criteria.rules.known_differences(&run.id)?;
-    let data_count = known
-        .entries()
-        .filter(|it| it.tier == Some(Tier::Data))
-        .count();
+    let data_count = known.entries().filter(|it| it.tier == Some(Tier::Data)).count();
     let mut deviation = Deviation::default();
     let Some((_, changes)) = criteria.rules.compare_failure(run, criteria.tier_for(run)) else {
         deviation.gone_count = data_count;
@@ -47,9 +45,7 @@ fn deviation(criteria: &Criteria, run: &CaseResult) -> Option<Deviation> {
                 let counts = counts.filter(|it| it.before > 0)?;
                 let finding = run.failure.as_ref()?.0.get(position)?;
                 deviation.excess += counts.now.saturating_sub(counts.before);
-                deviation
-                    .items
-                    .extend(finding.items.iter().map(|it| it.checksum));
+                deviation.items.extend(finding.items.iter().map(|it| it.checksum));
             }
             Change::Gone { .. } => deviation.gone_count += 1,
         }
@@ -60,20 +56,12 @@ fn deviation(criteria: &Criteria, run: &CaseResult) -> Option<Deviation> {
 impl Engine {
     /// Marks the results that differ from their expectations only by chance, unless the run has failed anyway.
     pub(crate) async fn recount(&self, all: &mut [Ended<'_>]) -> Result<(), TargetLost> {
-        let Some(criteria) = self
-            .policy
-            .expectations
-            .as_ref()
-            .filter(|_| self.policy.repeats_often)
-        else {
+        let Some(criteria) = self.policy.expectations.as_ref().filter(|_| self.policy.repeats_often) else {
             return Ok(());
         };
         let mut unexpected = Vec::from_iter(all);
         unexpected.retain(|it| criteria.standing_of(&it.run.result) == Standing::Unexpected);
-        if unexpected
-            .iter()
-            .any(|it| deviation(criteria, &it.run.result).is_none())
-        {
+        if unexpected.iter().any(|it| deviation(criteria, &it.run.result).is_none()) {
             return Ok(());
         }
         unexpected.sort_by(|one, other| one.run.result.took_s.total_cmp(&other.run.result.took_s));
@@ -96,9 +84,7 @@ impl Engine {
 /// Whether the runs of one case differ from the expectations only by chance.
 fn varies_by_chance(criteria: &Criteria, runs: &[CaseResult]) -> bool {
     let deviations = runs.iter().map(|it| deviation(criteria, it));
-    deviations
-        .collect::<Option<Vec<_>>>()
-        .is_some_and(|it| are_of_chance(&it))
+    deviations.collect::<Option<Vec<_>>>().is_some_and(|it| are_of_chance(&it))
 }
 
 fn are_of_chance(deviations: &[Deviation]) -> bool {
@@ -114,29 +100,17 @@ mod tests {
 
     #[test]
     fn a_loss_counts_if_it_is_steady_or_far_beyond_its_spread() {
-        for (excesses, is_of_chance) in [
-            ([1, 1, 1], false),
-            ([2, 0, 3], true),
-            ([4, 6, 9], true),
-            ([44, 50, 53], false),
-        ] {
-            let deviations = excesses.map(|excess| Deviation {
-                excess,
-                ..Deviation::default()
-            });
+        for (excesses, is_of_chance) in
+            [([1, 1, 1], false), ([2, 0, 3], true), ([4, 6, 9], true), ([44, 50, 53], false)]
+        {
+            let deviations = excesses.map(|excess| Deviation { excess, ..Deviation::default() });
             assert_eq!(are_of_chance(&deviations), is_of_chance, "{excesses:?}");
         }
     }
 
     #[test]
     fn one_more_item_counts_even_if_it_is_another_each_time() {
-        let deviations = |excess| {
-            [7, 8].map(|item| Deviation {
-                excess,
-                items: vec![item],
-                gone_count: 0,
-            })
-        };
+        let deviations = |excess| [7, 8].map(|item| Deviation { excess, items: vec![item], gone_count: 0 });
         assert!(!are_of_chance(&deviations(1)));
         assert!(are_of_chance(&deviations(0)));
     }

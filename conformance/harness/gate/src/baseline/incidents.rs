@@ -4,8 +4,8 @@ use lookback_reporting::incidents::{Excuse, Group, Incident, IncidentKind, Incid
 
 use super::{BaselineStanding, Entry};
 
-/// Gives incidents that stand [beside](Incidents::beside) a baseline their final excuses. `tried` has the standing and the evidence
-/// of each that was a suspect of the trial.
+/// Gives incidents that stand [beside](Incidents::beside) a baseline their final excuses. `tried` has the standing and
+/// the evidence of each that was a suspect of the trial.
 pub fn after_trial(
     mut incidents: Incidents,
     tried: impl Fn(&Incident) -> Option<(BaselineStanding, String)>,
@@ -47,10 +47,7 @@ mod tests {
 
     fn of_kinds(kinds: &[IncidentKind]) -> Incidents {
         let incident = |kind: &IncidentKind| Incident::new(*kind, format!("{kind:?}"));
-        serde_json::from_value(serde_json::json!(Vec::from_iter(
-            kinds.iter().map(incident)
-        )))
-        .unwrap()
+        serde_json::from_value(serde_json::json!(Vec::from_iter(kinds.iter().map(incident)))).unwrap()
     }
 
     /// The evidence of a run that would pass without these incidents.

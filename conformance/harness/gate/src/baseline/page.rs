@@ -6,8 +6,7 @@ use maud::{Html, html};
 use super::{BaselineStanding, Comparison, Entry};
 use crate::actions::SUMMARY_BYTES_MAX;
 
-const NOTES_PASS: &str =
-    "These changes do no harm, or their evidence is weak. They fail only with --strict.";
+const NOTES_PASS: &str = "These changes do no harm, or their evidence is weak. They fail only with --strict.";
 
 impl Entry {
     fn markup(&self) -> Html {
@@ -60,11 +59,7 @@ impl Comparison {
 
     /// The verdict and the entries, as the first part of a page.
     pub fn section(&self) -> Html {
-        let class = if self.exit_status() == 0 {
-            "good"
-        } else {
-            "bad"
-        };
+        let class = if self.exit_status() == 0 { "good" } else { "bad" };
         html! {
             section.against {
                 h1 class=(class) { (self.conclusion()) }

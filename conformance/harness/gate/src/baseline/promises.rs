@@ -60,9 +60,8 @@ impl Comparison {
         let [baseline, change] = self.column_headings();
         let answers = rows.iter().map(|it| &it.baseline.answer).chain([&baseline]);
         let width = answers.map(|it| it.chars().count()).max().unwrap_or(0);
-        let line = |promise: &str, before: &str, now: &str| {
-            format!("  {promise:promise_width$}  {before:width$}  {now}\n")
-        };
+        let line =
+            |promise: &str, before: &str, now: &str| format!("  {promise:promise_width$}  {before:width$}  {now}\n");
         let mut text = line("", &baseline, &change);
         for row in rows {
             text += &line(&row.promise, &row.baseline.answer, &row.change.answer);

@@ -7,11 +7,12 @@
 //! | what only follows from other items: a cursor, or an item that a recovery has passed on as it got it | the baseline has it right, and the change still has all the baseline's wrong items |
 //! | any other field, and whether a request is rejected | the baseline has it right, and the change has not |
 //!
-//! A loss is never paid for by a repair, whether it is that of an item, an attribute or an element. No row pays for another. What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right
-//! about its attributes, and one that accepts an invalid request is not right about the message.
+//! A loss is never paid for by a repair, whether it is that of an item, an attribute or an element. No row pays for
+//! another. What is wrong as a whole is wrong in every place below it: a build that lacks an item is not right about
+//! its attributes, and one that accepts an invalid request is not right about the message.
 //!
-//! The wrong items of a broken recovery are counted only if both builds have given it the same source. A restore that includes later
-//! writes has more of them once its source no longer loses those writes.
+//! The wrong items of a broken recovery are counted only if both builds have given it the same source. A restore that
+//! includes later writes has more of them once its source no longer loses those writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,8 +30,8 @@ pub enum BaselineRow {
         damage: Damage,
     },
     ResultSet,
-    /// It follows from other items, and is no defect of its own check. A build with wrong items may have it right by luck, so their repair
-    /// may uncover it.
+    /// It follows from other items, and is no defect of its own check. A build with wrong items may have it right by
+    /// luck, so their repair may uncover it.
     Derived,
     Field,
 }
@@ -116,28 +117,22 @@ impl<T: Copy + Ord, D> Checked<T, D> {
         }
     }
 
-    /// The same result for a comparison in which neither side is the baseline. Each wrong place gets its `symptom` as a last part, and
-    /// counts as a loss. So whatever only one result has is worse, and neither another defect nor a repair pays for it.
+    /// The same result for a comparison in which neither side is the baseline. Each wrong place gets its `symptom` as a
+    /// last part, and counts as a loss. So whatever only one result has is worse, and neither another defect nor a
+    /// repair pays for it.
     #[must_use]
     pub fn by_symptoms(self, symptom: impl Fn(&D) -> String) -> Self {
         let wrong = self.wrong.into_iter().map(|(mut address, place)| {
             // The mark keeps a symptom from being taken for the name of a part.
             address.push(format!("\0{}", symptom(&place.defect)));
-            let row = BaselineRow::Item {
-                depth: address.len(),
-                damage: Damage::Changed,
-            };
+            let row = BaselineRow::Item { depth: address.len(), damage: Damage::Changed };
             (address, WrongPlace { row, ..place })
         });
-        Self {
-            wrong: wrong.collect(),
-            unchecked: self.unchecked,
-            ..Self::RIGHT
-        }
+        Self { wrong: wrong.collect(), unchecked: self.unchecked, ..Self::RIGHT }
     }
 
-    /// What only `other` gets wrong in the place of this result's `defect`, in a part of it, or in its whole. Both results are
-    /// [by symptoms](Self::by_symptoms).
+    /// What only `other` gets wrong in the place of this result's `defect`, in a part of it, or in its whole. Both
+    /// results are [by symptoms](Self::by_symptoms).
     pub fn rival_in<'a>(&self, other: &'a Self, defect: &D) -> Option<&'a D> {
         let mut own = self.wrong.iter();
         let (address, _) = own.find(|(_, it)| std::ptr::eq(&raw const it.defect, defect))?;
@@ -195,15 +190,8 @@ impl<T: Copy + Ord, D> Checked<T, D> {
 
     /// What it gets wrong and `other` does not, in `tier` or a more severe one: whether that is `Worse`, `Different` or
     /// `NewlyVisible`, its most severe tier, and its defects in that order.
-    pub fn beside<'a>(
-        &'a self,
-        other: Option<&'a Self>,
-        tier: T,
-    ) -> Option<(BaselineStanding, T, Vec<&'a D>)> {
-        let scale = Scale {
-            results: other.into_iter().chain([self]).collect(),
-            tier,
-        };
+    pub fn beside<'a>(&'a self, other: Option<&'a Self>, tier: T) -> Option<(BaselineStanding, T, Vec<&'a D>)> {
+        let scale = Scale { results: other.into_iter().chain([self]).collect(), tier };
         let regressions = other.into_iter().flat_map(|it| scale.regressions(self, it));
         let mut worse = Vec::from_iter(regressions.flat_map(|(_, places)| places));
         let mut seen = BTreeSet::new();
@@ -231,17 +219,12 @@ impl<T: Copy + Ord, D> Checked<T, D> {
 
     /// How bad a repetition is beyond `baseline`, in the respect in which `suspect` is worse than that.
     pub fn badness_beyond(&self, [baseline, suspect]: [&Self; 2], tier: T) -> Badness {
-        let mut scale = Scale {
-            results: vec![baseline, suspect],
-            tier,
-        };
-        let Some((respect, places)) = scale.regressions(suspect, baseline).into_iter().next()
-        else {
+        let mut scale = Scale { results: vec![baseline, suspect], tier };
+        let Some((respect, places)) = scale.regressions(suspect, baseline).into_iter().next() else {
             return Badness::NONE;
         };
         scale.results.push(self);
-        let [own, first] =
-            [self, baseline].map(|it| scale.badness([it, baseline], respect, &places));
+        let [own, first] = [self, baseline].map(|it| scale.badness([it, baseline], respect, &places));
         own.beyond(first)
     }
 }
@@ -259,19 +242,13 @@ struct Scale<'a, T, D> {
 impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
     fn places(&self, result: &'a Checked<T, D>) -> impl Iterator<Item = ComparedPlace<'a, T, D>> {
         result.wrong.iter().filter(|(address, wrong)| {
-            let has_skipped =
-                |it: &&Checked<T, D>| wholes(address).any(|whole| it.unchecked.contains(whole));
+            let has_skipped = |it: &&Checked<T, D>| wholes(address).any(|whole| it.unchecked.contains(whole));
             wrong.tier <= self.tier && !self.results.iter().any(has_skipped)
         })
     }
 
-    fn places_of_items(
-        &self,
-        result: &'a Checked<T, D>,
-    ) -> impl Iterator<Item = ComparedPlace<'a, T, D>> {
-        self.places(result).filter(|(_, wrong)| {
-            matches!(wrong.row, BaselineRow::Item { .. } | BaselineRow::ResultSet)
-        })
+    fn places_of_items(&self, result: &'a Checked<T, D>) -> impl Iterator<Item = ComparedPlace<'a, T, D>> {
+        self.places(result).filter(|(_, wrong)| matches!(wrong.row, BaselineRow::Item { .. } | BaselineRow::ResultSet))
     }
 
     fn is_wrong_at(&self, result: &Checked<T, D>, address: &[String]) -> bool {
@@ -290,10 +267,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
                 let of_other = other.wrong.get(address);
                 !self.is_wrong_at(other, whole) && !of_other.is_some_and(|it| may_lack(it.row))
             }
-            BaselineRow::Item {
-                damage: Damage::Changed,
-                ..
-            } => !self.is_wrong_at(other, address),
+            BaselineRow::Item { damage: Damage::Changed, .. } => !self.is_wrong_at(other, address),
             _ => false,
         }
     }
@@ -310,8 +284,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
         match respect {
             Respect::Losses => {
                 let recurring = suspected.iter().filter(|(address, wrong)| {
-                    self.is_lost_beside(other, address, wrong.row)
-                        && !self.is_lost_beside(result, address, wrong.row)
+                    self.is_lost_beside(other, address, wrong.row) && !self.is_lost_beside(result, address, wrong.row)
                 });
                 let own = self.places(result);
                 let own = own.filter(|(address, it)| self.is_lost_beside(other, address, it.row));
@@ -325,51 +298,33 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
                 });
                 Badness([BTreeSet::from_iter(items).len(), places.len(), 0])
             }
-            Respect::ResultSet => Badness::of(
-                self.is_wrong_at(result, &[]) || self.places_of_items(result).next().is_some(),
-            ),
-            Respect::Fields => {
-                Badness::of_count(suspected.iter().copied().filter(is_wrong).count())
+            Respect::ResultSet => {
+                Badness::of(self.is_wrong_at(result, &[]) || self.places_of_items(result).next().is_some())
             }
+            Respect::Fields => Badness::of_count(suspected.iter().copied().filter(is_wrong).count()),
         }
     }
 
     /// Each respect in which `own` is worse than `other`, with the places that make it so.
-    fn regressions(
-        &self,
-        own: &'a Checked<T, D>,
-        other: &'a Checked<T, D>,
-    ) -> Vec<Regression<'a, T, D>> {
-        let has_repair = self
-            .places(other)
-            .any(|(address, it)| it.row != BaselineRow::Field && own.at(address).is_none());
-        let has_wrong_set = self
-            .places(other)
-            .any(|(_, it)| it.row == BaselineRow::ResultSet);
+    fn regressions(&self, own: &'a Checked<T, D>, other: &'a Checked<T, D>) -> Vec<Regression<'a, T, D>> {
+        let has_repair =
+            self.places(other).any(|(address, it)| it.row != BaselineRow::Field && own.at(address).is_none());
+        let has_wrong_set = self.places(other).any(|(_, it)| it.row == BaselineRow::ResultSet);
         let has_repaired_source = self.places(other).any(|(address, it)| {
-            it.row == BaselineRow::Derived
-                && own.wrong.get(address).is_none_or(|own| own.row != it.row)
+            it.row == BaselineRow::Derived && own.wrong.get(address).is_none_or(|own| own.row != it.row)
         });
         let was_broken = self.places_of_items(other).next().is_some();
-        let is_regression =
-            |respect, (address, wrong): &ComparedPlace<'a, T, D>| match (respect, wrong.row) {
-                (Respect::Losses, row) => self.is_lost_beside(other, address, row),
-                _ if self.is_wrong_at(other, address) => false,
-                (Respect::WrongItems, BaselineRow::Item { .. }) => {
-                    !(was_broken && has_repaired_source)
-                }
-                (Respect::ResultSet, BaselineRow::ResultSet) => true,
-                (Respect::Fields, BaselineRow::Derived) => !has_repair,
-                // An error in place of a wrong result set loses nothing that was right.
-                (Respect::Fields, BaselineRow::Field) => !(address.is_empty() && has_wrong_set),
-                _ => false,
-            };
-        let respects = [
-            Respect::Losses,
-            Respect::WrongItems,
-            Respect::ResultSet,
-            Respect::Fields,
-        ];
+        let is_regression = |respect, (address, wrong): &ComparedPlace<'a, T, D>| match (respect, wrong.row) {
+            (Respect::Losses, row) => self.is_lost_beside(other, address, row),
+            _ if self.is_wrong_at(other, address) => false,
+            (Respect::WrongItems, BaselineRow::Item { .. }) => !(was_broken && has_repaired_source),
+            (Respect::ResultSet, BaselineRow::ResultSet) => true,
+            (Respect::Fields, BaselineRow::Derived) => !has_repair,
+            // An error in place of a wrong result set loses nothing that was right.
+            (Respect::Fields, BaselineRow::Field) => !(address.is_empty() && has_wrong_set),
+            _ => false,
+        };
+        let respects = [Respect::Losses, Respect::WrongItems, Respect::ResultSet, Respect::Fields];
         let regressions = respects.into_iter().filter_map(|respect| {
             let places = Vec::from_iter(self.places(own).filter(|it| is_regression(respect, it)));
             let badness = |it| self.badness([it, other], respect, &places);
@@ -381,13 +336,7 @@ impl<'a, T: Copy + Ord, D> Scale<'a, T, D> {
 
 impl BaselineRow {
     fn is_missing(self) -> bool {
-        matches!(
-            self,
-            Self::Item {
-                damage: Damage::Missing,
-                ..
-            }
-        )
+        matches!(self, Self::Item { damage: Damage::Missing, .. })
     }
 }
 

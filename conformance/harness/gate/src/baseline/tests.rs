@@ -11,12 +11,8 @@ fn comparison(standings: &[BaselineStanding]) -> Comparison {
         cases: vec!["a".to_owned()],
         ..Entry::new(*standing, format!("cause {standing:?}")).with("case", "a")
     };
-    Comparison {
-        extent: "3 cases".to_owned(),
-        entries: standings.iter().map(entry).collect(),
-        ..Comparison::default()
-    }
-    .resting_on(evidence_of_stored())
+    Comparison { extent: "3 cases".to_owned(), entries: standings.iter().map(entry).collect(), ..Comparison::default() }
+        .resting_on(evidence_of_stored())
 }
 
 #[test]
@@ -25,10 +21,7 @@ fn only_what_is_worse_or_undecided_keeps_the_gate_from_passing() {
     assert_eq!(Comparison::default().exit_status(), 3);
     for (standings, status) in [
         (&[][..], 0),
-        (
-            &[Accepted, Better, Different, Unsteady, NewlyVisible, LeftOut],
-            0,
-        ),
+        (&[Accepted, Better, Different, Unsteady, NewlyVisible, LeftOut], 0),
         (&[Unsteady, Undecided], 3),
         (&[Undecided, Worse], 1),
     ] {
@@ -40,11 +33,7 @@ fn only_what_is_worse_or_undecided_keeps_the_gate_from_passing() {
 fn every_report_begins_with_what_got_worse() {
     let comparison = comparison(&[BaselineStanding::Unsteady, BaselineStanding::Worse]);
     let junit = junit::render("check", 0.0, comparison.tests("check"), (1, "")).unwrap();
-    let others = [
-        comparison.text(None),
-        comparison.section().into_string(),
-        comparison.summary("check"),
-    ];
+    let others = [comparison.text(None), comparison.section().into_string(), comparison.summary("check")];
     for report in others.iter().chain([&junit]) {
         let [worse, flaky] = ["cause Worse", "cause Unsteady"].map(|it| report.find(it).unwrap());
         assert!(worse < flaky, "{report}");
@@ -57,10 +46,7 @@ fn every_report_begins_with_what_got_worse() {
 
 #[test]
 fn the_reds_come_between_the_balance_and_the_changed_rows() {
-    let standings = [
-        [BaselineStanding::Worse; 30].as_slice(),
-        &[BaselineStanding::Accepted, BaselineStanding::Better],
-    ];
+    let standings = [[BaselineStanding::Worse; 30].as_slice(), &[BaselineStanding::Accepted, BaselineStanding::Better]];
     let comparison = Comparison {
         changed_rows: vec![ChangedRow {
             path: "import".to_owned(),
@@ -69,26 +55,11 @@ fn the_reds_come_between_the_balance_and_the_changed_rows() {
         }],
         ..comparison(&standings.concat())
     };
-    for report in [
-        comparison.text(None),
-        comparison.section().into_string(),
-        comparison.summary("check"),
-    ] {
-        let parts = [
-            "30 worse, 1 better than the baseline; 1 accepted",
-            "got worse",
-            "right data",
-        ];
-        assert!(
-            parts.map(|it| report.find(it).unwrap()).is_sorted(),
-            "{report}"
-        );
+    for report in [comparison.text(None), comparison.section().into_string(), comparison.summary("check")] {
+        let parts = ["30 worse, 1 better than the baseline; 1 accepted", "got worse", "right data"];
+        assert!(parts.map(|it| report.find(it).unwrap()).is_sorted(), "{report}");
         // The terminal has three stories and ten lines.
-        let count_min = if report.contains("and 18 more") {
-            13
-        } else {
-            31
-        };
+        let count_min = if report.contains("and 18 more") { 13 } else { 31 };
         assert!(report.matches("--case a").count() >= count_min, "{report}");
     }
 }

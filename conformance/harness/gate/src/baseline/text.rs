@@ -74,7 +74,8 @@ impl Entry {
 }
 
 impl Comparison {
-    /// The balance, the promises, the stories of the failing entries, the paths that have changed, and a line for each other entry.
+    /// The balance, the promises, the stories of the failing entries, the paths that have changed, and a line for each
+    /// other entry.
     pub fn text(&self, columns: Option<usize>) -> String {
         let mut text = format!("{}\n", self.conclusion());
         if let Some(deciders) = &self.decided_by {
@@ -100,11 +101,7 @@ impl Comparison {
         }
         let mut lines = Lines::new(0, 14, columns);
         let more = |count: usize| format!("and {count} more, which --html shows");
-        let entries_max = if self.is_verbose {
-            usize::MAX
-        } else {
-            ENTRIES_MAX
-        };
+        let entries_max = if self.is_verbose { usize::MAX } else { ENTRIES_MAX };
         let passing = self.passing();
         for (standing, entries) in passing.filter(|(it, _)| *it != BaselineStanding::Note) {
             for entry in entries.iter().take(entries_max) {
@@ -116,10 +113,7 @@ impl Comparison {
                 }
                 // It passes, but this place was right before.
                 if let (BaselineStanding::Different, Some(sides)) = (standing, &entry.sides) {
-                    lines.line(
-                        "",
-                        &format!("expected {}, now {}", sides.expected, sides.change),
-                    );
+                    lines.line("", &format!("expected {}, now {}", sides.expected, sides.change));
                 }
             }
             if let Some(count @ 1..) = entries.len().checked_sub(entries_max) {
@@ -128,11 +122,7 @@ impl Comparison {
         }
         if !notes.is_empty() {
             let changes = counted(notes.len(), "change");
-            let advice = if self.is_verbose {
-                ""
-            } else {
-                ": see --verbose"
-            };
+            let advice = if self.is_verbose { "" } else { ": see --verbose" };
             let line = format!("{changes} without harm, for which only --strict fails{advice}");
             lines.line("notes", &line);
         }

@@ -1,17 +1,18 @@
 //! The trial that `check`, `explore` and `soak` share: what to repeat, and what follows from it. It sends nothing.
 //!
-//! A *turn* runs suspects again on both builds, each in a new process if Lookback starts them. A suspect is first repeated alone.
-//! It is acquitted once the baseline does worse than the change. If it neither recurs often enough nor shows on the baseline, the
-//! whole run is repeated, because some defects need the work before them.
+//! A *turn* runs suspects again on both builds, each in a new process if Lookback starts them. A suspect is first
+//! repeated alone. It is acquitted once the baseline does worse than the change. If it neither recurs often enough nor
+//! shows on the baseline, the whole run is repeated, because some defects need the work before them.
 //!
-//! One proven suspect settles the exit status, so only one is repeated that often at a time. The others are then listed with it
-//! if they recur twice in a row. Of those that recur only at times, the quickest go first, and the rest wait.
+//! One proven suspect settles the exit status, so only one is repeated that often at a time. The others are then listed
+//! with it if they recur twice in a row. Of those that recur only at times, the quickest go first, and the rest wait.
 //!
 //! # The risk
 //!
-//! The `k`th suspect gets `1 / (k (k + 1))` of the risk, and these shares add up to less than 1. So if the runs of both builds
-//! are independent and alike, a trial ends with `Worse` less than once in 1,000 times, however many suspects it has. In a trial
-//! that is red anyway, a result that is wrong by chance on both builds is listed too in at most 1 of 64.
+//! The `k`th suspect gets `1 / (k (k + 1))` of the risk, and these shares add up to less than 1. So if the runs of both
+//! builds are independent and alike, a trial ends with `Worse` less than once in 1,000 times, however many suspects it
+//! has. In a trial that is red anyway, a result that is wrong by chance on both builds is listed too in at most 1
+//! of 64.
 
 use std::collections::BTreeMap;
 
@@ -25,8 +26,8 @@ const LISTING_TURNS: usize = 2;
 /// How many turns a suspect gets for each time that it has shown.
 const TURNS_PER_SIGHTING: usize = 4;
 const TURNS_PER_GRAVE_SIGHTING: usize = 8;
-/// How many suspects that recur only at times are repeated at once. Each needs dozens of turns, and a turn lasts as long as its
-/// slowest suspect.
+/// How many suspects that recur only at times are repeated at once. Each needs dozens of turns, and a turn lasts as
+/// long as its slowest suspect.
 const INTERMITTENT_MAX: usize = 3;
 const TURNS_MAX: usize = 60;
 
@@ -105,11 +106,7 @@ pub struct Trial<K> {
 
 impl<K> Default for Trial<K> {
     fn default() -> Self {
-        Self {
-            suspects: BTreeMap::new(),
-            counts: BTreeMap::new(),
-            settled: None,
-        }
+        Self { suspects: BTreeMap::new(), counts: BTreeMap::new(), settled: None }
     }
 }
 
@@ -119,24 +116,17 @@ impl<K: Ord + Clone> Trial<K> {
         self.suspects.entry(key).or_insert_with(|| {
             let count = self.counts.entry(scope).or_default();
             *count += 1;
-            Suspect {
-                charge,
-                scope,
-                rank: *count,
-                turns: Turns::default(),
-                standing: None,
-            }
+            Suspect { charge, scope, rank: *count, turns: Turns::default(), standing: None }
         });
     }
 
-    /// The next turns, which may run side by side, at most `count_max`. None is left once every suspect has its standing, or
-    /// waits for a repetition of a whole run that `has_ended` not yet.
+    /// The next turns, which may run side by side, at most `count_max`. None is left once every suspect has its
+    /// standing, or waits for a repetition of a whole run that `has_ended` not yet.
     pub fn next_turns(&self, count_max: usize, has_ended: bool) -> Vec<Turn<K>> {
         let mut open = Vec::from_iter(self.suspects.iter());
         open.retain(|(_, it)| self.standing_of(it).is_none());
         open.sort_by_key(|(_, it)| it.rank);
-        let (whole, mut alone): (Vec<_>, Vec<_>) =
-            (open.into_iter()).partition(|(_, it)| it.scope == Scope::WholeRun);
+        let (whole, mut alone): (Vec<_>, Vec<_>) = (open.into_iter()).partition(|(_, it)| it.scope == Scope::WholeRun);
         let mut intermittent_count = 0;
         alone.retain(|(_, it)| {
             let is_intermittent = it.turns.worse > 0 && !it.turns.is_steady();
@@ -146,13 +136,8 @@ impl<K: Ord + Clone> Trial<K> {
         // Such a suspect is likely to make the whole run needless, or to join it.
         let comes_first = |it: &Suspect| it.turns.worse == 0 || it.turns.wrong_on_baseline == 0;
         // A defect may be the reason why a verdict is missing.
-        let has_defect = |suspects: &[(&K, &Suspect)]| {
-            suspects
-                .iter()
-                .any(|(_, it)| it.charge != Charge::NoVerdict)
-        };
-        let can_wait = alone.iter().any(|(_, it)| comes_first(it))
-            || (has_defect(&alone) && !has_defect(&whole));
+        let has_defect = |suspects: &[(&K, &Suspect)]| suspects.iter().any(|(_, it)| it.charge != Charge::NoVerdict);
+        let can_wait = alone.iter().any(|(_, it)| comes_first(it)) || (has_defect(&alone) && !has_defect(&whole));
         if has_ended && !whole.is_empty() && !can_wait {
             return vec![Turn {
                 scope: Scope::WholeRun,
@@ -160,28 +145,21 @@ impl<K: Ord + Clone> Trial<K> {
             }];
         }
         let mut steady = alone.iter().filter(|(_, it)| it.turns.is_steady());
-        let lead = steady
-            .find(|(_, it)| !self.is_settled(it))
-            .map(|(key, _)| *key);
+        let lead = steady.find(|(_, it)| !self.is_settled(it)).map(|(key, _)| *key);
         let wanted_count = |key: &K, it: &Suspect| match it.turns.is_steady() {
             true if Some(key) == lead => Turns::steady_count_for(it.risk()) - it.turns.worse,
             true => LISTING_TURNS.saturating_sub(it.turns.worse),
             false => LISTING_TURNS,
         };
         let turns = (0..count_max).map(|number| {
-            let wanted = alone
-                .iter()
-                .filter(|(key, it)| number < wanted_count(key, it));
-            Turn {
-                scope: Scope::Alone,
-                suspects: wanted.map(|(key, _)| (*key).clone()).collect(),
-            }
+            let wanted = alone.iter().filter(|(key, it)| number < wanted_count(key, it));
+            Turn { scope: Scope::Alone, suspects: wanted.map(|(key, _)| (*key).clone()).collect() }
         });
         turns.take_while(|it| !it.suspects.is_empty()).collect()
     }
 
-    /// Notes a suspect's turn: how bad the baseline and the change were, each [beyond](Badness::beyond) the baseline's first run.
-    /// `None` if one of them was not judged.
+    /// Notes a suspect's turn: how bad the baseline and the change were, each [beyond](Badness::beyond) the baseline's
+    /// first run. `None` if one of them was not judged.
     pub fn note(&mut self, key: &K, scope: Scope, pair: Option<[Badness; 2]>) {
         let Some(suspect) = self.suspects.get_mut(key) else {
             return;

@@ -55,13 +55,15 @@ impl Turns {
         self.worse == self.judged && self.wrong_on_baseline == 0
     }
 
-    /// How many turns prove a steady suspect. Between equal builds, such a turn has a probability of `p (1 - p)`, at most 1/4.
+    /// How many turns prove a steady suspect. Between equal builds, such a turn has a probability of `p (1 - p)`, at
+    /// most 1/4.
     pub fn steady_count_for(risk: f64) -> usize {
         (1.5 / risk).log(4.0).ceil() as usize
     }
 
-    /// Whether equal builds get this far with a probability of at most `risk`, however often one looks. Two thirds of it go to
-    /// steady suspects. The rest goes to a sign test: a turn in which equal builds differ favours either with 1/2.
+    /// Whether equal builds get this far with a probability of at most `risk`, however often one looks. Two thirds of
+    /// it go to steady suspects. The rest goes to a sign test: a turn in which equal builds differ favours either with
+    /// 1/2.
     pub fn are_proof(&self, risk: f64) -> bool {
         (self.is_steady() && self.worse >= Self::steady_count_for(risk))
             || (self.better == 0 && self.worse as f64 >= (3.0 / risk).log2())

@@ -7,24 +7,17 @@ pub struct Path {
     pub name: &'static str,
     /// What `--lacks` calls it.
     pub feature: &'static str,
-    /// A service that refuses one of these does not offer the path. If it refuses another, Lookback only cannot judge it.
+    /// A service that refuses one of these does not offer the path. If it refuses another, Lookback only cannot judge
+    /// it.
     pub operations: &'static [&'static str],
 }
 
-pub const BACKUP: Path = Path {
-    name: "backup",
-    feature: "backups",
-    operations: &["CreateBackup", "RestoreTableFromBackup"],
-};
+pub const BACKUP: Path =
+    Path { name: "backup", feature: "backups", operations: &["CreateBackup", "RestoreTableFromBackup"] };
 pub const SYSTEM_BACKUP: Path = Path {
     name: "SYSTEM backup",
     feature: "system-backups",
-    operations: &[
-        "CreateBackup",
-        "ListBackups",
-        "RestoreTableFromBackup",
-        "UpdateContinuousBackups",
-    ],
+    operations: &["CreateBackup", "ListBackups", "RestoreTableFromBackup", "UpdateContinuousBackups"],
 };
 pub const POINT_IN_TIME: Path = Path {
     name: "point in time",
@@ -36,26 +29,16 @@ pub const EXPORT: Path = Path {
     feature: "exports",
     operations: &["ExportTableToPointInTime", "UpdateContinuousBackups"],
 };
-pub const INCREMENTAL_EXPORT: Path = Path {
-    name: "incremental export",
-    feature: "incremental-exports",
-    ..EXPORT
-};
-pub const IMPORT: Path = Path {
-    name: "import",
-    feature: "imports",
-    operations: &["ImportTable"],
-};
+pub const INCREMENTAL_EXPORT: Path = Path { name: "incremental export", feature: "incremental-exports", ..EXPORT };
+pub const IMPORT: Path = Path { name: "import", feature: "imports", operations: &["ImportTable"] };
 
 impl Path {
     /// Its coverage if a try has ended because the service does not implement `operation`.
     pub fn without(self, operation: &str) -> Coverage {
         match self.operations.contains(&operation) {
             true => Coverage::NotOffered,
-            false => self.missing(
-                format!("its test needs {operation}, which the service does not implement"),
-                "implement that",
-            ),
+            false => self
+                .missing(format!("its test needs {operation}, which the service does not implement"), "implement that"),
         }
     }
 

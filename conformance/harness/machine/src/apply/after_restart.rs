@@ -1,8 +1,9 @@
-//! Appends the steps that look at a service after a restart: what was made is still there, and what was deleted is still gone.
+//! Appends the steps that look at a service after a restart: what was made is still there, and what was deleted is
+//! still gone.
 //!
-//! The step of a restart can compare descriptions before and after, but only if it lets them settle first, which gives a service time to
-//! store them. The steps here compare with the expected state instead, so they also follow a restart that comes at once. `draw::aim`
-//! calls them, and then compares the items of all tables.
+//! The step of a restart can compare descriptions before and after, but only if it lets them settle first, which gives
+//! a service time to store them. The steps here compare with the expected state instead, so they also follow a restart
+//! that comes at once. `draw::aim` calls them, and then compares the items of all tables.
 
 use lookback_cases::case::Expectation;
 use serde_json::json;
@@ -66,10 +67,7 @@ impl Machine {
         for number in deleted.into_iter().rev().take(LATEST_COUNT) {
             // The catalogue checks when a service may report which of the two.
             let is_gone = Expectation {
-                any_of: vec![
-                    error("BackupNotFoundException"),
-                    with_backup_status(json!("DELETED")),
-                ],
+                any_of: vec![error("BackupNotFoundException"), with_backup_status(json!("DELETED"))],
                 ..Expectation::default()
             };
             self.send(call_on_backup(Api::DescribeBackup, number).expect(is_gone));

@@ -1,7 +1,8 @@
-//! Appends the steps that look for a backup: one that exists has to be found, and a SYSTEM backup that has expired must not be. Called
-//! from `Machine::apply`.
+//! Appends the steps that look for a backup: one that exists has to be found, and a SYSTEM backup that has expired must
+//! not be. Called from `Machine::apply`.
 //!
-//! A service may forget a backup, or remove an expired one, in only some of its operations. So each lookup is an operation of its own.
+//! A service may forget a backup, or remove an expired one, in only some of its operations. So each lookup is an
+//! operation of its own.
 
 use lookback_cases::case::Expectation;
 use serde_json::json;
@@ -34,23 +35,14 @@ impl Machine {
                 any_of: vec![status(400), with_backup_status(json!("DELETED"))],
                 ..Expectation::default()
             })),
-            Lookup::List {
-                names_table,
-                has_limit,
-            } => self.list_backups_like(number, names_table, has_limit),
+            Lookup::List { names_table, has_limit } => self.list_backups_like(number, names_table, has_limit),
             Lookup::Restore if exists => {
-                self.restore(
-                    RestoreSource::Backup(number),
-                    None,
-                    &Overrides::default(),
-                    None,
-                );
+                self.restore(RestoreSource::Backup(number), None, &Overrides::default(), None);
                 self.await_jobs();
             }
             Lookup::Restore => {
                 let target = self.target_name(None);
-                let input =
-                    json!({ "BackupArn": variable("backup", number), "TargetTableName": target });
+                let input = json!({ "BackupArn": variable("backup", number), "TargetTableName": target });
                 self.send(call(Api::RestoreTableFromBackup, input).expect(status(400)));
             }
         }
@@ -71,11 +63,9 @@ impl Machine {
             let selected = numbers.into_iter().filter(is_selected);
             selected.map(|it| variable("backup", it)).collect()
         };
-        let arns = Arns {
-            included: arns_of(state.existing_backups()),
-            excluded: arns_of(state.expired_backups()),
-        };
-        // `number_count` counts the unique names generated so far. It serves here to vary the request without a random draw.
+        let arns = Arns { included: arns_of(state.existing_backups()), excluded: arns_of(state.expired_backups()) };
+        // `number_count` counts the unique names generated so far. It serves here to vary the request without a random
+        // draw.
         let backup_type = match (wanted.is_system(), self.number_count % 3) {
             (true, _) => Some("SYSTEM"),
             (false, 0) => Some("ALL"),

@@ -1,7 +1,8 @@
 //! Appends the steps that create, poll and delete on-demand backups. Called from `Machine::apply` and `jobs`.
 //!
-//! The machine does not know how long a step takes, so its clock is a range, whose earliest time is `s_min`. `may_take` widens that range
-//! by what a correct service may need for a step. The time-out of the step itself may be longer, because slow is not wrong.
+//! The machine does not know how long a step takes, so its clock is a range, whose earliest time is `s_min`. `may_take`
+//! widens that range by what a correct service may need for a step. The time-out of the step itself may be longer,
+//! because slow is not wrong.
 
 use lookback_cases::case::Expectation;
 use lookback_cases::program::{Action, Call};
@@ -14,12 +15,9 @@ use crate::step::{body, call, variable, variable_name};
 use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX};
 use crate::{Api, Known, Machine, Path};
 
-/// The retryable errors of a request about a backup. The last occurs in the first seconds after a table is created (PITR-CFG-002).
-const BUSY_ERRORS: [&str; 3] = [
-    "BackupInUseException",
-    "TableInUseException",
-    "ContinuousBackupsUnavailableException",
-];
+/// The retryable errors of a request about a backup. The last occurs in the first seconds after a table is created
+/// (PITR-CFG-002).
+const BUSY_ERRORS: [&str; 3] = ["BackupInUseException", "TableInUseException", "ContinuousBackupsUnavailableException"];
 /// The retry timeout for those errors: long enough for two restores, and within the limit for one step on AWS.
 const BUSY_S_MAX: i64 = 7_200;
 /// How long the name of a deleted table may stay taken, with the same margin as every other minute.
@@ -37,8 +35,8 @@ impl Machine {
         request.retried(&BUSY_ERRORS, BUSY_S_MAX)
     }
 
-    /// Like [`Self::retried_while_busy`], for the restore of a backup. That may also find the `name` of its table taken for a minute after
-    /// an earlier table of that name is gone (record 12.10).
+    /// Like [`Self::retried_while_busy`], for the restore of a backup. That may also find the `name` of its table taken
+    /// for a minute after an earlier table of that name is gone (record 12.10).
     pub fn retried_as_restore(&mut self, request: Call, name: Option<Name>) -> Call {
         let namesakes = self.state.tables.iter().filter(|it| Some(it.name) == name);
         let deleted_s = namesakes.filter_map(|table| table.deleted_s).max();
@@ -71,8 +69,7 @@ impl Machine {
         // The runner expands this template to a name that is the same for equal numbers, and that no other case uses.
         let backup_name = format!("${{unique:nightly:{}}}", number / BACKUPS_PER_NAME);
         let input = json!({ "TableName": self.name_or_arn(name), "BackupName": backup_name });
-        let request = call(Api::CreateBackup, input)
-            .bind(variable_name("backup", number), "/BackupDetails/BackupArn");
+        let request = call(Api::CreateBackup, input).bind(variable_name("backup", number), "/BackupDetails/BackupArn");
         let request = self.retried_while_busy(request);
         self.label_recovery_steps(Path::Backup, "backup", "BACKUP-CREATE-008");
         self.send_with_writers(request, writers);
@@ -80,7 +77,8 @@ impl Machine {
         self.state.jobs.push(StartedJob::Backup(number));
     }
 
-    /// Changes a setting, and requests a backup before the polls that wait for the change. That backup may have either definition.
+    /// Changes a setting, and requests a backup before the polls that wait for the change. That backup may have either
+    /// definition.
     pub fn back_up_during(&mut self, name: Name, setting: &Setting) {
         let first_poll = self.program.steps.len() + 1;
         let before = self.state.now;

@@ -1,8 +1,8 @@
-//! Appends the steps that read a table's settings back and assert that they are as requested. Each setting has its own step, so that one
-//! wrong setting does not hide another.
+//! Appends the steps that read a table's settings back and assert that they are as requested. Each setting has its own
+//! step, so that one wrong setting does not hide another.
 //!
-//! Operations record what they request with `note_settings`. Descriptions are eventually consistent, so they are read only
-//! `DESCRIPTION_STALE_S` or more after the last change.
+//! Operations record what they request with `note_settings`. Descriptions are eventually consistent, so they are read
+//! only `DESCRIPTION_STALE_S` or more after the last change.
 
 use lookback_cases::json::Json;
 use serde_json::{Value, json};
@@ -76,18 +76,15 @@ impl Machine {
 struct SettingRead {
     operation: Api,
     clause: &'static str,
-    /// What the response has to match. An object matches by the fields that it lists, and keys such as `$contains` are operators.
+    /// What the response has to match. An object matches by the fields that it lists, and keys such as `$contains` are
+    /// operators.
     pattern: Value,
 }
 
 impl SettingRead {
     /// The read of one field of DescribeTable.
     fn of_table(clause: &'static str, field: &str, pattern: Value) -> Self {
-        Self {
-            operation: Api::DescribeTable,
-            clause,
-            pattern: json!({ "Table": { field: pattern } }),
-        }
+        Self { operation: Api::DescribeTable, clause, pattern: json!({ "Table": { field: pattern } }) }
     }
 }
 
@@ -109,16 +106,13 @@ fn reads_of_settings(table: &TableFacts) -> Vec<SettingRead> {
     reads
 }
 
-/// The read that verifies a field of CreateTable or UpdateTable. `None` if that field is not verified through DescribeTable.
+/// The read that verifies a field of CreateTable or UpdateTable. `None` if that field is not verified through
+/// DescribeTable.
 fn read_of_field(field: &str, value: &Value) -> Option<SettingRead> {
     let read = match field {
         "KeySchema" => SettingRead::of_table("TABLE-001", field, value.clone()),
-        "AttributeDefinitions" => {
-            SettingRead::of_table("TABLE-001", field, json!({ "$contains": value }))
-        }
-        "ProvisionedThroughput" | "OnDemandThroughput" => {
-            SettingRead::of_table("TABLE-005", field, value.clone())
-        }
+        "AttributeDefinitions" => SettingRead::of_table("TABLE-001", field, json!({ "$contains": value })),
+        "ProvisionedThroughput" | "OnDemandThroughput" => SettingRead::of_table("TABLE-005", field, value.clone()),
         "BillingMode" => {
             let on_demand = json!({ "BillingMode": "PAY_PER_REQUEST" });
             let pattern = matches_only_if(value != "PROVISIONED", on_demand);
@@ -139,33 +133,24 @@ fn read_of_field(field: &str, value: &Value) -> Option<SettingRead> {
             let pattern = matches_only_if(value == INFREQUENT_ACCESS, infrequent);
             SettingRead::of_table("TABLE-020", "TableClassSummary", pattern)
         }
-        "DeletionProtectionEnabled" => SettingRead::of_table(
-            "TABLE-015",
-            field,
-            matches_only_if(value == true, json!(true)),
-        ),
+        "DeletionProtectionEnabled" => {
+            SettingRead::of_table("TABLE-015", field, matches_only_if(value == true, json!(true)))
+        }
         _ => return None,
     };
     Some(read)
 }
 
-/// Returns `pattern` if the setting is on, and its negation otherwise. A service may report a default in several ways or omit it, so
-/// there is no exact pattern for "off".
+/// Returns `pattern` if the setting is on, and its negation otherwise. A service may report a default in several ways
+/// or omit it, so there is no exact pattern for "off".
 fn matches_only_if(is_on: bool, pattern: Value) -> Value {
-    if is_on {
-        pattern
-    } else {
-        json!({ "$not": pattern })
-    }
+    if is_on { pattern } else { json!({ "$not": pattern }) }
 }
 
 /// One read for the keys and the projection of an index, and one for its capacity if it has any.
 fn reads_of_index(definition: &Definition, index: &IndexDefinition) -> Vec<SettingRead> {
-    let (clause, field) = if index.is_local {
-        ("TABLE-008", "LocalSecondaryIndexes")
-    } else {
-        ("TABLE-011", "GlobalSecondaryIndexes")
-    };
+    let (clause, field) =
+        if index.is_local { ("TABLE-008", "LocalSecondaryIndexes") } else { ("TABLE-011", "GlobalSecondaryIndexes") };
     let has_index = |pattern: Value| json!({ "$contains": [pattern] });
     let mut described = index.input();
     if let Some(names) = described.pointer_mut("/Projection/NonKeyAttributes") {
@@ -174,11 +159,7 @@ fn reads_of_index(definition: &Definition, index: &IndexDefinition) -> Vec<Setti
     let mut reads = vec![SettingRead::of_table(clause, field, has_index(described))];
     if let Some(mut capacity) = definition.index_capacity(index) {
         capacity.set("IndexName", index.name);
-        reads.push(SettingRead::of_table(
-            "TABLE-005",
-            field,
-            has_index(capacity),
-        ));
+        reads.push(SettingRead::of_table("TABLE-005", field, has_index(capacity)));
     }
     reads
 }
@@ -192,11 +173,7 @@ fn reads_of_absent_indexes(table: &TableFacts) -> Vec<SettingRead> {
     for name in GLOBAL_INDEXES {
         if table.definition().indexes.iter().all(|it| it.name != name) {
             let lacks_index = json!({ "$not": { "$contains": [{ "IndexName": name }] } });
-            reads.push(SettingRead::of_table(
-                "TABLE-011",
-                "GlobalSecondaryIndexes",
-                lacks_index,
-            ));
+            reads.push(SettingRead::of_table("TABLE-011", "GlobalSecondaryIndexes", lacks_index));
         }
     }
     reads
@@ -205,16 +182,9 @@ fn reads_of_absent_indexes(table: &TableFacts) -> Vec<SettingRead> {
 fn read_of_tags(table: &TableFacts) -> Option<SettingRead> {
     let tags = table.requested.get("Tags")?;
     // A service may leave out an empty list. The pattern `{}` matches any tag.
-    let pattern = if tags.list("").is_empty() {
-        json!({ "$not": { "$contains": [{}] } })
-    } else {
-        json!({ "$unordered": tags })
-    };
-    Some(SettingRead {
-        operation: Api::ListTagsOfResource,
-        clause: "TAG-001",
-        pattern: json!({ "Tags": pattern }),
-    })
+    let pattern =
+        if tags.list("").is_empty() { json!({ "$not": { "$contains": [{}] } }) } else { json!({ "$unordered": tags }) };
+    Some(SettingRead { operation: Api::ListTagsOfResource, clause: "TAG-001", pattern: json!({ "Tags": pattern }) })
 }
 
 fn read_of_time_to_live(table: &TableFacts) -> Option<SettingRead> {

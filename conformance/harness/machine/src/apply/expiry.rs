@@ -1,5 +1,5 @@
-//! Appends the steps for time to live (TTL): turning it on or off, defining expiry timestamps, and checking that expired items are
-//! deleted. Called from `Machine::apply` and `settings`.
+//! Appends the steps for time to live (TTL): turning it on or off, defining expiry timestamps, and checking that
+//! expired items are deleted. Called from `Machine::apply` and `settings`.
 
 use lookback_cases::program::build::absent;
 use serde_json::json;
@@ -12,12 +12,7 @@ use crate::{Api, Item, Machine};
 
 impl Machine {
     /// Turns the time to live on for `attribute`. If it is on already, for whichever attribute, turns it off.
-    pub fn toggle_time_to_live(
-        &mut self,
-        name: Name,
-        attribute: &'static str,
-        writers: Option<&Writers>,
-    ) {
+    pub fn toggle_time_to_live(&mut self, name: Name, attribute: &'static str, writers: Option<&Writers>) {
         let table = self.state.existing(name);
         let turns_on = table.expiry_attribute.is_none();
         let attribute = table.expiry_attribute.unwrap_or(attribute);
@@ -34,8 +29,7 @@ impl Machine {
 
         let specification = json!({ "AttributeName": attribute, "Enabled": turns_on });
         self.note_settings(name, json!({ "TimeToLiveSpecification": specification }));
-        let input =
-            json!({ "TableName": full_name(name), "TimeToLiveSpecification": specification });
+        let input = json!({ "TableName": full_name(name), "TimeToLiveSpecification": specification });
         self.label_next_steps("time to live", "TTL-001");
         self.send_with_writers(call(Api::UpdateTimeToLive, input), writers);
 
@@ -57,8 +51,9 @@ impl Machine {
     /// Asserts that an expired item has been deleted.
     pub fn see_expiry(&mut self, name: Name, key: &Item) {
         let mut read = get_item(&full_name(name), key).expect(absent("/Item/pk"));
-        // A service that accepts the TTL setting but keeps expired items has a defect. So that it is reported once, only the probe
-        // (the short program that tests for this feature) fails for it. Other programs end here as unsupported.
+        // A service that accepts the TTL setting but keeps expired items has a defect. So that it is reported once,
+        // only the probe (the short program that tests for this feature) fails for it. Other programs end here as
+        // unsupported.
         if !self.is_probe() {
             read = read.or_unsupported("expired items are not deleted");
         }

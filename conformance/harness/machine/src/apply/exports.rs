@@ -14,9 +14,7 @@ use crate::operation::{Export, ExportScope, IncrementalPeriod, Number, Writers};
 use crate::state::exports::Exported;
 use crate::state::jobs::StartedJob;
 use crate::state::tokens::{SentExport, SentKind};
-use crate::step::{
-    BUCKET, body, call, merged, read_export_files, variable, variable_name, without_nulls,
-};
+use crate::step::{BUCKET, body, call, merged, read_export_files, variable, variable_name, without_nulls};
 use crate::time::BAND_S;
 use crate::{Api, Known, Machine, Path};
 
@@ -25,22 +23,15 @@ impl Machine {
     pub fn export(&mut self, export: Export, token: Token, writers: Option<&Writers>) {
         let number = self.state.exports.len();
         let mut request = self.export_request(export, &token);
-        let sent = SentExport {
-            export,
-            arn: variable("export", number),
-            number: Some(number),
-        };
+        let sent = SentExport { export, arn: variable("export", number), number: Some(number) };
         self.remember_request(token, &request, SentKind::Export(sent));
 
-        request = request.bind(
-            variable_name("export", number),
-            "/ExportDescription/ExportArn",
-        );
+        request = request.bind(variable_name("export", number), "/ExportDescription/ExportArn");
         if let Some(filter) = export.filter {
             let echo = json!({ "ExportDescription": { "FilterSpecification": { "$any": true } } });
             request = request.expect(body(echo));
-            // A service that does not know filters ignores or rejects the field. The probe asks that with its simplest filter, so a
-            // wrong response to any other is a defect.
+            // A service that does not know filters ignores or rejects the field. The probe asks that with its simplest
+            // filter, so a wrong response to any other is a defect.
             if filter.seed.is_none() && !filter.has_key_condition {
                 request = request.or_unsupported("the response has no FilterSpecification");
             }
@@ -108,11 +99,7 @@ impl Machine {
     pub(super) fn about_export(&mut self, export: Export) {
         let subject = |kind: &str| format!("{kind} export as {}", export.format.name());
         if export.scope.is_incremental() {
-            self.label_recovery_steps(
-                Path::Incremental,
-                &subject("incremental"),
-                "EXPORT-INCR-011",
-            );
+            self.label_recovery_steps(Path::Incremental, &subject("incremental"), "EXPORT-INCR-011");
         } else if export.filter.is_some() {
             self.label_recovery_steps(Path::Export, &subject("filtered"), "EXPORT-FULL-023");
         } else {
@@ -143,8 +130,8 @@ impl Machine {
             step.changes = Some(json!(records));
             records.is_empty()
         } else if export.request.scope.is_incremental() {
-            // The records cannot be predicted, and there may be none. Save the actual ones in a variable, so that a later step can
-            // compare them with those of other exports.
+            // The records cannot be predicted, and there may be none. Save the actual ones in a variable, so that a
+            // later step can compare them with those of other exports.
             step.bind = [(variable_name("records", number), "/records".to_owned())].into();
             true
         } else {
@@ -152,19 +139,12 @@ impl Machine {
             expect_items(&mut step, contents.expected());
             contents.has_no_certain_item()
         };
-        ItemsCheck {
-            step: Action::Export(step),
-            may_be_empty,
-        }
+        ItemsCheck { step: Action::Export(step), may_be_empty }
     }
 }
 
 fn incremental_specification(export: Export, period: IncrementalPeriod) -> Value {
-    let view = if period.has_old_images {
-        export.options.if_stated("NEW_AND_OLD_IMAGES")
-    } else {
-        Some("NEW_IMAGE")
-    };
+    let view = if period.has_old_images { export.options.if_stated("NEW_AND_OLD_IMAGES") } else { Some("NEW_IMAGE") };
     without_nulls(json!({
         "ExportFromTime": variable("instant", period.from),
         "ExportToTime": (!export.is_open_ended).then(|| variable("instant", period.to)),

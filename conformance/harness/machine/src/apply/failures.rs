@@ -1,5 +1,5 @@
-//! Appends exports and imports that must fail because their bucket does not exist. They test that a failed job does not damage later
-//! ones. Called from `Machine::apply`.
+//! Appends exports and imports that must fail because their bucket does not exist. They test that a failed job does not
+//! damage later ones. Called from `Machine::apply`.
 
 use lookback_cases::program::Call;
 use serde_json::{Value, json};
@@ -42,11 +42,7 @@ impl Machine {
         let number = self.next_number();
         let request = self.export_request(export, &token);
         let request = with_field(request, "/S3Bucket", missing_bucket());
-        let sent = SentExport {
-            export,
-            arn: variable("failed", number),
-            number: None,
-        };
+        let sent = SentExport { export, arn: variable("failed", number), number: None };
         // A later operation may resend this request, and must then get the failed export back.
         self.remember_request(token, &request, SentKind::Export(sent));
         self.label_next_steps("export to a missing bucket", "EXPORT-FULL-013");
@@ -76,11 +72,10 @@ impl Machine {
         self.state.may_take(JOB_S_MAX);
     }
 
-    /// Exports to a missing bucket without asserting the response, and waits as long as the export could take. Cases in the catalogue
-    /// check how such an export fails.
+    /// Exports to a missing bucket without asserting the response, and waits as long as the export could take. Cases in
+    /// the catalogue check how such an export fails.
     pub fn stray_export(&mut self, name: Name) {
-        let input =
-            json!({ "TableArn": self.arn(name), "S3Bucket": missing_bucket(), "S3Prefix": "out" });
+        let input = json!({ "TableArn": self.arn(name), "S3Bucket": missing_bucket(), "S3Prefix": "out" });
         self.label_next_steps("failing export", NO_CLAUSE);
         self.send(call(Api::ExportTableToPointInTime, input).observed());
         self.wait(JOB_S_MAX);

@@ -1,7 +1,7 @@
 //! Attaches injected faults, such as a lost response, to requests, and appends the steps that restart the service.
 //!
-//! The runner retries a faulted request until it takes effect, so a fault changes only the elapsed time in the expected state.
-//! `draw::aim` plans the faults, and `Machine::apply` calls `restart`.
+//! The runner retries a faulted request until it takes effect, so a fault changes only the elapsed time in the expected
+//! state. `draw::aim` plans the faults, and `Machine::apply` calls `restart`.
 
 use std::collections::BTreeSet;
 
@@ -23,11 +23,8 @@ const RESTART_S: i64 = 240;
 /// How many of the latest backups, exports and imports have their descriptions compared before and after a restart.
 const DESCRIBED_JOBS_MAX: usize = 12;
 /// The field with the ARN of each kind of job, and the operation that describes it.
-const JOB_DESCRIPTIONS: [(&str, Api); 3] = [
-    ("BackupArn", Api::DescribeBackup),
-    ("ExportArn", Api::DescribeExport),
-    ("ImportArn", Api::DescribeImport),
-];
+const JOB_DESCRIPTIONS: [(&str, Api); 3] =
+    [("BackupArn", Api::DescribeBackup), ("ExportArn", Api::DescribeExport), ("ImportArn", Api::DescribeImport)];
 
 /// A fault to inject into the next suitable request of this operation.
 #[derive(Clone, Copy)]
@@ -46,8 +43,8 @@ impl Machine {
 
         self.planned_fault = None;
         if fault.shutdown().is_some() {
-            // The shutdown may fail the job, and its token would then refer to a failed job. Forget the token, so that no later operation
-            // resends it.
+            // The shutdown may fail the job, and its token would then refer to a failed job. Forget the token, so that
+            // no later operation resends it.
             if let Some(token) = request.input.get("ClientToken") {
                 self.state.tokens.retain(|_, sent| *token != sent.token);
             }
@@ -70,17 +67,14 @@ impl Machine {
         if asserts_body {
             return false;
         }
-        // While another job runs, an "in use" error on the retry could come from that job or from the first try. Writes of items never
-        // get that error.
+        // While another job runs, an "in use" error on the retry could come from that job or from the first try. Writes
+        // of items never get that error.
         self.state.jobs.is_empty() || Access::of(&request.call).writes_items()
     }
 
     /// Stops and starts the service. With a `load`, clients write to an extra table until the service stops.
     pub fn restart(&mut self, restart: &RestartOperation) {
-        let mut input = RestartInput {
-            keeps: None,
-            load: None,
-        };
+        let mut input = RestartInput { keeps: None, load: None };
         if restart.compares_descriptions && self.state.can_wait(DESCRIPTION_STALE_S) {
             self.wait(DESCRIPTION_STALE_S);
             input.keeps = Some(self.reads_to_compare());
@@ -110,7 +104,8 @@ impl Machine {
         self.await_table(table, "ACTIVE", CHANGE_S_MAX);
     }
 
-    /// The reads whose responses a restart must not change: those of what the program has made, and of what it has deleted.
+    /// The reads whose responses a restart must not change: those of what the program has made, and of what it has
+    /// deleted.
     fn reads_to_compare(&self) -> Vec<Value> {
         let mut reads = self.reads_of_all_tables();
         reads.extend(self.reads_of_latest_jobs());
@@ -137,8 +132,8 @@ impl Machine {
         reads
     }
 
-    /// The reads that describe the latest jobs, newest first. It finds the jobs through the variables in which earlier steps saved their
-    /// ARNs.
+    /// The reads that describe the latest jobs, newest first. It finds the jobs through the variables in which earlier
+    /// steps saved their ARNs.
     fn reads_of_latest_jobs(&self) -> Vec<Value> {
         let mut reads = Vec::new();
         for call in self.program.steps.iter().rev().filter_map(Action::call) {
@@ -151,7 +146,8 @@ impl Machine {
     }
 }
 
-/// The read that describes a job, if `variable` was bound to a job's ARN. `pointer` is the response field that it was bound to.
+/// The read that describes a job, if `variable` was bound to a job's ARN. `pointer` is the response field that it was
+/// bound to.
 fn read_of_job(variable: &str, pointer: &str) -> Option<Value> {
     for (arn_field, operation) in JOB_DESCRIPTIONS {
         if pointer.ends_with(arn_field) {

@@ -1,5 +1,5 @@
-//! Appends the steps that upload objects to S3, and that import those objects or the files of an export. Called from `Machine::apply`.
-//! `jobs` compares the new table when the import has ended.
+//! Appends the steps that upload objects to S3, and that import those objects or the files of an export. Called from
+//! `Machine::apply`. `jobs` compares the new table when the import has ended.
 
 use lookback_cases::case::files::Compress;
 use lookback_cases::program::{Action, Call};
@@ -12,16 +12,13 @@ use crate::operation::{Import, ImportFiles, Location, Number};
 use crate::state::jobs::StartedJob;
 use crate::state::tables::Shape;
 use crate::state::tokens::{SentImport, SentKind};
-use crate::step::{
-    BUCKET, body, call, define, merged, read_export_files, variable, variable_name, without_nulls,
-};
+use crate::step::{BUCKET, body, call, define, merged, read_export_files, variable, variable_name, without_nulls};
 use crate::time::POLL_S_MAX;
 use crate::{Api, Known, Machine, Path};
 
-/// The reason why a service may fail the import of an object with several gzip members or Zstandard frames. Importing only some of them
-/// is still a defect.
-const SEVERAL_PARTS: &str =
-    "the guide does not say whether an object may be compressed in several parts";
+/// The reason why a service may fail the import of an object with several gzip members or Zstandard frames. Importing
+/// only some of them is still a defect.
+const SEVERAL_PARTS: &str = "the guide does not say whether an object may be compressed in several parts";
 
 impl Machine {
     pub fn upload(&mut self, object: &Object) {
@@ -30,9 +27,7 @@ impl Machine {
         self.use_bucket();
         self.label_next_steps("upload", NO_CLAUSE);
         self.push(Action::Put(object.step()));
-        self.state
-            .objects
-            .insert(object.key.clone(), object.clone());
+        self.state.objects.insert(object.key.clone(), object.clone());
     }
 
     /// Starts an import. The steps that wait for its end are kept in its job, and [`Self::await_jobs`] appends them.
@@ -44,16 +39,9 @@ impl Machine {
         let token = self.new_token();
 
         let request = import_request(import, &location, &target, &token);
-        let sent = SentImport {
-            name: import.name,
-            full_name: target.clone(),
-            arn: variable("import", number),
-        };
+        let sent = SentImport { name: import.name, full_name: target.clone(), arn: variable("import", number) };
         self.remember_request(token, &request, SentKind::Import(sent));
-        self.send(request.bind(
-            variable_name("import", number),
-            "/ImportTableDescription/ImportArn",
-        ));
+        self.send(request.bind(variable_name("import", number), "/ImportTableDescription/ImportArn"));
 
         // A poll for COMPLETED alone would wait in vain for an import that has failed.
         let has_ended = has_status(json!({ "$one_of": ["COMPLETED", "FAILED"] }));
@@ -62,18 +50,15 @@ impl Machine {
             polls.push(self.check_of_completion(number, &location));
         }
         let table = self.new_table(target, import.name, Shape::of(&import.definition));
-        self.state.jobs.push(StartedJob::Import {
-            table,
-            contents: imported.contents,
-            polls,
-        });
+        self.state.jobs.push(StartedJob::Import { table, contents: imported.contents, polls });
         if location.prefix.is_empty() {
             // Without a prefix the import reads the whole bucket, so it must finish before an export adds files.
             self.await_jobs();
         }
     }
 
-    /// The step that asserts that an import has completed. If an object is compressed in several parts, a failed import is not a defect.
+    /// The step that asserts that an import has completed. If an object is compressed in several parts, a failed import
+    /// is not a defect.
     fn check_of_completion(&self, number: usize, location: &Location) -> Call {
         let mut check = describe_import(number).expect(body(has_status(json!("COMPLETED"))));
         let mut objects = self.state.objects_under(&location.prefix);
@@ -122,8 +107,8 @@ impl Machine {
         objects.any(Object::has_quotes)
     }
 
-    /// Appends the steps that find the data files of an export, whose folder the service has chosen. They read the key of the first
-    /// file, such as `out/AWSDynamoDB/0123/data/a.json.gz`, and keep the part before `/data/`.
+    /// Appends the steps that find the data files of an export, whose folder the service has chosen. They read the key
+    /// of the first file, such as `out/AWSDynamoDB/0123/data/a.json.gz`, and keep the part before `/data/`.
     fn locate_export(&mut self, number: Number) -> Location {
         let export = self.state.export(number);
         let first_read = export.first_read;
@@ -151,12 +136,7 @@ impl Machine {
 }
 
 /// The ImportTable that reads the objects at `location` into the table with the full name `target`.
-pub(super) fn import_request(
-    import: &Import,
-    location: &Location,
-    target: &str,
-    token: &Token,
-) -> Call {
+pub(super) fn import_request(import: &Import, location: &Location, target: &str, token: &Token) -> Call {
     let options = import.options;
     let source = without_nulls(json!({
         "S3Bucket": BUCKET,
@@ -168,10 +148,7 @@ pub(super) fn import_request(
         "ClientToken": token.text,
         "TableCreationParameters": import.definition.input(target, options),
     });
-    call(
-        Api::ImportTable,
-        merged(input, location.encoding.input(options)),
-    )
+    call(Api::ImportTable, merged(input, location.encoding.input(options)))
 }
 
 fn describe_import(number: usize) -> Call {

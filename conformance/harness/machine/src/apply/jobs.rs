@@ -1,6 +1,7 @@
 //! Appends the steps that wait for *jobs* (backups, restores, exports and imports) and compare their results.
 //!
-//! A job stays in `state.jobs` until an operation calls `await_jobs`. Until then, it runs concurrently with later writes and jobs.
+//! A job stays in `state.jobs` until an operation calls `await_jobs`. Until then, it runs concurrently with later
+//! writes and jobs.
 
 use serde_json::json;
 
@@ -13,8 +14,8 @@ use crate::time::{JOB_S_MAX, POLL_S_MAX};
 use crate::{Api, Machine, Origin};
 
 impl Machine {
-    /// Chooses the target table's name for the next restore or import. If a running job creates a table of that name, waits for it: that
-    /// job may not have claimed the name yet, so the service might accept both requests.
+    /// Chooses the target table's name for the next restore or import. If a running job creates a table of that name,
+    /// waits for it: that job may not have claimed the name yet, so the service might accept both requests.
     pub fn choose_target_name(&mut self, name: Option<Name>) {
         self.scratch_number = self.next_number();
         if self.state.is_creating_table(&self.target_name(name)) {
@@ -30,14 +31,10 @@ impl Machine {
         }
     }
 
-    /// The table of a job that is about to start. Its items will be compared under the label that [`Self::label_next_steps`] has last set.
+    /// The table of a job that is about to start. Its items will be compared under the label that
+    /// [`Self::label_next_steps`] has last set.
     pub fn new_table(&self, full_name: String, name: Option<Name>, shape: Shape) -> NewTable {
-        NewTable {
-            full_name,
-            name,
-            shape,
-            origin: self.origin.clone(),
-        }
+        NewTable { full_name, name, shape, origin: self.origin.clone() }
     }
 
     /// Waits for all jobs if one of them is in the way.
@@ -57,10 +54,7 @@ impl Machine {
         for job in std::mem::take(&mut self.state.jobs) {
             if let Some(table) = job.new_table() {
                 // Label the next steps as the job's request was labelled, but count them towards the current operation.
-                self.origin = Origin {
-                    operation: self.origin.operation,
-                    ..table.origin.clone()
-                };
+                self.origin = Origin { operation: self.origin.operation, ..table.origin.clone() };
             }
             match job {
                 StartedJob::Backup(number) => self.await_backup(number),
@@ -73,11 +67,7 @@ impl Machine {
                     self.await_and_compare_table(table, self.state.contents(snapshot));
                     self.check_settings_of_copy(&copy);
                 }
-                StartedJob::Import {
-                    table,
-                    contents,
-                    polls,
-                } => {
+                StartedJob::Import { table, contents, polls } => {
                     for poll in polls {
                         self.send(poll);
                     }
@@ -87,21 +77,20 @@ impl Machine {
         }
     }
 
-    /// Waits until no index of a copy is changing. The program cannot read those that it does not know, but all have to become usable.
+    /// Waits until no index of a copy is changing. The program cannot read those that it does not know, but all have to
+    /// become usable.
     fn await_unknown_indexes(&mut self, copy: &str) {
         let is_changing = json!({ "IndexStatus": { "$regex": "ING$" } });
-        let indexes =
-            json!({ "GlobalSecondaryIndexes": { "$not": { "$contains": [is_changing] } } });
+        let indexes = json!({ "GlobalSecondaryIndexes": { "$not": { "$contains": [is_changing] } } });
         let describe = call_on_table(Api::DescribeTable, copy);
         let mut poll = describe.until(body(json!({ "Table": indexes })), POLL_S_MAX);
         poll.clause = Some("RESTORE-032".to_owned());
-        poll.note =
-            Some("Otherwise an index of the restored table never becomes usable".to_owned());
+        poll.note = Some("Otherwise an index of the restored table never becomes usable".to_owned());
         self.send(poll);
     }
 
-    /// Waits for a new table and compares its items. If it has a `name`, adds it to the state for later operations. Otherwise it exists
-    /// only for this comparison.
+    /// Waits for a new table and compares its items. If it has a `name`, adds it to the state for later operations.
+    /// Otherwise it exists only for this comparison.
     fn await_and_compare_table(&mut self, table: NewTable, contents: TableContents) {
         let definition = &table.shape.definition;
         self.await_table(&table.full_name, "ACTIVE", JOB_S_MAX);

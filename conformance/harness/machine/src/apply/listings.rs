@@ -1,7 +1,8 @@
-//! Appends the steps that list backups, exports and imports. A client that lost the response to its request can find the job only through
-//! a listing.
+//! Appends the steps that list backups, exports and imports. A client that lost the response to its request can find
+//! the job only through a listing.
 //!
-//! Other clients may add entries, so a step asserts that the known ones are listed, and that each filter leaves out one that it excludes.
+//! Other clients may add entries, so a step asserts that the known ones are listed, and that each filter leaves out one
+//! that it excludes.
 
 use lookback_cases::program::build;
 use lookback_traffic::rng::SeededRng;
@@ -104,10 +105,7 @@ impl Machine {
     /// A table has one import, so only the listing of the whole account has a second page.
     fn list_imports(&mut self, page_size: Option<usize>) {
         let imports = self.state.described_imports();
-        let arns = Arns {
-            included: imports.into_iter().map(|import| import.arn).collect(),
-            excluded: Vec::new(),
-        };
+        let arns = Arns { included: imports.into_iter().map(|import| import.arn).collect(), excluded: Vec::new() };
         if !arns.included.is_empty() {
             self.label_next_steps("listing of jobs", "IMPORT-043");
             self.list(&IMPORTS, json!({ "PageSize": page_size }), &arns);
@@ -127,10 +125,7 @@ impl Machine {
         let number = self.next_number();
         let describe = call_on_table(Api::DescribeTable, &wanted.full_name)
             .bind(variable_name("imported", number), "/Table/TableArn");
-        let arns = Arns {
-            included: vec![wanted.arn.clone()],
-            excluded: vec![other.arn.clone()],
-        };
+        let arns = Arns { included: vec![wanted.arn.clone()], excluded: vec![other.arn.clone()] };
         self.label_next_steps("listing of jobs", "IMPORT-043");
         self.send(describe);
         let input = json!({ "TableArn": variable("imported", number) });
@@ -149,11 +144,8 @@ impl Machine {
         };
         let backup = self.state.backup(drawn);
         // A probe must not find a feature broken because of a filter.
-        let filter = if self.is_random() {
-            self.any_filter_that_selects(rng, backup)
-        } else {
-            self.plain_filter(backup)
-        };
+        let filter =
+            if self.is_random() { self.any_filter_that_selects(rng, backup) } else { self.plain_filter(backup) };
         let listed = self.state.listed_backups(filter);
         if listed.included.is_empty() {
             return;
@@ -170,10 +162,7 @@ impl Machine {
         });
         let arn = |&number: &Number| variable("backup", number);
         let excluded = listed.excluded_by.values().chain(&listed.deleted);
-        let arns = Arns {
-            included: listed.included.iter().map(arn).collect(),
-            excluded: excluded.map(arn).collect(),
-        };
+        let arns = Arns { included: listed.included.iter().map(arn).collect(), excluded: excluded.map(arn).collect() };
         self.label_next_steps("listing of backups", clause_of(filter));
         self.origin.idle_fields = self.idle_fields_of(filter, &listed);
         self.list(&BACKUPS, input, &arns);
@@ -189,7 +178,8 @@ impl Machine {
         }
     }
 
-    /// A random filter that selects a backup. Its bounds are the saved times nearest to that backup, which exclude the most others.
+    /// A random filter that selects a backup. Its bounds are the saved times nearest to that backup, which exclude the
+    /// most others.
     fn any_filter_that_selects(&self, rng: &mut SeededRng, backup: &Backup) -> BackupFilter {
         let instants = &self.state.instants;
         let is_earlier = |&instant: &Time| is_before(instant, backup.created) == Some(true);
@@ -224,8 +214,7 @@ impl Machine {
             let mut included = listed.included.iter();
             included.any(|&number| self.state.backup(number).is_system() == is_system)
         };
-        let meets_both_types = listed.excluded_by.contains_key("BackupType")
-            || (has_listed(true) && has_listed(false));
+        let meets_both_types = listed.excluded_by.contains_key("BackupType") || (has_listed(true) && has_listed(false));
         if !meets_both_types {
             idle.push("/BackupType".to_owned());
             idle.push(format!("/BackupType={backup_type}"));
@@ -246,12 +235,7 @@ impl Machine {
             pattern = json!({ "$all": patterns });
         }
         let paging = [listing.entries, listing.cursor, listing.cursor_field];
-        self.push(build::pages(
-            listing.operation.name(),
-            without_nulls(input),
-            paging,
-            Some(pattern),
-        ));
+        self.push(build::pages(listing.operation.name(), without_nulls(input), paging, Some(pattern)));
     }
 }
 

@@ -1,8 +1,8 @@
 //! Appends the steps that change a listing between two of its pages. Called from `Machine::apply`.
 //!
-//! This is done only where a clause says what the next page holds: for ListBackups (LIST-BACKUPS-015), and for a Query (ITEM-020,
-//! ITEM-022). Nothing is known about a token of ListExports or ListImports after a new job. The steps have a table of their own, which
-//! is no part of the state, because the service decides which of its backups ends a page.
+//! This is done only where a clause says what the next page holds: for ListBackups (LIST-BACKUPS-015), and for a Query
+//! (ITEM-020, ITEM-022). Nothing is known about a token of ListExports or ListImports after a new job. The steps have a
+//! table of their own, which is no part of the state, because the service decides which of its backups ends a page.
 
 use serde_json::{Value, json};
 
@@ -18,7 +18,8 @@ use crate::{Api, Machine};
 
 const PARTITION: &str = "paged";
 
-/// The sort keys of the items on the first page of the Query, and of those after it. The cursor is the last key of the first page.
+/// The sort keys of the items on the first page of the Query, and of those after it. The cursor is the last key of the
+/// first page.
 const FIRST_PAGE: [u64; 2] = [10, CURSOR];
 const CURSOR: u64 = 20;
 const LATER_PAGES: [u64; 2] = [30, 40];
@@ -30,7 +31,8 @@ const NEW_AFTER_CURSOR: u64 = 25;
 const BACKUP_DISTANCE_S: i64 = 1;
 
 impl Machine {
-    /// Lists three backups, and goes on from the second: once after a further backup, and once after the deletion of that second one.
+    /// Lists three backups, and goes on from the second: once after a further backup, and once after the deletion of
+    /// that second one.
     pub fn change_backups_between_pages(&mut self) {
         let table = self.create_paged_table();
         let places = ["before", "cursor", "after"];
@@ -39,8 +41,7 @@ impl Machine {
         }
         let number = self.next_number();
         let has_all = json!({ "BackupSummaries": { "$length": places.len() } });
-        let mut listing =
-            call(Api::ListBackups, json!({ "TableName": table })).expect(body(has_all));
+        let mut listing = call(Api::ListBackups, json!({ "TableName": table })).expect(body(has_all));
         for (position, place) in places.into_iter().enumerate() {
             let pointer = format!("/BackupSummaries/{position}/BackupArn");
             listing = listing.bind(variable_name(place, number), &pointer);
@@ -51,10 +52,7 @@ impl Machine {
         let [before, cursor, after] = places.map(|place| variable(place, number));
         let next_page = json!({ "TableName": table, "ExclusiveStartBackupArn": cursor });
         let deletion = call(Api::DeleteBackup, json!({ "BackupArn": cursor }));
-        let arns = Arns {
-            included: vec![after],
-            excluded: vec![before, cursor],
-        };
+        let arns = Arns { included: vec![after], excluded: vec![before, cursor] };
 
         self.back_up_and_await(&table);
         self.label_next_steps(PageChange::Creation.subject(), "LIST-BACKUPS-015");
@@ -66,8 +64,8 @@ impl Machine {
         self.list(&BACKUPS, next_page, &arns);
     }
 
-    /// Reads the first page of a Query, and goes on from its cursor: once after further puts, and once after the deletion of the
-    /// cursor's own item.
+    /// Reads the first page of a Query, and goes on from its cursor: once after further puts, and once after the
+    /// deletion of the cursor's own item.
     pub fn change_items_between_pages(&mut self) {
         let table = self.create_paged_table();
         self.put_paged_items(&table, &[FIRST_PAGE, LATER_PAGES].concat());
@@ -111,8 +109,7 @@ impl Machine {
         let number = self.next_number();
         let name = format!("${{unique:paged:{number}}}");
         let input = json!({ "TableName": table, "BackupName": name });
-        let request = call(Api::CreateBackup, input)
-            .bind(variable_name("paged", number), "/BackupDetails/BackupArn");
+        let request = call(Api::CreateBackup, input).bind(variable_name("paged", number), "/BackupDetails/BackupArn");
         self.label_next_steps("backup", "BACKUP-CREATE-008");
         self.send(request);
         self.send(describe_until_available(variable("paged", number)));

@@ -1,8 +1,8 @@
-//! Appends a Query or Scan of an index with random options. `reads` calls this after its plain Scan of the index, which tests neither
-//! ordering, nor page limits, nor filters.
+//! Appends a Query or Scan of an index with random options. `reads` calls this after its plain Scan of the index, which
+//! tests neither ordering, nor page limits, nor filters.
 //!
-//! A [`Chooser`] begins with a Scan of the whole index, usually narrows it to a Query of one partition, and sometimes narrows that to a
-//! range of sort keys. At each stage it keeps the list of items that the read has to return.
+//! A [`Chooser`] begins with a Scan of the whole index, usually narrows it to a Query of one partition, and sometimes
+//! narrows that to a range of sort keys. At each stage it keeps the list of items that the read has to return.
 
 use lookback_cases::json::Json;
 use lookback_protocol::number::Number;
@@ -27,8 +27,8 @@ const PARTITION_SAMPLE: usize = 8;
 const FILTER_TRIES_MAX: usize = 8;
 
 impl Machine {
-    /// Reads an index again, right after its plain Scan. A defect in these reads would affect any table, so the step is not attributed to
-    /// a recovery path.
+    /// Reads an index again, right after its plain Scan. A defect in these reads would affect any table, so the step is
+    /// not attributed to a recovery path.
     pub(super) fn query_index(
         &mut self,
         table: &str,
@@ -36,10 +36,8 @@ impl Machine {
         index: &IndexDefinition,
         entries: &TableContents,
     ) {
-        let mut chooser = Chooser {
-            rng: SeededRng::new(self.seed, self.next_number() as u64),
-            is_copy: self.origin.path.is_some(),
-        };
+        let mut chooser =
+            Chooser { rng: SeededRng::new(self.seed, self.next_number() as u64), is_copy: self.origin.path.is_some() };
         let items: Vec<&Item> = entries.certain_items().collect();
         if items.is_empty() || items.len() > QUERIED_MAX {
             return;
@@ -99,11 +97,7 @@ impl PagedRead<'_> {
     fn pattern(&self) -> Value {
         let views = self.items.iter().filter_map(|it| self.selection.view(it));
         let list: Value = views.map(|view| json!({ "$item": view })).collect();
-        if self.is_ordered {
-            list
-        } else {
-            json!({ "$unordered": list })
-        }
+        if self.is_ordered { list } else { json!({ "$unordered": list }) }
     }
 }
 
@@ -115,18 +109,14 @@ struct Chooser {
 }
 
 impl Chooser {
-    /// Decides, with a chance of 1 in `count`, to depart from the default read, which is a Query of a whole partition. It never does
-    /// for a restored or imported table: its index may have lost its order, and a whole partition shows that best.
+    /// Decides, with a chance of 1 in `count`, to depart from the default read, which is a Query of a whole partition.
+    /// It never does for a restored or imported table: its index may have lost its order, and a whole partition shows
+    /// that best.
     fn varies_one_in(&mut self, count: u64) -> bool {
         !self.is_copy && self.rng.one_in(count)
     }
 
-    fn read<'a>(
-        &mut self,
-        definition: &Definition,
-        index: &IndexDefinition,
-        items: &[&'a Item],
-    ) -> PagedRead<'a> {
+    fn read<'a>(&mut self, definition: &Definition, index: &IndexDefinition, items: &[&'a Item]) -> PagedRead<'a> {
         // A drawn expression may name any attribute, so the index has to project all.
         let projects_all = index.projection == Projection::All;
         let expressions = Expressions {
@@ -158,11 +148,7 @@ impl Chooser {
     }
 
     /// Turns a Scan into a Query of one of its partitions.
-    fn narrow_to_query<'a>(
-        &mut self,
-        scan: PagedRead<'a>,
-        index: &IndexDefinition,
-    ) -> PagedRead<'a> {
+    fn narrow_to_query<'a>(&mut self, scan: PagedRead<'a>, index: &IndexDefinition) -> PagedRead<'a> {
         let key_name = index.keys.first().known("the key of an index").name;
         let sort_key = index.keys.get(1).copied();
         let partition = self.large_partition(&scan.items, key_name, sort_key);
@@ -199,21 +185,17 @@ impl Chooser {
             members.retain(|item| partition_key(item) == partition_key(member));
             partitions.push(Partition::sorted(members, sort_key));
         }
-        let best = partitions
-            .into_iter()
-            .max_by_key(|partition| (partition.shows_order(), partition.items.len()));
+        let best = partitions.into_iter().max_by_key(|partition| (partition.shows_order(), partition.items.len()));
         best.known("a partition")
     }
 
-    /// Adds a condition that compares the sort key with that of one of the Query's items, and keeps the items that meet it.
+    /// Adds a condition that compares the sort key with that of one of the Query's items, and keeps the items that meet
+    /// it.
     fn compare_sort_key(&mut self, query: &mut PagedRead<'_>, sort_key: Attribute) {
         let count = query.items.len();
         let position = self.rng.position_below(count);
         let item = query.items.get(position).known("an item of the partition");
-        let bound = item
-            .get(sort_key.name)
-            .known("the value of a sort key")
-            .clone();
+        let bound = item.get(sort_key.name).known("the value of a sort key").clone();
         // The items are sorted, so each comparator keeps a range of their positions.
         let (comparator, kept) = self.rng.one_of(&[
             ("<", 0..position),
@@ -221,9 +203,7 @@ impl Chooser {
             (">=", position..count),
             (">", position + 1..count),
         ]);
-        query
-            .selection
-            .compare_sort_key(sort_key.name, comparator, bound);
+        query.selection.compare_sort_key(sort_key.name, comparator, bound);
         query.items = query.items.drain(kept).collect();
     }
 
@@ -268,20 +248,14 @@ struct Partition<'a> {
 impl<'a> Partition<'a> {
     fn sorted(mut items: Vec<&'a Item>, sort_key: Option<Attribute>) -> Self {
         let Some(sort_key) = sort_key else {
-            return Self {
-                items,
-                is_ordered: false,
-            };
+            return Self { items, is_ordered: false };
         };
         let rank_of = |item: &Item| item.get(sort_key.name).and_then(SortValue::of);
         items.sort_by_cached_key(|item| rank_of(item));
         let ranks: Vec<SortValue> = items.iter().filter_map(|item| rank_of(item)).collect();
         let are_all_known = ranks.len() == items.len();
         let are_distinct = ranks.is_sorted_by(|one, next| one < next);
-        Self {
-            items,
-            is_ordered: are_all_known && are_distinct,
-        }
+        Self { items, is_ordered: are_all_known && are_distinct }
     }
 
     /// Whether a Query of this partition would reveal a wrong order.

@@ -1,5 +1,5 @@
-//! Appends the steps that compare the items of a table and of its indexes with the expected ones. Used for live tables, and by `jobs` for
-//! *copies*, the tables that restores and imports create.
+//! Appends the steps that compare the items of a table and of its indexes with the expected ones. Used for live tables,
+//! and by `jobs` for *copies*, the tables that restores and imports create.
 //!
 //! The expected [`TableContents`] are *certain* if a correct service can hold only one version of each item.
 
@@ -67,17 +67,13 @@ impl Machine {
     }
 
     /// Compares a table that nobody has written to, such as a new copy.
-    pub fn read_unwritten_table(
-        &mut self,
-        table: &str,
-        definition: &Definition,
-        contents: &TableContents,
-    ) {
+    pub fn read_unwritten_table(&mut self, table: &str, definition: &Definition, contents: &TableContents) {
         self.read_table(table, definition, contents, IndexReads::ScanAndQuery);
     }
 
-    /// Appends the step that decides whether a recovery returned the right items, and labels it so. The steps after it only read the
-    /// same items in other ways, so they are labelled as rereads, whose failure does not mean that the recovery has lost anything.
+    /// Appends the step that decides whether a recovery returned the right items, and labels it so. The steps after it
+    /// only read the same items in other ways, so they are labelled as rereads, whose failure does not mean that the
+    /// recovery has lost anything.
     pub fn push_comparison(&mut self, comparison: ItemsCheck) {
         let position = self.program.steps.len();
         // A live table is not recovered, so its Scan does not count as a comparison of recovered items.
@@ -91,13 +87,7 @@ impl Machine {
     }
 
     /// Scans a table, reads one of its keys, and then reads each index.
-    fn read_table(
-        &mut self,
-        table: &str,
-        definition: &Definition,
-        contents: &TableContents,
-        index_reads: IndexReads,
-    ) {
+    fn read_table(&mut self, table: &str, definition: &Definition, contents: &TableContents, index_reads: IndexReads) {
         let mut expected = contents.expected();
         // Imported items with one key replace each other, and are never merged (IMPORT-014).
         if self.origin.path == Some(Path::Import)
@@ -132,19 +122,10 @@ impl Machine {
     ) {
         // Only the steps about a restored or imported table have a recovery path.
         let is_copy = self.origin.path.is_some();
-        let usual_clause = if is_copy {
-            "CONSISTENCY-008"
-        } else {
-            self.origin.clause
-        };
-        let adds_queries =
-            index_reads == IndexReads::ScanAndQuery && self.is_random() && contents.is_certain();
+        let usual_clause = if is_copy { "CONSISTENCY-008" } else { self.origin.clause };
+        let adds_queries = index_reads == IndexReads::ScanAndQuery && self.is_random() && contents.is_certain();
         for index in &definition.indexes {
-            self.origin.clause = if has_invalid_key_for(index, contents) {
-                "TABLE-011"
-            } else {
-                usual_clause
-            };
+            self.origin.clause = if has_invalid_key_for(index, contents) { "TABLE-011" } else { usual_clause };
             let entries = contents.view(|item| definition.index_entry(index, item));
             let expected = if is_copy && !contents.is_certain() {
                 // The copy's exact items are unknown, so assert that its index agrees with the copy itself.
@@ -161,8 +142,8 @@ impl Machine {
         }
     }
 
-    /// Reads one item by its key, because a Scan would also find an item that is stored under a wrong key. Successive calls rotate
-    /// through the items.
+    /// Reads one item by its key, because a Scan would also find an item that is stored under a wrong key. Successive
+    /// calls rotate through the items.
     fn read_by_key(&mut self, table: &str, definition: &Definition, contents: &TableContents) {
         let turn = self.next_number();
         let items: Vec<&Item> = contents.certain_items().collect();
@@ -183,13 +164,7 @@ impl Machine {
     }
 
     /// Queries the partition of `member`, which has these `items`.
-    fn query_partition(
-        &mut self,
-        table: &str,
-        definition: &Definition,
-        member: &Item,
-        mut items: Vec<&Item>,
-    ) {
+    fn query_partition(&mut self, table: &str, definition: &Definition, member: &Item, mut items: Vec<&Item>) {
         let key_name = definition.partition_key().name;
         let input = json!({
             "TableName": table,
@@ -198,10 +173,9 @@ impl Machine {
             "ExpressionAttributeNames": { "#k": key_name },
             "ExpressionAttributeValues": { ":k": member.get(key_name) },
         });
-        let patterns = |items: &[&Item]| -> Value {
-            items.iter().map(|item| json!({ "$item": item })).collect()
-        };
-        // A string key may contain variables whose values are not known yet, so assert the order only for numeric sort keys.
+        let patterns = |items: &[&Item]| -> Value { items.iter().map(|item| json!({ "$item": item })).collect() };
+        // A string key may contain variables whose values are not known yet, so assert the order only for numeric sort
+        // keys.
         let pattern = match definition.keys.get(1) {
             Some(sort_key) if sort_key.kind == Scalar::N => {
                 items.sort_by_cached_key(|item| item.get(sort_key.name).and_then(number));
@@ -222,7 +196,8 @@ fn partition_of<'a>(member: &Item, items: &[&'a Item], definition: &Definition) 
     partition.take(QUERIED_MAX + 1).copied().collect()
 }
 
-/// Whether an item has a value that the key of an index cannot have. An index that is created later leaves such an item out.
+/// Whether an item has a value that the key of an index cannot have. An index that is created later leaves such an item
+/// out.
 fn has_invalid_key_for(index: &IndexDefinition, contents: &TableContents) -> bool {
     let mut items = contents.possible_items();
     items.any(|item| !index.keys.iter().all(|key| key.admits(item)))

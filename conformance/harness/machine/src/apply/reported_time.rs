@@ -1,11 +1,12 @@
-//! Checks that a restore to the latest restorable time agrees with the `LatestRestorableDateTime` that the service reports. Called from
-//! `Machine::apply`.
+//! Checks that a restore to the latest restorable time agrees with the `LatestRestorableDateTime` that the service
+//! reports. Called from `Machine::apply`.
 //!
-//! The service chooses how far that time lags, so the machine cannot know whether the restored copy has the latest write, and a program
-//! cannot branch on a response. Instead, one item stores the time of its own write. The copy's version of that item is compared with the
-//! times reported before and after the restore.
+//! The service chooses how far that time lags, so the machine cannot know whether the restored copy has the latest
+//! write, and a program cannot branch on a response. Instead, one item stores the time of its own write. The copy's
+//! version of that item is compared with the times reported before and after the restore.
 //!
-//! For example, the item is first written with the time 0, and at 1,000 s with the time 1,000. Then the table is restored:
+//! For example, the item is first written with the time 0, and at 1,000 s with the time 1,000. Then the table is
+//! restored:
 //!
 //! - If the copy has the time 1,000, the time reported *after* the restore must be about 1,000 or later.
 //! - If the time reported *before* the restore was over a minute past 1,000, the copy must have the time 1,000.
@@ -15,9 +16,7 @@ use serde_json::{Value, json};
 
 use crate::attribute::{Scalar, with_attributes};
 use crate::operation::{Name, Operation, RestoreSource};
-use crate::step::{
-    NOW, body, call_on_table, define, full_name, get_item, pages_of_items, variable, variable_name,
-};
+use crate::step::{NOW, body, call_on_table, define, full_name, get_item, pages_of_items, variable, variable_name};
 use crate::time::{BAND_S, INSTANT_S};
 use crate::write::{ItemAction, ItemWrite};
 use crate::{Api, Item, Machine, Path};
@@ -56,12 +55,7 @@ impl Machine {
         self.label_next_steps("latest restorable time", "PITR-CFG-014");
         self.send(describe_window(&source).bind(reported, LATEST_TIME_POINTER));
         // `target_name` gives the generated name of the table that the restore below creates.
-        let restored = Restored {
-            source,
-            copy: self.target_name(None),
-            key,
-            number,
-        };
+        let restored = Restored { source, copy: self.target_name(None), key, number };
         self.apply(&Operation::restore(RestoreSource::Latest(name)), None);
         self.await_jobs();
 
@@ -102,10 +96,11 @@ impl Machine {
         self.send(describe_window(&restored.source).expect(body(has_reached_write)));
     }
 
-    /// Asserts that the copy has the item's second version, if that was written before the time reported ahead of the restore.
+    /// Asserts that the copy has the item's second version, if that was written before the time reported ahead of the
+    /// restore.
     ///
-    /// Programs have no conditionals, so a Scan filter expresses the condition. On the source table, it returns the item only if the
-    /// write is old enough. The same Scan of the copy must return at least the same items.
+    /// Programs have no conditionals, so a Scan filter expresses the condition. On the source table, it returns the
+    /// item only if the write is old enough. The same Scan of the copy must return at least the same items.
     fn check_copy_is_not_older(&mut self, restored: &Restored<'_>) {
         let number = restored.number;
         let due = self.define_whole_seconds("due", number, &variable("reported", number), -BAND_S);
@@ -125,9 +120,7 @@ impl Machine {
         let mut scan_of_source = filtered_scan(&restored.source, None);
         if let Action::Pages(pages) = &mut scan_of_source {
             // The empty JSON pointer binds the whole list of items.
-            pages
-                .bind
-                .insert(variable_name("items", number), String::new());
+            pages.bind.insert(variable_name("items", number), String::new());
         }
         self.label_next_steps("live table", "ITEM-024");
         self.push(scan_of_source);

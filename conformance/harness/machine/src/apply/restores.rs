@@ -1,5 +1,5 @@
-//! Appends the request that starts a restore from a backup or to a point in time. Called from `Machine::apply`. `jobs` compares the
-//! *copy*, the restored table, when the restore has ended.
+//! Appends the request that starts a restore from a backup or to a point in time. Called from `Machine::apply`. `jobs`
+//! compares the *copy*, the restored table, when the restore has ended.
 
 use lookback_cases::json::Json;
 use lookback_cases::program::Call;
@@ -24,8 +24,8 @@ struct Restore {
 }
 
 impl Machine {
-    /// Starts a restore. `name` is the name by which later operations use the copy. With `None`, the copy gets a generated name and is
-    /// only compared. `writers` are writes to send concurrently with the request.
+    /// Starts a restore. `name` is the name by which later operations use the copy. With `None`, the copy gets a
+    /// generated name and is only compared. `writers` are writes to send concurrently with the request.
     pub fn restore(
         &mut self,
         source: RestoreSource,
@@ -35,12 +35,11 @@ impl Machine {
     ) {
         let target = self.target_name(name);
         let options = overrides.options;
-        // Each of these also labels the next steps, with the path and the clause that says which items the copy has to hold.
+        // Each of these also labels the next steps, with the path and the clause that says which items the copy has to
+        // hold.
         let mut restore = match source {
             RestoreSource::Backup(number) => self.restore_of_backup(number, &target),
-            RestoreSource::Instant { table, instant } => {
-                self.restore_of_time(table, Some(instant), &target, options)
-            }
+            RestoreSource::Instant { table, instant } => self.restore_of_time(table, Some(instant), &target, options),
             RestoreSource::Latest(table) => self.restore_of_time(table, None, &target, options),
         };
         let inherited = restore.shape.definition.clone();
@@ -55,8 +54,9 @@ impl Machine {
         let mut request = restore.request;
         if let RestoreSource::Backup(_) = source {
             request = self.retried_as_restore(request, name);
-            // `new_table` has copied the current clause into `table`, for the later comparison of the items. So changing it now affects
-            // only the request, whose clause says that a restore returns the description of the new table.
+            // `new_table` has copied the current clause into `table`, for the later comparison of the items. So
+            // changing it now affects only the request, whose clause says that a restore returns the description of the
+            // new table.
             self.origin.clause = "RESTORE-002";
         }
         if self.is_ordinary() && *overrides != Overrides::default() {
@@ -65,13 +65,11 @@ impl Machine {
         }
         self.send_with_writers(request, writers);
         let snapshot = restore.snapshot;
-        self.state
-            .jobs
-            .push(StartedJob::Restore { table, snapshot });
+        self.state.jobs.push(StartedJob::Restore { table, snapshot });
     }
 
-    /// The JSON pointers of the *idle* overrides, which may ask for nothing but what the copy would inherit from its source anyway. A
-    /// service could ignore those unnoticed.
+    /// The JSON pointers of the *idle* overrides, which may ask for nothing but what the copy would inherit from its
+    /// source anyway. A service could ignore those unnoticed.
     fn idle_overrides(&self, restore: &Restore, inherited: &Definition) -> Vec<String> {
         let overridden = &restore.shape.definition;
         let mut dropped_indexes = Vec::from_iter(inherited.indexes.iter());
@@ -99,28 +97,21 @@ impl Machine {
     /// Whether the source is known never to have had an enabled `SSESpecification`.
     fn is_sure_to_inherit_no_encryption(&self, restore: &Restore) -> bool {
         let source = self.state.table_of(restore.snapshot);
-        // `requested` has only the latest value of each setting, and none that a table has inherited. A change of the encryption is one
-        // of those that `limited_change_count` counts.
-        let has_original_encryption =
-            source.comes_from_create_table() && source.limited_change_count == 0;
-        restore.shape.is_complete
-            && has_original_encryption
-            && source.requested.at("/SSESpecification/Enabled") != true
+        // `requested` has only the latest value of each setting, and none that a table has inherited. A change of the
+        // encryption is one of those that `limited_change_count` counts.
+        let has_original_encryption = source.comes_from_create_table() && source.limited_change_count == 0;
+        restore.shape.is_complete && has_original_encryption && source.requested.at("/SSESpecification/Enabled") != true
     }
 
     fn restore_of_backup(&mut self, number: Number, target: &str) -> Restore {
         let backup = self.state.backup(number).clone();
         self.about_backup(number);
         let input = json!({ "BackupArn": variable("backup", number), "TargetTableName": target });
-        Restore {
-            request: call(Api::RestoreTableFromBackup, input),
-            snapshot: backup.snapshot,
-            shape: backup.shape,
-        }
+        Restore { request: call(Api::RestoreTableFromBackup, input), snapshot: backup.snapshot, shape: backup.shape }
     }
 
-    /// A restore to a point in time. `instant` is the number of a time that the program has saved. With `None`, it restores the latest
-    /// restorable time.
+    /// A restore to a point in time. `instant` is the number of a time that the program has saved. With `None`, it
+    /// restores the latest restorable time.
     fn restore_of_time(
         &mut self,
         table: Name,
@@ -128,7 +119,8 @@ impl Machine {
         target: &str,
         options: RequestOptions,
     ) -> Restore {
-        // `number_count` counts the unique names generated so far. It serves here to vary the request without a random draw.
+        // `number_count` counts the unique names generated so far. It serves here to vary the request without a random
+        // draw.
         let source = if self.has(Feature::Arns) && self.number_count.is_multiple_of(ARN_INTERVAL) {
             json!({ "SourceTableArn": self.arn(table), "TargetTableName": target })
         } else {
@@ -152,18 +144,12 @@ impl Machine {
         self.label_recovery_steps(Path::PointInTime, subject, "PITR-RESTORE-011");
 
         let mut request = call(Api::RestoreTableToPointInTime, merged(source, time));
-        // The probe for `RecentRestores` tests whether the service accepts a time after its latest restorable one. A rejection there
-        // means that the feature is missing, and is no failure.
+        // The probe for `RecentRestores` tests whether the service accepts a time after its latest restorable one. A
+        // rejection there means that the feature is missing, and is no failure.
         if self.is_probe() && self.has(Feature::RecentRestores) {
-            request = request
-                .expect(status(200))
-                .or_unsupported("a time after the latest restorable one is rejected");
+            request = request.expect(status(200)).or_unsupported("a time after the latest restorable one is rejected");
         }
-        Restore {
-            request,
-            snapshot,
-            shape: self.state.shape_at(snapshot),
-        }
+        Restore { request, snapshot, shape: self.state.shape_at(snapshot) }
     }
 }
 

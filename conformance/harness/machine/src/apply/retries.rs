@@ -1,7 +1,7 @@
 //! Appends the steps that test idempotency tokens of transactions, exports and imports. Called from `Machine::apply`.
 //!
-//! `repeat` resends a request unchanged, which must have no further effect unless its token has expired. `reuse_token` sends a different
-//! request with the same token, which must be rejected.
+//! `repeat` resends a request unchanged, which must have no further effect unless its token has expired. `reuse_token`
+//! sends a different request with the same token, which must be rejected.
 
 use lookback_cases::case::Expectation;
 use lookback_cases::program::Call;
@@ -16,8 +16,8 @@ use crate::step::{body, call, call_on_table, error, full_name, merged, no_such_t
 use crate::write::{ItemAction, ItemWrite};
 use crate::{Api, Feature, Known, Machine};
 
-/// The first word in the subject of each step that sends a request again while its token may still be known. `goal::reached` recognises
-/// such steps by it.
+/// The first word in the subject of each step that sends a request again while its token may still be known.
+/// `goal::reached` recognises such steps by it.
 pub(crate) const REPEATED_SUBJECT: &str = "repeated";
 
 /// The idempotency token of one request.
@@ -30,10 +30,7 @@ pub(crate) struct Token {
 impl Machine {
     pub fn new_token(&mut self) -> Token {
         self.token_count += 1;
-        Token {
-            number: self.token_count,
-            text: full_name(&self.token_count.to_string()),
-        }
+        Token { number: self.token_count, text: full_name(&self.token_count.to_string()) }
     }
 
     /// Gives the text of an expired token a new number, because the service treats its request as a new one.
@@ -42,7 +39,8 @@ impl Machine {
         Token { number, text }
     }
 
-    /// Records a request that is about to be sent, so that later operations can repeat it. Does nothing if it is sent without its token.
+    /// Records a request that is about to be sent, so that later operations can repeat it. Does nothing if it is sent
+    /// without its token.
     pub fn remember_request(&mut self, token: Token, request: &Call, kind: SentKind) {
         let Some(field) = token_field(&request.call) else {
             return;
@@ -92,7 +90,8 @@ impl Machine {
         }
     }
 
-    /// Resends a transaction whose token is still valid. It must succeed or fail as it did the first time, and have no further effect.
+    /// Resends a transaction whose token is still valid. It must succeed or fail as it did the first time, and have no
+    /// further effect.
     fn repeat_known_transaction(&mut self, write: &ItemWrite, request: Call) {
         let subject = subject_of_repeated("transaction");
         if write.fails_its_condition() {
@@ -127,7 +126,8 @@ impl Machine {
         let is_first = json!({ "ExportDescription": { "ExportArn": first.arn } });
         self.label_next_steps(&subject_of_repeated("export"), "EXPORT-API-001");
         self.send(request.expect(body(is_first)));
-        // A faulty service may have written the files again, from the present items. A running export is read later anyway.
+        // A faulty service may have written the files again, from the present items. A running export is read later
+        // anyway.
         if let Some(number) = first.number
             && !self.state.is_exporting(number)
         {
@@ -135,7 +135,8 @@ impl Machine {
         }
     }
 
-    /// Resends an import whose token is still valid. It must return the original import, and must not create the table again.
+    /// Resends an import whose token is still valid. It must return the original import, and must not create the table
+    /// again.
     fn repeat_known_import(&mut self, first: &SentImport, request: Call) {
         let is_first = body(json!({ "ImportTableDescription": { "ImportArn": first.arn } }));
         let is_table_deleted = first.name.is_some_and(|name| !self.state.has_table(name))
@@ -153,15 +154,15 @@ impl Machine {
         }
     }
 
-    /// Resends an import whose token may have expired, and accepts any response. The precondition ensures that the name of its table is
-    /// taken, so the service returns the first import or rejects that name. Neither changes the table.
+    /// Resends an import whose token may have expired, and accepts any response. The precondition ensures that the name
+    /// of its table is taken, so the service returns the first import or rejects that name. Neither changes the table.
     fn repeat_possibly_forgotten_import(&mut self, request: Call) {
         self.label_next_steps(&subject_of_repeated("import"), NO_CLAUSE);
         self.send(request.observed());
     }
 
-    /// Sends a different request with a token that is still valid, and asserts that it is rejected. Only one nested or late field
-    /// differs, which catches a service that compares just part of the request.
+    /// Sends a different request with a token that is still valid, and asserts that it is rejected. Only one nested or
+    /// late field differs, which catches a service that compares just part of the request.
     pub fn reuse_token(&mut self, token: Number) {
         let subject = "another request with a used token";
         let sent = self.mark_as_resent(token);
@@ -183,7 +184,8 @@ impl Machine {
         }
     }
 
-    /// The same write without a condition, and with its last change replaced: a deletion by a put, and anything else by a deletion.
+    /// The same write without a condition, and with its last change replaced: a deletion by a put, and anything else by
+    /// a deletion.
     fn with_other_last_change(&self, mut write: ItemWrite) -> ItemWrite {
         write.condition = None;
         let last = write.changes.last_mut().known("a change");
@@ -196,7 +198,8 @@ impl Machine {
         write
     }
 
-    /// Changes the format of an export request if the token's number is even and the program has another format, and otherwise its prefix.
+    /// Changes the format of an export request if the token's number is even and the program has another format, and
+    /// otherwise its prefix.
     fn other_export(&self, mut request: Call, export: Export, token: Number) -> Call {
         let other_format = if export.format == ImportFormat::Ion {
             Some(ImportFormat::Json)

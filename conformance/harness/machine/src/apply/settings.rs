@@ -1,5 +1,5 @@
-//! Appends the steps that change a table's settings: point-in-time recovery, TTL, indexes, streams, capacity and deletion protection. No
-//! such change may lose an item or a backup. Called from `Machine::apply`.
+//! Appends the steps that change a table's settings: point-in-time recovery, TTL, indexes, streams, capacity and
+//! deletion protection. No such change may lose an item or a backup. Called from `Machine::apply`.
 //!
 //! `writers` are other clients that write while the request is in flight.
 
@@ -29,10 +29,9 @@ impl Machine {
             Setting::ToggleTimeToLive(attribute) => {
                 self.toggle_time_to_live(name, attribute, writers);
             }
-            Setting::ToggleIndex {
-                index,
-                defines_only_own_keys,
-            } => self.toggle_index(name, index, *defines_only_own_keys, writers),
+            Setting::ToggleIndex { index, defines_only_own_keys } => {
+                self.toggle_index(name, index, *defines_only_own_keys, writers)
+            }
             Setting::ToggleStream(view_type) => self.toggle_stream(name, view_type, writers),
             Setting::ToggleProtection => self.toggle_protection(name, writers),
             Setting::ToggleTag => self.toggle_tag(name, writers),
@@ -41,23 +40,21 @@ impl Machine {
         }
     }
 
-    /// Turns point-in-time recovery on. If it is on already, the window keeps its start, and only its period may change.
+    /// Turns point-in-time recovery on. If it is on already, the window keeps its start, and only its period may
+    /// change.
     fn enable_recovery(&mut self, name: Name, period_days: Option<i64>, writers: Option<&Writers>) {
-        let is_already_as_requested = self
-            .state
-            .window(name)
-            .is_some_and(|window| period_days.is_none_or(|days| days == window.period_days));
+        let is_already_as_requested =
+            self.state.window(name).is_some_and(|window| period_days.is_none_or(|days| days == window.period_days));
         let position_of_request = self.origins.len();
         let new = Window::since(self.state.now);
         let window = self.state.existing_mut(name).window.get_or_insert(new);
         if let Some(period_days) = period_days {
             window.period_days = period_days;
         }
-        let specification =
-            json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": period_days });
+        let specification = json!({ "PointInTimeRecoveryEnabled": true, "RecoveryPeriodInDays": period_days });
         self.update_recovery(name, &without_nulls(specification), writers);
-        // `update_recovery` sets a new label and may append writes too, so the request's step is marked afterwards, by its position. The
-        // mark keeps a restart after such a request from counting as a restart after a change.
+        // `update_recovery` sets a new label and may append writes too, so the request's step is marked afterwards, by
+        // its position. The mark keeps a restart after such a request from counting as a restart after a change.
         let origin = self.origins.get_mut(position_of_request);
         origin.known("a request").changes_nothing = is_already_as_requested;
     }
@@ -78,7 +75,8 @@ impl Machine {
         self.label_next_steps("recovery settings", "PITR-CFG-015");
         let only_enables = *specification == json!({ "PointInTimeRecoveryEnabled": true });
         if self.is_ordinary() && only_enables && self.has(Feature::PointInTime) {
-            // The probes have shown that the service offers this, so a table for which it is refused cannot be restored.
+            // The probes have shown that the service offers this, so a table for which it is refused cannot be
+            // restored.
             self.label_recovery_steps(Path::PointInTime, "recovery settings", "PITR-CFG-015");
         }
         self.send_with_writers(request.retried(&NOT_READY_ERRORS, CHANGE_S_MAX), writers);
@@ -123,7 +121,8 @@ impl Machine {
         self.send_with_writers(request, writers);
     }
 
-    /// Changes the class, the encryption or the maxima. Each counts as one of the changes that DynamoDB allows only a few times.
+    /// Changes the class, the encryption or the maxima. Each counts as one of the changes that DynamoDB allows only a
+    /// few times.
     fn change_field(&mut self, name: Name, field: &Value, writers: Option<&Writers>) {
         self.state.existing_mut(name).limited_change_count += 1;
         self.label_next_steps("change of a setting", "TABLE-009");
@@ -138,7 +137,8 @@ impl Machine {
         self.await_indexes_and_encryption(name);
     }
 
-    /// Gives the table and its indexes the billing mode and the capacity of `new`. Only a switch of the mode counts as a limited change.
+    /// Gives the table and its indexes the billing mode and the capacity of `new`. Only a switch of the mode counts as
+    /// a limited change.
     fn change_capacity(&mut self, name: Name, new: &Definition, writers: Option<&Writers>) {
         let now_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
@@ -157,22 +157,22 @@ impl Machine {
 
     /// Sends an UpdateTable that changes settings, and waits until the table is ACTIVE again.
     fn update_table(&mut self, name: Name, fields: Value, writers: Option<&Writers>) {
-        // In a probe, a rejection means that the service lacks the setting. But if the table is protected, the service has shown that it
-        // knows the setting, and has to turn it off again. This is the state before the request, so it is read before `note_settings`.
+        // In a probe, a rejection means that the service lacks the setting. But if the table is protected, the service
+        // has shown that it knows the setting, and has to turn it off again. This is the state before the request, so
+        // it is read before `note_settings`.
         let was_protected = self.state.existing(name).is_protected();
         let may_lack_setting = self.is_probe() && !was_protected;
         self.note_settings(name, fields.clone());
         let mut request = update_request(name, fields);
         if may_lack_setting {
-            request = request
-                .expect(status(200))
-                .or_unsupported("the setting cannot be changed");
+            request = request.expect(status(200)).or_unsupported("the setting cannot be changed");
         }
         self.send_with_writers(request, writers);
         self.await_table(&full_name(name), "ACTIVE", JOB_S_MAX);
     }
 
-    /// Indexes and the encryption have a status of their own, and may still be updating when their table is ACTIVE (TABLE-009).
+    /// Indexes and the encryption have a status of their own, and may still be updating when their table is ACTIVE
+    /// (TABLE-009).
     fn await_indexes_and_encryption(&mut self, name: Name) {
         let is_done = json!({
             "GlobalSecondaryIndexes": { "$not": { "$contains": [{ "IndexStatus": "UPDATING" }] } },
@@ -192,11 +192,7 @@ impl Machine {
         let now_s = self.state.now.s_min;
         let table = self.state.existing_mut(name);
         table.reshaped_s = Some(now_s);
-        let has_index = table
-            .definition()
-            .indexes
-            .iter()
-            .any(|it| it.name == index.name);
+        let has_index = table.definition().indexes.iter().any(|it| it.name == index.name);
         let change = if has_index {
             remove_index(&mut table.shape, index)
         } else {
@@ -207,8 +203,7 @@ impl Machine {
 
         self.label_next_steps("change of an index", "TABLE-011");
         self.send_with_writers(update_request(name, change.fields), writers);
-        let is_done =
-            json!({ "TableStatus": "ACTIVE", "GlobalSecondaryIndexes": change.indexes_when_done });
+        let is_done = json!({ "TableStatus": "ACTIVE", "GlobalSecondaryIndexes": change.indexes_when_done });
         self.poll_table(name, &is_done);
         self.state.may_take(JOB_S_MAX);
     }
@@ -228,7 +223,8 @@ struct IndexChange {
     indexes_when_done: Value,
 }
 
-/// Removes a global index from the expected shape of a table, and returns the change that asks the service to do the same.
+/// Removes a global index from the expected shape of a table, and returns the change that asks the service to do the
+/// same.
 fn remove_index(shape: &mut Shape, index: &IndexDefinition) -> IndexChange {
     shape.definition.indexes.retain(|it| it.name != index.name);
     IndexChange {
@@ -238,11 +234,7 @@ fn remove_index(shape: &mut Shape, index: &IndexDefinition) -> IndexChange {
 }
 
 /// Adds a global index to the expected shape of a table, and returns the change that asks the service to do the same.
-fn add_index(
-    shape: &mut Shape,
-    index: &IndexDefinition,
-    defines_only_own_keys: bool,
-) -> IndexChange {
+fn add_index(shape: &mut Shape, index: &IndexDefinition, defines_only_own_keys: bool) -> IndexChange {
     shape.definition.indexes.push(index.clone());
     shape.indexed.extend(&index.keys);
     let defined = if defines_only_own_keys {
@@ -276,11 +268,7 @@ fn capacity_update(old: &Definition, new: &Definition) -> Value {
             index_updates.push(json!({ "Update": capacity }));
         }
     }
-    let billing_mode = if new.is_provisioned() {
-        "PROVISIONED"
-    } else {
-        "PAY_PER_REQUEST"
-    };
+    let billing_mode = if new.is_provisioned() { "PROVISIONED" } else { "PAY_PER_REQUEST" };
     let changes_mode = old.is_provisioned() != new.is_provisioned();
     let changes_units = old.capacity_units != new.capacity_units;
     let changes_indexes = !index_updates.is_empty();

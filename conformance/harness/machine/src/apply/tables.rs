@@ -1,5 +1,5 @@
-//! Appends the steps that create and delete tables, and that find the SYSTEM backup which a deletion leaves if point-in-time recovery is
-//! on. Called from `Machine::apply`.
+//! Appends the steps that create and delete tables, and that find the SYSTEM backup which a deletion leaves if
+//! point-in-time recovery is on. Called from `Machine::apply`.
 //!
 //! A *namesake* is a table with the same name in another region or account.
 
@@ -19,8 +19,8 @@ use crate::state::backups::{Backup, BackupKind};
 use crate::state::jobs::StartedJob;
 use crate::state::tables::{Shape, Snapshot, TableFacts};
 use crate::step::{
-    NOW, body, call, call_on_table, define, full_name, merged, no_such_table, seconds_after,
-    status, variable, variable_name,
+    NOW, body, call, call_on_table, define, full_name, merged, no_such_table, seconds_after, status, variable,
+    variable_name,
 };
 use crate::time::{BAND_S, CHANGE_S_MAX, JOB_S_MAX, POLL_S_MAX, Time};
 use crate::{Api, Feature, Known, Machine, Path};
@@ -41,13 +41,7 @@ impl Machine {
         self.state.add_table(name, shape, contents);
     }
 
-    pub fn create_table(
-        &mut self,
-        name: Name,
-        definition: &Definition,
-        options: RequestOptions,
-        fields: &Value,
-    ) {
+    pub fn create_table(&mut self, name: Name, definition: &Definition, options: RequestOptions, fields: &Value) {
         let input = merged(definition.input(&full_name(name), options), fields.clone());
         self.label_next_steps("new table", "TABLE-001");
         self.send(call(Api::CreateTable, input.clone()));
@@ -60,7 +54,8 @@ impl Machine {
         }
     }
 
-    /// Deletes a table, waits until it is gone, and finds its SYSTEM backup if it leaves one. A protected table must reject the request.
+    /// Deletes a table, waits until it is gone, and finds its SYSTEM backup if it leaves one. A protected table must
+    /// reject the request.
     pub fn delete_table(&mut self, name: Name, writers: Option<&Writers>) {
         let mut request = call_on_table(Api::DeleteTable, &self.name_or_arn(name));
         let table = self.state.existing(name);
@@ -70,7 +65,8 @@ impl Machine {
         }
         let previous_deletion_s = self.state.previous_deletion_s(table);
         let has_had_indexes = table.reshaped_s.is_some() || !table.definition().indexes.is_empty();
-        // Only a backup is known to survive if its table is deleted right after the request, so wait if any other job is running.
+        // Only a backup is known to survive if its table is deleted right after the request, so wait if any other job
+        // is running.
         self.await_jobs_if(|job| !matches!(job, StartedJob::Backup(_)));
         let since = previous_deletion_s.map(|deleted_s| self.define_time_after(deleted_s));
 
@@ -99,12 +95,13 @@ impl Machine {
         }
     }
 
-    /// Defines and returns a variable with a time between the previous deletion of a table of this name and the coming one. ListBackups
-    /// uses it as a lower bound, to exclude the earlier SYSTEM backup.
+    /// Defines and returns a variable with a time between the previous deletion of a table of this name and the coming
+    /// one. ListBackups uses it as a lower bound, to exclude the earlier SYSTEM backup.
     fn define_time_after(&mut self, deleted_s: i64) -> String {
         let number = self.state.backups.len();
         self.wait_after(Some(deleted_s), BAND_S);
-        // The previous deletion is now at least `BAND_S` ago, so half of that before now lies between the two deletions.
+        // The previous deletion is now at least `BAND_S` ago, so half of that before now lies between the two
+        // deletions.
         self.push(define("since", number, seconds_after(NOW, -BAND_S / 2)));
         variable("since", number)
     }
@@ -116,27 +113,15 @@ impl Machine {
             return None;
         }
         let period_days = table.window.as_ref()?.period_days;
-        // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011). If a service restores them, they have to be right.
-        // A probe does not rely on them, and compares only the table.
+        // It is not known whether a SYSTEM backup has indexes (SYSTEM-BACKUP-011). If a service restores them, they
+        // have to be right. A probe does not rely on them, and compares only the table.
         let shape = if self.has(Feature::SystemIndexes) && !self.is_probe() {
-            Shape {
-                is_complete: false,
-                ..table.shape.clone()
-            }
+            Shape { is_complete: false, ..table.shape.clone() }
         } else {
             table.shape.keys_only()
         };
-        let snapshot = Snapshot {
-            table: self.state.position(name),
-            interval: ReadInterval::END,
-        };
-        Some(Backup {
-            snapshot,
-            shape,
-            created: deleted,
-            kind: BackupKind::System { period_days },
-            deleted_s: None,
-        })
+        let snapshot = Snapshot { table: self.state.position(name), interval: ReadInterval::END };
+        Some(Backup { snapshot, shape, created: deleted, kind: BackupKind::System { period_days }, deleted_s: None })
     }
 
     /// Polls the listing for the SYSTEM backup of a table that is gone, and keeps its ARN as that of the next backup.
@@ -156,7 +141,8 @@ impl Machine {
         self.state.may_take(CHANGE_S_MAX);
     }
 
-    /// Creates and deletes a table of the same name in another region or account. That must leave this table and its history alone.
+    /// Creates and deletes a table of the same name in another region or account. That must leave this table and its
+    /// history alone.
     pub fn visit_namesake(&mut self, name: Name, place: OtherCaller) {
         self.program.needs.push(match place {
             OtherCaller::OtherRegion => Need::TwoRegions,
@@ -166,9 +152,7 @@ impl Machine {
         self.program.needs.dedup();
 
         self.label_next_steps("table of the same name elsewhere", "TABLE-004");
-        for mut request in
-            requests_for_namesake(self.state.existing(name), self.may_lack_features())
-        {
+        for mut request in requests_for_namesake(self.state.existing(name), self.may_lack_features()) {
             request.caller = Some(place);
             self.send(request);
         }
@@ -177,8 +161,8 @@ impl Machine {
     }
 }
 
-/// The requests that create, write to and delete a namesake of `table`. The namesake has the same key schema, has point-in-time recovery
-/// if `table` does, and gets a different item under one of `table`'s keys.
+/// The requests that create, write to and delete a namesake of `table`. The namesake has the same key schema, has
+/// point-in-time recovery if `table` does, and gets a different item under one of `table`'s keys.
 fn requests_for_namesake(table: &TableFacts, may_be_unsupported: bool) -> Vec<Call> {
     let name = full_name(table.name);
     let poll = |until| call_on_table(Api::DescribeTable, &name).until(until, CHANGE_S_MAX);
@@ -186,9 +170,7 @@ fn requests_for_namesake(table: &TableFacts, may_be_unsupported: bool) -> Vec<Ca
     let input = Definition::of(&table.definition().keys).input(&name, RequestOptions::default());
     let mut create = call(Api::CreateTable, input);
     if may_be_unsupported {
-        create = create
-            .expect(status(200))
-            .or_unsupported("a table name belongs to all regions or accounts");
+        create = create.expect(status(200)).or_unsupported("a table name belongs to all regions or accounts");
     }
     let is_active = body(json!({ "Table": { "TableStatus": "ACTIVE" } }));
     let mut requests = vec![create, poll(is_active)];
@@ -205,10 +187,7 @@ fn requests_for_namesake(table: &TableFacts, may_be_unsupported: bool) -> Vec<Ca
     let last_entry = table.history.present().entries.pop().known("a key");
     let key = last_entry.key;
     let item = with_attributes(&key, [("v", Scalar::S.value("of another table"))]);
-    requests.push(call(
-        Api::PutItem,
-        json!({ "TableName": name, "Item": item }),
-    ));
+    requests.push(call(Api::PutItem, json!({ "TableName": name, "Item": item })));
     requests.push(call_on_table(Api::DeleteTable, &name));
     requests.push(poll(no_such_table()));
     requests

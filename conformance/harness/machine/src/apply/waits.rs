@@ -1,8 +1,8 @@
-//! Appends waits, and saves *instants*: timestamps to which the program can later restore or export. Called from `Machine::apply`, and by
-//! other operations that need time to pass.
+//! Appends waits, and saves *instants*: timestamps to which the program can later restore or export. Called from
+//! `Machine::apply`, and by other operations that need time to pass.
 //!
-//! The *lag* is how far the latest restorable time is behind the present. A table's *window* is the period that point-in-time recovery
-//! can reach.
+//! The *lag* is how far the latest restorable time is behind the present. A table's *window* is the period that
+//! point-in-time recovery can reach.
 
 use lookback_cases::program::build;
 use serde_json::json;
@@ -15,19 +15,15 @@ use crate::time::{BAND_S, INSTANT_S, LAG_WAIT_S, NO_LAG_WAIT_S, WINDOW_EXTENSION
 
 impl Machine {
     pub fn wait(&mut self, seconds: i64) {
-        // Compare the results of jobs first. If a restored table became ACTIVE before it had all its items, the wait would hide that
-        // defect.
+        // Compare the results of jobs first. If a restored table became ACTIVE before it had all its items, the wait
+        // would hide that defect.
         self.await_jobs();
         self.label_next_steps("wait", NO_CLAUSE);
         self.push(build::wait(seconds as f64));
         self.state.spend_wait_time(seconds);
         // The runner may treat a long wait as a wait for the lag, and extend it for a service that lags more.
         let may_be_extended = seconds >= LAG_WAIT_S / 2;
-        let extension_s = if may_be_extended {
-            WINDOW_EXTENSION_S_MAX
-        } else {
-            0
-        };
+        let extension_s = if may_be_extended { WINDOW_EXTENSION_S_MAX } else { 0 };
         self.state.advance_time(seconds, extension_s);
     }
 
@@ -47,11 +43,7 @@ impl Machine {
         self.state.restorable_s = Some(self.state.now.s_min);
         self.state.spend_wait_time(self.state.lag_s());
         // On a real clock, the runner ends this wait early if the service reports no lag.
-        let shortest_s = if self.state.has_real_clock() {
-            NO_LAG_WAIT_S
-        } else {
-            LAG_WAIT_S
-        };
+        let shortest_s = if self.state.has_real_clock() { NO_LAG_WAIT_S } else { LAG_WAIT_S };
         let longest_s = LAG_WAIT_S + WINDOW_EXTENSION_S_MAX;
         self.state.advance_time(shortest_s, longest_s - shortest_s);
     }
@@ -104,18 +96,13 @@ impl Machine {
         window.instants.retain(|&other| other != instant);
     }
 
-    /// Defines a [`variable`] with the whole seconds of `time` plus `ahead_s`, as the text of a number. Returns the variable.
-    pub fn define_whole_seconds(
-        &mut self,
-        kind: &str,
-        number: usize,
-        time: &str,
-        ahead_s: i64,
-    ) -> String {
+    /// Defines a [`variable`] with the whole seconds of `time` plus `ahead_s`, as the text of a number. Returns the
+    /// variable.
+    pub fn define_whole_seconds(&mut self, kind: &str, number: usize, time: &str, ahead_s: i64) -> String {
         let exact = format!("exact_{kind}");
         self.push(define(&exact, number, seconds_after(time, ahead_s)));
-        // Appending "." turns the number into a string that is certain to contain a point. The part before the first point is the whole
-        // seconds.
+        // Appending "." turns the number into a string that is certain to contain a point. The part before the first
+        // point is the whole seconds.
         let before_point = json!({ "$first": [variable(&exact, number) + ".", "."] });
         self.push(define(kind, number, before_point));
         variable(kind, number)

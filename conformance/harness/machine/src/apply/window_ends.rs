@@ -1,8 +1,10 @@
-//! Appends the steps that restore or export an end of the recovery window, as the service reports it. Called from `Machine::apply`.
+//! Appends the steps that restore or export an end of the recovery window, as the service reports it. Called from
+//! `Machine::apply`.
 //!
-//! A service promises every time that it reports. The machine knows only roughly where a window begins that has slid, so the items
-//! alone cannot show that the service has returned a later state, as one does that reports history which it has dropped. For that, some
-//! items are *stamps*, which hold the time of their own write. No stamp from after the recovered time may come back.
+//! A service promises every time that it reports. The machine knows only roughly where a window begins that has slid,
+//! so the items alone cannot show that the service has returned a later state, as one does that reports history which
+//! it has dropped. For that, some items are *stamps*, which hold the time of their own write. No stamp from after the
+//! recovered time may come back.
 
 use lookback_cases::case::ExportStep;
 use lookback_cases::program::Action;
@@ -15,8 +17,7 @@ use crate::state::exports::Exported;
 use crate::state::jobs::StartedJob;
 use crate::state::tables::Snapshot;
 use crate::step::{
-    call, define, full_name, merged, pages_of_items, read_export_files, seconds_after, variable,
-    variable_name,
+    call, define, full_name, merged, pages_of_items, read_export_files, seconds_after, variable, variable_name,
 };
 use crate::time::{BAND_S, INSTANT_S};
 use crate::{Api, Known, Machine, Path};
@@ -47,12 +48,7 @@ impl Machine {
     }
 
     /// Exports the time in this `format`, or restores it if there is none.
-    pub fn recover_window_end(
-        &mut self,
-        table: Name,
-        end: WindowEnd,
-        format: Option<ImportFormat>,
-    ) {
+    pub fn recover_window_end(&mut self, table: Name, end: WindowEnd, format: Option<ImportFormat>) {
         let tolerance_s = if format.is_some() { BAND_S } else { INSTANT_S };
         let reported = self.ask_for_window_end(table, end, tolerance_s);
         match format {
@@ -62,22 +58,15 @@ impl Machine {
     }
 
     /// `tolerance_s` is by how much the recovery may miss its time.
-    fn ask_for_window_end(
-        &mut self,
-        table: Name,
-        end: WindowEnd,
-        tolerance_s: i64,
-    ) -> ReportedTime {
+    fn ask_for_window_end(&mut self, table: Name, end: WindowEnd, tolerance_s: i64) -> ReportedTime {
         let (pointer, margin_s, snapshot) = match end {
             WindowEnd::Earliest => {
-                // A restore may name the very start of a window that stands still (PITR-RESTORE-010). One that slides has moved on
-                // by the next request.
+                // A restore may name the very start of a window that stands still (PITR-RESTORE-010). One that slides
+                // has moved on by the next request.
                 let window = self.state.window(table).known("a recovery window");
                 let is_exact = !window.may_have_slid && tolerance_s == INSTANT_S;
                 let margin_s = if is_exact { 0 } else { BAND_S };
-                let snapshot = self
-                    .state
-                    .snapshot_at_earliest_time(table, margin_s, tolerance_s);
+                let snapshot = self.state.snapshot_at_earliest_time(table, margin_s, tolerance_s);
                 (EARLIEST_TIME_POINTER, margin_s, snapshot)
             }
             WindowEnd::Latest => {
@@ -96,11 +85,7 @@ impl Machine {
             self.push(define("inside", number, seconds_after(&time, margin_s)));
             time = variable("inside", number);
         }
-        ReportedTime {
-            end,
-            time,
-            snapshot,
-        }
+        ReportedTime { end, time, snapshot }
     }
 
     fn restore_reported_time(&mut self, table: Name, reported: &ReportedTime) {
@@ -114,10 +99,7 @@ impl Machine {
         self.label_recovery_steps(Path::PointInTime, subject(reported.end), "PITR-RESTORE-011");
         let new_table = self.new_table(copy.clone(), None, self.state.shape_at(snapshot));
         self.send(call(Api::RestoreTableToPointInTime, input));
-        self.state.jobs.push(StartedJob::Restore {
-            table: new_table,
-            snapshot,
-        });
+        self.state.jobs.push(StartedJob::Restore { table: new_table, snapshot });
         self.await_jobs();
 
         if let Some(scan) = self.scan_for_later_stamps(&copy, reported) {
@@ -141,10 +123,7 @@ impl Machine {
         });
         self.use_bucket();
         self.about_export(export);
-        self.send(request.bind(
-            variable_name("export", number),
-            "/ExportDescription/ExportArn",
-        ));
+        self.send(request.bind(variable_name("export", number), "/ExportDescription/ExportArn"));
         self.state.jobs.push(StartedJob::Export(number));
         self.await_jobs();
 
@@ -155,9 +134,7 @@ impl Machine {
         let mut scan = pages_of_items(Api::Scan, input, None);
         if let Action::Pages(pages) = &mut scan {
             // The empty JSON pointer binds the whole list of items.
-            pages
-                .bind
-                .insert(variable_name("later", number), String::new());
+            pages.bind.insert(variable_name("later", number), String::new());
         }
         self.label_next_steps("live table", "ITEM-024");
         self.push(scan);
@@ -168,8 +145,8 @@ impl Machine {
         }));
     }
 
-    /// The Scan of the table with the full name `scanned` for stamps from well after the reported time. `None` if the comparison of
-    /// the items has left no doubt about them.
+    /// The Scan of the table with the full name `scanned` for stamps from well after the reported time. `None` if the
+    /// comparison of the items has left no doubt about them.
     fn scan_for_later_stamps(&mut self, scanned: &str, reported: &ReportedTime) -> Option<Value> {
         let contents = self.state.contents(reported.snapshot);
         let doubtful = contents.entries.iter().filter(|entry| !entry.is_certain());

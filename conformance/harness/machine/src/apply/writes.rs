@@ -1,5 +1,5 @@
-//! Appends item writes, and records their effect in the expected history of each table. A write runs alone, concurrently with another
-//! request, or in a race with other writes to the same item. Called from `Machine::apply`.
+//! Appends item writes, and records their effect in the expected history of each table. A write runs alone,
+//! concurrently with another request, or in a race with other writes to the same item. Called from `Machine::apply`.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -32,11 +32,8 @@ enum WriteEffect {
 
 impl Machine {
     pub(super) fn request_of(&self, write: &ItemWrite, token: Option<&str>) -> Call {
-        let request = if write.by_arn {
-            write.request(&|name| self.arn(name), token)
-        } else {
-            write.request(&full_name, token)
-        };
+        let request =
+            if write.by_arn { write.request(&|name| self.arn(name), token) } else { write.request(&full_name, token) };
         request.known("the request of a write")
     }
 
@@ -65,7 +62,8 @@ impl Machine {
         self.send_write(&effective, request, WriteEffect::Certain);
     }
 
-    /// Puts every other condition on the key, where that is certain to have the same outcome, also if the request is sent twice.
+    /// Puts every other condition on the key, where that is certain to have the same outcome, also if the request is
+    /// sent twice.
     fn with_condition_on_key(&self, write: &ItemWrite) -> ItemWrite {
         let on_key = || {
             let change = write.changes.last().filter(|_| !write.route.is_partiql())?;
@@ -81,10 +79,7 @@ impl Machine {
             let wants_item = has_item == holds;
             (is_turn && is_usable).then_some(WriteCondition::OnKey { wants_item, holds })
         };
-        ItemWrite {
-            condition: write.condition.map(|it| on_key().unwrap_or(it)),
-            ..write.clone()
-        }
+        ItemWrite { condition: write.condition.map(|it| on_key().unwrap_or(it)), ..write.clone() }
     }
 
     pub fn write_with_token(&mut self, write: &ItemWrite, token: Token) {
@@ -99,10 +94,7 @@ impl Machine {
             self.send_rejected(request, "live table", "ITEM-014");
             return;
         }
-        let results = self
-            .state
-            .predict_write(write)
-            .known("the result of a write");
+        let results = self.state.predict_write(write).known("the result of a write");
         // An observed call accepts any response.
         request.observe = effect == WriteEffect::Possible;
         self.label_next_steps("live table", "ITEM-024");
@@ -142,8 +134,9 @@ impl Machine {
         }
     }
 
-    /// Appends the writes of other clients, to run concurrently with the last step. `deleted_table` is set if that step deletes a table.
-    /// A write is skipped if it is invalid or shares a key with an earlier one, so the order in which they take effect does not matter.
+    /// Appends the writes of other clients, to run concurrently with the last step. `deleted_table` is set if that step
+    /// deletes a table. A write is skipped if it is invalid or shares a key with an earlier one, so the order in which
+    /// they take effect does not matter.
     pub fn add_concurrent_writes(&mut self, writers: &Writers, deleted_table: Option<Name>) {
         // Each write sets its own label. That of the request is put back at the end, for the steps that follow.
         let origin_of_request = self.origin.clone();
@@ -161,23 +154,16 @@ impl Machine {
                 self.send_write(write, self.request_of(write, None), WriteEffect::Possible);
             }
         }
-        let overlap = if writers.at_once {
-            Overlap::Together
-        } else {
-            Overlap::Meanwhile
-        };
+        let overlap = if writers.at_once { Overlap::Together } else { Overlap::Meanwhile };
         self.overlap_from(position_of_request, overlap);
         self.origin = origin_of_request;
     }
 
-    /// Adds the keys of a write to the used ones. Returns false at the first change that is invalid, or whose key was used already. The
-    /// keys that were added stay used, even if the write is then skipped.
+    /// Adds the keys of a write to the used ones. Returns false at the first change that is invalid, or whose key was
+    /// used already. The keys that were added stay used, even if the write is then skipped.
     fn claim_keys(&self, write: &ItemWrite, used_keys: &mut BTreeSet<(Name, KeyId)>) -> bool {
         for change in &write.changes {
-            let Some(written) =
-                self.state
-                    .predict_change(write.route, change.table, &change.action)
-            else {
+            let Some(written) = self.state.predict_change(write.route, change.table, &change.action) else {
                 return false;
             };
             let is_new_key = used_keys.insert((change.table, key_id(&written.key)));
@@ -188,7 +174,8 @@ impl Machine {
         true
     }
 
-    /// Lets the step at `first` and all later ones overlap. The runner sends such calls only once, so none can have a fault.
+    /// Lets the step at `first` and all later ones overlap. The runner sends such calls only once, so none can have a
+    /// fault.
     fn overlap_from(&mut self, first: usize, overlap: Overlap) {
         let has_later_step = first + 1 < self.program.steps.len();
         if !has_later_step {
@@ -202,13 +189,10 @@ impl Machine {
         }
     }
 
-    /// Lets several clients write different versions of one item concurrently. A read then saves the winning version, which every later
-    /// recovery must return.
+    /// Lets several clients write different versions of one item concurrently. A read then saves the winning version,
+    /// which every later recovery must return.
     pub fn race(&mut self, name: Name, item: &Item, client_count: usize) {
-        let key = self
-            .state
-            .key_of_race(name, item)
-            .known("the key of a race");
+        let key = self.state.key_of_race(name, item).known("the key of a race");
 
         let number = self.next_number();
         let first = self.program.steps.len();
@@ -236,7 +220,8 @@ impl Machine {
     }
 }
 
-/// One client's write in a race. Successive `turn`s rotate through UpdateItem, BatchWriteItem and, twice as often, PutItem.
+/// One client's write in a race. Successive `turn`s rotate through UpdateItem, BatchWriteItem and, twice as often,
+/// PutItem.
 fn racing_write(table: Name, item: &Item, key: &Item, version: &str, turn: usize) -> ItemWrite {
     let put = ItemAction::Put(with_version(item, version));
     match turn % 4 {

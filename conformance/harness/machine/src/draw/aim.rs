@@ -6,8 +6,8 @@
 //! 2. That import happens to use gzip, and reaches no open goal. Its steps are undone.
 //! 3. The next try happens to use Zstandard, so its steps stay. Any other goal that they reach is done too.
 //!
-//! Two things are written by hand: the steps around the operation for each kind of goal (`goals`, `restarts`), and the state that each
-//! operation and each rejected request needs (`operations`, `listings`, `obstacles`).
+//! Two things are written by hand: the steps around the operation for each kind of goal (`goals`, `restarts`), and the
+//! state that each operation and each rejected request needs (`operations`, `listings`, `obstacles`).
 
 mod goals;
 mod listings;
@@ -28,7 +28,8 @@ use crate::random::Random;
 
 /// The maximum number of tries for one goal.
 const TRIES_MAX: usize = 24;
-/// One in so many tries takes a new table, since the keys, the indexes or the settings of the old one may be in the way.
+/// One in so many tries takes a new table, since the keys, the indexes or the settings of the old one may be in the
+/// way.
 const NEW_TABLE_INTERVAL: usize = 3;
 /// About as many operations as a goal takes, without its preparation.
 const OPERATIONS_PER_GOAL: usize = 4;
@@ -38,8 +39,8 @@ const OPERATIONS_PER_GOAL: usize = 4;
 pub(super) struct Aim {
     /// The goals of the program, such as all those with a lost response.
     pub group: GoalGroup,
-    /// The number of the run's pass through the groups. The short first programs of a run with faults are round 0, and programs of full
-    /// length begin with round 1.
+    /// The number of the run's pass through the groups. The short first programs of a run with faults are round 0, and
+    /// programs of full length begin with round 1.
     pub round: u64,
     /// The goals that other programs have taken. This one takes them only when no other is left.
     pub taken: BTreeSet<Goal>,
@@ -51,8 +52,8 @@ impl Aim {
         self.round == 0
     }
 
-    /// Whether the program avoids edge-case keys and values, on which a service might fail before the goals are reached. Only programs with
-    /// faults use edge cases, in rounds 2, 4, 6 and so on.
+    /// Whether the program avoids edge-case keys and values, on which a service might fail before the goals are
+    /// reached. Only programs with faults use edge cases, in rounds 2, 4, 6 and so on.
     pub fn avoids_edge_cases(&self) -> bool {
         let is_odd_round = self.round % 2 == 1;
         !self.group.has_fault() || self.is_first() || is_odd_round
@@ -60,8 +61,8 @@ impl Aim {
 
     /// Whether the program should end right after its goals.
     ///
-    /// After a disconnect, the first copy of the request may still arrive at any time. [`crate::late_copies`] removes the disconnect if
-    /// that copy could disturb a later step, so each further step risks losing the goal.
+    /// After a disconnect, the first copy of the request may still arrive at any time. [`crate::late_copies`] removes
+    /// the disconnect if that copy could disturb a later step, so each further step risks losing the goal.
     fn must_end_early(&self) -> bool {
         self.group == GoalGroup::During(Fault::Disconnect)
     }
@@ -86,7 +87,8 @@ impl Draw {
         let (taken_goals, new_goals) = goals.partition(|goal| aim.taken.contains(goal));
         let count_max = length / OPERATIONS_PER_GOAL;
         let reached_count = self.reach_goals(new_goals, count_max);
-        // Fill the rest of the program with goals that other programs have too, unless their steps would put a new goal at risk.
+        // Fill the rest of the program with goals that other programs have too, unless their steps would put a new goal
+        // at risk.
         let must_protect_new_goals = aim.must_end_early() && reached_count > 0;
         if !must_protect_new_goals {
             self.reach_goals(taken_goals, count_max - reached_count);
@@ -103,15 +105,15 @@ impl Draw {
         self.check_invariant(1);
     }
 
-    /// Tries for goals in random order, with the [postponed](is_postponed) ones last, until `count_max` tries have been kept. Returns how
-    /// many have. One try may reach several goals.
+    /// Tries for goals in random order, with the [postponed](is_postponed) ones last, until `count_max` tries have been
+    /// kept. Returns how many have. One try may reach several goals.
     pub fn reach_goals(&mut self, mut goals: Vec<Goal>, count_max: usize) -> usize {
         goals.retain(|goal| goal.needs().into_iter().all(|feature| self.has(feature)));
         // The goals that have been neither reached nor given up.
         let mut open: BTreeSet<Goal> = goals.iter().cloned().collect();
         let mut goals = self.rng.shuffled(goals);
-        // The sort is stable, and `false` comes first. A short run has only one program for each kind of restart, and that has to
-        // get to the retries.
+        // The sort is stable, and `false` comes first. A short run has only one program for each kind of restart, and
+        // that has to get to the retries.
         goals.sort_by_key(|goal| (is_postponed(goal), !goal.is_retry_after_restart()));
 
         let mut count = 0;
@@ -125,17 +127,19 @@ impl Draw {
             if (1..=TRIES_MAX).any(|try_number| self.try_for(&goal, try_number, &mut open)) {
                 count += 1;
             } else {
-                // A try also succeeds if it reaches any open field of this operation. None did, so give up on those fields too.
+                // A try also succeeds if it reaches any open field of this operation. None did, so give up on those
+                // fields too.
                 open.retain(|other| !other.is_field_of(goal.operation()));
             }
         }
         count
     }
 
-    /// Makes one try, and returns whether its steps were kept. They are kept if they reach `goal`, or an `open` field goal of the same
-    /// operation. Every goal that they reach is then removed from `open`.
+    /// Makes one try, and returns whether its steps were kept. They are kept if they reach `goal`, or an `open` field
+    /// goal of the same operation. Every goal that they reach is then removed from `open`.
     fn try_for(&mut self, goal: &Goal, try_number: usize, open: &mut BTreeSet<Goal>) -> bool {
-        // This may create and fill a table. It comes before the checkpoint, so those steps stay even if the try is undone.
+        // This may create and fill a table. It comes before the checkpoint, so those steps stay even if the try is
+        // undone.
         let Some(usual_table) = self.next_table() else {
             return false;
         };
@@ -154,9 +158,8 @@ impl Draw {
         self.read_results(goal, first_new_backup);
 
         let reached = self.goals_since(checkpoint.step_count);
-        let reaches_open_field = reached
-            .iter()
-            .any(|other| other.is_field_of(goal.operation()) && open.contains(other));
+        let reaches_open_field =
+            reached.iter().any(|other| other.is_field_of(goal.operation()) && open.contains(other));
         let is_kept = reached.contains(goal) || reaches_open_field;
         if is_kept {
             open.retain(|other| !reached.contains(other));
@@ -170,14 +173,12 @@ impl Draw {
     fn read_results(&mut self, goal: &Goal, first_new_backup: Number) {
         self.apply(Operation::Await);
         // A new backup can only be read by restoring it, unless the goal was itself a restore.
-        let has_restored = matches!(
-            goal.operation(),
-            Api::RestoreTableFromBackup | Api::RestoreTableToPointInTime
-        );
+        let has_restored = matches!(goal.operation(), Api::RestoreTableFromBackup | Api::RestoreTableToPointInTime);
         if !has_restored {
             self.restore_latest_new_backup(first_new_backup);
         }
-        // Descriptions lag behind changes of settings, so wait for them. After a goal that must be last, the program must not wait.
+        // Descriptions lag behind changes of settings, so wait for them. After a goal that must be last, the program
+        // must not wait.
         if !goal.must_be_last() {
             self.machine.await_fresh_descriptions();
         }
@@ -205,10 +206,7 @@ impl Draw {
 
     /// The goals that the steps from position `first` on reach.
     fn goals_since(&self, first: usize) -> Vec<Goal> {
-        let steps = StepsWithOrigins {
-            actions: &self.machine.program.steps,
-            origins: &self.machine.origins,
-        };
+        let steps = StepsWithOrigins { actions: &self.machine.program.steps, origins: &self.machine.origins };
         let reached = steps.goals_from(first).into_iter();
         reached.map(|(goal, _steps)| goal).collect()
     }

@@ -1,7 +1,8 @@
-//! Generates random backups, deletions of backups, and restores from a backup or to a point in time. The `deck` of usual programs lists
-//! these methods, and `aim` and `bursts` call them too.
+//! Generates random backups, deletions of backups, and restores from a backup or to a point in time. The `deck` of
+//! usual programs lists these methods, and `aim` and `bursts` call them too.
 //!
-//! A backup may or may not include the writes within [`BAND_S`] of it, so a wait of that length on either side makes its items predictable.
+//! A backup may or may not include the writes within [`BAND_S`] of it, so a wait of that length on either side makes
+//! its items predictable.
 
 use super::Draw;
 use crate::Feature;
@@ -29,8 +30,7 @@ impl Draw {
         if waits_before {
             self.apply(Wait(BAND_S));
         }
-        if !self.apply_perhaps_amid_writes(WRITES_DURING_BACKUP_PERCENT, table, CreateBackup(table))
-        {
+        if !self.apply_perhaps_amid_writes(WRITES_DURING_BACKUP_PERCENT, table, CreateBackup(table)) {
             return;
         }
         // A service may give the backups of two tables in one second the same id or file.
@@ -53,8 +53,8 @@ impl Draw {
         self.has(Feature::Backups) && self.try_apply(CreateBackup(table))
     }
 
-    /// Takes several backups in a row, and deletes one, most often the middle one. If a store keeps backups as deltas or shares items
-    /// between them, the deletion may damage the others.
+    /// Takes several backups in a row, and deletes one, most often the middle one. If a store keeps backups as deltas
+    /// or shares items between them, the deletion may damage the others.
     pub fn take_series_of_backups(&mut self, table: Name) {
         if !self.has(Feature::Backups) {
             return;
@@ -91,7 +91,8 @@ impl Draw {
         }
     }
 
-    /// Starts a restore of this table's past, or of any backup. While it runs, its backup may be deleted, or another restore may start.
+    /// Starts a restore of this table's past, or of any backup. While it runs, its backup may be deleted, or another
+    /// restore may start.
     pub fn start_restore(&mut self, table: Name) {
         let Some(source) = self.source_of_restore(table) else {
             return;
@@ -110,7 +111,8 @@ impl Draw {
             return;
         }
 
-        // The service may reject the deletion of a backup that is being restored, so only programs with rejections try it.
+        // The service may reject the deletion of a backup that is being restored, so only programs with rejections try
+        // it.
         if let RestoreSource::Backup(number) = source
             && self.rng.chance(10)
             && self.world.has_rejections

@@ -1,7 +1,8 @@
 //! Generates *bursts*: programs with a lot of data, or with every variant of one thing, such as every kind of write.
 //!
-//! Random choice would rarely take such data through all of backups, restores, exports and imports. So [`Plan::new`](super::ProgramPlan::new)
-//! gives a burst to the programs with certain numbers, and `Plan::script` draws it.
+//! Random choice would rarely take such data through all of backups, restores, exports and imports. So
+//! [`Plan::new`](super::ProgramPlan::new) gives a burst to the programs with certain numbers, and `Plan::script` draws
+//! it.
 
 mod every_form;
 mod sizes;
@@ -43,8 +44,8 @@ const SCHEDULE_LENGTH: u64 = 64;
 impl Burst {
     /// The burst of the program with this number, if it has one.
     ///
-    /// Most kinds come early, so that a short run has them, and the most expensive come last. The counts of small items and of versions
-    /// just exceed round limits that a service may have: 256, 1,000 and 10,000.
+    /// Most kinds come early, so that a short run has them, and the most expensive come last. The counts of small items
+    /// and of versions just exceed round limits that a service may have: 256, 1,000 and 10,000.
     pub fn scheduled(number: u64) -> Option<Self> {
         match number % SCHEDULE_LENGTH {
             1 | 27 => Some(Self::LargeItems { count: 8 }),
@@ -63,16 +64,14 @@ impl Burst {
         }
     }
 
-    /// Whether the burst's items must survive until the table is deleted, so that its SYSTEM backup holds them. If so, no random
-    /// operations follow the burst, because they might delete the items.
+    /// Whether the burst's items must survive until the table is deleted, so that its SYSTEM backup holds them. If so,
+    /// no random operations follow the burst, because they might delete the items.
     pub fn keeps_its_items(self) -> bool {
-        matches!(
-            self,
-            Self::LargeItems { .. } | Self::Values | Self::Writes | Self::Expiry | Self::Retries
-        )
+        matches!(self, Self::LargeItems { .. } | Self::Values | Self::Writes | Self::Expiry | Self::Retries)
     }
 
-    /// Whether a program with this burst always uses a feature, or never. `None` if the plan decides, as for any other program.
+    /// Whether a program with this burst always uses a feature, or never. `None` if the plan decides, as for any other
+    /// program.
     pub fn uses(self, feature: Feature) -> Option<bool> {
         match (self, feature) {
             // This burst is one import, and needs nothing else.
@@ -91,7 +90,8 @@ impl Burst {
 }
 
 impl Draw {
-    /// Draws a burst. Unless it [keeps its items](Burst::keeps_its_items), random operations then fill the program up to `length`.
+    /// Draws a burst. Unless it [keeps its items](Burst::keeps_its_items), random operations then fill the program up
+    /// to `length`.
     pub(super) fn draw_burst(&mut self, burst: Burst, length: usize) {
         match burst {
             Burst::LargeItems { count } => self.large_items(count),
@@ -109,8 +109,8 @@ impl Draw {
         }
     }
 
-    /// Returns a table and its key schema. It first enables point-in-time recovery and saves the present time, so that restores and
-    /// exports can cover the next writes.
+    /// Returns a table and its key schema. It first enables point-in-time recovery and saves the present time, so that
+    /// restores and exports can cover the next writes.
     pub fn recoverable_table(&mut self) -> Option<(Name, Vec<Attribute>)> {
         let table = self.next_table()?;
         self.enable_recovery(table);

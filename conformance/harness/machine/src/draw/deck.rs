@@ -1,5 +1,6 @@
-//! Chooses the operations of a usual random program. Its generators are dealt like cards from a shuffled deck, not picked independently,
-//! so that even a short run uses each of them. `Plan::script` calls it, and so do bursts and programs on a real clock.
+//! Chooses the operations of a usual random program. Its generators are dealt like cards from a shuffled deck, not
+//! picked independently, so that even a short run uses each of them. `Plan::script` calls it, and so do bursts and
+//! programs on a real clock.
 
 use super::{Draw, Generator};
 use crate::Known;

@@ -1,17 +1,12 @@
-//! The keys, names and values of an everyday application, for ordinary programs. Unlike [those that are hard](super::hard), each could be
-//! in anybody's table, so no service has an excuse to alter it.
+//! The keys, names and values of an everyday application, for ordinary programs. Unlike [those that are
+//! hard](super::hard), each could be in anybody's table, so no service has an excuse to alter it.
 
 use serde_json::{Map, Value, json};
 
 use crate::attribute::Scalar;
 
 /// The names of the partition key and of the sort key. One pair is not in alphabetical order.
-pub(super) const KEY_NAMES: [[&str; 2]; 4] = [
-    ["pk", "sk"],
-    ["pk", "sk"],
-    ["pk", "sk"],
-    ["user_id", "created"],
-];
+pub(super) const KEY_NAMES: [[&str; 2]; 4] = [["pk", "sk"], ["pk", "sk"], ["pk", "sk"], ["user_id", "created"]];
 
 /// Names of attributes. None is that of a key, of a time to live, or of an attribute that updates edit.
 #[rustfmt::skip]
@@ -20,7 +15,8 @@ pub(super) const NAMES: [&str; 20] = [
     "address.city", "größe", "Item", "key", "2024", "@context", "size", "S",
 ];
 
-/// In these three lists, neighbours are alike: one begins with the other, or they differ only in their case or their last digit.
+/// In these three lists, neighbours are alike: one begins with the other, or they differ only in their case or their
+/// last digit.
 #[rustfmt::skip]
 const KEY_TEXTS: [&str; 16] = [
     "USER#1", "USER#10", "user#1", "USER#1#ORDER#2", "42", "042", "2024-05-01", "2024-05-01T10:00:00Z", "ann@example.com",
@@ -85,11 +81,9 @@ fn one_of_each_type() -> Vec<Value> {
         json!({ "L": [] }),
         json!({ "M": {} }),
     ];
-    for (kind, first, second) in [
-        (Scalar::S, "Zoë \"東京\"\n🎉", "a"),
-        (Scalar::N, "-12345678901234567890.5", "0"),
-        (Scalar::B, "/wAQ", "AA=="),
-    ] {
+    for (kind, first, second) in
+        [(Scalar::S, "Zoë \"東京\"\n🎉", "a"), (Scalar::N, "-12345678901234567890.5", "0"), (Scalar::B, "/wAQ", "AA==")]
+    {
         values.push(kind.value(first));
         values.push(json!({ kind.set_name(): [first, second] }));
     }
@@ -116,9 +110,7 @@ pub(super) fn every_value() -> Vec<Map<String, Value>> {
     for _ in 0..DOCUMENT_DEPTH / 2 {
         document = json!({ "L": [{ "M": { "children": document } }] });
     }
-    let with_repetitions: Vec<Value> = (0..LONG_COUNT)
-        .map(|it| Scalar::N.plain(7 * it % 10))
-        .collect();
+    let with_repetitions: Vec<Value> = (0..LONG_COUNT).map(|it| Scalar::N.plain(7 * it % 10)).collect();
     items.push(named(&[
         json!({ "M": every_type() }),
         document,

@@ -1,5 +1,5 @@
-//! Generates a program that tests every kind of time to live (TTL) value in every kind of table. Random runs use it as `Burst::Expiry`,
-//! and the catalogue has two parts of it as fixed scenarios.
+//! Generates a program that tests every kind of time to live (TTL) value in every kind of table. Random runs use it as
+//! `Burst::Expiry`, and the catalogue has two parts of it as fixed scenarios.
 //!
 //! A service may take a minute of real time to delete expired items, so all tables share one long wait:
 //!
@@ -29,11 +29,7 @@ use crate::time::{BAND_S, HOUR_S};
 use crate::{Feature, Known};
 
 const fn spec(name: Name, role: Role, key_types: &'static [Scalar]) -> TableWithoutTtl {
-    TableWithoutTtl {
-        name,
-        role,
-        key_types,
-    }
+    TableWithoutTtl { name, role, key_types }
 }
 
 /// The first table of every such program. It shows whether the service deletes expired items at all.
@@ -42,8 +38,9 @@ const PLAIN: TableWithoutTtl = spec("plain", Role::Plain, &[S]);
 const ITEMS: TableWithoutTtl = spec("items", Role::Items, &[S]);
 /// The tables that differ in their keys, indexes and settings.
 ///
-/// The order matters: the tables take their TTL attributes from `HARD_EXPIRY_NAMES` in turn, and the first eight, in which items expire,
-/// cover all those names. The name "very-large" sorts last, so that the runner polls that table least often.
+/// The order matters: the tables take their TTL attributes from `HARD_EXPIRY_NAMES` in turn, and the first eight, in
+/// which items expire, cover all those names. The name "very-large" sorts last, so that the runner polls that table
+/// least often.
 const TABLES: [TableWithoutTtl; 12] = [
     spec("sort-key", Role::Plain, &[S, N]),
     spec("number-key", Role::Plain, &[N]),
@@ -67,7 +64,8 @@ const ONLY_IN_BURST: [TableWithoutTtl; 5] = [
     spec("imported", Role::Imported, &[S]),
 ];
 
-/// The large table has this many items that stay, and as many that are due: just over a hundred, or sometimes just over a thousand.
+/// The large table has this many items that stay, and as many that are due: just over a hundred, or sometimes just over
+/// a thousand.
 const BULK_COUNT: usize = 110;
 const LARGE_BULK_COUNT: usize = 1_010;
 
@@ -75,18 +73,12 @@ const LARGE_BULK_COUNT: usize = 1_010;
 pub(crate) fn fixed_scenarios() -> [(&'static str, Vec<Operation>); 2] {
     [
         ("time-to-live-items", fixed_scenario(&[ITEMS], &[EXPIRES])),
-        (
-            "time-to-live-tables",
-            fixed_scenario(&TABLES, &HARD_EXPIRY_NAMES),
-        ),
+        ("time-to-live-tables", fixed_scenario(&TABLES, &HARD_EXPIRY_NAMES)),
     ]
 }
 
 fn fixed_scenario(specs: &[TableWithoutTtl], attributes: &[&'static str]) -> Vec<Operation> {
-    let size = ProgramSize {
-        has_transactions: true,
-        bulk_count: BULK_COUNT,
-    };
+    let size = ProgramSize { has_transactions: true, bulk_count: BULK_COUNT };
     // The generator only shuffles items, so any constant seed will do.
     let mut rng = SeededRng::new(0, 0);
     program(&mut rng, tables_of(specs, attributes), size)
@@ -116,10 +108,7 @@ impl Draw {
         let attributes = self.rng.shuffled(HARD_EXPIRY_NAMES.to_vec());
         let key_types: [&[Scalar]; 4] = [&[S], &[S, N], &[N, B], &[B, S]];
         let mut specs = TABLES.to_vec();
-        specs.push(TableWithoutTtl {
-            key_types: self.rng.one_of(&key_types),
-            ..ITEMS
-        });
+        specs.push(TableWithoutTtl { key_types: self.rng.one_of(&key_types), ..ITEMS });
         let mut tables = tables_of(&specs, &attributes);
         for spec in ONLY_IN_BURST {
             tables.push(ExpiringTable::new(spec, EXPIRES));
@@ -132,17 +121,14 @@ impl Draw {
         tables.retain(|table| table.role.feature().is_none_or(|it| self.has(it)));
         for table in tables {
             table.definition.indexes.retain(|index| {
-                if index.is_local {
-                    self.has(Feature::LocalIndexes)
-                } else {
-                    self.has(Feature::GlobalIndexes)
-                }
+                if index.is_local { self.has(Feature::LocalIndexes) } else { self.has(Feature::GlobalIndexes) }
             });
         }
     }
 }
 
-/// The plain table, and one table of each spec. The latter cycle through `attributes` for the name of their TTL attribute.
+/// The plain table, and one table of each spec. The latter cycle through `attributes` for the name of their TTL
+/// attribute.
 fn tables_of(specs: &[TableWithoutTtl], attributes: &[&'static str]) -> Vec<ExpiringTable> {
     let mut tables = vec![ExpiringTable::new(PLAIN, EXPIRES)];
     for (&spec, attribute) in specs.iter().zip(attributes.iter().cycle()) {
@@ -152,21 +138,11 @@ fn tables_of(specs: &[TableWithoutTtl], attributes: &[&'static str]) -> Vec<Expi
 }
 
 /// The whole program for these tables, of which the first is the plain one.
-fn program(
-    rng: &mut SeededRng,
-    mut tables: Vec<ExpiringTable>,
-    size: ProgramSize,
-) -> Vec<Operation> {
-    let mut stages = Stages {
-        setup: times::definitions(),
-        changes: vec![Wait(HOUR_S)],
-        last_changes: vec![Await],
-    };
+fn program(rng: &mut SeededRng, mut tables: Vec<ExpiringTable>, size: ProgramSize) -> Vec<Operation> {
+    let mut stages = Stages { setup: times::definitions(), changes: vec![Wait(HOUR_S)], last_changes: vec![Await] };
     if tables.iter().any(|table| table.role.is_restored()) {
         // The restored tables are made from this backup, which is the only one of the program.
-        stages
-            .changes
-            .extend([CreateBackup(PLAIN.name), Wait(BAND_S)]);
+        stages.changes.extend([CreateBackup(PLAIN.name), Wait(BAND_S)]);
     }
     for table in &mut tables {
         stages.extend(table.stages(rng, size));
@@ -179,7 +155,8 @@ fn program(
 
 /// Waits until every due item must be gone, and asserts that one due item of the plain table is.
 fn long_wait(plain: &mut ExpiringTable) -> Vec<Operation> {
-    // One more item is due shortly after the wait. A service that rounds its time to a day, or mistakes its zone, would delete it.
+    // One more item is due shortly after the wait. A service that rounds its time to a day, or mistakes its zone, would
+    // delete it.
     let mut operations = vec![Operation::define_expiry(LONG_WAIT_S + 2 * HOUR_S)];
     let item = plain.new_item("due in two hours", Some(times::next_defined()));
     if let Some(item) = item {
@@ -188,9 +165,6 @@ fn long_wait(plain: &mut ExpiringTable) -> Vec<Operation> {
     operations.push(Wait(LONG_WAIT_S));
     // Items are numbered from 1, and the first of every table is due.
     let first_item_key = plain.key(1, DUE);
-    operations.push(SeeExpiry {
-        table: plain.name,
-        key: first_item_key,
-    });
+    operations.push(SeeExpiry { table: plain.name, key: first_item_key });
     operations
 }

@@ -1,7 +1,7 @@
 //! Generates full and incremental exports for random programs. The `deck` of usual programs lists these methods.
 //!
-//! An incremental export covers a *period* between two *instants*: times that the program saves with [`SaveInstant`], and refers to by
-//! number. An export may or may not include the writes within [`BAND_S`] of such a time.
+//! An incremental export covers a *period* between two *instants*: times that the program saves with [`SaveInstant`],
+//! and refers to by number. An export may or may not include the writes within [`BAND_S`] of such a time.
 
 use super::Draw;
 use crate::Feature;
@@ -69,8 +69,8 @@ impl Draw {
         }
     }
 
-    /// Saves one instant between two batches of writes, and one before and one after it that are far from any write. A later check of the
-    /// invariant exports the two periods that meet at the middle instant.
+    /// Saves one instant between two batches of writes, and one before and one after it that are far from any write. A
+    /// later check of the invariant exports the two periods that meet at the middle instant.
     pub fn save_instant_amid_writes(&mut self, table: Name) {
         let period_s = PERIOD_S_MIN + 1;
         if !self.state().can_wait(2 * (BAND_S + period_s)) {
@@ -83,8 +83,8 @@ impl Draw {
         self.apply_all([Wait(period_s), SaveInstant, Wait(BAND_S)]);
     }
 
-    /// Exports a period that has only one kind of write, or no writes. If a service fails to log that kind, no other write to the same
-    /// items can hide the omission.
+    /// Exports a period that has only one kind of write, or no writes. If a service fails to log that kind, no other
+    /// write to the same items can hide the omission.
     pub fn export_uniform_period(&mut self, table: Name) {
         if !self.has(Feature::IncrementalExports) {
             return;
@@ -114,18 +114,14 @@ impl Draw {
         self.save_quiet_instant(BAND_S);
         self.send_batch(table);
         let to = self.state().next_instant();
-        let save_end = Operation::SaveInstantAfter {
-            table,
-            from,
-            seconds,
-        };
+        let save_end = Operation::SaveInstantAfter { table, from, seconds };
         if !self.apply_uncounted(&save_end) {
             return;
         }
         let export = Export::plain(table, ExportScope::between(from, to));
         self.apply(Operation::Export(export));
-        // The end is computed from the start, so the waits around it cannot be shortened when a failing program is shrunk. Keep other
-        // operations from using it, so that their failures can still be shrunk.
+        // The end is computed from the start, so the waits around it cannot be shortened when a failing program is
+        // shrunk. Keep other operations from using it, so that their failures can still be shrunk.
         self.apply_uncounted(&Operation::ForgetInstant { table, instant: to });
     }
 }

@@ -1,8 +1,9 @@
-//! *Hard* values and attribute names: edge cases that a careless store or serialiser alters, or confuses with each other. `keys`,
-//! `values`, `items` and the bursts put them into random programs.
+//! *Hard* values and attribute names: edge cases that a careless store or serialiser alters, or confuses with each
+//! other. `keys`, `values`, `items` and the bursts put them into random programs.
 //!
-//! [`TEXTS`], [`NUMBERS`] and [`BYTES`] list pairs. Most pairs are distinct values that are easy to confuse, such as "Ann" and "ann". The
-//! exception is `1.5` and `1.50`, which are one number written in two ways. The runner expands `${repeat:k:1023}` to 1,023 times "k".
+//! [`TEXTS`], [`NUMBERS`] and [`BYTES`] list pairs. Most pairs are distinct values that are easy to confuse, such as
+//! "Ann" and "ann". The exception is `1.5` and `1.50`, which are one number written in two ways. The runner expands
+//! `${repeat:k:1023}` to 1,023 times "k".
 
 use lookback_traffic::rng::SeededRng;
 use serde_json::{Map, Value, json};
@@ -32,7 +33,8 @@ const BYTES: [[&str; 2]; 8] = [
     ["AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gA==",
      "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8gISIjJCUmJygpKissLS4vMDEyMzQ1Njc4OTo7gQ=="],
 ];
-/// Attribute names with a special meaning in JavaScript, in expressions, in a file format or in a service's internal storage.
+/// Attribute names with a special meaning in JavaScript, in expressions, in a file format or in a service's internal
+/// storage.
 #[rustfmt::skip]
 pub(super) const HARD_NAMES: [&str; 22] = [
     "__proto__", "constructor", "toString", "a.b", "a b", "A", "PK", "Item", "Keys", "N", "null", "true", "1", "_id", "_deleted",
@@ -53,8 +55,8 @@ pub(super) fn pairs(kind: Scalar) -> &'static [[&'static str; 2]] {
     }
 }
 
-/// Different values that a naive change detector would consider equal to `value`, because they have the same size, text, elements or 64-bit
-/// float.
+/// Different values that a naive change detector would consider equal to `value`, because they have the same size,
+/// text, elements or 64-bit float.
 pub(super) fn lookalikes(value: &Value) -> Vec<Value> {
     let Some((type_name, content)) = type_and_content(value) else {
         return Vec::new();
@@ -85,7 +87,8 @@ fn lookalike_of_map(entries: &Map<String, Value>) -> Value {
     json!({ "M": changed })
 }
 
-/// For example, the number `10` gives `100` (its pair), `10.00000000000000000001` (the same float), and the string "10".
+/// For example, the number `10` gives `100` (its pair), `10.00000000000000000001` (the same float), and the string
+/// "10".
 fn lookalikes_of_scalar(kind: Scalar, text: &str) -> Vec<Value> {
     let mut values = Vec::new();
     if let Some(pair) = pairs(kind).iter().find(|pair| pair.contains(&text)) {
@@ -117,10 +120,7 @@ fn lookalikes_of_set(kind: Scalar, members: &[Value]) -> Vec<Value> {
         other_members.push(kind.plain_text(position as u64));
         elements.push(json!({ kind.name(): member }));
     }
-    vec![
-        json!({ kind.set_name(): other_members }),
-        json!({ "L": elements }),
-    ]
+    vec![json!({ kind.set_name(): other_members }), json!({ "L": elements })]
 }
 
 /// The attributes of one item for each hard value, and of one for each hard name. Each has an attribute `a`.
@@ -145,9 +145,7 @@ pub(super) fn hard_attributes(rng: &mut SeededRng) -> Vec<Attributes> {
 
 /// An item for each hard value of a type. It also has the value in a set, together with the other one of its pair.
 fn with_hard_scalars(rng: &mut SeededRng, kind: Scalar) -> Vec<Attributes> {
-    let random_texts: Vec<String> = (0..RANDOM_VALUE_COUNT)
-        .map(|_| random_text(rng, kind))
-        .collect();
+    let random_texts: Vec<String> = (0..RANDOM_VALUE_COUNT).map(|_| random_text(rng, kind)).collect();
     // Each listed pair is a set of two, and each other value a set of one.
     let mut sets: Vec<Vec<&str>> = pairs(kind).iter().map(|pair| pair.to_vec()).collect();
     sets.extend(random_texts.iter().map(|text| vec![text.as_str()]));
@@ -169,12 +167,7 @@ fn with_hard_scalars(rng: &mut SeededRng, kind: Scalar) -> Vec<Attributes> {
 
 /// One value of each of DynamoDB's ten types. They are as alike as they can be, so that only the type tells them apart.
 fn values_of_every_type() -> Vec<Value> {
-    let mut values = vec![
-        json!({ "NULL": true }),
-        json!({ "BOOL": false }),
-        json!({ "L": [] }),
-        json!({ "M": {} }),
-    ];
+    let mut values = vec![json!({ "NULL": true }), json!({ "BOOL": false }), json!({ "L": [] }), json!({ "M": {} })];
     for kind in [Scalar::S, Scalar::N, Scalar::B] {
         // These digits are a string, a number and base64.
         values.push(kind.value("1234"));
@@ -185,9 +178,5 @@ fn values_of_every_type() -> Vec<Value> {
 
 /// A value in a list, in a map, and as the attribute `a`.
 fn in_every_place(value: Value) -> Attributes {
-    vec![
-        ("l", json!({ "L": [value, value] })),
-        ("m", json!({ "M": { "a": value } })),
-        ("a", value),
-    ]
+    vec![("l", json!({ "L": [value, value] })), ("m", json!({ "M": { "a": value } })), ("a", value)]
 }

@@ -1,5 +1,5 @@
-//! Generates imports for random programs. An import reads newly uploaded objects (see `uploads`), the files of an earlier export, or
-//! items that the caller provides. The `deck` of usual programs, `retries` and the bursts call it.
+//! Generates imports for random programs. An import reads newly uploaded objects (see `uploads`), the files of an
+//! earlier export, or items that the caller provides. The `deck` of usual programs, `retries` and the bursts call it.
 
 use super::Draw;
 use crate::attribute::{Attribute, Scalar};
@@ -55,10 +55,10 @@ impl Draw {
         let number = self.rng.position_below(state.exports.len());
         let export = state.exports.get(number)?;
         let has_incremental_records = export.records.is_some();
-        // The program learns where the files are from the description of the export, which the service keeps only for a while.
+        // The program learns where the files are from the description of the export, which the service keeps only for a
+        // while.
         let is_still_described = state.is_export_still_described(number);
-        let can_import_format =
-            export.request.format != ImportFormat::Ion || self.has(Feature::IonImports);
+        let can_import_format = export.request.format != ImportFormat::Ion || self.has(Feature::IonImports);
         if has_incremental_records || !is_still_described || !can_import_format {
             return None;
         }
@@ -85,7 +85,8 @@ impl Draw {
         let token = self.latest_token();
         let is_overwritten = self.perhaps_overwrite_object(&import);
         if is_overwritten {
-            // Reuse the table name, as a user would. If the first table cannot be deleted, import under a generated name.
+            // Reuse the table name, as a user would. If the first table cannot be deleted, import under a generated
+            // name.
             if let Some(name) = import.name
                 && !self.remove_table(name)
             {
@@ -99,7 +100,8 @@ impl Draw {
 
     /// May overwrite one object of an import with different items that have the same keys, and returns whether it did.
     ///
-    /// It prefers an object with an invalid item, which the new version omits. That is how a user repairs a failed import.
+    /// It prefers an object with an invalid item, which the new version omits. That is how a user repairs a failed
+    /// import.
     fn perhaps_overwrite_object(&mut self, import: &Import) -> bool {
         let ImportFiles::Uploaded(location) = &import.files else {
             return false;
@@ -127,12 +129,7 @@ impl Draw {
     }
 
     /// The definition of a table for these files, which has each possible index with a probability of `index_percent`.
-    fn imported_definition(
-        &mut self,
-        files: &ImportFiles,
-        schema: &[Attribute],
-        index_percent: u32,
-    ) -> Definition {
+    fn imported_definition(&mut self, files: &ImportFiles, schema: &[Attribute], index_percent: u32) -> Definition {
         let mut definition = self.any_definition(schema, index_percent);
         // An imported table has no local index (IMPORT-002).
         definition.indexes.retain(|index| !index.is_local);
@@ -152,12 +149,7 @@ impl Draw {
     }
 
     /// Imports files into a table that has each possible index with a probability of `index_percent`, and compares it.
-    pub fn import_and_await(
-        &mut self,
-        files: ImportFiles,
-        schema: &[Attribute],
-        index_percent: u32,
-    ) {
+    pub fn import_and_await(&mut self, files: ImportFiles, schema: &[Attribute], index_percent: u32) {
         let definition = self.imported_definition(&files, schema, index_percent);
         if self.try_apply(Operation::Import(Import::plain(files, definition))) {
             self.apply(Operation::Await);

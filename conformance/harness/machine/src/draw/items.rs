@@ -74,8 +74,8 @@ impl Draw {
         Scalar::N.plain(self.rng.between(1, 8))
     }
 
-    /// An item for a key of a table: a new one, or one that the key has had before, usually with one slight change. `None` if the table
-    /// does not exist.
+    /// An item for a key of a table: a new one, or one that the key has had before, usually with one slight change.
+    /// `None` if the table does not exist.
     pub fn any_item_for(&mut self, name: Name, key: &Item) -> Option<Item> {
         let table = self.state().table(name)?;
         let indexed_attributes = table.shape.indexed.clone();
@@ -96,8 +96,8 @@ impl Draw {
         Some(item)
     }
 
-    /// May put a boolean, which is no valid index key, into an attribute that is not indexed yet. An index that is created on it later
-    /// must omit the item, and the table must keep it.
+    /// May put a boolean, which is no valid index key, into an attribute that is not indexed yet. An index that is
+    /// created on it later must omit the item, and the table must keep it.
     fn perhaps_spoil_index_keys(&mut self, item: &mut Item, indexed: &BTreeSet<Attribute>) {
         for index_key in self.world.index_keys() {
             if !indexed.contains(&index_key) && self.percent_chance_if(Feature::IndexChanges, 12) {
@@ -117,10 +117,7 @@ impl Draw {
     /// The item with one value replaced by a similar one, or with one attribute renamed or removed.
     pub fn slightly_changed(&mut self, key: &Item, item: &Item) -> Item {
         // Collect the possible changes, and then make one of them. Setting `n` is possible for every item.
-        let mut changes = vec![SlightChange::Replace {
-            name: "n",
-            value: self.small_number(),
-        }];
+        let mut changes = vec![SlightChange::Replace { name: "n", value: self.small_number() }];
         for (name, old) in item {
             if key.contains_key(name) || self.is_index_key_or_expiry(name) {
                 continue;
@@ -129,11 +126,7 @@ impl Draw {
                 changes.push(SlightChange::Replace { name, value });
             }
             if self.rng.chance(30) {
-                changes.push(if self.rng.chance(50) {
-                    SlightChange::Rename(name)
-                } else {
-                    SlightChange::Remove(name)
-                });
+                changes.push(if self.rng.chance(50) { SlightChange::Rename(name) } else { SlightChange::Remove(name) });
             }
         }
 
@@ -160,13 +153,9 @@ impl Draw {
         index_names.contains(&name) || expiry_names().any(|it| it == name)
     }
 
-    /// `count` simple items with consecutive keys, of which `per_partition` share a partition. All have the same value in the index key `g`.
-    pub fn numbered_items(
-        &self,
-        schema: &[Attribute],
-        count: u64,
-        per_partition: u64,
-    ) -> Vec<Item> {
+    /// `count` simple items with consecutive keys, of which `per_partition` share a partition. All have the same value
+    /// in the index key `g`.
+    pub fn numbered_items(&self, schema: &[Attribute], count: u64, per_partition: u64) -> Vec<Item> {
         let mut items = Vec::new();
         for number in FIRST_NUMBERED_KEY..FIRST_NUMBERED_KEY + count {
             let mut item = numbered_key(schema, number, per_partition);

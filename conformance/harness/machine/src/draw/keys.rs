@@ -1,8 +1,8 @@
-//! Generates the primary keys of a random program. `world` builds one [`KeyPool`] for each key schema, and most writes pick their key from
-//! it, so that they often hit the same item.
+//! Generates the primary keys of a random program. `world` builds one [`KeyPool`] for each key schema, and most writes
+//! pick their key from it, so that they often hit the same item.
 //!
-//! A *plain* key is made from a number, such as "k3". A [*hard*](super::hard) key is an edge case that a careless service alters, or confuses
-//! with another key of the pool.
+//! A *plain* key is made from a number, such as "k3". A [*hard*](super::hard) key is an edge case that a careless
+//! service alters, or confuses with another key of the pool.
 
 use std::collections::BTreeSet;
 
@@ -18,8 +18,8 @@ use crate::canonical::key_id;
 use crate::operation::Name;
 use crate::random::Random;
 
-/// Separators that a service might use to join the partition key and the sort key. Every pool of hard keys with two string parts tests the
-/// common ones.
+/// Separators that a service might use to join the partition key and the sort key. Every pool of hard keys with two
+/// string parts tests the common ones.
 const COMMON_SEPARATORS: [&str; 3] = ["#", "|", ":"];
 const RARE_SEPARATORS: [&str; 7] = ["/", "", "\0", "_", "-", ",", "~"];
 /// How many plain keys a pool has if it has no hard ones, and if it has some.
@@ -53,15 +53,9 @@ impl KeyPool {
     /// A pool with some plain keys, and up to `hard_pair_count` pairs of hard values for each key attribute.
     pub fn new(rng: &mut SeededRng, schema: Vec<Attribute>, hard_pair_count: usize) -> Self {
         let has_hard_keys = hard_pair_count > 0;
-        let plain_count = if has_hard_keys {
-            PLAIN_KEY_COUNT_BESIDE_HARD
-        } else {
-            PLAIN_KEY_COUNT
-        };
+        let plain_count = if has_hard_keys { PLAIN_KEY_COUNT_BESIDE_HARD } else { PLAIN_KEY_COUNT };
         let per_partition = 2;
-        let keys = (0..plain_count)
-            .map(|number| numbered_key(&schema, number, per_partition))
-            .collect();
+        let keys = (0..plain_count).map(|number| numbered_key(&schema, number, per_partition)).collect();
         let mut pool = Self { schema, keys };
         for attribute in pool.schema.clone() {
             pool.add_hard_parts(rng, attribute, hard_pair_count);
@@ -104,9 +98,7 @@ impl KeyPool {
     /// Adds keys that have a hard value in the attribute `part`, and all the same plain value in the other one.
     fn add_hard_parts(&mut self, rng: &mut SeededRng, part: Attribute, pair_count: usize) {
         let random_count = (pair_count / 3).min(RANDOM_PARTS_MAX);
-        let random_texts: Vec<String> = (0..random_count)
-            .map(|_| random_text(rng, part.kind))
-            .collect();
+        let random_texts: Vec<String> = (0..random_count).map(|_| random_text(rng, part.kind)).collect();
         let mut texts: Vec<&str> = rng.sample(pairs(part.kind).to_vec(), pair_count).concat();
         texts.extend(random_texts.iter().map(String::as_str));
 
@@ -119,7 +111,8 @@ impl KeyPool {
         }
     }
 
-    /// Adds pairs of keys that are equal if a store joins their parts with some separator, such as ("a#b", "c") and ("a", "b#c").
+    /// Adds pairs of keys that are equal if a store joins their parts with some separator, such as ("a#b", "c") and
+    /// ("a", "b#c").
     fn add_joined_texts(&mut self, rng: &mut SeededRng, rare_count: usize) {
         let rare = rng.sample(RARE_SEPARATORS.to_vec(), rare_count);
         for separator in COMMON_SEPARATORS.into_iter().chain(rare) {
@@ -139,8 +132,7 @@ impl KeyPool {
         let per_partition = 4;
         self.keys.clear();
         for number in 0..PLAIN_KEY_COUNT {
-            self.keys
-                .push(numbered_key(&self.schema, number, per_partition));
+            self.keys.push(numbered_key(&self.schema, number, per_partition));
         }
     }
 }

@@ -1,6 +1,8 @@
-//! Generates an index over items of which one has a value of the wrong type in its key. `Plan::script` calls it for a few programs.
+//! Generates an index over items of which one has a value of the wrong type in its key. `Plan::script` calls it for a
+//! few programs.
 //!
-//! Such an item was valid when it was written. The table has to keep it, and the index has to leave it out, also in a restored copy.
+//! Such an item was valid when it was written. The table has to keep it, and the index has to leave it out, also in a
+//! restored copy.
 
 use super::Draw;
 use crate::Feature;

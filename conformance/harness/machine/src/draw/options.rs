@@ -1,5 +1,5 @@
-//! Generates the optional fields of restores, exports and imports. Each field is chosen independently, so that every pair of them
-//! eventually occurs in one request.
+//! Generates the optional fields of restores, exports and imports. Each field is chosen independently, so that every
+//! pair of them eventually occurs in one request.
 //!
 //! These are methods of `State` rather than `Draw`, because `invariant` also calls them, with its own random generator.
 
@@ -25,18 +25,10 @@ impl MachineState {
         if !self.has(feature) {
             return RequestOptions::default();
         }
-        let encryptions = [
-            Encryption::Default,
-            Encryption::ManagedKey,
-            Encryption::NamedKey,
-        ];
+        let encryptions = [Encryption::Default, Encryption::ManagedKey, Encryption::NamedKey];
         RequestOptions {
             defaults: rng.one_of(&[Defaults::Usual, Defaults::Stated, Defaults::Omitted]),
-            encryption: if rng.one_in(3) {
-                Some(rng.one_of(&encryptions))
-            } else {
-                None
-            },
+            encryption: if rng.one_in(3) { Some(rng.one_of(&encryptions)) } else { None },
             names_bucket_owner: rng.one_in(4),
             has_maxima: rng.one_in(4),
             // Shifts the capacities in the request, so that they differ from those of other requests.
@@ -53,11 +45,7 @@ impl MachineState {
             table,
             scope,
             prefix,
-            format: if is_ion {
-                ImportFormat::Ion
-            } else {
-                ImportFormat::Json
-            },
+            format: if is_ion { ImportFormat::Ion } else { ImportFormat::Json },
             is_open_ended: false,
             filter: has_filter.then(|| self.any_filter(rng, table, scope)),
             options: self.any_options(rng, Feature::ExportOptions),
@@ -68,37 +56,21 @@ impl MachineState {
     fn any_export_prefix(&self, rng: &mut SeededRng) -> Option<&'static str> {
         let usual = Some("out");
         // An export without a prefix needs a whole bucket, which a run on AWS may not have.
-        let none_if_allowed = if self.has(Feature::ExportOptions) {
-            None
-        } else {
-            usual
-        };
-        rng.one_of(&[
-            none_if_allowed,
-            usual,
-            usual,
-            usual,
-            Some("out2"),
-            Some("out/deep"),
-        ])
+        let none_if_allowed = if self.has(Feature::ExportOptions) { None } else { usual };
+        rng.one_of(&[none_if_allowed, usual, usual, usual, Some("out2"), Some("out/deep")])
     }
 
     /// A filter with at least one of a key condition, a filter expression and a projection.
     fn any_filter(&self, rng: &mut SeededRng, table: Name, scope: ExportScope) -> ExportFilter {
-        // Nothing documents what a key condition or a projection does to the records of an incremental export, so that gets neither.
+        // Nothing documents what a key condition or a projection does to the records of an incremental export, so that
+        // gets neither.
         let is_full = !scope.is_incremental();
         let has_key_condition = is_full && rng.one_in(3);
         let has_projection = is_full && rng.one_in(2);
         let needs_filter = !has_key_condition && !has_projection;
-        let expressions = Expressions {
-            has_filter: needs_filter || rng.one_in(2),
-            has_projection,
-        };
-        let filters: [ExportFilter; FILTER_TRIES] = std::array::from_fn(|_| ExportFilter {
-            expressions,
-            has_key_condition,
-            seed: Some(rng.new_seed()),
-        });
+        let expressions = Expressions { has_filter: needs_filter || rng.one_in(2), has_projection };
+        let filters: [ExportFilter; FILTER_TRIES] =
+            std::array::from_fn(|_| ExportFilter { expressions, has_key_condition, seed: Some(rng.new_seed()) });
         // Prefer a filter that selects some items but not all, because it can reveal errors in both directions.
         let [first, ..] = filters;
         let splitting = filters.into_iter().find(|&it| self.is_split_by(table, it));
@@ -122,8 +94,7 @@ impl MachineState {
         let lists_global_indexes = rng.chance(25) && self.may_override(Feature::GlobalIndexes);
         let lists_local_indexes = rng.chance(35) && self.may_override(Feature::LocalIndexes);
         let provisioned_percent = if lists_global_indexes { 25 } else { 10 };
-        let provisions =
-            rng.chance(provisioned_percent) && self.may_override(Feature::CapacityChanges);
+        let provisions = rng.chance(provisioned_percent) && self.may_override(Feature::CapacityChanges);
         let is_on_demand = rng.chance(15) && self.may_override(Feature::RestoreOptions);
         Overrides {
             global: lists_global_indexes.then(|| most_of(rng, &GLOBAL_INDEXES)),

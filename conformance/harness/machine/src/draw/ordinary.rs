@@ -1,8 +1,8 @@
-//! Generates *ordinary* programs, which do what an everyday application does, and assert nothing but its recoveries. `check` decides
-//! the promises by them. The entry point is [`OrdinaryPlan::script`].
+//! Generates *ordinary* programs, which do what an everyday application does, and assert nothing but its recoveries.
+//! `check` decides the promises by them. The entry point is [`OrdinaryPlan::script`].
 //!
-//! Their goals are pairs: each of the `events` with each path. The events are shuffled by the seed and dealt to the programs, so that
-//! every seed reaches every pair, but in other company. Each [`Shift`] of programs gets all events:
+//! Their goals are pairs: each of the `events` with each path. The events are shuffled by the seed and dealt to the
+//! programs, so that every seed reaches every pair, but in other company. Each [`Shift`] of programs gets all events:
 //!
 //! | module | what it has |
 //! | --- | --- |
@@ -53,40 +53,20 @@ struct Shift {
 
 const SHIFTS: [Shift; 3] = [
     // Each event meets a new table, and a successor.
-    Shift {
-        program_count: 14,
-        life_count: 2,
-        deck_count: 2,
-        avoids: &[],
-    },
+    Shift { program_count: 14, life_count: 2, deck_count: 2, avoids: &[] },
     Shift {
         program_count: 3,
         life_count: 3,
         deck_count: 1,
-        avoids: &[
-            Feature::PointInTime,
-            Feature::Exports,
-            Feature::SystemBackups,
-            Feature::RecoveryPeriods,
-        ],
+        avoids: &[Feature::PointInTime, Feature::Exports, Feature::SystemBackups, Feature::RecoveryPeriods],
     },
-    Shift {
-        program_count: 5,
-        life_count: 3,
-        deck_count: 1,
-        avoids: &[Feature::Backups],
-    },
+    Shift { program_count: 5, life_count: 3, deck_count: 1, avoids: &[Feature::Backups] },
 ];
 
 /// The seed shifts the turns that programs take at key types and settings by less than this.
 const ROTATION_COUNT: u64 = 1_000;
 
-const PATHS: [Feature; 4] = [
-    Feature::Backups,
-    Feature::SystemBackups,
-    Feature::PointInTime,
-    Feature::Exports,
-];
+const PATHS: [Feature; 4] = [Feature::Backups, Feature::SystemBackups, Feature::PointInTime, Feature::Exports];
 
 /// What is known of an ordinary program before it is drawn.
 #[derive(Clone, Debug)]
@@ -96,9 +76,10 @@ pub struct OrdinaryPlan {
     pub number: u64,
     /// The features that it may use.
     ///
-    /// Each of [`Feature::Backups`], [`Feature::SystemBackups`], [`Feature::PointInTime`] and [`Feature::Exports`] stands for its path
-    /// alone here, whatever [`Feature::needs`] says. To keep a program off a path, remove that one feature, and keep those that need
-    /// it. For example, with `Exports` and without `PointInTime`, it turns recovery on and exports, but restores no time.
+    /// Each of [`Feature::Backups`], [`Feature::SystemBackups`], [`Feature::PointInTime`] and [`Feature::Exports`]
+    /// stands for its path alone here, whatever [`Feature::needs`] says. To keep a program off a path, remove that one
+    /// feature, and keep those that need it. For example, with `Exports` and without `PointInTime`, it turns recovery
+    /// on and exports, but restores no time.
     pub features: BTreeSet<Feature>,
     /// The limit on the total of its waits. `None` on a movable clock.
     pub wait_s_max: Option<i64>,
@@ -129,8 +110,7 @@ impl OrdinaryPlan {
             Feature::ZstdFrames,
         ];
         let used = Feature::all().filter(move |feature| !unused.contains(feature));
-        used.chain(Feature::OF_SETTINGS)
-            .chain([Feature::ArnsOfWholeTables, Feature::Statements])
+        used.chain(Feature::OF_SETTINGS).chain([Feature::ArnsOfWholeTables, Feature::Statements])
     }
 
     /// Draws the program. It depends on nothing but the plan. It has no steps if the plan leaves it nothing to do.
@@ -139,16 +119,13 @@ impl OrdinaryPlan {
         let mut state = MachineState::new(self.features.iter().copied());
         state.wait_s_left = self.wait_s_max;
         let is_avoided = |feature: &Feature| shift.is_some_and(|it| it.avoids.contains(feature));
-        let is_usable =
-            |it: &Feature| *it == Feature::NoLag || Self::features().any(|own| own == *it);
+        let is_usable = |it: &Feature| *it == Feature::NoLag || Self::features().any(|own| own == *it);
         state.features.retain(|it| is_usable(it) && !is_avoided(it));
         // A real clock allows one capture for each program, which those of the first shift make best use of.
         let lacks_time = self.wait_s_max.is_some() && position != self.number;
         // Such a shift would only repeat the first one.
         let avoids_nothing = shift.is_some_and(|it| !it.avoids.is_empty())
-            && PATHS
-                .iter()
-                .all(|path| !(is_avoided(path) && self.features.contains(path)));
+            && PATHS.iter().all(|path| !(is_avoided(path) && self.features.contains(path)));
         if lacks_time || avoids_nothing || !PATHS.into_iter().any(|path| state.has(path)) {
             return Script::default();
         }
@@ -195,10 +172,7 @@ impl OrdinaryPlan {
         let mut lives = Vec::new();
         for _ in 0..shift.deck_count {
             let deck = rng.shuffled(EVENTS.to_vec()).into_iter();
-            let hand: Vec<Event> = deck
-                .skip(position as usize)
-                .step_by(shift.program_count as usize)
-                .collect();
+            let hand: Vec<Event> = deck.skip(position as usize).step_by(shift.program_count as usize).collect();
             let per_life = hand.len().div_ceil(shift.life_count / shift.deck_count);
             lives.extend(hand.chunks(per_life).map(<[Event]>::to_vec));
         }
@@ -208,11 +182,7 @@ impl OrdinaryPlan {
 
 impl Draw {
     fn live_in_succession(&mut self, lives: &[Vec<Event>], first_succession: usize) {
-        let mut successions = SUCCESSIONS
-            .into_iter()
-            .cycle()
-            .skip(first_succession)
-            .step_by(3);
+        let mut successions = SUCCESSIONS.into_iter().cycle().skip(first_succession).step_by(3);
         let mut table = self.begin_first_life();
         for (position, events) in lives.iter().enumerate() {
             if position > 0 {
@@ -223,7 +193,8 @@ impl Draw {
         self.draw_aftermath(table);
     }
 
-    /// On a real clock, the events of the first life come before the only capture, and the others after it. No event gets time to wait.
+    /// On a real clock, the events of the first life come before the only capture, and the others after it. No event
+    /// gets time to wait.
     fn live_around_one_capture(&mut self, lives: &[Vec<Event>]) {
         let total_s = self.state().wait_s_left.known("the time for waits");
         let for_capture_s = total_s.min(2 * BAND_S);

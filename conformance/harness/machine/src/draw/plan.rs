@@ -1,8 +1,8 @@
-//! The plan of a random program, and the order of its parts. `explore` creates a [`ProgramPlan`], removes the features that its service lacks,
-//! and calls [`ProgramPlan::script`] to generate the program.
+//! The plan of a random program, and the order of its parts. `explore` creates a [`ProgramPlan`], removes the features
+//! that its service lacks, and calls [`ProgramPlan::script`] to generate the program.
 //!
-//! Most programs use every feature. The others are *sparse*: they use a random subset (swarm testing), so that a defect in one feature
-//! does not end them all.
+//! Most programs use every feature. The others are *sparse*: they use a random subset (swarm testing), so that a defect
+//! in one feature does not end them all.
 
 use std::collections::BTreeSet;
 
@@ -47,28 +47,16 @@ pub struct ProgramPlan {
 
 impl ProgramPlan {
     pub fn new(seed: u64, number: u64, has_small_data: bool) -> Self {
-        // Invert the seed, because the program itself is drawn from `seed` and must not get the same random numbers as its plan.
+        // Invert the seed, because the program itself is drawn from `seed` and must not get the same random numbers as
+        // its plan.
         let mut rng = SeededRng::new(!seed, number);
-        let burst = if has_small_data {
-            None
-        } else {
-            Burst::scheduled(number)
-        };
+        let burst = if has_small_data { None } else { Burst::scheduled(number) };
         let features = features(&mut rng, number, burst);
         let length = match burst {
             Some(_) => BURST_LENGTH,
             None => rng.one_of(&[2, 3]) * CHECK_INTERVAL,
         };
-        Self {
-            seed,
-            number,
-            burst,
-            aim: None,
-            has_small_data,
-            features,
-            length,
-            wait_s_max: None,
-        }
+        Self { seed, number, burst, aim: None, has_small_data, features, length, wait_s_max: None }
     }
 
     pub fn number(&self) -> u64 {
@@ -89,16 +77,14 @@ impl ProgramPlan {
             self.draw_early_goals(&mut draw);
             draw.draw_ending(self);
             if self.changes_listings() {
-                draw.apply_all([
-                    Operation::ChangeBackupsBetweenPages,
-                    Operation::ChangeItemsBetweenPages,
-                ]);
+                draw.apply_all([Operation::ChangeBackupsBetweenPages, Operation::ChangeItemsBetweenPages]);
             }
         }
         draw.machine.into_script()
     }
 
-    /// One program in eight is an ordinary one, unless it has another job. Those take each event through each path, over weeks.
+    /// One program in eight is an ordinary one, unless it has another job. Those take each event through each path,
+    /// over weeks.
     fn ordinary_plan(&self) -> Option<OrdinaryPlan> {
         let is_usual = self.burst.is_none() && self.aim.is_none() && !self.has_small_data;
         if !is_usual || self.wait_s_max.is_some() || self.number % 8 != 7 {
@@ -110,9 +96,7 @@ impl ProgramPlan {
         }
         let turn = self.number / 8;
         Some(OrdinaryPlan {
-            seed: self
-                .seed
-                .wrapping_add(turn / OrdinaryPlan::WITH_EVENTS_COUNT),
+            seed: self.seed.wrapping_add(turn / OrdinaryPlan::WITH_EVENTS_COUNT),
             number: turn % OrdinaryPlan::WITH_EVENTS_COUNT,
             features,
             wait_s_max: None,
@@ -138,7 +122,8 @@ impl ProgramPlan {
         }
     }
 
-    /// Adds some goals to a few usual programs, because a short run ends before it gets to the programs that aim at goals.
+    /// Adds some goals to a few usual programs, because a short run ends before it gets to the programs that aim at
+    /// goals.
     fn draw_early_goals(&self, draw: &mut Draw) {
         if self.has_refusals() {
             draw.reach_goals(GoalGroup::Refusals.goals(), REFUSAL_COUNT);
@@ -169,19 +154,20 @@ impl ProgramPlan {
         self.burst.is_none() && self.number.is_multiple_of(4)
     }
 
-    /// One program in 16 ends with changes between two pages. The first is late in a short run, because a run stops at its first failure,
-    /// and lost items matter more.
+    /// One program in 16 ends with changes between two pages. The first is late in a short run, because a run stops at
+    /// its first failure, and lost items matter more.
     fn changes_listings(&self) -> bool {
         self.number % 16 == 6
     }
 
-    /// Random writes rarely leave values of two types in an attribute that is indexed later, so one program in 16 does that on purpose.
+    /// Random writes rarely leave values of two types in an attribute that is indexed later, so one program in 16 does
+    /// that on purpose.
     fn tests_mistyped_index_keys(&self) -> bool {
         self.number % 16 == 3
     }
 
-    /// Random writes rarely put enough items into one partition of an index to test its sort order, so one program in 64 does that on
-    /// purpose. On a real clock, there is no time for it.
+    /// Random writes rarely put enough items into one partition of an index to test its sort order, so one program in
+    /// 64 does that on purpose. On a real clock, there is no time for it.
     fn tests_index_order(&self) -> bool {
         self.number.is_multiple_of(64) && self.wait_s_max.is_none()
     }
@@ -190,7 +176,8 @@ impl ProgramPlan {
 /// The features of the program with this number. Every third program is sparse.
 fn features(rng: &mut SeededRng, number: u64, burst: Option<Burst>) -> BTreeSet<Feature> {
     let is_sparse = number % 3 == 2;
-    // A service may take a minute of real time to delete expired items, so only every fourth program has a time to live.
+    // A service may take a minute of real time to delete expired items, so only every fourth program has a time to
+    // live.
     let has_time_to_live = number.is_multiple_of(4);
 
     let mut features = BTreeSet::new();

@@ -1,14 +1,16 @@
-//! Generates a program for a service whose clock cannot be advanced, so that every wait takes real time. `Plan::script` calls it.
+//! Generates a program for a service whose clock cannot be advanced, so that every wait takes real time. `Plan::script`
+//! calls it.
 //!
-//! The contents of a backup or an export are predictable only a minute ([`BAND_S`]) after the last write, and by default a program can
-//! afford that wait only once. So it is built around one *pause*:
+//! The contents of a backup or an export are predictable only a minute ([`BAND_S`]) after the last write, and by
+//! default a program can afford that wait only once. So it is built around one *pause*:
 //!
 //! 1. Time is reserved for the pause, and for the waits of the check after it.
 //! 2. Random operations share the remaining time. Those that would wait longer are skipped.
 //! 3. The program pauses for a minute.
 //! 4. All tables are backed up, recovered and compared, and a few more operations follow.
 //!
-//! The *lag* is how far the service's latest restorable time is behind the present. A restore to a point in time has to wait that out.
+//! The *lag* is how far the service's latest restorable time is behind the present. A restore to a point in time has to
+//! wait that out.
 
 use super::bursts::Burst;
 use super::{Draw, ProgramPlan};
@@ -23,8 +25,8 @@ use crate::{Feature, Known};
 const PAUSE_S: i64 = BAND_S;
 /// The limit on operations. Short programs let more of them wait concurrently.
 const LENGTH_MAX: usize = 45;
-/// If there is time to spare, the operations before the pause get at least this much. It is enough to save a time with no write within a
-/// minute of it, at which an incremental export can begin.
+/// If there is time to spare, the operations before the pause get at least this much. It is enough to save a time with
+/// no write within a minute of it, at which an incremental export can begin.
 const BEFORE_PAUSE_S_MIN: i64 = 2 * BAND_S;
 
 impl ProgramPlan {
@@ -45,13 +47,12 @@ impl ProgramPlan {
 }
 
 impl Feature {
-    /// How long a program on a real clock must be allowed to wait for this feature to be of use, given the service's others.
+    /// How long a program on a real clock must be allowed to wait for this feature to be of use, given the service's
+    /// others.
     pub fn wait_s_min(self, others: impl IntoIterator<Item = Self>) -> u64 {
         let lag_s = MachineState::new(others).lag_s();
         let wait_s = match self {
-            Self::IncrementalExports | Self::OpenPeriods => {
-                BEFORE_PAUSE_S_MIN + pause_and_period_s(lag_s)
-            }
+            Self::IncrementalExports | Self::OpenPeriods => BEFORE_PAUSE_S_MIN + pause_and_period_s(lag_s),
             // With this much time, a program can wait out the lag, and so gets exact restores from any service.
             Self::NoLag => pause_and_restore_s(lag_s),
             _ => 0,
@@ -119,29 +120,30 @@ impl Draw {
 
     /// How much of the time for waits is kept for the pause and what follows it. The limit is divided in two steps:
     ///
-    /// 1. The longest of the [useful reservations](Self::useful_reservations_s) that fits is set aside. If none fits, the whole limit is.
-    /// 2. Of the spare time, the operations before the pause get half, but at least [`BEFORE_PAUSE_S_MIN`] if there is that much. The rest
-    ///    is reserved too.
+    /// 1. The longest of the [useful reservations](Self::useful_reservations_s) that fits is set aside. If none fits,
+    ///    the whole limit is.
+    /// 2. Of the spare time, the operations before the pause get half, but at least [`BEFORE_PAUSE_S_MIN`] if there is
+    ///    that much. The rest is reserved too.
     ///
     /// For example, with a limit of 75 s only the pause of 61 s fits, and the operations before it get the other 14 s.
     fn reserved_s(&self, plan: &ProgramPlan) -> i64 {
         let limit_s = self.state().wait_s_left.known("the time for waits");
         let mut reservations_s = self.useful_reservations_s(plan).into_iter();
-        let needed_s = reservations_s
-            .find(|&reservation_s| reservation_s <= limit_s)
-            .unwrap_or(limit_s);
+        let needed_s = reservations_s.find(|&reservation_s| reservation_s <= limit_s).unwrap_or(limit_s);
 
         let spare_s = limit_s - needed_s;
         let before_pause_s = (spare_s / 2).max(BEFORE_PAUSE_S_MIN).min(spare_s);
         limit_s - before_pause_s
     }
 
-    /// The times that would be worth reserving. They are in descending order, because the caller takes the first that fits.
+    /// The times that would be worth reserving. They are in descending order, because the caller takes the first that
+    /// fits.
     fn useful_reservations_s(&self, plan: &ProgramPlan) -> Vec<i64> {
         let lag_s = self.state().lag_s();
         let has_lag = !self.has(Feature::NoLag);
-        // If the service has no lag, one in four programs without a burst reserves no time for the pause alone, and can use it for several
-        // short waits. It still pauses if enough time is left, as after the reservation for an incremental export.
+        // If the service has no lag, one in four programs without a burst reserves no time for the pause alone, and can
+        // use it for several short waits. It still pauses if enough time is left, as after the reservation for an
+        // incremental export.
         let prefers_short_waits = !has_lag && plan.burst.is_none() && plan.number % 4 == 2;
 
         let mut reservations_s = Vec::new();
@@ -159,7 +161,8 @@ impl Draw {
         reservations_s
     }
 
-    /// Takes two backups of the most used table, with writes between them. Returns the number of the second, if both were possible.
+    /// Takes two backups of the most used table, with writes between them. Returns the number of the second, if both
+    /// were possible.
     fn two_backups(&mut self) -> Option<Number> {
         let table = self.focus?;
         if !self.take_backup_at_once(table) {
@@ -170,8 +173,8 @@ impl Draw {
         self.take_backup_at_once(table).then_some(second)
     }
 
-    /// Waits for a minute if there is time. It saves a time near the start, and on a service without lag waits until that is
-    /// restorable.
+    /// Waits for a minute if there is time. It saves a time near the start, and on a service without lag waits until
+    /// that is restorable.
     fn pause_for_a_minute(&mut self) {
         if !self.state().can_wait(PAUSE_S) {
             return;
@@ -185,7 +188,8 @@ impl Draw {
         self.apply(Wait(end_s - self.state().now.s_min));
     }
 
-    /// Exports a table as JSON and as Ion. The usual check exports only one format, but the items of a burst should go through both.
+    /// Exports a table as JSON and as Ion. The usual check exports only one format, but the items of a burst should go
+    /// through both.
     fn export_in_both_formats(&mut self, table: Name) {
         if !self.has(Feature::Exports) {
             return;
@@ -197,8 +201,9 @@ impl Draw {
         }
     }
 
-    /// Waits briefly between a table's first writes and turning its recovery on, if the program will restore times that are still within the
-    /// lag. Such a restore is only certain to include the writes from well before recovery was turned on.
+    /// Waits briefly between a table's first writes and turning its recovery on, if the program will restore times that
+    /// are still within the lag. Such a restore is only certain to include the writes from well before recovery was
+    /// turned on.
     pub fn wait_before_enabling_recovery(&mut self) {
         if self.has(Feature::RecentRestores) && !self.has(Feature::NoLag) {
             self.apply(Wait(INSTANT_S));

@@ -1,5 +1,5 @@
-//! Generates changes to the settings of point-in-time recovery, and restores and exports of times near the old end of the recovery window.
-//! The `deck` of usual programs lists these methods.
+//! Generates changes to the settings of point-in-time recovery, and restores and exports of times near the old end of
+//! the recovery window. The `deck` of usual programs lists these methods.
 
 use super::Draw;
 use crate::Feature;
@@ -12,12 +12,8 @@ use crate::time::{BAND_S, DAY_S, HOUR_S, RETENTION_DAYS};
 const WINDOW_MARGIN_S: i64 = 3 * HOUR_S;
 
 /// The features that need point-in-time recovery to be on.
-const NEEDING_RECOVERY: [Feature; 4] = [
-    Feature::PointInTime,
-    Feature::Exports,
-    Feature::IncrementalExports,
-    Feature::SystemBackups,
-];
+const NEEDING_RECOVERY: [Feature; 4] =
+    [Feature::PointInTime, Feature::Exports, Feature::IncrementalExports, Feature::SystemBackups];
 
 /// How often other clients write while recovery is turned on.
 const WRITES_DURING_ENABLING_PERCENT: u32 = 35;
@@ -38,8 +34,7 @@ impl Draw {
             period_days = Some(self.rng.one_of(&[2, 7, RETENTION_DAYS]));
         }
         let enabling = Configure(table, Setting::Recovery { period_days });
-        let is_enabled =
-            self.apply_perhaps_amid_writes(WRITES_DURING_ENABLING_PERCENT, table, enabling);
+        let is_enabled = self.apply_perhaps_amid_writes(WRITES_DURING_ENABLING_PERCENT, table, enabling);
         if is_enabled && self.rng.chance(60) {
             self.save_quiet_instant(BAND_S);
         }
@@ -64,7 +59,8 @@ impl Draw {
         }
         let days = self.rng.one_of(&[1, 2, 2, 7, RETENTION_DAYS]);
         let is_short = days < RETENTION_DAYS;
-        // A short recovery period has an effect only if the table's history is longer, so let that much time pass first.
+        // A short recovery period has an effect only if the table's history is longer, so let that much time pass
+        // first.
         if is_short && self.rng.chance(70) {
             self.send_batch(table);
             self.wait_between_instants((days + 1) * DAY_S);
@@ -72,7 +68,8 @@ impl Draw {
         if !self.set_recovery_period(table, days) {
             return;
         }
-        // A longer period does not bring old times back: the window only grows as time passes (clause PITR-CFG-018). Test its new end.
+        // A longer period does not bring old times back: the window only grows as time passes (clause PITR-CFG-018).
+        // Test its new end.
         if is_short && self.rng.chance(40) && self.set_recovery_period(table, days + 2) {
             self.recover_end_of_window(table);
         }
@@ -84,7 +81,8 @@ impl Draw {
         self.try_apply(Configure(table, Setting::Recovery { period_days }))
     }
 
-    /// Saves the present time (an *instant*), waits until it is about to leave the recovery window, and then restores it and perhaps exports it.
+    /// Saves the present time (an *instant*), waits until it is about to leave the recovery window, and then restores
+    /// it and perhaps exports it.
     pub fn recover_end_of_window(&mut self, table: Name) {
         let Some(window) = self.state().window(table) else {
             return;

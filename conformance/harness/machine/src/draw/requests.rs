@@ -1,4 +1,5 @@
-//! Generates one write request: its changes, the edits of its updates, and its optional fields. `writes` decides which are sent.
+//! Generates one write request: its changes, the edits of its updates, and its optional fields. `writes` decides which
+//! are sent.
 //!
 //! The [`Route`] says which kind of request it is, such as a single write, a batch or a transaction.
 
@@ -24,12 +25,8 @@ enum ActionKind {
 }
 
 /// Each kind of action, with its weight.
-const ACTION_KINDS: [(ActionKind, u64); 4] = [
-    (ActionKind::Delete, 3),
-    (ActionKind::ConditionCheck, 1),
-    (ActionKind::Update, 4),
-    (ActionKind::Put, 4),
-];
+const ACTION_KINDS: [(ActionKind, u64); 4] =
+    [(ActionKind::Delete, 3), (ActionKind::ConditionCheck, 1), (ActionKind::Update, 4), (ActionKind::Put, 4)];
 
 #[derive(Clone, Copy)]
 enum EditKind {
@@ -62,13 +59,9 @@ const EDIT_KINDS: [(EditKind, u64); 11] = [
 ];
 
 impl Draw {
-    /// A write request with up to `count_max` changes. If several are allowed, some may go to other tables. `None` if no change could be drawn.
-    pub fn any_write_request(
-        &mut self,
-        table: Name,
-        route: Route,
-        count_max: u64,
-    ) -> Option<ItemWrite> {
+    /// A write request with up to `count_max` changes. If several are allowed, some may go to other tables. `None` if
+    /// no change could be drawn.
+    pub fn any_write_request(&mut self, table: Name, route: Route, count_max: u64) -> Option<ItemWrite> {
         let mut write = ItemWrite::new(route, table, []);
         let mut used_keys = BTreeSet::new();
         for _ in 0..count_max {
@@ -92,11 +85,7 @@ impl Draw {
     }
 
     fn any_condition(&mut self) -> WriteCondition {
-        if self.rng.chance(50) {
-            WriteCondition::Holds
-        } else {
-            WriteCondition::Fails
-        }
+        if self.rng.chance(50) { WriteCondition::Holds } else { WriteCondition::Fails }
     }
 
     fn return_values(&mut self, action: &ItemAction) -> Option<&'static str> {
@@ -117,14 +106,13 @@ impl Draw {
         match self.weighted_choice(&ACTION_KINDS) {
             ActionKind::Delete => Some(ItemAction::Delete(key)),
             ActionKind::ConditionCheck if is_transaction => Some(ItemAction::ConditionCheck(key)),
-            ActionKind::ConditionCheck | ActionKind::Update if allows_updates => {
-                self.any_update(table, &key)
-            }
+            ActionKind::ConditionCheck | ActionKind::Update if allows_updates => self.any_update(table, &key),
             _ => self.any_item_for(table, &key).map(ItemAction::Put),
         }
     }
 
-    /// An update that is valid for every item that the key may currently hold. There can be several, for example after racing writes.
+    /// An update that is valid for every item that the key may currently hold. There can be several, for example after
+    /// racing writes.
     fn any_update(&mut self, table: Name, key: &Item) -> Option<ItemAction> {
         let candidates = self.state().table(table)?.history.latest(key).to_vec();
         for _ in 0..UPDATE_TRIES_MAX {
@@ -132,9 +120,7 @@ impl Draw {
                 continue;
             };
             let update = ItemAction::update(key.clone(), edits);
-            let is_valid = candidates
-                .iter()
-                .all(|old| update.result(old.as_deref()).is_ok());
+            let is_valid = candidates.iter().all(|old| update.result(old.as_deref()).is_ok());
             if is_valid {
                 return Some(update);
             }
@@ -153,28 +139,18 @@ impl Draw {
         Some(edits)
     }
 
-    /// The name of an attribute, and an edit of it. [`super::items`] says what each attribute holds. `None` if it has drawn a change of
-    /// the time to live in a program without one.
+    /// The name of an attribute, and an edit of it. [`super::items`] says what each attribute holds. `None` if it has
+    /// drawn a change of the time to live in a program without one.
     fn any_edit(&mut self) -> Option<(&'static str, AttributeEdit)> {
         let name = self.rng.one_of(&["a", "b", "c"]);
         let member = self.rng.one_of(&["x", "y", "z"]);
         let index_key = self.rng.one_of(&self.world.index_keys());
         let edit = match self.weighted_choice(&EDIT_KINDS) {
-            EditKind::SetPerhapsIfAbsent if self.rng.chance(50) => {
-                (name, AttributeEdit::SetIfAbsent(self.any_value()))
-            }
-            EditKind::SetPerhapsIfAbsent | EditKind::Set => {
-                (name, AttributeEdit::Set(self.any_value()))
-            }
-            EditKind::Remove => (
-                self.rng.one_of(&[name, "n", "g", "h"]),
-                AttributeEdit::Remove,
-            ),
+            EditKind::SetPerhapsIfAbsent if self.rng.chance(50) => (name, AttributeEdit::SetIfAbsent(self.any_value())),
+            EditKind::SetPerhapsIfAbsent | EditKind::Set => (name, AttributeEdit::Set(self.any_value())),
+            EditKind::Remove => (self.rng.one_of(&[name, "n", "g", "h"]), AttributeEdit::Remove),
             EditKind::AddToNumber => ("n", AttributeEdit::Add(self.rng.one_of(&[1, -1]))),
-            EditKind::SetIndexKey => (
-                index_key.name,
-                AttributeEdit::Set(self.any_index_value(index_key)),
-            ),
+            EditKind::SetIndexKey => (index_key.name, AttributeEdit::Set(self.any_index_value(index_key))),
             EditKind::AddToSet => ("s", AttributeEdit::AddToSet(member)),
             EditKind::DeleteFromSet => ("s", AttributeEdit::DeleteFromSet(member)),
             EditKind::AppendToList => ("l", AttributeEdit::Append(self.any_flat_value())),
@@ -189,10 +165,6 @@ impl Draw {
     fn edit_of_expiry(&mut self) -> Option<(&'static str, AttributeEdit)> {
         let sets = self.rng.chance(50);
         let (name, value) = self.any_expiry_attribute()?;
-        if sets {
-            Some((name, AttributeEdit::Set(value)))
-        } else {
-            Some((name, AttributeEdit::Remove))
-        }
+        if sets { Some((name, AttributeEdit::Set(value))) } else { Some((name, AttributeEdit::Remove)) }
     }
 }

@@ -1,14 +1,13 @@
-//! Generates requests that are resent with the same idempotency token, and retries of failed exports and imports. `Draw::draw_burst` calls
-//! [`Draw::every_retry`], and other generators use single parts.
+//! Generates requests that are resent with the same idempotency token, and retries of failed exports and imports.
+//! `Draw::draw_burst` calls [`Draw::every_retry`], and other generators use single parts.
 //!
-//! Tokens are numbered in the order of sending, and [`Repeat`] resends the request of one. To show whether the service applied it twice, a
-//! transaction increments two *counters*: items that no other write uses.
+//! Tokens are numbered in the order of sending, and [`Repeat`] resends the request of one. To show whether the service
+//! applied it twice, a transaction increments two *counters*: items that no other write uses.
 
 use super::{Draw, Generator};
 use crate::attribute::numbered_key;
 use crate::operation::Operation::{
-    self, Await, CheckTable, DeleteTable, FailExport, FailImport, ListJobs, Repeat, ReuseToken,
-    Wait,
+    self, Await, CheckTable, DeleteTable, FailExport, FailImport, ListJobs, Repeat, ReuseToken, Wait,
 };
 use crate::operation::{Export, ExportScope, Import, Name, Number};
 use crate::options::Defaults;
@@ -30,7 +29,8 @@ const CONDITIONAL_COUNTERS: u64 = 4;
 const WITHIN_TOKEN_LIFE_S: i64 = 200;
 /// After this wait, the service has forgotten such a token.
 const BEYOND_TOKEN_LIFE_S: i64 = 11 * BAND_S;
-/// How many transactions come between one and its late repetition. A service that remembers only a few tokens then forgets it.
+/// How many transactions come between one and its late repetition. A service that remembers only a few tokens then
+/// forgets it.
 const INTERVENING_TRANSACTION_COUNT: usize = 20;
 
 /// The number of most recent tokens that are preferred when a request is resent.
@@ -59,8 +59,8 @@ impl Draw {
         }
     }
 
-    /// Writes to the table that a request created or used, and then resends the request. If the service executes it twice, the result
-    /// differs.
+    /// Writes to the table that a request created or used, and then resends the request. If the service executes it
+    /// twice, the result differs.
     pub fn repeat_after_writes(&mut self, token: Number) {
         let Some(table) = self.table_of_token(token) else {
             return;
@@ -79,23 +79,19 @@ impl Draw {
         }
     }
 
-    /// Draws a program with every way to send a request again. It ends by listing the jobs, which shows any that were started twice.
+    /// Draws a program with every way to send a request again. It ends by listing the jobs, which shows any that were
+    /// started twice.
     pub fn every_retry(&mut self) {
         let Some((table, _)) = self.recoverable_table() else {
             return;
         };
-        let repetitions: Vec<Generator> = vec![
-            Self::repeated_transactions,
-            Self::outdated_transaction,
-            Self::repeated_export,
-            |draw, _| draw.repeated_import(),
-        ];
+        let repetitions: Vec<Generator> =
+            vec![Self::repeated_transactions, Self::outdated_transaction, Self::repeated_export, |draw, _| {
+                draw.repeated_import()
+            }];
         // These come last, because a service that accepts a request which has to fail ends the program.
-        let failures: Vec<Generator> = vec![
-            Self::cancelled_transaction,
-            Self::retried_export,
-            |draw, _| draw.retried_import(),
-        ];
+        let failures: Vec<Generator> =
+            vec![Self::cancelled_transaction, Self::retried_export, |draw, _| draw.retried_import()];
         for generators in [repetitions, failures] {
             for generator in self.rng.shuffled(generators) {
                 generator(self, table);
@@ -109,7 +105,8 @@ impl Draw {
         }
     }
 
-    /// Performs an operation that has a token, and returns the token's number. `None` if the operation was not possible.
+    /// Performs an operation that has a token, and returns the token's number. `None` if the operation was not
+    /// possible.
     fn apply_with_token(&mut self, operation: Operation) -> Option<Number> {
         self.try_apply(operation).then(|| self.latest_token())
     }
@@ -127,14 +124,9 @@ impl Draw {
         self.increment_counters(table, MAIN_COUNTERS, None);
     }
 
-    /// Sends a transaction that increments the counter `first` and the next one, with the `condition` on the second. Returns its token, or
-    /// `None` if that was not possible.
-    fn increment_counters(
-        &mut self,
-        table: Name,
-        first: u64,
-        condition: Option<WriteCondition>,
-    ) -> Option<Number> {
+    /// Sends a transaction that increments the counter `first` and the next one, with the `condition` on the second.
+    /// Returns its token, or `None` if that was not possible.
+    fn increment_counters(&mut self, table: Name, first: u64, condition: Option<WriteCondition>) -> Option<Number> {
         if !self.has(Feature::Transactions) || !self.has(Feature::Tokens) {
             return None;
         }
@@ -147,7 +139,8 @@ impl Draw {
         self.apply_with_token(Operation::Write(write))
     }
 
-    /// Resends transactions immediately, late in the ten-minute lifetime of their tokens, and after the tokens have expired.
+    /// Resends transactions immediately, late in the ten-minute lifetime of their tokens, and after the tokens have
+    /// expired.
     fn repeated_transactions(&mut self, table: Name) {
         // The first two are equal but for their tokens, and both have to take effect.
         let Some(first) = self.increment_counters(table, MAIN_COUNTERS, None) else {
@@ -160,12 +153,9 @@ impl Draw {
             return;
         };
         self.apply_all([Repeat(first), Repeat(second), Repeat(third)]);
-        // Wait twice, because the runner could mistake one wait of 400 s for a wait for the latest restorable time, and extend it.
-        self.apply_all([
-            Wait(WITHIN_TOKEN_LIFE_S),
-            Wait(WITHIN_TOKEN_LIFE_S),
-            Repeat(first),
-        ]);
+        // Wait twice, because the runner could mistake one wait of 400 s for a wait for the latest restorable time, and
+        // extend it.
+        self.apply_all([Wait(WITHIN_TOKEN_LIFE_S), Wait(WITHIN_TOKEN_LIFE_S), Repeat(first)]);
         self.apply_all([Wait(BEYOND_TOKEN_LIFE_S), Repeat(third)]);
         // The token had expired, so that request was a new transaction. The service must now remember the token again.
         self.apply(Repeat(self.latest_token()));
@@ -247,7 +237,8 @@ impl Draw {
         Some(self.any_import(source, name))
     }
 
-    /// Uploads objects, starts an import of them, and returns its token. The table of an import without a `name` is only compared.
+    /// Uploads objects, starts an import of them, and returns its token. The table of an import without a `name` is
+    /// only compared.
     pub fn start_import(&mut self, name: Option<Name>) -> Option<Number> {
         let import = self.import_of_upload(name)?;
         self.apply_with_token(Operation::Import(import))

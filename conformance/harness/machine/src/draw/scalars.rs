@@ -1,5 +1,5 @@
-//! Generates random strings, numbers and binary values, to cover combinations that the fixed lists in `hard` lack. `hard`, `keys` and
-//! `values` call it.
+//! Generates random strings, numbers and binary values, to cover combinations that the fixed lists in `hard` lack.
+//! `hard`, `keys` and `values` call it.
 
 use lookback_traffic::rng::SeededRng;
 
@@ -12,8 +12,8 @@ const FRAGMENTS: [&str; 33] = [
     "a", "\n", "\n", "\r\n", "\r", "\"", "\"", "'", "\\", "\\", ",", " ", " ", "\t", "#", "/", "*",
     ":", "{", "}", "]", "%s", "&", "=", "-", "n", "u", "0", "\u{8}\u{c}", "\u{1a}", "\u{a0}", "ß", "𝄞",
 ];
-/// Numbers of significant digits. The larger ones are at the precision limits of common integer, float and decimal types. DynamoDB allows
-/// 38.
+/// Numbers of significant digits. The larger ones are at the precision limits of common integer, float and decimal
+/// types. DynamoDB allows 38.
 const DIGIT_COUNTS: [usize; 13] = [1, 2, 3, 5, 8, 10, 16, 17, 19, 20, 29, 35, 38];
 const EXPONENTS: [&str; 8] = ["", "", "", "E-3", "E-9", "E-90", "E+2", "E+80"];
 
@@ -63,7 +63,5 @@ fn base64(rng: &mut SeededRng) -> String {
 
 /// `count` random letters of an alphabet. One that is listed twice is twice as likely.
 fn letters(rng: &mut SeededRng, alphabet: &[u8], count: usize) -> String {
-    (0..count)
-        .map(|_| char::from(rng.one_of(alphabet)))
-        .collect()
+    (0..count).map(|_| char::from(rng.one_of(alphabet))).collect()
 }

@@ -1,5 +1,6 @@
-//! Generates the indexes and settings of tables for random programs. `tables`, `imports` and others call it for a new table. The `deck` of
-//! usual programs lists [`Draw::change_index`] and [`Draw::change_setting`], which change an existing one.
+//! Generates the indexes and settings of tables for random programs. `tables`, `imports` and others call it for a new
+//! table. The `deck` of usual programs lists [`Draw::change_index`] and [`Draw::change_setting`], which change an
+//! existing one.
 //!
 //! A *setting* is anything that can be configured on a table. The code passes settings on in four forms:
 //!
@@ -10,9 +11,10 @@
 //! | `fields` | a new table | the rest of CreateTable, as JSON: the stream, the class, the tags and the deletion protection |
 //! | [`Setting`] | an existing table | one change |
 //!
-//! A table or a global index that is billed on demand can have *maxima*: the limits in its OnDemandThroughput. [`maxima`] computes them
-//! from an *offset* below the quota. Its value does not matter, but offsets should differ, so that a service which mixes up two limits or
-//! ignores a change is noticed. Each of their three sources therefore has its own range:
+//! A table or a global index that is billed on demand can have *maxima*: the limits in its OnDemandThroughput.
+//! [`maxima`] computes them from an *offset* below the quota. Its value does not matter, but offsets should differ, so
+//! that a service which mixes up two limits or ignores a change is noticed. Each of their three sources therefore has
+//! its own range:
 //!
 //! | the maxima of | offset | set by |
 //! | --- | --- | --- |
@@ -26,9 +28,7 @@ use serde_json::{Value, json};
 use super::Draw;
 use crate::Feature;
 use crate::attribute::Attribute;
-use crate::definition::{
-    CAPACITY_UNITS, Definition, GLOBAL_INDEXES, IndexDefinition, Projection, SECOND_GLOBAL_INDEX,
-};
+use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEXES, IndexDefinition, Projection, SECOND_GLOBAL_INDEX};
 use crate::operation::Operation::{self, Configure};
 use crate::operation::{Name, Setting};
 use crate::options::{Encryption, RequestOptions, maxima};
@@ -36,14 +36,14 @@ use crate::random::Random;
 
 /// A random number below this is added to each capacity, so that a service which mixes up two capacities is noticed.
 const CAPACITY_VARIATION: u64 = 10;
-/// Added to the capacity of the second global index. It exceeds [`CAPACITY_VARIATION`], so the two indexes never have the same.
+/// Added to the capacity of the second global index. It exceeds [`CAPACITY_VARIATION`], so the two indexes never have
+/// the same.
 const SECOND_INDEX_EXTRA_UNITS: u64 = 100;
 
-/// The feature that a program needs for the *extras* of a table: its class, encryption, maxima, tags and deletion protection. The variant
-/// is named after only one of them. Users know it as "optional settings of tables".
+/// The feature that a program needs for the *extras* of a table: its class, encryption, maxima, tags and deletion
+/// protection. The variant is named after only one of them. Users know it as "optional settings of tables".
 const EXTRAS_FEATURE: Feature = Feature::DeletionProtection;
-pub(super) const STREAM_VIEWS: [&str; 4] =
-    ["KEYS_ONLY", "OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"];
+pub(super) const STREAM_VIEWS: [&str; 4] = ["KEYS_ONLY", "OLD_IMAGE", "NEW_IMAGE", "NEW_AND_OLD_IMAGES"];
 const STANDARD: &str = "STANDARD";
 const INFREQUENT_ACCESS: &str = "STANDARD_INFREQUENT_ACCESS";
 /// What an index may project beside its keys.
@@ -100,9 +100,7 @@ impl Draw {
     /// Draws the projection and the capacity of an index.
     fn vary_index(&mut self, index: &mut IndexDefinition) {
         let include = Projection::Include(self.rng.one_of(&INCLUDED));
-        index.projection = self
-            .rng
-            .one_of(&[Projection::All, Projection::KeysOnly, include]);
+        index.projection = self.rng.one_of(&[Projection::All, Projection::KeysOnly, include]);
         index.units += self.rng.below(CAPACITY_VARIATION);
     }
 
@@ -141,20 +139,12 @@ impl Draw {
         self.apply(Self::creation(name, definition, options, fields));
     }
 
-    /// The CreateTable of an ordinary program. It has each optional setting now and then, and one of them for certain: they take turns.
-    pub fn everyday_creation(
-        &mut self,
-        name: Name,
-        definition: Definition,
-        turn: u64,
-    ) -> Operation {
-        let [has_stream, has_encryption, has_class, has_maxima, has_tags] =
-            [0, 1, 2, 3, 4].map(|own_turn| {
-                (turn % 6 == own_turn || self.rng.chance(15)) && self.has(Feature::InitialSettings)
-            });
-        let encryption = self
-            .rng
-            .one_of(&[Encryption::ManagedKey, Encryption::NamedKey]);
+    /// The CreateTable of an ordinary program. It has each optional setting now and then, and one of them for certain:
+    /// they take turns.
+    pub fn everyday_creation(&mut self, name: Name, definition: Definition, turn: u64) -> Operation {
+        let [has_stream, has_encryption, has_class, has_maxima, has_tags] = [0, 1, 2, 3, 4]
+            .map(|own_turn| (turn % 6 == own_turn || self.rng.chance(15)) && self.has(Feature::InitialSettings));
+        let encryption = self.rng.one_of(&[Encryption::ManagedKey, Encryption::NamedKey]);
         let options = RequestOptions {
             encryption: has_encryption.then_some(encryption),
             has_maxima,
@@ -179,19 +169,9 @@ impl Draw {
         json!([{ "Key": "team", "Value": team }, { "Key": "cost:centre", "Value": "" }])
     }
 
-    fn creation(
-        name: Name,
-        mut definition: Definition,
-        options: RequestOptions,
-        fields: Value,
-    ) -> Operation {
+    fn creation(name: Name, mut definition: Definition, options: RequestOptions, fields: Value) -> Operation {
         record_maxima_of_indexes(&mut definition, options);
-        Operation::CreateTable {
-            name,
-            definition,
-            options,
-            fields,
-        }
+        Operation::CreateTable { name, definition, options, fields }
     }
 
     /// Random options for a request, or the default options if the program does not use `feature`.
@@ -229,7 +209,8 @@ impl Draw {
             return;
         };
         let definition = table.definition().clone();
-        // No writes race on a restored or imported table. If the new index lost one, the restore or import would be blamed.
+        // No writes race on a restored or imported table. If the new index lost one, the restore or import would be
+        // blamed.
         let has_race = self.world.has_table_races && !table.is_copy;
         let race_percent = if has_race { 100 } else { 0 };
 
@@ -238,23 +219,20 @@ impl Draw {
         if self.percent_chance_if(EXTRAS_FEATURE, 25) && !definition.is_provisioned() {
             derive_maxima_from_units(&mut index);
         }
-        // A run creates few indexes, so most use the form that is harder for a service: AttributeDefinitions lists only the new index's
-        // keys.
-        let setting = Setting::ToggleIndex {
-            index,
-            defines_only_own_keys: self.rng.chance(85),
-        };
+        // A run creates few indexes, so most use the form that is harder for a service: AttributeDefinitions lists only
+        // the new index's keys.
+        let setting = Setting::ToggleIndex { index, defines_only_own_keys: self.rng.chance(85) };
         self.apply_perhaps_amid_writes(race_percent, name, Configure(name, setting));
     }
 
-    /// Changes the stream, the capacity, the protection or another setting of a table. A protected table then has to reject its deletion.
+    /// Changes the stream, the capacity, the protection or another setting of a table. A protected table then has to
+    /// reject its deletion.
     pub fn change_setting(&mut self, table: Name) {
         let Some(setting) = self.any_change(table) else {
             return;
         };
         let change = Configure(table, setting);
-        let is_changed =
-            self.apply_perhaps_amid_writes(WRITES_DURING_CHANGE_PERCENT, table, change);
+        let is_changed = self.apply_perhaps_amid_writes(WRITES_DURING_CHANGE_PERCENT, table, change);
         // The service has to reject the deletion, so the table stays.
         if is_changed && self.is_protected(table) {
             self.apply(Operation::DeleteTable(table));
@@ -269,14 +247,8 @@ impl Draw {
             (Feature::Streams, Some(Setting::ToggleStream(view))),
             (Feature::CapacityChanges, self.change_of_capacity(table)),
             (Feature::CapacityChanges, self.change_of_capacity(table)),
-            (
-                EXTRAS_FEATURE,
-                self.change_of_class_encryption_or_maxima(table),
-            ),
-            (
-                EXTRAS_FEATURE,
-                self.change_of_class_encryption_or_maxima(table),
-            ),
+            (EXTRAS_FEATURE, self.change_of_class_encryption_or_maxima(table)),
+            (EXTRAS_FEATURE, self.change_of_class_encryption_or_maxima(table)),
             (EXTRAS_FEATURE, Some(Setting::ToggleProtection)),
             (EXTRAS_FEATURE, Some(Setting::ToggleTag)),
         ];
@@ -288,8 +260,8 @@ impl Draw {
         None
     }
 
-    /// The other billing mode, more capacity, or new maxima for indexes. It never draws less capacity, because decreases have a quota
-    /// (clause TABLE-022). `None` if the draw has changed nothing.
+    /// The other billing mode, more capacity, or new maxima for indexes. It never draws less capacity, because
+    /// decreases have a quota (clause TABLE-022). `None` if the draw has changed nothing.
     fn change_of_capacity(&mut self, table: Name) -> Option<Setting> {
         let old = self.state().table(table)?.definition().clone();
         let mut new = old.clone();
@@ -329,44 +301,39 @@ impl Draw {
     fn change_maxima_of_indexes(&mut self, definition: &mut Definition) {
         for index in global_indexes(definition) {
             if self.percent_chance_if(EXTRAS_FEATURE, INDEX_CAPACITY_CHANGE_PERCENT) {
-                // This asks for no capacity: `units` is not sent while the table is billed on demand. It is raised only to get an offset
-                // that the index has not had yet.
+                // This asks for no capacity: `units` is not sent while the table is billed on demand. It is raised only
+                // to get an offset that the index has not had yet.
                 index.units += 1;
                 derive_maxima_from_units(index);
             }
         }
     }
 
-    /// A change of the table's class, encryption or maxima. `None` for a restored or imported table, whose inherited settings are unknown.
+    /// A change of the table's class, encryption or maxima. `None` for a restored or imported table, whose inherited
+    /// settings are unknown.
     fn change_of_class_encryption_or_maxima(&mut self, name: Name) -> Option<Setting> {
         let changes = self.changes_of_fields(name)?;
         Some(Setting::Field(self.rng.one_of(&changes)))
     }
 
-    /// One field of UpdateTable for each of the changes that [`Self::change_of_class_encryption_or_maxima`] chooses from.
+    /// One field of UpdateTable for each of the changes that [`Self::change_of_class_encryption_or_maxima`] chooses
+    /// from.
     pub fn changes_of_fields(&mut self, name: Name) -> Option<Vec<Value>> {
         let table = self.machine.state.table(name)?;
         // An ordinary program accepts a rejection, such as that of a class which the table has already.
         if !table.comes_from_create_table() && !self.machine.is_ordinary() {
             return None;
         }
-        let class = if table.requested.is("TableClass", INFREQUENT_ACCESS) {
-            STANDARD
-        } else {
-            INFREQUENT_ACCESS
-        };
+        let class = if table.requested.is("TableClass", INFREQUENT_ACCESS) { STANDARD } else { INFREQUENT_ACCESS };
         let has_kms_key = table.requested.at("/SSESpecification/Enabled") == true;
         let encryption = if has_kms_key {
             Encryption::Default
         } else {
-            self.rng
-                .one_of(&[Encryption::ManagedKey, Encryption::NamedKey])
+            self.rng.one_of(&[Encryption::ManagedKey, Encryption::NamedKey])
         };
         let maxima = maxima(self.rng.between(500, 900));
-        let mut changes = vec![
-            json!({ "TableClass": class }),
-            json!({ "SSESpecification": encryption.sse_specification() }),
-        ];
+        let mut changes =
+            vec![json!({ "TableClass": class }), json!({ "SSESpecification": encryption.sse_specification() })];
         if !table.definition().is_provisioned() {
             changes.push(json!({ "OnDemandThroughput": maxima }));
         }
@@ -378,8 +345,8 @@ fn global_indexes(definition: &mut Definition) -> impl Iterator<Item = &mut Inde
     definition.indexes.iter_mut().filter(|it| !it.is_local)
 }
 
-/// Records the maxima that a CreateTable with these options gives to the global indexes. Descriptions are compared with the definition,
-/// so it must have the same offsets that `Definition::input` puts into the request.
+/// Records the maxima that a CreateTable with these options gives to the global indexes. Descriptions are compared with
+/// the definition, so it must have the same offsets that `Definition::input` puts into the request.
 fn record_maxima_of_indexes(definition: &mut Definition, options: RequestOptions) {
     if options.has_maxima && !definition.is_provisioned() {
         for (position, index) in global_indexes(definition).enumerate() {
@@ -388,7 +355,8 @@ fn record_maxima_of_indexes(definition: &mut Definition, options: RequestOptions
     }
 }
 
-/// Gives maxima to an index of an existing table. Its `units` serve as the offset, because they differ between the global indexes.
+/// Gives maxima to an index of an existing table. Its `units` serve as the offset, because they differ between the
+/// global indexes.
 fn derive_maxima_from_units(index: &mut IndexDefinition) {
     index.maxima_offset = Some(index.units);
 }

@@ -1,4 +1,5 @@
-//! Chooses the table of the next operation, and generates the creation and the deletion of tables. Most other modules of `draw` call it.
+//! Chooses the table of the next operation, and generates the creation and the deletion of tables. Most other modules
+//! of `draw` call it.
 //!
 //! One table is in *focus*: it gets most operations, so that they interact.
 
@@ -12,15 +13,15 @@ use crate::operation::{Name, Setting};
 use crate::random::Random;
 use crate::{Feature, Item};
 
-/// Some new tables get further items beside those with the usual keys. These are the number of the first such key, and how many of them
-/// share a partition.
+/// Some new tables get further items beside those with the usual keys. These are the number of the first such key, and
+/// how many of them share a partition.
 const FIRST_FURTHER_KEY: u64 = 100;
 const FURTHER_KEYS_PER_PARTITION: u64 = 7;
 const ALWAYS_PERCENT: u32 = 100;
 
 impl Draw {
-    /// The table for the next operations: usually the one in focus. As side effects, it creates a table if there is none, and gives every
-    /// new table its first items.
+    /// The table for the next operations: usually the one in focus. As side effects, it creates a table if there is
+    /// none, and gives every new table its first items.
     pub fn next_table(&mut self) -> Option<Name> {
         if self.state().table_names().is_empty() {
             self.create_table();
@@ -35,7 +36,8 @@ impl Draw {
     }
 
     fn prepare_new_tables(&mut self) {
-        // The state lists all tables in the order of their creation, including deleted ones, so the new ones are at the end.
+        // The state lists all tables in the order of their creation, including deleted ones, so the new ones are at the
+        // end.
         while let Some(table) = self.state().tables.get(self.prepared_table_count) {
             let name = table.name;
             self.prepared_table_count += 1;
@@ -67,8 +69,8 @@ impl Draw {
         self.state().table(name).is_some_and(|it| it.is_protected())
     }
 
-    /// Fills a newly created, restored or imported table, so that it has data to lose. Items are written before and after point-in-time
-    /// recovery is enabled.
+    /// Fills a newly created, restored or imported table, so that it has data to lose. Items are written before and
+    /// after point-in-time recovery is enabled.
     fn prepare_table(&mut self, name: Name) {
         let Some(mut early_keys) = self.keys_to_fill(name) else {
             return;
@@ -90,8 +92,8 @@ impl Draw {
 
     /// The keys to write in a new table. `None` if the table no longer exists.
     ///
-    /// An empty table usually gets all usual keys of its schema. A restored or imported one has items already, so only those whose
-    /// expected value is uncertain are overwritten, which makes it known again.
+    /// An empty table usually gets all usual keys of its schema. A restored or imported one has items already, so only
+    /// those whose expected value is uncertain are overwritten, which makes it known again.
     fn keys_to_fill(&mut self, name: Name) -> Option<Vec<Item>> {
         let schema = self.schema_of(name)?;
         let entries = self.entries_of(name);
@@ -126,7 +128,8 @@ impl Draw {
         self.create_table_with(self.world.index_percent);
     }
 
-    /// Creates a table that has each possible index with a probability of `index_percent`. Returns whether that was possible.
+    /// Creates a table that has each possible index with a probability of `index_percent`. Returns whether that was
+    /// possible.
     fn create_table_with(&mut self, index_percent: u32) -> bool {
         let Some(name) = self.free_name(None) else {
             return false;
@@ -137,7 +140,8 @@ impl Draw {
         self.try_apply(creation)
     }
 
-    /// Like [`Self::create_table_with`], but also gives the table its items, moves the focus to it, and returns its name.
+    /// Like [`Self::create_table_with`], but also gives the table its items, moves the focus to it, and returns its
+    /// name.
     pub fn create_table_in_focus(&mut self, index_percent: u32) -> Option<Name> {
         if !self.create_table_with(index_percent) {
             return None;
@@ -171,19 +175,16 @@ impl Draw {
         if !self.try_apply(DeleteTable(table)) {
             return;
         }
-        let generators: [Generator; 3] = [
-            |draw, _| draw.create_table(),
-            Self::start_restore,
-            |draw, _| draw.start_imports(),
-        ];
+        let generators: [Generator; 3] =
+            [|draw, _| draw.create_table(), Self::start_restore, |draw, _| draw.start_imports()];
         let make_successor = self.rng.one_of(&generators);
         make_successor(self, table);
     }
 
     /// Deletes a table while other clients write to it, and creates it again.
     ///
-    /// A racing write may wrongly land in the new table. That is created empty instead of being restored, so that no restore is blamed for
-    /// the extra item.
+    /// A racing write may wrongly land in the new table. That is created empty instead of being restored, so that no
+    /// restore is blamed for the extra item.
     fn recreate_amid_writes(&mut self, name: Name) {
         let Some(table) = self.state().table(name) else {
             return;
@@ -195,8 +196,8 @@ impl Draw {
         }
     }
 
-    /// Call before an operation ends a table's recovery window. For the table in focus, it usually checks restores and exports once more,
-    /// because a defect in its history cannot be detected afterwards.
+    /// Call before an operation ends a table's recovery window. For the table in focus, it usually checks restores and
+    /// exports once more, because a defect in its history cannot be detected afterwards.
     pub fn check_before_history_ends(&mut self, table: Name) {
         if self.focus == Some(table) && self.rng.chance(70) {
             self.check_past(table, 1);

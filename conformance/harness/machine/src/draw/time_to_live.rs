@@ -1,8 +1,8 @@
-//! Generates the use of time to live in usual random programs: expiry times, changes of the setting, and attribute values. The module
-//! `expiry` has a separate program that tests every kind of value.
+//! Generates the use of time to live in usual random programs: expiry times, changes of the setting, and attribute
+//! values. The module `expiry` has a separate program that tests every kind of value.
 //!
-//! An expiry time depends on when the program runs, so the program first *defines* it as a variable, to which items then refer. Its
-//! [`Spelling`] says how it is written as a DynamoDB number.
+//! An expiry time depends on when the program runs, so the program first *defines* it as a variable, to which items
+//! then refer. Its [`Spelling`] says how it is written as a DynamoDB number.
 
 use serde_json::Value;
 
@@ -20,10 +20,11 @@ use crate::time::{BAND_S, DAY_S, EXPIRY_WAIT_S, HOUR_S};
 const DUE_S_MAX: i64 = 3 * DAY_S;
 /// After a wait of this length, all items that are meant to expire are gone.
 pub(super) const WAIT_FOR_ALL_DUE_S: i64 = DUE_S_MAX + EXPIRY_WAIT_S;
-/// The times that the first items can have, in seconds from now: one soon, one in days, and one that no program reaches.
+/// The times that the first items can have, in seconds from now: one soon, one in days, and one that no program
+/// reaches.
 const FIRST_EXPIRIES_S: [i64; 3] = [10 * BAND_S, DUE_S_MAX, 400 * DAY_S];
-/// The choices for a further expiry time, in seconds from now: recently past, imminent, tomorrow, and long past. The last is within the
-/// five years beyond which DynamoDB ignores an expiry time.
+/// The choices for a further expiry time, in seconds from now: recently past, imminent, tomorrow, and long past. The
+/// last is within the five years beyond which DynamoDB ignores an expiry time.
 const FURTHER_EXPIRIES_S: [i64; 4] = [-HOUR_S, 30, DAY_S, -400 * DAY_S];
 /// How often an expiry time gets an unusual spelling, instead of whole seconds.
 const UNUSUAL_SPELLING_PERCENT: u32 = 35;
@@ -46,12 +47,10 @@ impl Draw {
 
     fn define_expiry(&mut self, ahead_s: i64) {
         let unusual = self.perhaps_one_of(UNUSUAL_SPELLING_PERCENT, &Spelling::UNUSUAL);
-        // Make every time distinct, because the expected state would treat two spellings of the same time as different values.
+        // Make every time distinct, because the expected state would treat two spellings of the same time as different
+        // values.
         let shift_s = self.state().expiries.len() as i64;
-        self.apply(DefineExpiry {
-            ahead_s: ahead_s + shift_s,
-            spelling: unusual.unwrap_or(Spelling::WHOLE),
-        });
+        self.apply(DefineExpiry { ahead_s: ahead_s + shift_s, spelling: unusual.unwrap_or(Spelling::WHOLE) });
     }
 
     /// Writes items before and after a change of the time to live, and usually waits for them to expire.
@@ -88,14 +87,12 @@ impl Draw {
         self.apply(Configure(table, setting));
     }
 
-    /// The name and the value of an attribute that holds a time to live, or only resembles one. `None` if no time is defined.
+    /// The name and the value of an attribute that holds a time to live, or only resembles one. `None` if no time is
+    /// defined.
     pub fn any_expiry_attribute(&mut self) -> Option<(&'static str, Value)> {
         let texts: Vec<String> = self.state().expiries.keys().cloned().collect();
         let text = self.rng.choose(&texts)?;
-        let name = self.weighted_choice(&[
-            (self.world.other_expiry_name, 1),
-            (self.world.expiry_name, 3),
-        ]);
+        let name = self.weighted_choice(&[(self.world.other_expiry_name, 1), (self.world.expiry_name, 3)]);
         match self.perhaps_one_of(LOOKALIKE_PERCENT, &lookalikes()) {
             Some((_, lookalike)) => Some((name, lookalike)),
             None => Some((name, Scalar::N.value(&text))),

@@ -1,14 +1,17 @@
-//! Schedules the programs of an `explore` run, which calls [`ProgramPlan::of_turn`] for each *turn*: the position of a program in the run.
+//! Schedules the programs of an `explore` run, which calls [`ProgramPlan::of_turn`] for each *turn*: the position of a
+//! program in the run.
 //!
-//! An *aimed* program works through one [`GoalGroup`] of [goals](Goal), such as those with a lost response. The other programs are random, and
-//! their numbers decide which of them are bursts. The schedule depends on whether the run injects faults:
+//! An *aimed* program works through one [`GoalGroup`] of [goals](Goal), such as those with a lost response. The other
+//! programs are random, and their numbers decide which of them are bursts. The schedule depends on whether the run
+//! injects faults:
 //!
 //! | the run | its first turns | of each six later turns |
 //! | --- | --- | --- |
 //! | has no faults | eight programs that are not aimed | the first two are aimed |
 //! | has faults | a short aimed program for each group of faults | the first four are aimed |
 //!
-//! Without faults, for example, turns 0 to 7 are the programs 0 to 7, turns 8 and 9 are aimed, and turns 10 to 13 are the programs 8 to 11.
+//! Without faults, for example, turns 0 to 7 are the programs 0 to 7, turns 8 and 9 are aimed, and turns 10 to 13 are
+//! the programs 8 to 11.
 
 use std::collections::BTreeSet;
 
@@ -19,8 +22,8 @@ use super::aim::Aim;
 use crate::goal::{Goal, GoalGroup};
 use crate::{Feature, Known};
 
-/// The number of programs that a run without faults starts with before it aims at goals. They take unusual keys, values and writes through
-/// each recovery path, which finds lost data soonest.
+/// The number of programs that a run without faults starts with before it aims at goals. They take unusual keys, values
+/// and writes through each recovery path, which finds lost data soonest.
 const FIRST_PROGRAM_COUNT: u64 = 8;
 const TURNS_PER_CYCLE: u64 = 6;
 const AIMED_PER_CYCLE_WITHOUT_FAULTS: u64 = 2;
@@ -35,8 +38,8 @@ const AIMED_LENGTH: usize = 60;
 /// The first program of a group of faults is shorter still.
 const FIRST_AIMED_LENGTH: usize = 8;
 
-/// The features that are only other ways to ask for the same thing. A program with faults does without them in the rounds
-/// that [avoid edge cases](Aim::avoids_edge_cases), so that a defect in one does not end it before its faults.
+/// The features that are only other ways to ask for the same thing. A program with faults does without them in the
+/// rounds that [avoid edge cases](Aim::avoids_edge_cases), so that a defect in one does not end it before its faults.
 const VARIANTS: [Feature; 12] = [
     Feature::IonExports,
     Feature::FilteredExports,
@@ -79,12 +82,14 @@ impl ProgramPlan {
             let groups = rotation(&fault_groups);
             plan_with_number(turn).aimed(&groups, earlier_aimed_count, FIRST_FULL_ROUND)
         } else {
-            // Leave all aimed turns out of the count. These programs then have consecutive numbers, so that no burst is skipped.
+            // Leave all aimed turns out of the count. These programs then have consecutive numbers, so that no burst is
+            // skipped.
             plan_with_number(turn - short_program_count - earlier_aimed_count)
         }
     }
 
-    /// The same plan, aimed at one of these faults. The plan's number selects the fault in rotation. Unchanged if `faults` is empty.
+    /// The same plan, aimed at one of these faults. The plan's number selects the fault in rotation. Unchanged if
+    /// `faults` is empty.
     #[must_use]
     pub fn with_one_of(self, faults: &[Fault]) -> Self {
         if faults.is_empty() {
@@ -94,7 +99,8 @@ impl ProgramPlan {
         self.aimed(&GoalGroup::of_faults(faults), position, FIRST_FULL_ROUND)
     }
 
-    /// The same plan, aimed at the group at `position`. Beyond the end of `groups`, the count wraps around, and the next round begins.
+    /// The same plan, aimed at the group at `position`. Beyond the end of `groups`, the count wraps around, and the
+    /// next round begins.
     fn aimed(mut self, groups: &[GoalGroup], position: u64, first_round: u64) -> Self {
         let count = groups.len() as u64;
         let aim = Aim {
@@ -103,11 +109,7 @@ impl ProgramPlan {
             taken: BTreeSet::new(),
         };
         self.features = Feature::all().filter(|&it| uses(&aim, it)).collect();
-        self.length = if aim.is_first() {
-            FIRST_AIMED_LENGTH
-        } else {
-            AIMED_LENGTH
-        };
+        self.length = if aim.is_first() { FIRST_AIMED_LENGTH } else { AIMED_LENGTH };
         self.burst = None;
         self.aim = Some(aim);
         self
@@ -131,7 +133,8 @@ impl ProgramPlan {
     }
 }
 
-/// The order of the groups in later turns. `Requests` and `Refusals` have the most goals, so both recur after every four fault groups.
+/// The order of the groups in later turns. `Requests` and `Refusals` have the most goals, so both recur after every
+/// four fault groups.
 fn rotation(fault_groups: &[GoalGroup]) -> Vec<GoalGroup> {
     let large_groups = [GoalGroup::Requests, GoalGroup::Refusals];
     if fault_groups.is_empty() {
@@ -151,7 +154,8 @@ fn uses(aim: &Aim, feature: Feature) -> bool {
         return false;
     }
     if feature == Feature::TimeToLive {
-        // Testing whether the service supports time to live may take a minute of real time, so early rounds do not use it.
+        // Testing whether the service supports time to live may take a minute of real time, so early rounds do not use
+        // it.
         return aim.round > FIRST_FULL_ROUND;
     }
     let avoids_variants = aim.group.has_fault() && aim.avoids_edge_cases();

@@ -1,7 +1,8 @@
-//! Generates the S3 objects that imports read: their names, encodings and items. `imports`, `retries` and the bursts call it.
+//! Generates the S3 objects that imports read: their names, encodings and items. `imports`, `retries` and the bursts
+//! call it.
 //!
-//! A random object has a name such as `in0/ab/x.json`. It consists of a [`UploadFolder`], whose objects share one encoding and one key schema, one
-//! of [`PREFIXES`], and one of [`OBJECT_NAMES`].
+//! A random object has a name such as `in0/ab/x.json`. It consists of a [`UploadFolder`], whose objects share one
+//! encoding and one key schema, one of [`PREFIXES`], and one of [`OBJECT_NAMES`].
 
 use lookback_cases::case::files::Compress;
 
@@ -62,11 +63,7 @@ impl Draw {
         }
         // The whole name of an object is a prefix too (clause IMPORT-024).
         let imports_one_name = self.rng.chance(10);
-        let mut imported_prefix = if imports_one_name {
-            names.first()?.clone()
-        } else {
-            prefix.clone()
-        };
+        let mut imported_prefix = if imports_one_name { names.first()?.clone() } else { prefix.clone() };
         // Add an object under an independently chosen prefix, which the import may or may not cover.
         names.push(self.prefix_in(folder_number) + "y");
 
@@ -82,10 +79,7 @@ impl Draw {
         if is_alone_in_bucket && self.percent_chance_if(Feature::ImportOptions, 30) {
             imported_prefix.clear();
         }
-        Some(ImportSource {
-            files: ImportFiles::under(imported_prefix, encoding),
-            schema,
-        })
+        Some(ImportSource { files: ImportFiles::under(imported_prefix, encoding), schema })
     }
 
     /// May upload an empty object that comes first in a listing of the prefix, as the marker of an S3 folder does.
@@ -142,18 +136,9 @@ impl Draw {
     }
 
     /// An object with an item for each key. If it `may_be_invalid`, it usually has an item without a key in its middle.
-    fn any_object(
-        &mut self,
-        name: String,
-        encoding: &ImportEncoding,
-        keys: &[Item],
-        may_be_invalid: bool,
-    ) -> Object {
+    fn any_object(&mut self, name: String, encoding: &ImportEncoding, keys: &[Item], may_be_invalid: bool) -> Object {
         let format = encoding.format;
-        let mut items: Vec<Item> = keys
-            .iter()
-            .map(|key| self.uploaded_item(key, format))
-            .collect();
+        let mut items: Vec<Item> = keys.iter().map(|key| self.uploaded_item(key, format)).collect();
         if may_be_invalid && self.rng.chance(60) {
             let invalid = with_attributes(&Item::new(), [("a", Scalar::S.value("no key"))]);
             items.insert(items.len() / 2, invalid);
@@ -178,9 +163,7 @@ impl Draw {
     pub fn uploaded_item(&mut self, key: &Item, format: ImportFormat) -> Item {
         let mut item = self.any_item(key);
         if format == ImportFormat::Csv {
-            item.retain(|name, _| {
-                key.contains_key(name) || CSV_ATTRIBUTES.contains(&name.as_str())
-            });
+            item.retain(|name, _| key.contains_key(name) || CSV_ATTRIBUTES.contains(&name.as_str()));
         }
         // Strings cause the most parser errors, so add up to two more.
         for name in ["a", self.any_attribute_name()] {
@@ -190,13 +173,9 @@ impl Draw {
         item
     }
 
-    /// Uploads the items, `per_object` in each object, into a folder that is named after their format. `None` if the program has no imports.
-    pub fn upload_items(
-        &mut self,
-        encoding: ImportEncoding,
-        items: &[Item],
-        per_object: usize,
-    ) -> Option<ImportFiles> {
+    /// Uploads the items, `per_object` in each object, into a folder that is named after their format. `None` if the
+    /// program has no imports.
+    pub fn upload_items(&mut self, encoding: ImportEncoding, items: &[Item], per_object: usize) -> Option<ImportFiles> {
         if !self.has(Feature::Imports) {
             return None;
         }

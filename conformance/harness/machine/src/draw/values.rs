@@ -1,7 +1,7 @@
 //! Generates the names and values of attributes, for the modules that generate items and writes.
 //!
-//! In most programs, many of them are [*hard*](super::hard): edge cases that a careless service alters or confuses. The others are *plain*,
-//! such as "k3".
+//! In most programs, many of them are [*hard*](super::hard): edge cases that a careless service alters or confuses. The
+//! others are *plain*, such as "k3".
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,8 @@ use crate::random::Random;
 const DEPTH_MAX: u32 = 2;
 /// The length of a long list, map or set. Above ten, positions sort differently as strings than as numbers.
 const LONG_COUNT: u64 = 12;
-/// The number of map-and-list pairs around the innermost list of a deep value. That makes 31 of the 32 levels that DynamoDB allows.
+/// The number of map-and-list pairs around the innermost list of a deep value. That makes 31 of the 32 levels that
+/// DynamoDB allows.
 const DEEP_PAIR_COUNT: usize = 15;
 
 #[derive(Clone, Copy)]
@@ -35,18 +36,10 @@ enum ValueForm {
 }
 
 /// The forms that a value can have at any depth, each with its weight.
-const FLAT_FORMS: [(ValueForm, u64); 4] = [
-    (ValueForm::Bool, 1),
-    (ValueForm::EmptyOrNull, 1),
-    (ValueForm::Set, 2),
-    (ValueForm::Scalar, 5),
-];
+const FLAT_FORMS: [(ValueForm, u64); 4] =
+    [(ValueForm::Bool, 1), (ValueForm::EmptyOrNull, 1), (ValueForm::Set, 2), (ValueForm::Scalar, 5)];
 /// The further forms of a value that is nested less deeply than [`DEPTH_MAX`].
-const NESTED_FORMS: [(ValueForm, u64); 3] = [
-    (ValueForm::ListOrDeep, 1),
-    (ValueForm::List, 1),
-    (ValueForm::Map, 2),
-];
+const NESTED_FORMS: [(ValueForm, u64); 3] = [(ValueForm::ListOrDeep, 1), (ValueForm::List, 1), (ValueForm::Map, 2)];
 
 impl Draw {
     /// True with a probability of `percent` if the program has hard values, and otherwise never.
@@ -85,7 +78,8 @@ impl Draw {
         if self.rng.chance(25) {
             return self.any_scalar(key.kind);
         }
-        // The group key has few values, so that partitions of an index hold several items. The other key has more, to sort them by.
+        // The group key has few values, so that partitions of an index hold several items. The other key has more, to
+        // sort them by.
         let value_count = if key == self.world.group_key { 3 } else { 12 };
         key.kind.plain(self.rng.below(value_count))
     }
@@ -104,11 +98,7 @@ impl Draw {
     pub fn any_value_at(&mut self, depth: u32) -> Value {
         let is_top_level = depth == 0;
         let kind = self.weighted_choice(&[(Scalar::S, 2), (Scalar::N, 2), (Scalar::B, 1)]);
-        let length = if is_top_level && self.percent_chance_if_hard(4) {
-            LONG_COUNT
-        } else {
-            self.rng.below(4)
-        };
+        let length = if is_top_level && self.percent_chance_if_hard(4) { LONG_COUNT } else { self.rng.below(4) };
         let may_be_empty = kind != Scalar::N && self.world.has_hard_values;
 
         let mut forms = FLAT_FORMS.to_vec();
@@ -122,9 +112,7 @@ impl Draw {
             // A set cannot be empty.
             ValueForm::Set => self.any_set(kind, length + 1),
             ValueForm::Scalar => self.any_scalar(kind),
-            ValueForm::ListOrDeep if is_top_level && self.percent_chance_if_hard(8) => {
-                self.deep_value(kind)
-            }
+            ValueForm::ListOrDeep if is_top_level && self.percent_chance_if_hard(8) => self.deep_value(kind),
             ValueForm::ListOrDeep | ValueForm::List => self.any_list(length, depth),
             ValueForm::Map => self.any_map(length, depth),
         }

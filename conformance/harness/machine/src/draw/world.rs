@@ -1,5 +1,5 @@
-//! The random parameters that hold throughout one program: its table names, its keys, and whether it has edge-case values, rejected
-//! requests or races. `Draw::new` chooses them from the [`ProgramPlan`], and all generators read them.
+//! The random parameters that hold throughout one program: its table names, its keys, and whether it has edge-case
+//! values, rejected requests or races. `Draw::new` chooses them from the [`ProgramPlan`], and all generators read them.
 
 use lookback_traffic::rng::SeededRng;
 
@@ -14,30 +14,16 @@ use crate::random::Random;
 use crate::state::expiry::{EXPIRES, expiry_names};
 use crate::{Item, Known};
 
-/// The types of the partition key and of the sort key. Consecutive programs begin at consecutive entries, so a short run has them all.
-const KEY_TYPES: [&[Scalar]; 11] = [
-    &[S, S],
-    &[B, N],
-    &[S, N],
-    &[N, B],
-    &[S, S],
-    &[S],
-    &[N, S],
-    &[B],
-    &[N, N],
-    &[S, B],
-    &[N],
-];
-/// The names of the partition key and of the sort key. One pair is not in alphabetical order, and one needs placeholders.
-const KEY_NAMES: [[&str; 2]; 5] = [
-    ["pk", "sk"],
-    ["pk", "sk"],
-    ["pk", "sk"],
-    ["sk", "pk"],
-    ["user.id", "name"],
-];
+/// The types of the partition key and of the sort key. Consecutive programs begin at consecutive entries, so a short
+/// run has them all.
+const KEY_TYPES: [&[Scalar]; 11] =
+    [&[S, S], &[B, N], &[S, N], &[N, B], &[S, S], &[S], &[N, S], &[B], &[N, N], &[S, B], &[N]];
+/// The names of the partition key and of the sort key. One pair is not in alphabetical order, and one needs
+/// placeholders.
+const KEY_NAMES: [[&str; 2]; 5] = [["pk", "sk"], ["pk", "sk"], ["pk", "sk"], ["sk", "pk"], ["user.id", "name"]];
 const FIRST_TABLE: Name = "t";
-/// Names that a service would confuse with `t` or with each other if it matched by prefix, or normalised case or punctuation.
+/// Names that a service would confuse with `t` or with each other if it matched by prefix, or normalised case or
+/// punctuation.
 const FURTHER_TABLES: [Name; 5] = ["t2", "t-2", "t.2", "t_2", "T"];
 /// The usual chance that a table has each of its possible indexes.
 const INDEX_PERCENT: u32 = 45;
@@ -148,8 +134,8 @@ impl World {
         &pool.known("the keys of a schema").keys
     }
 
-    /// Turns off races and rejected requests, which could end a program before it reaches its goals. Also makes indexes likely, because
-    /// many goals need them.
+    /// Turns off races and rejected requests, which could end a program before it reaches its goals. Also makes indexes
+    /// likely, because many goals need them.
     pub fn prepare_for_goals(&mut self) {
         self.has_table_races = false;
         self.has_rejections = false;
@@ -193,9 +179,7 @@ fn key_pools(rng: &mut SeededRng, plan: &ProgramPlan) -> Vec<KeyPool> {
 
 fn schema(names: [&'static str; 2], types: &[Scalar]) -> Vec<Attribute> {
     let parts = names.into_iter().zip(types);
-    parts
-        .map(|(name, &kind)| Attribute::new(name, kind))
-        .collect()
+    parts.map(|(name, &kind)| Attribute::new(name, kind)).collect()
 }
 
 /// The types of each key schema of a program.
@@ -211,9 +195,7 @@ fn key_types(rng: &mut SeededRng, plan: &ProgramPlan) -> Vec<&'static [Scalar]> 
         }
         Some(Burst::Keys) => vec![&[S, S], &[B, B], &[N, N]],
         Some(Burst::Versions { .. }) => candidates.take(1).collect(),
-        Some(Burst::SmallItems { count }) if count < DELETED_ITEMS_MAX => {
-            candidates.take(1).collect()
-        }
+        Some(Burst::SmallItems { count }) if count < DELETED_ITEMS_MAX => candidates.take(1).collect(),
         // The other bursts need a sort key, and keys that a CSV file can hold.
         Some(_) => {
             let suitable = candidates.filter(|types| types.len() == 2 && !types.contains(&B));

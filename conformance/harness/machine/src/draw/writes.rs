@@ -1,5 +1,6 @@
-//! Generates the writes of random programs: single writes, batches, transactions, invalid writes, races, and writes that run concurrently
-//! with another request. The `deck` of usual programs lists these methods, and most other generators call some.
+//! Generates the writes of random programs: single writes, batches, transactions, invalid writes, races, and writes
+//! that run concurrently with another request. The `deck` of usual programs lists these methods, and most other
+//! generators call some.
 //!
 //! `requests` builds the individual requests. Their [`Route`] says which kind of request they are.
 
@@ -85,20 +86,15 @@ impl Draw {
         }
     }
 
-    /// Sends a request whose last change is invalid. A faulty service may already have logged the earlier changes when it rejects the
-    /// request.
+    /// Sends a request whose last change is invalid. A faulty service may already have logged the earlier changes when
+    /// it rejects the request.
     pub fn send_invalid_write(&mut self, table: Name) {
         let route = if self.percent_chance_if(Feature::Transactions, 30) {
             Route::TRANSACTION
         } else {
-            self.rng
-                .one_of(&[Route::Single, Route::Single, Route::Batch])
+            self.rng.one_of(&[Route::Single, Route::Single, Route::Batch])
         };
-        let count_max = if route == Route::Single {
-            ONE_CHANGE
-        } else {
-            3
-        };
+        let count_max = if route == Route::Single { ONE_CHANGE } else { 3 };
         let Some(mut write) = self.any_write_request(table, route, count_max) else {
             return;
         };
@@ -114,12 +110,14 @@ impl Draw {
         self.apply(Operation::InvalidWrite(write));
     }
 
-    /// An action on the key of `item` that must be rejected: a put whose index key has the wrong type, or an append to a missing list.
+    /// An action on the key of `item` that must be rejected: a put whose index key has the wrong type, or an append to
+    /// a missing list.
     fn invalid_action(&mut self, table: Name, item: &Item, route: Route) -> Option<ItemAction> {
         let definition = self.state().table(table)?.definition();
         let key = definition.key(item)?;
         let mut attributes = definition.attributes().into_iter();
-        // The definition lists the keys of the table and of its indexes, so any other than the table's is that of an index.
+        // The definition lists the keys of the table and of its indexes, so any other than the table's is that of an
+        // index.
         let index_key = attributes.find(|attribute| !key.contains_key(attribute.name));
         let allows_updates = route != Route::Batch;
         if let Some(index_key) = index_key
@@ -156,8 +154,9 @@ impl Draw {
     }
 
     pub fn can_send_statement(&self, key: &Item) -> bool {
-        // For a service without PartiQL, the runner sends an equivalent request instead, but only in a case that recovers items. A failing
-        // program may be cut off after any step, so a recovery has to come before the statement.
+        // For a service without PartiQL, the runner sends an equivalent request instead, but only in a case that
+        // recovers items. A failing program may be cut off after any step, so a recovery has to come before the
+        // statement.
         let has_recovered = self.machine.origins.iter().any(|it| it.compares_items);
         let has_usual_key_names = key.keys().eq(["pk", "sk"]);
         has_recovered && has_usual_key_names
@@ -172,7 +171,8 @@ impl Draw {
         let Ok(Some(new_item)) = update.result(old_item) else {
             return;
         };
-        // An insert needs a key without an item, and an update one with an item. Send the first action that is possible.
+        // An insert needs a key without an item, and an update one with an item. Send the first action that is
+        // possible.
         let actions = vec![ItemAction::Put(new_item), update, ItemAction::Delete(key)];
         for action in self.rng.shuffled(actions) {
             let statement = ItemWrite::new(Route::Statement, table, [action]);
@@ -188,9 +188,7 @@ impl Draw {
             return;
         };
         let count = self.rng.one_of(&[2, 3, 4, 11]);
-        let margin_s = self
-            .rng
-            .one_of(&[None, None, Some(INSTANT_S), Some(BAND_S)]);
+        let margin_s = self.rng.one_of(&[None, None, Some(INSTANT_S), Some(BAND_S)]);
         for _ in 0..count {
             let Some(action) = self.any_action(table, key.clone(), Route::Single) else {
                 return;
@@ -226,7 +224,8 @@ impl Draw {
         self.send_batches(table, &deletions);
     }
 
-    /// Sends writes of only one kind. If a service fails to record that kind, a later write of another kind could hide the omission.
+    /// Sends writes of only one kind. If a service fails to record that kind, a later write of another kind could hide
+    /// the omission.
     pub fn send_writes_of_one_kind(&mut self, table: Name) {
         let kinds: [Generator; 6] = [
             Self::send_batch,
@@ -246,32 +245,20 @@ impl Draw {
             let Some(key) = self.any_key(table) else {
                 return;
             };
-            let race = Operation::Race {
-                table,
-                item: self.any_item(&key),
-                client_count: self.rng.one_of(&[2, 3, 5]),
-            };
+            let race = Operation::Race { table, item: self.any_item(&key), client_count: self.rng.one_of(&[2, 3, 5]) };
             if !self.try_apply(race) {
                 return;
             }
         }
     }
 
-    /// Adds an operation, and returns whether that was possible. With a probability of `percent`, other clients write to `table` while its
-    /// request is under way.
-    pub fn apply_perhaps_amid_writes(
-        &mut self,
-        percent: u32,
-        table: Name,
-        operation: Operation,
-    ) -> bool {
+    /// Adds an operation, and returns whether that was possible. With a probability of `percent`, other clients write
+    /// to `table` while its request is under way.
+    pub fn apply_perhaps_amid_writes(&mut self, percent: u32, table: Name, operation: Operation) -> bool {
         if !self.rng.chance(percent) {
             return self.try_apply(operation);
         }
-        let writers = Writers {
-            writes: self.concurrent_writes(table),
-            at_once: self.rng.chance(40),
-        };
+        let writers = Writers { writes: self.concurrent_writes(table), at_once: self.rng.chance(40) };
         let operation = Box::new(operation);
         self.try_apply(Operation::Overlap { operation, writers })
     }

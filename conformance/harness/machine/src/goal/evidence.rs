@@ -1,9 +1,11 @@
-//! Finds the step of a program at which a defect of an earlier request would show. `reached` counts a goal only if there is such a step.
+//! Finds the step of a program at which a defect of an earlier request would show. `reached` counts a goal only if
+//! there is such a step.
 //!
-//! For example, a program deletes a backup and restarts the service. That tests whether the deletion is durable only if a later step
-//! asks for this very backup.
+//! For example, a program deletes a backup and restarts the service. That tests whether the deletion is durable only if
+//! a later step asks for this very backup.
 //!
-//! Steps are identified by their positions in the program. The searches return such a position, or `None` if no step shows the result.
+//! Steps are identified by their positions in the program. The searches return such a position, or `None` if no step
+//! shows the result.
 
 use lookback_cases::json::Json;
 use lookback_cases::program::Action;
@@ -43,7 +45,8 @@ fn compares_items(step: &Action) -> bool {
     matches!(step, Action::Items(_) | Action::Export(_))
 }
 
-/// The text by which later steps name the backup or the export that a step creates: the variable with its ARN, such as `${backup0}`.
+/// The text by which later steps name the backup or the export that a step creates: the variable with its ARN, such as
+/// `${backup0}`.
 fn new_arn(step: &Action) -> Option<String> {
     step.bound().next().map(|(name, _)| format!("${{{name}}}"))
 }
@@ -58,13 +61,14 @@ fn name_same_table(one: &Value, other: &Value) -> bool {
     agree_in(one, other, "TableName") || agree_in(one, other, "ResourceArn")
 }
 
-/// The field of a request in which a path begins: `SSESpecification` for `/SSESpecification/SSEType=KMS`, and `TableClass` for
-/// `/TableClass=STANDARD`.
+/// The field of a request in which a path begins: `SSESpecification` for `/SSESpecification/SSEType=KMS`, and
+/// `TableClass` for `/TableClass=STANDARD`.
 fn top_level_field(path: &str) -> Option<&str> {
     path.split(['/', '=']).nth(1)
 }
 
-/// Whether a step ends the effect of `field` in the `earlier` request, by changing that setting again or deleting the table.
+/// Whether a step ends the effect of `field` in the `earlier` request, by changing that setting again or deleting the
+/// table.
 fn supersedes(step: &Action, earlier: &Value, field: &str) -> bool {
     let Some((operation, input)) = step.request() else {
         return false;
@@ -98,7 +102,8 @@ impl StepsWithOrigins<'_> {
         })
     }
 
-    /// The step that shows the result of the one at `position`: that step itself if it is a read, or else the next comparison of items.
+    /// The step that shows the result of the one at `position`: that step itself if it is a read, or else the next
+    /// comparison of items.
     pub fn next_read(self, position: usize) -> Option<usize> {
         let access = self.actions.get(position)?.access();
         if access.is_some_and(Access::is_read) {
@@ -111,21 +116,20 @@ impl StepsWithOrigins<'_> {
         self.find_after(position, compares_items)
     }
 
-    /// Whether the step at `position` is one of those that `Machine::check_settings` adds, which it labels with this subject.
+    /// Whether the step at `position` is one of those that `Machine::check_settings` adds, which it labels with this
+    /// subject.
     fn is_in_settings_check(self, position: usize) -> bool {
         let origin = self.origins.get(position);
         origin.is_some_and(|it| it.subject == SETTINGS_SUBJECT)
     }
 
-    /// The last step of the next *settings check* of the table that the request at `change` names. Such a check is a run of consecutive
-    /// steps that each read back one setting. The search begins after the step `after`.
+    /// The last step of the next *settings check* of the table that the request at `change` names. Such a check is a
+    /// run of consecutive steps that each read back one setting. The search begins after the step `after`.
     fn end_of_settings_check(self, change: usize, after: usize) -> Option<usize> {
         let (_, changed) = self.actions.get(change)?.request()?;
         let mut later = self.actions.iter().enumerate().skip(after + 1);
         let (first, _) = later.find(|&(position, step)| {
-            let names_table = step
-                .request()
-                .is_some_and(|(_, input)| name_same_table(input, changed));
+            let names_table = step.request().is_some_and(|(_, input)| name_same_table(input, changed));
             names_table && self.is_in_settings_check(position)
         })?;
         let mut last = first;
@@ -135,7 +139,8 @@ impl StepsWithOrigins<'_> {
         Some(last)
     }
 
-    /// The step after `after` by which the setting at `path` in the request `change` has been read back, if it is still in effect then.
+    /// The step after `after` by which the setting at `path` in the request `change` has been read back, if it is still
+    /// in effect then.
     pub fn read_of_setting(self, change: usize, path: &str, after: usize) -> Option<usize> {
         let read = self.end_of_settings_check(change, after)?;
         let (_, input) = self.actions.get(change)?.request()?;
@@ -148,12 +153,7 @@ impl StepsWithOrigins<'_> {
     }
 
     /// The step that would show it if the restart at `restart` had undone the request of `operation` at `change`.
-    pub fn read_after_restart(
-        self,
-        operation: Api,
-        change: usize,
-        restart: usize,
-    ) -> Option<usize> {
+    pub fn read_after_restart(self, operation: Api, change: usize, restart: usize) -> Option<usize> {
         let step = self.actions.get(change)?;
         let (_, input) = step.request()?;
         // This comes first, so that CreateTable is shown by its settings. The last arm below would look for its items.
@@ -190,21 +190,16 @@ impl StepsWithOrigins<'_> {
 
     /// The first step after `position` that reads the files of this export.
     fn comparison_of_export(self, position: usize, arn: &str) -> Option<usize> {
-        self.find_after(
-            position,
-            |step| matches!(step, Action::Export(read) if read.export == arn),
-        )
+        self.find_after(position, |step| matches!(step, Action::Export(read) if read.export == arn))
     }
 
     /// The first step after `position` that compares the items of this table.
     fn comparison_of_table(self, position: usize, table: &str) -> Option<usize> {
-        self.find_after(
-            position,
-            |step| matches!(step, Action::Items(read) if read.items == table),
-        )
+        self.find_after(position, |step| matches!(step, Action::Items(read) if read.items == table))
     }
 
-    /// The last comparison of a table's items between `position` and the next change. The machine compares all tables in a row.
+    /// The last comparison of a table's items between `position` and the next change. The machine compares all tables
+    /// in a row.
     fn read_of_all_tables(self, position: usize) -> Option<usize> {
         let next_change = self.find_after(position, is_change);
         let end = next_change.unwrap_or(self.actions.len());

@@ -1,9 +1,9 @@
-//! The goals that are fields of requests: a run should send each optional field, and each value of an enumeration, at least once. `goal`
-//! lists the [`possible`] ones, and `reached` finds those that a request has [`sent`]. Both walk the API model, which describes the requests
-//! of DynamoDB.
+//! The goals that are fields of requests: a run should send each optional field, and each value of an enumeration, at
+//! least once. `goal` lists the [`possible`] ones, and `reached` finds those that a request has [`sent`]. Both walk the
+//! API model, which describes the requests of DynamoDB.
 //!
-//! A field is named by its *path*: a JSON pointer without the positions in lists, such as `/GlobalSecondaryIndexes/OnDemandThroughput` or
-//! `/InputCompressionType=ZSTD`.
+//! A field is named by its *path*: a JSON pointer without the positions in lists, such as
+//! `/GlobalSecondaryIndexes/OnDemandThroughput` or `/InputCompressionType=ZSTD`.
 
 use lookback_cases::json::Json;
 use lookback_client::access::Access;
@@ -74,8 +74,8 @@ pub(crate) const NEVER_SENT: [&str; 22] = [
     "/Select=COUNT",
 ];
 
-/// The settings that have to survive a restart, each with the operation that makes it. A store may keep what a table was created with,
-/// and lose a later change, or the other way round.
+/// The settings that have to survive a restart, each with the operation that makes it. A store may keep what a table
+/// was created with, and lose a later change, or the other way round.
 #[rustfmt::skip]
 pub(super) const KEPT_SETTINGS: [(Api, &str); 19] = [
     (Api::CreateTable, "/SSESpecification"),
@@ -120,16 +120,15 @@ const DEFAULT_TEXTS: [(&str, &str); 10] = [
     ("/TableClass", "STANDARD"),
 ];
 
-/// Whether a value of the field at `path` asks for what a service does anyway, so that ignoring the field would go unnoticed.
+/// Whether a value of the field at `path` asks for what a service does anyway, so that ignoring the field would go
+/// unnoticed.
 pub(super) fn is_default(path: &str, value: &Value) -> bool {
     match value {
         // Only this flag defaults to `true`.
         Value::Bool(flag) => *flag == path.ends_with("/ScanIndexForward"),
         // No other number counts as a default.
         Value::Number(_) => path.ends_with("/RecoveryPeriodInDays") && *value == RETENTION_DAYS,
-        Value::String(text) => DEFAULT_TEXTS
-            .iter()
-            .any(|(end, default)| path.ends_with(end) && text == default),
+        Value::String(text) => DEFAULT_TEXTS.iter().any(|(end, default)| path.ends_with(end) && text == default),
         // A structure that turns its setting off, such as the SSESpecification `{"Enabled": false}`.
         _ => value.at("Enabled") == false || value.at("StreamEnabled") == false,
     }

@@ -1,5 +1,5 @@
-//! The API operations that have [goals](super::Goal), and the feature that each needs. A run should try each of them with every fault, every
-//! optional field and every reason for a rejection. `goal` derives those lists from this one.
+//! The API operations that have [goals](super::Goal), and the feature that each needs. A run should try each of them
+//! with every fault, every optional field and every reason for a rejection. `goal` derives those lists from this one.
 
 use lookback_client::access::Access;
 

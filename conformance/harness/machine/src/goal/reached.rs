@@ -1,8 +1,8 @@
-//! Finds the [goals](Goal) that the steps of a program reach, such as a kill during an export. `draw::aim` uses it to see whether a try has
-//! succeeded, and `explore` to track what a run has covered.
+//! Finds the [goals](Goal) that the steps of a program reach, such as a kill during an export. `draw::aim` uses it to
+//! see whether a try has succeeded, and `explore` to track what a run has covered.
 //!
-//! Sending a request is not enough. A goal is reached only if its defect would be seen: a field has to make a difference to what is
-//! expected, and a later step has to look at the result (see `evidence`).
+//! Sending a request is not enough. A goal is reached only if its defect would be seen: a field has to make a
+//! difference to what is expected, and a later step has to look at the result (see `evidence`).
 
 use std::ops::RangeInclusive;
 
@@ -21,7 +21,8 @@ use crate::definition::LOCAL_INDEX;
 use crate::refusal::Refusal;
 use crate::{Api, Origin, Script};
 
-/// The fewest items with which a Query counts as a test of sort order. Fewer are too often in the right order by chance.
+/// The fewest items with which a Query counts as a test of sort order. Fewer are too often in the right order by
+/// chance.
 const ORDERED_ITEMS_MIN: usize = 4;
 
 /// The fields that limit the size of a page.
@@ -34,12 +35,10 @@ struct Seen {
 }
 
 impl Script {
-    /// Each goal that the program reaches, with the range of steps from its request or its restart to the step that reads the result.
+    /// Each goal that the program reaches, with the range of steps from its request or its restart to the step that
+    /// reads the result.
     pub fn goals(&self) -> impl Iterator<Item = (Goal, RangeInclusive<usize>)> {
-        let steps = StepsWithOrigins {
-            actions: &self.program.steps,
-            origins: &self.origins,
-        };
+        let steps = StepsWithOrigins { actions: &self.program.steps, origins: &self.origins };
         steps.goals_from(0).into_iter()
     }
 }
@@ -86,17 +85,14 @@ impl StepsWithOrigins<'_> {
         self.next_comparison(read_of_setting)
     }
 
-    /// The goals of the restart at `position`: the settings and the token that it has to keep, and either the writes that it
-    /// interrupts (its *load*) or the change that it follows.
+    /// The goals of the restart at `position`: the settings and the token that it has to keep, and either the writes
+    /// that it interrupts (its *load*) or the change that it follows.
     fn seen_after_restart(self, position: usize, restart: &Restart) -> Vec<Seen> {
         let fault = restart.fault;
         let mut seen = self.settings_seen_after(position, fault);
         seen.extend(self.token_seen_after(position, fault));
         // The step of a restart itself reads back what its load has written.
-        let during = |operation| Seen {
-            goal: Goal::During(fault, operation),
-            by: position,
-        };
+        let during = |operation| Seen { goal: Goal::During(fault, operation), by: position };
         match restart.input.load {
             Some(Load::PutItem(_)) => seen.push(during(Api::PutItem)),
             Some(Load::TransactWriteItems(_)) => seen.push(during(Api::TransactWriteItems)),
@@ -113,10 +109,7 @@ impl StepsWithOrigins<'_> {
             return None;
         }
         let operation = operation_of(step)?;
-        Some(Seen {
-            goal: Goal::After(fault, operation),
-            by: self.read_after_restart(operation, change, restart)?,
-        })
+        Some(Seen { goal: Goal::After(fault, operation), by: self.read_after_restart(operation, change, restart)? })
     }
 
     /// The settings that are in effect at a restart, and are read back after it.
@@ -147,11 +140,7 @@ impl StepsWithOrigins<'_> {
         let mut tokens = fields::KEPT_TOKENS.into_iter();
         let (operation, path) = tokens.find(|(it, _)| step.operation() == Some(it.name()))?;
         // The response shows a second export or import, but only the items show a second transaction.
-        let by = if step.writes_items() {
-            self.read_after_restart(operation, position, position)?
-        } else {
-            position
-        };
+        let by = if step.writes_items() { self.read_after_restart(operation, position, position)? } else { position };
         let goal = Goal::Kept(fault, operation, path);
         Some(Seen { goal, by })
     }
@@ -165,9 +154,7 @@ fn makes_setting(step: &Action, operation: Api, path: &str) -> bool {
     if step.wants_error() || name != operation.name() {
         return false;
     }
-    input
-        .pointer(path)
-        .is_some_and(|value| !fields::is_default(path, value))
+    input.pointer(path).is_some_and(|value| !fields::is_default(path, value))
 }
 
 /// Whether a step is a call that has to succeed, with no choice between several outcomes.
@@ -202,7 +189,8 @@ fn goals_of_request(step: &Action, origin: &Origin, earlier: &[Action]) -> Vec<G
     }
 }
 
-/// The goal of a read that is recognised by its label. `apply::reported_time` sets the clause, and `apply::paging` the subject.
+/// The goal of a read that is recognised by its label. `apply::reported_time` sets the clause, and `apply::paging` the
+/// subject.
 fn goal_of_label(step: &Action, origin: &Origin) -> Option<Goal> {
     if matches!(step, Action::Pages(_)) && origin.clause == REPORTED_TIME_CLAUSE {
         return Some(Goal::ReportedTime);
@@ -254,8 +242,8 @@ fn goals_of_pages(operation: Api, pages: &PagesStep, earlier: &[Action]) -> Vec<
     goals
 }
 
-/// Whether a read is a Query of a global index that has to return enough items in a given order. The caller has checked that it
-/// names an index.
+/// Whether a read is a Query of a global index that has to return enough items in a given order. The caller has checked
+/// that it names an index.
 fn shows_order_of_global_index(operation: Api, input: &Value, pattern: &Value) -> bool {
     let queries_global_index = operation == Api::Query && !input.is("IndexName", LOCAL_INDEX);
     // Only a pattern that is a bare list demands an order. For any other, `list` is empty.
@@ -263,13 +251,11 @@ fn shows_order_of_global_index(operation: Api, input: &Value, pattern: &Value) -
 }
 
 fn page_size(input: &Value) -> Option<u64> {
-    PAGE_SIZES
-        .into_iter()
-        .find_map(|name| input.at(name).as_u64())
+    PAGE_SIZES.into_iter().find_map(|name| input.at(name).as_u64())
 }
 
-/// How many entries the expected response lists. Its pattern is `[a, b]`, or has an operator, as in `{"$unordered": [a, b]}`. In
-/// `{"$all": [...]}`, the first pattern lists them.
+/// How many entries the expected response lists. Its pattern is `[a, b]`, or has an operator, as in
+/// `{"$unordered": [a, b]}`. In `{"$all": [...]}`, the first pattern lists them.
 fn entry_count(pattern: &Value) -> usize {
     if let Some(first) = pattern.pointer("/$all/0") {
         return entry_count(first);

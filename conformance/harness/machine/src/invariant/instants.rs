@@ -1,14 +1,15 @@
-//! Chooses which instants and periods of a table to restore or export, for `invariant` and `draw`. It prefers those that differ in the
-//! writes before them, since the others would return the same items.
+//! Chooses which instants and periods of a table to restore or export, for `invariant` and `draw`. It prefers those
+//! that differ in the writes before them, since the others would return the same items.
 //!
-//! An *instant* is a time that the program has saved, and the *period* of an incremental export lies between two of them. Take this
-//! program:
+//! An *instant* is a time that the program has saved, and the *period* of an incremental export lies between two of
+//! them. Take this program:
 //!
 //! ```text
 //! instant 0, write, instant 1, instant 2, write, instant 3
 //! ```
 //!
-//! Instants 1 and 2 show the table in the same state, so only one of them is worth restoring, and the period between them is empty.
+//! Instants 1 and 2 show the table in the same state, so only one of them is worth restoring, and the period between
+//! them is empty.
 
 use std::collections::BTreeSet;
 
@@ -62,8 +63,8 @@ fn by_state(instants: &[Instant]) -> impl DoubleEndedIterator<Item = &[Instant]>
     instants.chunk_by(|one, next| one.place == next.place)
 }
 
-/// Moves most of the instants that are weak tests to the end: those with an uncertain result, or with no write before them. One in five
-/// keeps its place, so that they are still tested sometimes.
+/// Moves most of the instants that are weak tests to the end: those with an uncertain result, or with no write before
+/// them. One in five keeps its place, so that they are still tested sometimes.
 fn weak_tests_last(rng: &mut SeededRng, mut instants: Vec<Instant>) -> Vec<Instant> {
     // The sort is stable, computes each key at most once, and puts `false` before `true`.
     instants.sort_by_cached_key(|instant| {
@@ -74,7 +75,8 @@ fn weak_tests_last(rng: &mut SeededRng, mut instants: Vec<Instant>) -> Vec<Insta
 }
 
 impl MachineState {
-    /// The instants in the window of a table, oldest first. A write is near one if it is less than `tolerance_s` from it.
+    /// The instants in the window of a table, oldest first. A write is near one if it is less than `tolerance_s` from
+    /// it.
     fn placed_instants(&self, name: Name, tolerance_s: i64) -> Vec<Instant> {
         let mut instants = Vec::new();
         for number in 0..self.instants.len() {
@@ -102,14 +104,9 @@ impl MachineState {
         amid_writes.map(|instant| instant.number).collect()
     }
 
-    /// Draws up to `count` instants at which a table was in different states, none of which is its latest. The oldest comes first.
-    pub fn earlier_instants(
-        &self,
-        rng: &mut SeededRng,
-        name: Name,
-        tolerance_s: i64,
-        count: usize,
-    ) -> Vec<Number> {
+    /// Draws up to `count` instants at which a table was in different states, none of which is its latest. The oldest
+    /// comes first.
+    pub fn earlier_instants(&self, rng: &mut SeededRng, name: Name, tolerance_s: i64, count: usize) -> Vec<Number> {
         let instants = self.placed_instants(name, tolerance_s);
         let earlier_states = by_state(&instants).rev().skip(1);
         let one_of_each = earlier_states.map(|run| rng.one_of(run)).collect();
@@ -121,8 +118,8 @@ impl MachineState {
         numbers
     }
 
-    /// Chooses up to `count` incremental exports with predictable records, each covering a different range of writes. It first tries the
-    /// longest of the periods that end last.
+    /// Chooses up to `count` incremental exports with predictable records, each covering a different range of writes.
+    /// It first tries the longest of the periods that end last.
     pub fn any_periods(&self, rng: &mut SeededRng, name: Name, count: usize) -> Vec<Export> {
         let mut periods = self.periods_with_writes(name).into_iter();
         let longest = periods.next();
@@ -142,8 +139,8 @@ impl MachineState {
         exports
     }
 
-    /// The starts and ends of the valid periods that have a write, but none near either end. The latest end comes first, and for each
-    /// end the earliest start.
+    /// The starts and ends of the valid periods that have a write, but none near either end. The latest end comes
+    /// first, and for each end the earliest start.
     fn periods_with_writes(&self, name: Name) -> Vec<Ends> {
         let mut instants = self.placed_instants(name, BAND_S);
         instants.retain(|instant| instant.place.is_quiet());
@@ -158,20 +155,10 @@ impl MachineState {
         pairs
     }
 
-    /// A random export of a period whose records are predictable. If those of the first choice are not, which can happen without old
-    /// images, it falls back to an export with old images.
-    fn any_certain_export(
-        &self,
-        rng: &mut SeededRng,
-        name: Name,
-        from: Number,
-        to: Number,
-    ) -> Option<Export> {
-        let period = IncrementalPeriod {
-            from,
-            to,
-            has_old_images: !rng.one_in(4),
-        };
+    /// A random export of a period whose records are predictable. If those of the first choice are not, which can
+    /// happen without old images, it falls back to an export with old images.
+    fn any_certain_export(&self, rng: &mut SeededRng, name: Name, from: Number, to: Number) -> Option<Export> {
+        let period = IncrementalPeriod { from, to, has_old_images: !rng.one_in(4) };
         let preferred = self.any_export(rng, name, ExportScope::Period(period));
         let fallback = self.any_export(rng, name, ExportScope::between(from, to));
         let mut exports = [preferred, fallback].into_iter();

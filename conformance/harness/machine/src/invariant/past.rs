@@ -1,4 +1,5 @@
-//! The part of the invariant that is about the past of a table: restores to a point in time, and full and incremental exports.
+//! The part of the invariant that is about the past of a table: restores to a point in time, and full and incremental
+//! exports.
 //!
 //! An *instant* is a time that the program has saved. The *period* of an incremental export lies between two of them.
 
@@ -18,10 +19,11 @@ use crate::{Feature, Machine, Path};
 const OPEN_END_PERCENT: u32 = 40;
 
 impl Machine {
-    /// Restores and exports the latest state of a table, and about `count` earlier ones. Earlier instants come first, because time
-    /// passes with each job, and they are the first to leave the table's recovery window.
+    /// Restores and exports the latest state of a table, and about `count` earlier ones. Earlier instants come first,
+    /// because time passes with each job, and they are the first to leave the table's recovery window.
     ///
-    /// With a `count` of 3 on a movable clock, it makes up to 4 restores, 3 full exports, and incremental exports of 4 periods.
+    /// With a `count` of 3 on a movable clock, it makes up to 4 restores, 3 full exports, and incremental exports of 4
+    /// periods.
     pub(super) fn check_past(&mut self, rng: &mut SeededRng, name: Name, count: usize) {
         let Some(window) = self.state.window(name) else {
             return;
@@ -43,17 +45,13 @@ impl Machine {
         }
     }
 
-    /// Restores `count` earlier instants, and then the `last` one or the latest restorable time. On a real clock, it may restore both.
-    fn check_restores(
-        &mut self,
-        rng: &mut SeededRng,
-        table: Name,
-        last: Option<Number>,
-        count: usize,
-    ) {
+    /// Restores `count` earlier instants, and then the `last` one or the latest restorable time. On a real clock, it
+    /// may restore both.
+    fn check_restores(&mut self, rng: &mut SeededRng, table: Name, last: Option<Number>, count: usize) {
         let mut instants = self.state.earlier_instants(rng, table, INSTANT_S, count);
         let restores_latest_time = rng.one_in(2);
-        // On a movable clock, the latest time has the items of the last instant. On a real one, writes may have followed that.
+        // On a movable clock, the latest time has the items of the last instant. On a real one, writes may have
+        // followed that.
         let latest_time_covers_last = restores_latest_time && !self.state.has_real_clock();
         if !latest_time_covers_last {
             instants.extend(last);
@@ -67,13 +65,7 @@ impl Machine {
     }
 
     /// Exports `count` earlier instants, and then the `last` one or the present.
-    fn check_full_exports(
-        &mut self,
-        rng: &mut SeededRng,
-        table: Name,
-        last: Option<Number>,
-        count: usize,
-    ) {
+    fn check_full_exports(&mut self, rng: &mut SeededRng, table: Name, last: Option<Number>, count: usize) {
         let earlier = self.state.earlier_instants(rng, table, BAND_S, count);
         let mut scopes: Vec<ExportScope> = earlier.into_iter().map(ExportScope::Instant).collect();
         let last_scope = match last {
@@ -90,13 +82,11 @@ impl Machine {
 
     /// Exports a period, perhaps with an open end, and then again in two parts.
     fn check_incremental_export(&mut self, rng: &mut SeededRng, export: Export) {
-        let perhaps_open_ended = Export {
-            is_open_ended: self.has(Feature::OpenPeriods) && rng.chance(OPEN_END_PERCENT),
-            ..export
-        };
+        let perhaps_open_ended =
+            Export { is_open_ended: self.has(Feature::OpenPeriods) && rng.chance(OPEN_END_PERCENT), ..export };
         // An open end is not possible if writes have followed the period. The export then names its end after all.
-        let has_started = self.recover(&Operation::Export(perhaps_open_ended))
-            || self.recover(&Operation::Export(export));
+        let has_started =
+            self.recover(&Operation::Export(perhaps_open_ended)) || self.recover(&Operation::Export(export));
         if !has_started {
             return;
         }
@@ -108,8 +98,9 @@ impl Machine {
         }
     }
 
-    /// Exports the period of the latest export again, in two parts that meet at the instant `edge`. Either part may get the writes
-    /// around that instant, but together they have to equal the whole (CONSISTENCY-007). Returns whether that was possible.
+    /// Exports the period of the latest export again, in two parts that meet at the instant `edge`. Either part may get
+    /// the writes around that instant, but together they have to equal the whole (CONSISTENCY-007). Returns whether
+    /// that was possible.
     fn export_in_parts(&mut self, edge: Number) -> bool {
         let whole = self.state.exports.len() - 1;
         let request = self.state.export(whole).request;
@@ -135,35 +126,23 @@ impl Machine {
         true
     }
 
-    /// Joins the records of the two exports that follow the export `whole`, and compares the files of `whole` with the result.
+    /// Joins the records of the two exports that follow the export `whole`, and compares the files of `whole` with the
+    /// result.
     fn compare_parts_with(&mut self, whole: Number) {
         // `Machine::read_export` has saved the records of each part under this name, with the number of its export.
-        let parts = [
-            variable("records", whole + 1),
-            variable("records", whole + 2),
-        ];
+        let parts = [variable("records", whole + 1), variable("records", whole + 2)];
         let subject = "adjoining incremental exports";
         self.label_recovery_steps(Path::Incremental, subject, "CONSISTENCY-007");
         self.origin.first_read = self.state.export(whole).first_read;
         self.push(define("joined", whole, json!({ "$compose": parts })));
-        let read_of_whole = ExportStep {
-            changes: Some(variable("joined", whole).into()),
-            ..read_export_files(whole)
-        };
-        self.push_comparison(ItemsCheck {
-            step: Action::Export(read_of_whole),
-            may_be_empty: false,
-        });
+        let read_of_whole = ExportStep { changes: Some(variable("joined", whole).into()), ..read_export_files(whole) };
+        self.push_comparison(ItemsCheck { step: Action::Export(read_of_whole), may_be_empty: false });
     }
 
-    /// An export of part of a period, if that part is valid and its records cannot be predicted. Only for such an export does the reading
-    /// step save the records in a variable, which the caller needs.
+    /// An export of part of a period, if that part is valid and its records cannot be predicted. Only for such an
+    /// export does the reading step save the records in a variable, which the caller needs.
     fn unpredictable_part(&self, whole: Export, from: Number, to: Number) -> Option<Operation> {
-        let part = Export {
-            scope: ExportScope::between(from, to),
-            is_open_ended: false,
-            ..whole
-        };
+        let part = Export { scope: ExportScope::between(from, to), is_open_ended: false, ..whole };
         if !self.state.is_valid_period(whole.table, from, to) {
             return None;
         }

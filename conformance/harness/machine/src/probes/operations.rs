@@ -1,5 +1,5 @@
-//! Lists the operations of each feature's *probe*: a short program that tests whether a service supports the feature. `probes` turns the
-//! list into a script.
+//! Lists the operations of each feature's *probe*: a short program that tests whether a service supports the feature.
+//! `probes` turns the list into a script.
 //!
 //! Backups and instants (saved times) are numbered from 0 in the order of their creation, and tokens from 1.
 
@@ -11,24 +11,18 @@ use crate::attribute::{Attribute, Scalar, with_attributes};
 use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEX, IndexDefinition};
 use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::Operation::{
-    self, Await, AwaitRestorable, Configure, CreateBackup, DeleteTable, Namesake, Repeat, Restore,
-    SaveInstant, Wait,
+    self, Await, AwaitRestorable, Configure, CreateBackup, DeleteTable, Namesake, Repeat, Restore, SaveInstant, Wait,
 };
 use crate::operation::{Export, ExportScope, Number, Overrides, RestoreSource, Setting};
 use crate::options::RequestOptions;
-use crate::sample::{
-    KEYS, TABLE, create_table, import, item, key, object, put, with_expiry, write_and_capture,
-};
+use crate::sample::{KEYS, TABLE, create_table, import, item, key, object, put, with_expiry, write_and_capture};
 use crate::selection::{ExportFilter, Expressions};
 use crate::state::expiry::EXPIRES;
 use crate::time::{BAND_S, EXPIRY_WAIT_S, INSTANT_S, PERIOD_S_MIN};
 use crate::write::{AttributeEdit, ItemAction, ItemWrite, Route};
 use crate::{Feature, Item, Path};
 
-const INDEX_KEYS: [Attribute; 2] = [
-    Attribute::new("pk", Scalar::S),
-    Attribute::new("g", Scalar::S),
-];
+const INDEX_KEYS: [Attribute; 2] = [Attribute::new("pk", Scalar::S), Attribute::new("g", Scalar::S)];
 
 const FIRST_BACKUP: RestoreSource = RestoreSource::Backup(0);
 const FIRST_INSTANT: Number = 0;
@@ -55,16 +49,12 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
         Feature::ZstdFrames => import_in_parts(Compress::Zstd),
 
         Feature::IonExports => exports([full_export.in_format(ImportFormat::Ion)]),
-        Feature::FilteredExports => exports([
-            with_plain_filter(full_export),
-            with_every_expression(with_plain_filter(full_export)),
-        ]),
-        Feature::ExportOptions => exports([RequestOptions::FULLEST, RequestOptions::SHORTEST].map(
-            |options| Export {
-                options,
-                ..full_export
-            },
-        )),
+        Feature::FilteredExports => {
+            exports([with_plain_filter(full_export), with_every_expression(with_plain_filter(full_export))])
+        }
+        Feature::ExportOptions => exports(
+            [RequestOptions::FULLEST, RequestOptions::SHORTEST].map(|options| Export { options, ..full_export }),
+        ),
         Feature::OpenPeriods => open_ended_export(),
 
         Feature::RestoreOptions => restore_with_every_option(),
@@ -78,28 +68,21 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
             let transaction = Operation::Write(increment(Route::TRANSACTION_WITH_TOKEN));
             on_plain_table([transaction, Repeat(FIRST_TOKEN)])
         }
-        Feature::Arns => on_plain_table([Operation::Write(ItemWrite {
-            by_arn: true,
-            ..increment(Route::Single)
-        })]),
+        Feature::Arns => on_plain_table([Operation::Write(ItemWrite { by_arn: true, ..increment(Route::Single) })]),
         Feature::LegacyUpdates => on_plain_table([Operation::Write(increment(Route::Legacy))]),
         Feature::GlobalIndexes => on_table_with(vec![global_index()], []),
         Feature::LocalIndexes => on_table_with(vec![local_index()], []),
         Feature::OtherRegions => on_plain_table([Namesake(TABLE, OtherCaller::OtherRegion)]),
         Feature::OtherAccounts => on_plain_table([Namesake(TABLE, OtherCaller::OtherAccount)]),
 
-        Feature::RecoveryPeriods => configured(Setting::Recovery {
-            period_days: Some(7),
-        }),
-        Feature::IndexChanges => configured(Setting::ToggleIndex {
-            index: global_index(),
-            defines_only_own_keys: false,
-        }),
+        Feature::RecoveryPeriods => configured(Setting::Recovery { period_days: Some(7) }),
+        Feature::IndexChanges => {
+            configured(Setting::ToggleIndex { index: global_index(), defines_only_own_keys: false })
+        }
         Feature::Streams => configured(Setting::ToggleStream("KEYS_ONLY")),
-        Feature::CapacityChanges => configured(Setting::Capacity(Definition {
-            capacity_units: Some(CAPACITY_UNITS),
-            ..Definition::of(&KEYS)
-        })),
+        Feature::CapacityChanges => {
+            configured(Setting::Capacity(Definition { capacity_units: Some(CAPACITY_UNITS), ..Definition::of(&KEYS) }))
+        }
         Feature::DeletionProtection => every_optional_setting(),
         Feature::InitialSettings => table_with_every_initial_setting(),
         Feature::Tags => on_plain_table(vec![Configure(TABLE, Setting::ToggleTag); 2]),
@@ -108,12 +91,7 @@ pub(super) fn of(feature: Feature, has_backups: bool) -> Vec<Operation> {
             DeleteTable(TABLE),
             Configure(TABLE, Setting::ToggleProtection),
         ]),
-        Feature::ArnsOfWholeTables => vec![
-            create_table(),
-            CreateBackup(TABLE),
-            Await,
-            DeleteTable(TABLE),
-        ],
+        Feature::ArnsOfWholeTables => vec![create_table(), CreateBackup(TABLE), Await, DeleteTable(TABLE)],
         Feature::Statements => every_statement(),
         Feature::TimeToLive => expiry_of_one_item(),
     }
@@ -141,29 +119,19 @@ fn increment(route: Route) -> ItemWrite {
     ItemWrite::new(route, TABLE, [ItemAction::increment(key("a"))])
 }
 
-/// Writes two items, makes them recoverable by `path` (for example, by taking a backup), and then performs the `further` operations.
-fn on_recoverable_items(
-    path: Path,
-    further: impl IntoIterator<Item = Operation>,
-) -> Vec<Operation> {
+/// Writes two items, makes them recoverable by `path` (for example, by taking a backup), and then performs the
+/// `further` operations.
+fn on_recoverable_items(path: Path, further: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
     let mut operations = write_and_capture(path, two_items().into_iter().map(put));
     operations.extend(further);
     operations
 }
 
-/// Creates a table with one item, performs the `further` operations, and compares everything that can be read or recovered.
-fn on_table_with(
-    indexes: Vec<IndexDefinition>,
-    further: impl IntoIterator<Item = Operation>,
-) -> Vec<Operation> {
-    let definition = Definition {
-        indexes,
-        ..Definition::of(&KEYS)
-    };
-    let mut operations = vec![
-        Operation::create_table(TABLE, definition),
-        put(item("a", "first")),
-    ];
+/// Creates a table with one item, performs the `further` operations, and compares everything that can be read or
+/// recovered.
+fn on_table_with(indexes: Vec<IndexDefinition>, further: impl IntoIterator<Item = Operation>) -> Vec<Operation> {
+    let definition = Definition { indexes, ..Definition::of(&KEYS) };
+    let mut operations = vec![Operation::create_table(TABLE, definition), put(item("a", "first"))];
     operations.extend(further);
     operations.push(check_present());
     operations
@@ -180,11 +148,7 @@ fn recovery_after_deletion(path: Path) -> Vec<Operation> {
     on_recoverable_items(path, [deletion, Operation::check(instant_count)])
 }
 
-fn import_of(
-    format: ImportFormat,
-    compression: Option<Compress>,
-    options: RequestOptions,
-) -> Vec<Operation> {
+fn import_of(format: ImportFormat, compression: Option<Compress>, options: RequestOptions) -> Vec<Operation> {
     let encoding = ImportEncoding::new(format, compression);
     import(object(&encoding, two_items()), options)
 }
@@ -208,10 +172,7 @@ fn exports(exports: impl IntoIterator<Item = Export>) -> Vec<Operation> {
 
 fn with_plain_filter(mut export: Export) -> Export {
     export.filter = Some(ExportFilter {
-        expressions: Expressions {
-            has_filter: true,
-            has_projection: false,
-        },
+        expressions: Expressions { has_filter: true, has_projection: false },
         has_key_condition: false,
         seed: None,
     });
@@ -227,22 +188,16 @@ fn with_every_expression(mut export: Export) -> Export {
 }
 
 fn open_ended_export() -> Vec<Operation> {
-    // `on_recoverable_items` saves one instant before the two items and one after them, so the one that is saved here is the third.
+    // `on_recoverable_items` saves one instant before the two items and one after them, so the one that is saved here
+    // is the third.
     let end = FIRST_INSTANT + 2;
-    let export = Export {
-        is_open_ended: true,
-        ..Export::plain(TABLE, ExportScope::between(FIRST_INSTANT, end))
-    };
+    let export = Export { is_open_ended: true, ..Export::plain(TABLE, ExportScope::between(FIRST_INSTANT, end)) };
     let further = [Wait(PERIOD_S_MIN), SaveInstant, Operation::Export(export)];
     on_recoverable_items(Path::Incremental, further)
 }
 
 fn restore_of_first_backup(overrides: Overrides) -> Operation {
-    Restore {
-        source: FIRST_BACKUP,
-        name: None,
-        overrides,
-    }
+    Restore { source: FIRST_BACKUP, name: None, overrides }
 }
 
 fn restore_with_every_option() -> Vec<Operation> {
@@ -258,32 +213,22 @@ fn restore_with_every_option() -> Vec<Operation> {
 fn restore_with_index_override() -> Vec<Operation> {
     let mut further = vec![Wait(BAND_S), CreateBackup(TABLE)];
     for kept in [vec![GLOBAL_INDEX], Vec::new()] {
-        let overrides = Overrides {
-            global: Some(kept),
-            ..Overrides::default()
-        };
+        let overrides = Overrides { global: Some(kept), ..Overrides::default() };
         further.extend([restore_of_first_backup(overrides), Await]);
     }
     on_table_with(vec![global_index()], further)
 }
 
-/// Restores the SYSTEM backup of a table with indexes. The new table takes the old name, under which `probes` then asks for its indexes.
+/// Restores the SYSTEM backup of a table with indexes. The new table takes the old name, under which `probes` then asks
+/// for its indexes.
 fn restore_of_deleted_table_with_indexes() -> Vec<Operation> {
-    let restore = Restore {
-        source: FIRST_BACKUP,
-        name: Some(TABLE),
-        overrides: Overrides::default(),
-    };
-    let further = [
-        Operation::enable_recovery(TABLE),
-        DeleteTable(TABLE),
-        restore,
-    ];
+    let restore = Restore { source: FIRST_BACKUP, name: Some(TABLE), overrides: Overrides::default() };
+    let further = [Operation::enable_recovery(TABLE), DeleteTable(TABLE), restore];
     on_table_with(vec![global_index(), local_index()], further)
 }
 
-/// Restores an instant at once, although the latest restorable time may not have reached it. The new table must have the item from
-/// before recovery was turned on, and lack the one from after the instant.
+/// Restores an instant at once, although the latest restorable time may not have reached it. The new table must have
+/// the item from before recovery was turned on, and lack the one from after the instant.
 fn restore_of_recent_instant() -> Vec<Operation> {
     vec![
         create_table(),
@@ -294,21 +239,14 @@ fn restore_of_recent_instant() -> Vec<Operation> {
         SaveInstant,
         Wait(INSTANT_S),
         put(item("b", "first")),
-        Operation::restore(RestoreSource::Instant {
-            table: TABLE,
-            instant: FIRST_INSTANT,
-        }),
+        Operation::restore(RestoreSource::Instant { table: TABLE, instant: FIRST_INSTANT }),
         Await,
     ]
 }
 
 fn change_of_setting(setting: Setting, has_backups: bool) -> Vec<Operation> {
     let change = Configure(TABLE, setting);
-    if has_backups {
-        on_plain_table([Wait(BAND_S), CreateBackup(TABLE), change])
-    } else {
-        on_plain_table([change])
-    }
+    if has_backups { on_plain_table([Wait(BAND_S), CreateBackup(TABLE), change]) } else { on_plain_table([change]) }
 }
 
 /// Gives a table maxima, tags, encryption, a class and deletion protection. Its deletion has to be rejected.
@@ -335,21 +273,14 @@ fn every_optional_setting() -> Vec<Operation> {
 
 /// Inserts, updates and deletes an item.
 fn every_statement() -> Vec<Operation> {
-    let values = |number| {
-        [
-            ("v", Scalar::N.plain(number)),
-            ("x", Scalar::S.plain(number)),
-        ]
-    };
+    let values = |number| [("v", Scalar::N.plain(number)), ("x", Scalar::S.plain(number))];
     let edits = values(2).map(|(name, value)| (name, AttributeEdit::Set(value)));
     let actions = [
         ItemAction::Put(with_attributes(&key("b"), values(1))),
         ItemAction::update(key("b"), edits),
         ItemAction::Delete(key("a")),
     ];
-    on_plain_table(
-        actions.map(|it| Operation::Write(ItemWrite::new(Route::Statement, TABLE, [it]))),
-    )
+    on_plain_table(actions.map(|it| Operation::Write(ItemWrite::new(Route::Statement, TABLE, [it]))))
 }
 
 fn table_with_every_initial_setting() -> Vec<Operation> {
@@ -378,9 +309,6 @@ fn expiry_of_one_item() -> Vec<Operation> {
         Operation::define_expiry(ahead_s),
         put(with_expiry(&key("b"))),
         Wait(EXPIRY_WAIT_S),
-        Operation::SeeExpiry {
-            table: TABLE,
-            key: key("b"),
-        },
+        Operation::SeeExpiry { table: TABLE, key: key("b") },
     ]
 }

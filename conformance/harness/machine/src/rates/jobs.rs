@@ -1,7 +1,7 @@
 //! More restores and exports in a row than their quotas allow at once, in *waves* whose jobs run at the same time.
 //!
-//! A service that does not give a job's slot back, or takes one for a rejected request, runs out of slots. One whose quota is too low
-//! refuses a large wave. The note of each request says what its refusal means.
+//! A service that does not give a job's slot back, or takes one for a rejected request, runs out of slots. One whose
+//! quota is too low refuses a large wave. The note of each request says what its refusal means.
 
 use lookback_cases::program::build::wait;
 use lookback_cases::program::{Action, Call, Program};
@@ -87,14 +87,8 @@ impl Draw {
         let waves = self.waves_of_restores();
         let job_count = i64::try_from(waves.len()).unwrap_or(1) + 2;
         let places = 0..waves.iter().map(|it| it.1).max().unwrap_or_default();
-        let mut steps = Vec::from_iter(
-            places
-                .clone()
-                .map(|it| create_backup(TABLE, &backup_name(it))),
-        );
-        steps.extend(paced(
-            places.map(|it| self.await_backup(&backup_name(it), job_count)),
-        ));
+        let mut steps = Vec::from_iter(places.clone().map(|it| create_backup(TABLE, &backup_name(it))));
+        steps.extend(paced(places.map(|it| self.await_backup(&backup_name(it), job_count))));
         if self.has_movable_clock() {
             steps.extend(self.rejected_restores());
         }
@@ -119,7 +113,8 @@ impl Draw {
         self.program("RATE-007", &[TABLE], steps)
     }
 
-    /// Each kind exceeds the quota in all. On a movable clock, its last wave takes the whole quota, which shows a single lost slot.
+    /// Each kind exceeds the quota in all. On a movable clock, its last wave takes the whole quota, which shows a
+    /// single lost slot.
     fn waves_of_restores(&mut self) -> Vec<(Restore, u32)> {
         if !self.has_movable_clock() {
             return vec![(Restore::FromBackup, REAL_WAVE_MAX); 3];
@@ -143,16 +138,15 @@ impl Draw {
             steps.push(Action::Call(enabling));
             // The restores of earlier programs end too.
             steps.push(wait((2 * HOUR_S + LAG_WAIT_S) as f64));
-            steps.extend(paced(
-                (0..CONCURRENT_RESTORES_MAX).map(|_| Action::Call(rejected.clone())),
-            ));
+            steps.extend(paced((0..CONCURRENT_RESTORES_MAX).map(|_| Action::Call(rejected.clone()))));
         } else {
             steps.push(wait((2 * HOUR_S) as f64));
         }
         steps
     }
 
-    /// Only the last export of a wave is seen to end, which is enough to stay below the quota. A real clock has time for one wave.
+    /// Only the last export of a wave is seen to end, which is enough to stay below the quota. A real clock has time
+    /// for one wave.
     pub(super) fn exports_program(self) -> Program {
         let wave_count = match self.has_movable_clock() {
             true => CONCURRENT_EXPORTS_MAX / EXPORTS_PER_WAVE + 1,
@@ -172,19 +166,13 @@ impl Draw {
                     "the {nth} export in a row is refused, although fewer than {CONCURRENT_EXPORTS_MAX} are running"
                 );
                 let export = Call::new("ExportTableToPointInTime", export_request(number));
-                steps.push(noted(
-                    export.bind("export", "/ExportDescription/ExportArn"),
-                    &refusal,
-                ));
+                steps.push(noted(export.bind("export", "/ExportDescription/ExportArn"), &refusal));
             }
             let poll = Call::new("DescribeExport", json!({ "ExportArn": "${export}" }));
             let has_ended = json!({ "ExportDescription": { "ExportStatus": "COMPLETED" } });
             steps.push(self.await_job(poll, has_ended, 1));
         }
-        Program {
-            buckets: vec!["files".to_owned()],
-            ..self.program("RATE-008", &[TABLE], steps)
-        }
+        Program { buckets: vec!["files".to_owned()], ..self.program("RATE-008", &[TABLE], steps) }
     }
 }
 

@@ -31,7 +31,8 @@ const DELETE: &str = "DeleteBackup";
 const POLLED: [&str; 3] = ["DescribeBackup", "ListBackups", "DescribeContinuousBackups"];
 /// The tables, each with the variable that holds the ARN of its backup.
 const TABLES: [(&str, &str); 2] = [("orders", "first"), ("users", "second")];
-/// On a real clock, the patterns get this share of the time. The rest is for their backups, and for a pattern that is sent again.
+/// On a real clock, the patterns get this share of the time. The rest is for their backups, and for a pattern that is
+/// sent again.
 const SHARE_OF_REAL_TIME: f64 = 0.6;
 
 /// What the calls are about.
@@ -52,10 +53,7 @@ fn calls(operation: &str, subject: Subject, count: u16) -> SameCalls {
     let (table, arn) = match subject {
         Subject::FirstTable => first,
         Subject::SecondTable => second,
-        Subject::Missing => (
-            "${case}-missing".to_owned(),
-            "${orders.arn}/backup/01700000000000-0a1b2c3d".to_owned(),
-        ),
+        Subject::Missing => ("${case}-missing".to_owned(), "${orders.arn}/backup/01700000000000-0a1b2c3d".to_owned()),
     };
     let input = match (operation, subject) {
         (DELETE, Subject::Missing) => json!({ "BackupArn": arn }),
@@ -67,27 +65,15 @@ fn calls(operation: &str, subject: Subject, count: u16) -> SameCalls {
 }
 
 fn beat(after_ms: u32, rounds: u16, calls: impl IntoIterator<Item = SameCalls>) -> Beat {
-    Beat {
-        after_ms,
-        rounds,
-        is_in_a_row: false,
-        calls: calls.into_iter().collect(),
-    }
+    Beat { after_ms, rounds, is_in_a_row: false, calls: calls.into_iter().collect() }
 }
 
 fn in_a_row(beat: Beat) -> Beat {
-    Beat {
-        is_in_a_row: true,
-        ..beat
-    }
+    Beat { is_in_a_row: true, ..beat }
 }
 
 fn named(name: impl Into<String>, beats: Vec<Beat>) -> RatePattern {
-    RatePattern {
-        name: Some(name.into()),
-        time_of_day_ms: None,
-        beats,
-    }
+    RatePattern { name: Some(name.into()), time_of_day_ms: None, beats }
 }
 
 /// Each backup has to be deleted again, so most patterns create few.
@@ -96,14 +82,10 @@ fn all_but_create() -> impl Iterator<Item = &'static str> {
 }
 
 impl Draw {
-    /// The plainest patterns come first, so that the name of the first to fail says least. `None` if no pattern fits into the time.
+    /// The plainest patterns come first, so that the name of the first to fail says least. `None` if no pattern fits
+    /// into the time.
     pub(super) fn patterns_program(mut self) -> Option<Program> {
-        let mut patterns = vec![
-            self.pairs(),
-            self.bursts(),
-            self.uneven_groups(),
-            self.rejected_requests(),
-        ];
+        let mut patterns = vec![self.pairs(), self.bursts(), self.uneven_groups(), self.rejected_requests()];
         patterns.extend(self.quiet_after_excess());
         patterns.extend([self.quick_polling(), self.full_rates()]);
         match self.wait_s_max {
@@ -150,12 +132,12 @@ impl Draw {
         named("in bursts a second apart", vec![beat(SECOND_MS, 2, burst)])
     }
 
-    /// Each second has the full rate, in groups that follow each other more quickly than a token is earned, and then a pause.
+    /// Each second has the full rate, in groups that follow each other more quickly than a token is earned, and then a
+    /// pause.
     fn uneven_groups(&mut self) -> RatePattern {
         let mut beats = Vec::new();
         for _ in 0..3 {
-            let group =
-                Vec::from_iter(all_but_create().map(|it| calls(it, self.table(), rate(it) / 5)));
+            let group = Vec::from_iter(all_but_create().map(|it| calls(it, self.table(), rate(it) / 5)));
             let gap_ms = self.between(30, 90);
             beats.push(beat(SECOND_MS - 4 * gap_ms, 1, group.clone()));
             beats.push(beat(gap_ms, 4, group));
@@ -170,7 +152,8 @@ impl Draw {
         named("after requests for what does not exist", beats)
     }
 
-    /// Half of the operations exceed their rates while the others keep to theirs (RATE-013). Then the halves change places.
+    /// Half of the operations exceed their rates while the others keep to theirs (RATE-013). Then the halves change
+    /// places.
     fn quiet_after_excess(&mut self) -> [RatePattern; 2] {
         let operations = self.random.shuffled(LIMITED.to_vec());
         let (one, other) = operations.split_at(LIMITED.len() / 2);
@@ -182,9 +165,7 @@ impl Draw {
                 excess.push(calls(operation, Subject::SecondTable, count));
             }
             excess.extend(others.iter().map(|it| calls(it, Subject::SecondTable, 2)));
-            let full = exceeding
-                .iter()
-                .map(|it| calls(it, Subject::SecondTable, rate(it)));
+            let full = exceeding.iter().map(|it| calls(it, Subject::SecondTable, rate(it)));
             let beats = vec![in_a_row(beat(0, 1, excess)), beat(2 * SECOND_MS, 1, full)];
             named("after a burst above a limit", beats)
         })
@@ -206,11 +187,7 @@ impl Draw {
             let first_count = rate(operation) / 2;
             [
                 calls(operation, Subject::FirstTable, first_count),
-                calls(
-                    operation,
-                    Subject::SecondTable,
-                    rate(operation) - first_count,
-                ),
+                calls(operation, Subject::SecondTable, rate(operation) - first_count),
             ]
         };
         let item = json!({ "TableName": "${orders}", "Item": { "pk": { "S": "a" } } });
@@ -225,20 +202,13 @@ impl Draw {
         let beats = vec![beat(SECOND_MS, 10, all), beat(SECOND_MS, 22, polled)];
         RatePattern {
             time_of_day_ms: Some(DAY_MS - self.between(3 * SECOND_MS, 8 * SECOND_MS)),
-            ..named(
-                "when it is called at that rate for up to half a minute",
-                beats,
-            )
+            ..named("when it is called at that rate for up to half a minute", beats)
         }
     }
 
     /// Each pattern polls more slowly than the one before it, so that the first goes on in the others.
     fn slow_polling(&mut self) -> [RatePattern; 3] {
-        let lengths = [
-            ("minutes", 4 * SECOND_MS, 80),
-            ("an hour", 50 * SECOND_MS, 70),
-            ("a day", 50 * MINUTE_MS, 30),
-        ];
+        let lengths = [("minutes", 4 * SECOND_MS, 80), ("an hour", 50 * SECOND_MS, 70), ("a day", 50 * MINUTE_MS, 30)];
         lengths.map(|(length, pause_ms, rounds)| {
             let polls = POLLED.map(|it| calls(it, Subject::FirstTable, 1));
             let pause_ms = self.between(pause_ms, pause_ms + pause_ms / 6);
@@ -251,22 +221,14 @@ impl Draw {
     fn bursts_after_pauses(&mut self) -> [RatePattern; 3] {
         // More milliseconds than a signed number of 32 bits holds.
         let weeks_ms = self.between(26, 45) * DAY_MS;
-        let pauses = [
-            ("a minute", MINUTE_MS),
-            ("an hour", HOUR_MS),
-            ("weeks", weeks_ms),
-        ];
+        let pauses = [("a minute", MINUTE_MS), ("an hour", HOUR_MS), ("weeks", weeks_ms)];
         pauses.map(|(length, pause_ms)| {
             let table = self.table();
             let burst = |create_count| {
                 let others = all_but_create().map(|it| calls(it, table, rate(it)));
                 Vec::from_iter(others.chain([calls(CREATE, table, create_count)]))
             };
-            let create_count = if pause_ms == weeks_ms {
-                rate(CREATE)
-            } else {
-                2
-            };
+            let create_count = if pause_ms == weeks_ms { rate(CREATE) } else { 2 };
             let beats = vec![beat(0, 1, burst(0)), beat(pause_ms, 1, burst(create_count))];
             RatePattern {
                 time_of_day_ms: Some(self.between(0, DAY_MS / SECOND_MS - 1) * SECOND_MS + 300),
@@ -281,14 +243,8 @@ impl Draw {
         let deletions = [calls(DELETE, Subject::SecondTable, rate(DELETE))];
         let wait = beat(self.between(HOUR_MS, DAY_MS), 1, []);
         [
-            named(
-                "when a table has hundreds of backups",
-                vec![beat(SECOND_MS, 5, creations)],
-            ),
-            named(
-                "when hundreds of backups are deleted",
-                vec![wait, beat(SECOND_MS, 25, deletions)],
-            ),
+            named("when a table has hundreds of backups", vec![beat(SECOND_MS, 5, creations)]),
+            named("when hundreds of backups are deleted", vec![wait, beat(SECOND_MS, 25, deletions)]),
         ]
     }
 }

@@ -1,7 +1,8 @@
 //! Edits the body of a valid request so that it must be rejected for one reason, its [`Obstacle`]. `refusal` calls it.
 //!
-//! Each edit returns the new body, or `None` if it does not apply to the request or to the current state. A body refers to ARNs and times
-//! through [variables](variable), such as `${backup0}`, because their values are known only when the program runs.
+//! Each edit returns the new body, or `None` if it does not apply to the request or to the current state. A body refers
+//! to ARNs and times through [variables](variable), such as `${backup0}`, because their values are known only when the
+//! program runs.
 
 use lookback_cases::json::Json;
 use lookback_client::ledger::created_table_pointer;
@@ -27,14 +28,12 @@ const LONG_PERIOD_S: i64 = DAY_S + HOUR_S;
 /// A recovery period that would be valid if the request turned recovery on.
 const VALID_RECOVERY_DAYS: i64 = 7;
 
-/// The body of a request with the planned obstacle. A time in it may be an expression, which the caller must replace with a variable.
-pub(super) fn obstruct(
-    input: Value,
-    planned: PlannedRefusal,
-    state: &MachineState,
-) -> Option<Value> {
+/// The body of a request with the planned obstacle. A time in it may be an expression, which the caller must replace
+/// with a variable.
+pub(super) fn obstruct(input: Value, planned: PlannedRefusal, state: &MachineState) -> Option<Value> {
     let table = planned.table;
-    // The generator may also export other tables. Skip those: only the planned table's recovery window was prepared for the obstacle.
+    // The generator may also export other tables. Skip those: only the planned table's recovery window was prepared for
+    // the obstacle.
     if let Some(arn) = input.text("/TableArn")
         && arn != arn_of(state, table)?
     {
@@ -59,12 +58,8 @@ pub(super) fn obstruct(
         Obstacle::ShortPeriod => shorten_export_period(input),
         Obstacle::LongPeriod => lengthen_export_period(input, table, state),
         // A day more than the longest recovery period.
-        Obstacle::LongRecoveryPeriod if enables_recovery(&input) => {
-            set_recovery_period(input, RETENTION_DAYS + 1)
-        }
-        Obstacle::PeriodWithoutRecovery if !enables_recovery(&input) => {
-            set_recovery_period(input, VALID_RECOVERY_DAYS)
-        }
+        Obstacle::LongRecoveryPeriod if enables_recovery(&input) => set_recovery_period(input, RETENTION_DAYS + 1),
+        Obstacle::PeriodWithoutRecovery if !enables_recovery(&input) => set_recovery_period(input, VALID_RECOVERY_DAYS),
         Obstacle::LongRecoveryPeriod | Obstacle::PeriodWithoutRecovery => None,
         Obstacle::SameTimeToLive => request_present_time_to_live(input),
         Obstacle::OtherTimeToLive => name_other_expiry_attribute(input, table, state),
@@ -72,10 +67,7 @@ pub(super) fn obstruct(
         Obstacle::NewIndex => change_index_projection(input),
         Obstacle::RepeatedKey => repeat_first_change(input),
         // No edit produces these. Each has its own operation in the machine.
-        Obstacle::Protection
-        | Obstacle::UsedToken
-        | Obstacle::FalseCondition
-        | Obstacle::InvalidWrite => None,
+        Obstacle::Protection | Obstacle::UsedToken | Obstacle::FalseCondition | Obstacle::InvalidWrite => None,
     }
 }
 
@@ -119,18 +111,15 @@ fn name_unknown_backup(input: Value, table: Name, state: &MachineState) -> Optio
 }
 
 /// Names the latest of the backups that `fits`.
-fn name_latest_backup(
-    input: Value,
-    state: &MachineState,
-    fits: impl Fn(&Backup) -> bool,
-) -> Option<Value> {
+fn name_latest_backup(input: Value, state: &MachineState, fits: impl Fn(&Backup) -> bool) -> Option<Value> {
     let number = state.backups.iter().rposition(fits)?;
     replace(input, "/BackupArn", variable("backup", number))
 }
 
 /// Makes a restore or an export read a table whose point-in-time recovery is off.
 fn name_table_without_recovery(mut input: Value, state: &MachineState) -> Option<Value> {
-    // Such a table has no valid time, so a time in the request would be a second obstacle. A restore can ask for the latest time instead.
+    // Such a table has no valid time, so a time in the request would be a second obstacle. A restore can ask for the
+    // latest time instead.
     if input.has(PERIOD_START) || input.has(EXPORT_TIME) {
         return None;
     }
@@ -161,8 +150,8 @@ fn shorten_export_period(input: Value) -> Option<Value> {
     replace(input, PERIOD_END, end)
 }
 
-/// Makes the export period too long, starting at the table's first saved time. The end must be restorable, so that the length is the only
-/// error.
+/// Makes the export period too long, starting at the table's first saved time. The end must be restorable, so that the
+/// length is the only error.
 fn lengthen_export_period(input: Value, table: Name, state: &MachineState) -> Option<Value> {
     let first = *state.window(table)?.instants.first()?;
     if !state.is_restorable(state.instant(first).s_min + LONG_PERIOD_S) {
@@ -250,11 +239,7 @@ fn arn_of(state: &MachineState, table: Name) -> Option<String> {
 
 /// Replaces the time of a restore or of a full export.
 fn replace_time(input: Value, time: Value) -> Option<Value> {
-    if input.has(RESTORE_TIME) {
-        replace(input, RESTORE_TIME, time)
-    } else {
-        replace(input, EXPORT_TIME, time)
-    }
+    if input.has(RESTORE_TIME) { replace(input, RESTORE_TIME, time) } else { replace(input, EXPORT_TIME, time) }
 }
 
 /// The body with a new value in a field. `None` if it lacks the field.

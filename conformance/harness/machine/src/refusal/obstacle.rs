@@ -1,4 +1,5 @@
-//! The *obstacles*: reasons for which a service must reject a request, and their names in reports. `refusal` and `goal` use them.
+//! The *obstacles*: reasons for which a service must reject a request, and their names in reports. `refusal` and `goal`
+//! use them.
 
 use crate::Feature;
 
@@ -76,9 +77,7 @@ impl Obstacle {
         match self {
             Self::ExpiredBackup | Self::SystemBackup => Some(Feature::SystemBackups),
             Self::ShortPeriod | Self::LongPeriod => Some(Feature::IncrementalExports),
-            Self::LongRecoveryPeriod | Self::PeriodWithoutRecovery => {
-                Some(Feature::RecoveryPeriods)
-            }
+            Self::LongRecoveryPeriod | Self::PeriodWithoutRecovery => Some(Feature::RecoveryPeriods),
             Self::SecondStream => Some(Feature::Streams),
             Self::NewIndex => Some(Feature::Overrides),
             Self::Protection => Some(Feature::DeletionProtection),

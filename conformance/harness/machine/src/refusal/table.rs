@@ -1,5 +1,6 @@
-//! The table of *refusals*: which operation can meet which [`Obstacle`], such as a missing table, and the error that the service then has
-//! to return. `refusal` takes the expected errors from it, and `goal` makes a goal of each operation in each row.
+//! The table of *refusals*: which operation can meet which [`Obstacle`], such as a missing table, and the error that
+//! the service then has to return. `refusal` takes the expected errors from it, and `goal` makes a goal of each
+//! operation in each row.
 
 use super::Obstacle;
 use crate::{Api, Origin};
@@ -19,7 +20,8 @@ impl Refusal {
         Self::of_operation(operation).find(|refusal| refusal.obstacle == obstacle)
     }
 
-    /// The row of a step that expects an error, if it has one. The step's `origin` has the clause and the subject that it was labelled with.
+    /// The row of a step that expects an error, if it has one. The step's `origin` has the clause and the subject that
+    /// it was labelled with.
     pub fn of_step(operation: Api, origin: &Origin) -> Option<&'static Self> {
         Self::of_operation(operation).find(|refusal| refusal.matches(origin))
     }
@@ -28,7 +30,8 @@ impl Refusal {
         if self.clause != origin.clause {
             return false;
         }
-        // The rows with a specific error may share a clause, so their steps are told apart by the subject, which names the obstacle.
+        // The rows with a specific error may share a clause, so their steps are told apart by the subject, which names
+        // the obstacle.
         self.error.is_none() || origin.subject == self.obstacle.subject()
     }
 
@@ -109,10 +112,7 @@ pub(crate) const REFUSALS: &[Refusal] = &[
     },
     Refusal {
         obstacle: Obstacle::NoRecovery,
-        operations: &[
-            Api::RestoreTableToPointInTime,
-            Api::ExportTableToPointInTime,
-        ],
+        operations: &[Api::RestoreTableToPointInTime, Api::ExportTableToPointInTime],
         error: Some("PointInTimeRecoveryUnavailableException"),
         clause: "ERRORS-008",
     },
@@ -200,38 +200,18 @@ pub(crate) const REFUSALS: &[Refusal] = &[
         error: Some("ValidationException"),
         clause: "ITEM-018",
     },
-    Refusal {
-        obstacle: Obstacle::Protection,
-        operations: &[Api::DeleteTable],
-        error: None,
-        clause: "TABLE-014",
-    },
-    Refusal {
-        obstacle: Obstacle::UsedToken,
-        operations: &[Api::TransactWriteItems],
-        error: None,
-        clause: "ITEM-019",
-    },
+    Refusal { obstacle: Obstacle::Protection, operations: &[Api::DeleteTable], error: None, clause: "TABLE-014" },
+    Refusal { obstacle: Obstacle::UsedToken, operations: &[Api::TransactWriteItems], error: None, clause: "ITEM-019" },
     Refusal {
         obstacle: Obstacle::UsedToken,
         operations: &[Api::ExportTableToPointInTime],
         error: None,
         clause: "EXPORT-API-002",
     },
-    Refusal {
-        obstacle: Obstacle::UsedToken,
-        operations: &[Api::ImportTable],
-        error: None,
-        clause: "ERRORS-013",
-    },
+    Refusal { obstacle: Obstacle::UsedToken, operations: &[Api::ImportTable], error: None, clause: "ERRORS-013" },
     Refusal {
         obstacle: Obstacle::FalseCondition,
-        operations: &[
-            Api::PutItem,
-            Api::UpdateItem,
-            Api::DeleteItem,
-            Api::TransactWriteItems,
-        ],
+        operations: &[Api::PutItem, Api::UpdateItem, Api::DeleteItem, Api::TransactWriteItems],
         error: None,
         clause: "ITEM-014",
     },

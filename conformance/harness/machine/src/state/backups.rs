@@ -1,7 +1,7 @@
 //! The on-demand and SYSTEM backups of the state, and whether each still exists.
 //!
-//! `precondition` and `invariant` use it to decide which backups can be restored. A *SYSTEM backup* is the one that DynamoDB takes when a
-//! table with point-in-time recovery is deleted.
+//! `precondition` and `invariant` use it to decide which backups can be restored. A *SYSTEM backup* is the one that
+//! DynamoDB takes when a table with point-in-time recovery is deleted.
 
 use super::MachineState;
 use super::tables::{Shape, Snapshot, TableFacts};
@@ -23,7 +23,8 @@ pub(crate) struct Backup {
 #[derive(Clone, Copy)]
 pub(crate) enum BackupKind {
     OnDemand,
-    /// Created by the deletion of its table. It may expire after that table's recovery period, or after 35 days (SYSTEM-BACKUP-005).
+    /// Created by the deletion of its table. It may expire after that table's recovery period, or after 35 days
+    /// (SYSTEM-BACKUP-005).
     System {
         period_days: i64,
     },
@@ -55,23 +56,21 @@ impl Backup {
         Some(period_days * DAY_S - (now.s_max - self.created.s_max))
     }
 
-    /// For a SYSTEM backup, how long it takes until it is certain to be gone. A service gets a day to remove one that has expired.
+    /// For a SYSTEM backup, how long it takes until it is certain to be gone. A service gets a day to remove one that
+    /// has expired.
     pub fn until_gone_s(&self, now: Time) -> i64 {
         RETENTION_S + DAY_S + 1 - (now.s_min - self.created.s_min)
     }
 
     pub fn existence(&self, now: Time) -> Existence {
         if let Some(deleted_s) = self.deleted_s {
-            return if now.s_min - deleted_s > CHANGE_S_MAX {
-                Existence::Gone
-            } else {
-                Existence::Uncertain
-            };
+            return if now.s_min - deleted_s > CHANGE_S_MAX { Existence::Gone } else { Existence::Uncertain };
         }
         let Some(remaining_life_s) = self.remaining_life_s(now) else {
             return Existence::Exists;
         };
-        // Rely on a SYSTEM backup only if it will last for two more jobs: one that may block its restore, and the restore itself.
+        // Rely on a SYSTEM backup only if it will last for two more jobs: one that may block its restore, and the
+        // restore itself.
         if 2 * JOB_S_MAX < remaining_life_s {
             Existence::Exists
         } else if self.until_gone_s(now) <= 0 {
@@ -123,7 +122,8 @@ impl MachineState {
         (0..self.backups.len()).filter(is_expired).collect()
     }
 
-    /// The SYSTEM backups that exist or not, depending on the expiry that the service has chosen. The oldest comes first.
+    /// The SYSTEM backups that exist or not, depending on the expiry that the service has chosen. The oldest comes
+    /// first.
     pub fn possibly_expired_backups(&self) -> Vec<Number> {
         let is_doubtful = |&number: &Number| {
             let backup = self.backup(number);

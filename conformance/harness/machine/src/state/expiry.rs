@@ -1,4 +1,5 @@
-//! Predicts when a time to live (TTL) deletes an item, so that the state machine knows what a table may hold after a wait.
+//! Predicts when a time to live (TTL) deletes an item, so that the state machine knows what a table may hold after a
+//! wait.
 //!
 //! The *candidates* of a key are the versions that a correct service may hold for it. `None` among them means no item.
 
@@ -16,17 +17,10 @@ pub(crate) const EXPIRY_AGE_S_MAX: i64 = 5 * 365 * DAY_S;
 /// The usual attribute of the time to live.
 pub(crate) const EXPIRES: &str = "expires_s";
 
-/// Unusual names for the TTL attribute. Each needs a placeholder in an expression, or is easily confused with another name.
-pub(crate) const HARD_EXPIRY_NAMES: [&str; 8] = [
-    "ttl",
-    "ExpiresAt",
-    "expires.at",
-    "expires at",
-    "TTL",
-    "expires-at",
-    "#é'\"",
-    "_ttl",
-];
+/// Unusual names for the TTL attribute. Each needs a placeholder in an expression, or is easily confused with another
+/// name.
+pub(crate) const HARD_EXPIRY_NAMES: [&str; 8] =
+    ["ttl", "ExpiresAt", "expires.at", "expires at", "TTL", "expires-at", "#é'\"", "_ttl"];
 
 /// All attributes that hold a time to live, the usual one first.
 pub(crate) fn expiry_names() -> impl Iterator<Item = &'static str> {
@@ -53,11 +47,7 @@ impl Spelling {
     ];
 
     const fn new(name: &'static str, prefix: &'static str, suffix: &'static str) -> Self {
-        Self {
-            name,
-            prefix,
-            suffix,
-        }
+        Self { name, prefix, suffix }
     }
 
     /// The `N` text of a TTL: a reference to the variable `expiry{number}`, written in this spelling.
@@ -68,7 +58,8 @@ impl Spelling {
 }
 
 impl TableFacts {
-    /// When an item of this table expires. `None` if it never does. `expiries` has the time for each text of a time to live.
+    /// When an item of this table expires. `None` if it never does. `expiries` has the time for each text of a time to
+    /// live.
     fn expiry(&self, expiries: &BTreeMap<String, Time>, item: &Item, now: Time) -> Option<Time> {
         let attribute = self.expiry_attribute?;
         let text = item.get(attribute)?.get("N")?.as_str()?;
@@ -80,8 +71,9 @@ impl TableFacts {
         Some(time)
     }
 
-    /// Records the deletions while the time advances from `before` to `now`. An item *may* be gone as soon as its time may have come.
-    /// It is *certainly* gone only if it has been due for [`EXPIRY_WAIT_S`] within this one advance (TTL-006).
+    /// Records the deletions while the time advances from `before` to `now`. An item *may* be gone as soon as its time
+    /// may have come. It is *certainly* gone only if it has been due for [`EXPIRY_WAIT_S`] within this one advance
+    /// (TTL-006).
     pub fn expire_items(&mut self, expiries: &BTreeMap<String, Time>, before: Time, now: Time) {
         if self.expiry_attribute.is_none() {
             return;
@@ -94,18 +86,14 @@ impl TableFacts {
         };
         for mut entry in self.history.present().entries {
             // One entry for each version that the key may hold, with `None` for a version that never expires.
-            let times: Vec<Option<Time>> = entry
-                .items()
-                .map(|item| self.expiry(expiries, item, before))
-                .collect();
+            let times: Vec<Option<Time>> = entry.items().map(|item| self.expiry(expiries, item, before)).collect();
             if !times.iter().flatten().any(may_be_due) {
                 continue;
             }
             // From the start of the advance, the key may also hold no item.
             if !entry.candidates.contains(&None) {
                 entry.candidates.push(None);
-                self.history
-                    .record(&entry.key, before.s_min, entry.candidates);
+                self.history.record(&entry.key, before.s_min, entry.candidates);
             }
             let is_certainly_gone = times.iter().all(|time| time.is_some_and(is_overdue));
             if is_certainly_gone {

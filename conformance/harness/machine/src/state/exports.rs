@@ -1,7 +1,7 @@
 //! The exports that the state machine has requested, and the items or records that each must contain.
 //!
-//! An *instant* is a time that the program has saved in a variable, identified by its number. A result is *uncertain* if correct services
-//! may differ in it.
+//! An *instant* is a time that the program has saved in a variable, identified by its number. A result is *uncertain*
+//! if correct services may differ in it.
 
 use serde_json::{Value, json};
 
@@ -54,14 +54,15 @@ impl PeriodRecord {
         }
     }
 
-    /// Whether an export with this filter has the record. The filter sees the latest image (EXPORT-INCR-027), which for a deleted item
-    /// is the old one.
+    /// Whether an export with this filter has the record. The filter sees the latest image (EXPORT-INCR-027), which for
+    /// a deleted item is the old one.
     fn is_selected_by(&self, selection: &ReadExpressions) -> bool {
         let latest = self.new.as_deref().or(self.old.as_deref());
         latest.is_some_and(|image| selection.view(image).is_some())
     }
 
-    /// The record as a step expects it of an export of `period`: with its key, and those images that exist and were requested.
+    /// The record as a step expects it of an export of `period`: with its key, and those images that exist and were
+    /// requested.
     fn expected_json(&self, period: IncrementalPeriod) -> Value {
         let old = self.old.as_deref().filter(|_| period.has_old_images);
         let new = self.new.as_deref();
@@ -90,13 +91,15 @@ impl MachineState {
         };
         let shortest_s = to.s_min - from.s_min;
         let longest_s = to.s_max - from.s_max;
-        // A period has an exact length only if its end is computed from its start. Any other period must stay a second inside the limits.
+        // A period has an exact length only if its end is computed from its start. Any other period must stay a second
+        // inside the limits.
         let has_exact_length = shortest_s == longest_s;
         let margin_s = if has_exact_length { 0 } else { 1 };
         shortest_s - margin_s >= PERIOD_S_MIN && longest_s + margin_s <= DAY_S
     }
 
-    /// Whether a valid period stays valid and has the same records if it lasts until the present instead (EXPORT-INCR-004).
+    /// Whether a valid period stays valid and has the same records if it lasts until the present instead
+    /// (EXPORT-INCR-004).
     pub fn can_extend_to_present(&self, name: Name, from: Number, to: Number) -> bool {
         let table = self.existing(name);
         let quiet_since_s = self.instant(to).s_min - BAND_S;
@@ -123,8 +126,8 @@ impl MachineState {
         let mut records = Vec::new();
         for record in table.history.records(from_s, to_s, BAND_S)? {
             if record.is_unchanged() {
-                // A service may or may not write a record for an unchanged item. Without old images, that record cannot be told from a
-                // wrong one, so the result is uncertain.
+                // A service may or may not write a record for an unchanged item. Without old images, that record cannot
+                // be told from a wrong one, so the result is uncertain.
                 if record.new.is_some() && !period.has_old_images {
                     return None;
                 }
@@ -135,8 +138,8 @@ impl MachineState {
         Some(records)
     }
 
-    /// The paths of the fields of an export's filter that a service could ignore, and still write the expected items. In an incremental
-    /// export, that is assumed of all.
+    /// The paths of the fields of an export's filter that a service could ignore, and still write the expected items.
+    /// In an incremental export, that is assumed of all.
     pub fn idle_filter_fields(&self, export: &Exported) -> Vec<String> {
         if export.request.filter.is_none() {
             return Vec::new();
@@ -149,10 +152,7 @@ impl MachineState {
         } else {
             contents.certain_items().take(FILTER_SAMPLE).collect()
         };
-        let idle = export
-            .request
-            .selection(definition)
-            .idle_expressions(&items);
+        let idle = export.request.selection(definition).idle_expressions(&items);
         let mut paths = Vec::new();
         if idle.len() == EXPRESSION_FIELDS.len() {
             paths.push("/FilterSpecification".to_owned());

@@ -38,19 +38,15 @@ impl MachineState {
                 is_valid = false;
                 continue;
             };
-            let entry = entries.entry(key_id(&key)).or_insert_with(|| KeyEntry {
-                key: Rc::new(key),
-                candidates: Vec::new(),
-            });
+            let entry =
+                entries.entry(key_id(&key)).or_insert_with(|| KeyEntry { key: Rc::new(key), candidates: Vec::new() });
             // Of several items with one key, any may win (IMPORT-014).
             entry.candidates.push(Some(Rc::new(item)));
         }
         if entries.is_empty() {
             return None;
         }
-        let contents = TableContents {
-            entries: entries.into_values().collect(),
-        };
+        let contents = TableContents { entries: entries.into_values().collect() };
         Some(Imported { contents, is_valid })
     }
 
@@ -66,10 +62,7 @@ impl MachineState {
             return None;
         }
         // The encoding of binary values in CSV is not documented.
-        let has_binary_key = definition
-            .attributes()
-            .iter()
-            .any(|it| it.kind == Scalar::B);
+        let has_binary_key = definition.attributes().iter().any(|it| it.kind == Scalar::B);
         if location.encoding.format == ImportFormat::Csv && has_binary_key {
             return None;
         }
@@ -79,8 +72,8 @@ impl MachineState {
                 return None;
             }
             if object.items.is_empty() {
-                // Only one source says that an empty object is no error (IMPORT-021). It counts as an invalid item, so that the
-                // import may complete or fail.
+                // Only one source says that an empty object is no error (IMPORT-021). It counts as an invalid item, so
+                // that the import may complete or fail.
                 items.push(Item::new());
             }
             items.extend(object.imported(definition));

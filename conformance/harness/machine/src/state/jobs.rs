@@ -1,4 +1,5 @@
-//! The state machine's record of *jobs*: the backups, exports, restores and imports that have started and have not been awaited yet.
+//! The state machine's record of *jobs*: the backups, exports, restores and imports that have started and have not been
+//! awaited yet.
 
 use lookback_cases::program::Call;
 

@@ -59,11 +59,7 @@ impl MachineState {
     }
 
     /// The fields of a request that exclude a backup. `None` if correct services may differ about one of them.
-    fn fields_that_exclude(
-        &self,
-        backup: &Backup,
-        filter: BackupFilter,
-    ) -> Option<Vec<&'static str>> {
+    fn fields_that_exclude(&self, backup: &Backup, filter: BackupFilter) -> Option<Vec<&'static str>> {
         let mut fields = Vec::new();
         if self.table_of(backup.snapshot).name != filter.table {
             fields.push("TableName");

@@ -43,14 +43,15 @@ pub(crate) struct TableFacts {
 #[derive(Clone)]
 pub(crate) struct Shape {
     pub definition: Definition,
-    /// Whether `definition` is the whole truth. If not, a correct service may have given the table further indexes, or another capacity.
+    /// Whether `definition` is the whole truth. If not, a correct service may have given the table further indexes, or
+    /// another capacity.
     pub is_complete: bool,
     /// The attributes on which it may have an index. A write must give them no value of another type.
     pub indexed: BTreeSet<Attribute>,
 }
 
-/// Identifies the contents of a backup, a restore or an export: a table, and the interval in which its items were read. The items are
-/// looked up only at the comparison, because a later write may still fall into the interval.
+/// Identifies the contents of a backup, a restore or an export: a table, and the interval in which its items were read.
+/// The items are looked up only at the comparison, because a later write may still fall into the interval.
 #[derive(Clone, Copy)]
 pub(crate) struct Snapshot {
     /// The table's position in the state.
@@ -76,20 +77,12 @@ impl TableFacts {
 
 impl Shape {
     pub fn of(definition: &Definition) -> Self {
-        Self {
-            definition: definition.clone(),
-            is_complete: true,
-            indexed: definition.attributes(),
-        }
+        Self { definition: definition.clone(), is_complete: true, indexed: definition.attributes() }
     }
 
     /// The shape of a copy of which only the keys are known.
     pub fn keys_only(&self) -> Self {
-        Self {
-            definition: Definition::of(&self.definition.keys),
-            is_complete: false,
-            indexed: self.indexed.clone(),
-        }
+        Self { definition: Definition::of(&self.definition.keys), is_complete: false, indexed: self.indexed.clone() }
     }
 }
 
@@ -139,10 +132,7 @@ impl MachineState {
 
     /// A snapshot of an existing table, at any time that is less than `tolerance_s` from `at_s`.
     pub fn snapshot(&self, name: Name, at_s: i64, tolerance_s: i64) -> Snapshot {
-        Snapshot {
-            table: self.position(name),
-            interval: ReadInterval::around(at_s, tolerance_s),
-        }
+        Snapshot { table: self.position(name), interval: ReadInterval::around(at_s, tolerance_s) }
     }
 
     pub fn contents(&self, snapshot: Snapshot) -> TableContents {

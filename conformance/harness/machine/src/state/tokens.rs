@@ -1,4 +1,5 @@
-//! The requests that were sent with an idempotency token. The state machine uses them to resend a request and predict the response.
+//! The requests that were sent with an idempotency token. The state machine uses them to resend a request and predict
+//! the response.
 
 use lookback_cases::program::Call;
 
@@ -8,8 +9,8 @@ use crate::operation::{Export, Name, Number};
 use crate::time::{BAND_S, HOUR_S, TRANSACTION_TOKEN_S, Time};
 use crate::write::ItemWrite;
 
-/// How long a service knows the token of an export or an import (EXPORT-API-003, IMPORT-037). The time counts from the end of the
-/// job, which comes before the program's next wait.
+/// How long a service knows the token of an export or an import (EXPORT-API-003, IMPORT-037). The time counts from the
+/// end of the job, which comes before the program's next wait.
 const JOB_TOKEN_S: i64 = 8 * HOUR_S;
 
 /// A request that can be repeated.
@@ -81,7 +82,8 @@ impl MachineState {
         }
     }
 
-    /// The imports that the service still has to describe and list, oldest first. One that a restart has interrupted is not among them.
+    /// The imports that the service still has to describe and list, oldest first. One that a restart has interrupted is
+    /// not among them.
     pub fn described_imports(&self) -> Vec<SentImport> {
         let mut imports = Vec::new();
         for sent in self.tokens.values() {
@@ -94,8 +96,8 @@ impl MachineState {
         imports
     }
 
-    /// Keeps the transactions on a table from being repeated. A service may validate a request before it looks at the token, and so
-    /// reject the repetition once the table has changed.
+    /// Keeps the transactions on a table from being repeated. A service may validate a request before it looks at the
+    /// token, and so reject the repetition once the table has changed.
     pub fn forbid_repeating_transactions_on(&mut self, table: Name) {
         self.tokens.retain(|_, sent| match &sent.kind {
             SentKind::Transaction(write) => !write.changes_table(table),
@@ -103,7 +105,8 @@ impl MachineState {
         });
     }
 
-    /// Keeps the exports of a deleted table from being repeated, since a service may look for the table before the token.
+    /// Keeps the exports of a deleted table from being repeated, since a service may look for the table before the
+    /// token.
     pub fn forbid_repeating_exports_of(&mut self, table: Name) {
         self.tokens.retain(|_, sent| match &sent.kind {
             SentKind::Export(sent) => sent.export.table != table,

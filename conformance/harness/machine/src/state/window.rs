@@ -1,4 +1,5 @@
-//! The state machine's view of a table's recovery window: the times that point-in-time recovery can reach, and what a restore holds.
+//! The state machine's view of a table's recovery window: the times that point-in-time recovery can reach, and what a
+//! restore holds.
 //!
 //! An *instant* is a time that the program has saved in a variable, identified by its number.
 
@@ -34,12 +35,12 @@ impl Window {
         }
     }
 
-    /// Drops the instants that might leave the window before a job that starts now has ended. `times` has the time of every instant.
+    /// Drops the instants that might leave the window before a job that starts now has ended. `times` has the time of
+    /// every instant.
     pub fn drop_old_instants(&mut self, times: &[Time], now: Time) {
         let earliest_s = now.s_max + JOB_S_MAX - self.period_days * DAY_S;
         self.may_have_slid |= self.since_s_max <= earliest_s;
-        self.instants
-            .retain(|&number| times.get(number).known("an instant").s_max > earliest_s);
+        self.instants.retain(|&number| times.get(number).known("an instant").s_max > earliest_s);
     }
 }
 
@@ -99,7 +100,8 @@ impl MachineState {
         let at_s = self.instant(instant).s_min;
         let mut snapshot = self.snapshot(name, at_s, INSTANT_S);
         if !self.is_restorable(at_s) {
-            // A service that accepts a time after its latest restorable one may restore any earlier time (PITR-RESTORE-004).
+            // A service that accepts a time after its latest restorable one may restore any earlier time
+            // (PITR-RESTORE-004).
             let since_s = self.window(name).known("a recovery window").since_s;
             // It still cannot go back beyond the start of the window, or beyond a time that is known to be restorable.
             let oldest_s = self.restorable_s.unwrap_or(since_s).max(since_s);
@@ -108,26 +110,24 @@ impl MachineState {
         snapshot
     }
 
-    /// What a restore of a table to its latest restorable time holds. That time is between the last one that was awaited and now.
+    /// What a restore of a table to its latest restorable time holds. That time is between the last one that was
+    /// awaited and now.
     pub fn snapshot_at_latest_time(&self, name: Name) -> Snapshot {
         let restorable_s = self.restorable_s.known("a restorable time");
         Snapshot {
             table: self.position(name),
             interval: ReadInterval {
-                // Writes up to and including `restorable_s` are certain to be restored, so the doubt begins a second later.
+                // Writes up to and including `restorable_s` are certain to be restored, so the doubt begins a second
+                // later.
                 from_s: restorable_s + 1,
                 to_s: self.now.s_min + INSTANT_S,
             },
         }
     }
 
-    /// What a recovery of a table holds, if its time is `margin_s` after the earliest restorable one, and it may be off by `tolerance_s`.
-    pub fn snapshot_at_earliest_time(
-        &self,
-        name: Name,
-        margin_s: i64,
-        tolerance_s: i64,
-    ) -> Snapshot {
+    /// What a recovery of a table holds, if its time is `margin_s` after the earliest restorable one, and it may be off
+    /// by `tolerance_s`.
+    pub fn snapshot_at_earliest_time(&self, name: Name, margin_s: i64, tolerance_s: i64) -> Snapshot {
         let window = self.window(name).known("a recovery window");
         let start_s_max = match (window.may_have_slid, window.instants.first()) {
             (false, _) => window.since_s + INSTANT_S,
@@ -147,9 +147,7 @@ impl MachineState {
     pub fn shape_at(&self, snapshot: Snapshot) -> Shape {
         let table = self.table_of(snapshot);
         let from_s = snapshot.interval.from_s;
-        let has_changed_since = table
-            .reshaped_s
-            .is_some_and(|changed_s| changed_s >= from_s);
+        let has_changed_since = table.reshaped_s.is_some_and(|changed_s| changed_s >= from_s);
         if has_changed_since {
             // The copy may have the indexes and the capacity of that time, or those of the present.
             table.shape.keys_only()

@@ -1,6 +1,8 @@
-//! Predicts the result of a write, so that the state machine sends only writes that are certain to be accepted or rejected.
+//! Predicts the result of a write, so that the state machine sends only writes that are certain to be accepted or
+//! rejected.
 //!
-//! The *candidates* of a key are the versions that a correct service may hold for it. A *route* is the kind of request that is used.
+//! The *candidates* of a key are the versions that a correct service may hold for it. A *route* is the kind of request
+//! that is used.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -22,12 +24,7 @@ pub(crate) struct WriteResult {
 
 impl MachineState {
     /// The result of one change. `None` unless it is valid, whichever candidate its key holds now.
-    pub fn predict_change(
-        &self,
-        route: Route,
-        name: Name,
-        action: &ItemAction,
-    ) -> Option<WriteResult> {
+    pub fn predict_change(&self, route: Route, name: Name, action: &ItemAction) -> Option<WriteResult> {
         let table = self.table(name)?;
         let key = table.definition().key(action.item())?;
         let is_put = matches!(action, ItemAction::Put(_));
@@ -47,14 +44,11 @@ impl MachineState {
             candidates.push(new.map(Rc::new));
         }
         candidates.dedup();
-        Some(WriteResult {
-            table: name,
-            key,
-            candidates,
-        })
+        Some(WriteResult { table: name, key, candidates })
     }
 
-    /// The result for each item that a request writes. `None` unless all its changes are valid, and have different keys.
+    /// The result for each item that a request writes. `None` unless all its changes are valid, and have different
+    /// keys.
     pub fn predict_write(&self, write: &ItemWrite) -> Option<Vec<WriteResult>> {
         let mut results = Vec::new();
         let mut keys = BTreeSet::new();
@@ -88,8 +82,8 @@ impl MachineState {
         true
     }
 
-    /// Whether the last change of a request is certain to be invalid. It is if it puts a value of the wrong type into the key of an
-    /// index, or appends to a list that the item lacks.
+    /// Whether the last change of a request is certain to be invalid. It is if it puts a value of the wrong type into
+    /// the key of an index, or appends to a list that the item lacks.
     pub fn is_certain_to_reject(&self, write: &ItemWrite) -> bool {
         let Some(change) = write.changes.last() else {
             return false;
@@ -99,14 +93,13 @@ impl MachineState {
         };
         match &change.action {
             ItemAction::Put(item) => !table.definition().admits(item),
-            ItemAction::Update { key, edits } => {
-                appends_to_missing_list(edits, table.history.latest(key))
-            }
+            ItemAction::Update { key, edits } => appends_to_missing_list(edits, table.history.latest(key)),
             ItemAction::Delete(_) | ItemAction::ConditionCheck(_) => false,
         }
     }
 
-    /// The key of `item`, if clients can race on it: putting it and updating its attribute [`RACED`] must be valid in either order.
+    /// The key of `item`, if clients can race on it: putting it and updating its attribute [`RACED`] must be valid in
+    /// either order.
     pub fn key_of_race(&self, table: Name, item: &Item) -> Option<Item> {
         if item.contains_key(LARGE) {
             return None;
@@ -120,10 +113,7 @@ impl MachineState {
 }
 
 /// Whether one of the edits appends to an attribute that none of the `candidates` of its item has.
-fn appends_to_missing_list(
-    edits: &BTreeMap<&str, AttributeEdit>,
-    candidates: &[Option<Rc<Item>>],
-) -> bool {
+fn appends_to_missing_list(edits: &BTreeMap<&str, AttributeEdit>, candidates: &[Option<Rc<Item>>]) -> bool {
     let may_exist = |name: &str| candidates.iter().flatten().any(|it| it.contains_key(name));
     let mut edits = edits.iter();
     edits.any(|(name, edit)| matches!(edit, AttributeEdit::Append(_)) && !may_exist(name))

@@ -1,7 +1,7 @@
 //! What the steps of a program demand, and what they leave open.
 //!
-//! The tests read steps as a case file has them. A step that compares items lists them exactly under `are`. If several results are
-//! correct, it lists the parts of items that the result must `contain` and `lack` instead.
+//! The tests read steps as a case file has them. A step that compares items lists them exactly under `are`. If several
+//! results are correct, it lists the parts of items that the result must `contain` and `lack` instead.
 
 use serde_json::{Value, json};
 
@@ -12,8 +12,7 @@ use crate::canonical::canonical;
 use crate::history::ReadInterval;
 use crate::object::{ImportEncoding, ImportFormat};
 use crate::operation::Operation::{
-    self, CheckExpiry, Configure, CreateBackup, DefineExpiry, DeleteTable, Repeat, SaveInstant,
-    Upload, Wait,
+    self, CheckExpiry, Configure, CreateBackup, DefineExpiry, DeleteTable, Repeat, SaveInstant, Upload, Wait,
 };
 use crate::operation::Setting;
 use crate::options::RequestOptions;
@@ -28,7 +27,8 @@ use crate::write::{ItemAction, ItemWrite, Route};
 fn copies(operations: impl IntoIterator<Item = Operation>) -> Vec<Value> {
     let mut copies = Vec::new();
     for mut step in steps(operations) {
-        // The field `items` names the table that the step reads. Restores and imports name their tables `copy1` and so on.
+        // The field `items` names the table that the step reads. Restores and imports name their tables `copy1` and so
+        // on.
         let table = step.as_object_mut().unwrap().remove("items");
         if table.is_some_and(|name| name.to_string().contains("copy")) {
             copies.push(step);
@@ -49,10 +49,7 @@ fn a_write_within_a_minute_of_a_backup_is_left_open() {
             Operation::check(0),
         ])
     };
-    assert_eq!(
-        with_write_after(60),
-        [json!({ "contain": [key("a")], "lack": [] })]
-    );
+    assert_eq!(with_write_after(60), [json!({ "contain": [key("a")], "lack": [] })]);
     assert_eq!(with_write_after(61), [json!({ "are": [item("a", "old")] })]);
 }
 
@@ -75,14 +72,7 @@ fn a_backup_outlives_its_table_and_the_system_backup() {
 #[test]
 fn an_instant_that_has_left_the_window_does_not_return_with_a_longer_period() {
     let more_instants_than_exist = 9;
-    let set_period = |days| {
-        Configure(
-            TABLE,
-            Setting::Recovery {
-                period_days: Some(days),
-            },
-        )
-    };
+    let set_period = |days| Configure(TABLE, Setting::Recovery { period_days: Some(days) });
     let copies_after = |days| {
         copies([
             set_period(2),
@@ -102,14 +92,8 @@ fn an_instant_that_has_left_the_window_does_not_return_with_a_longer_period() {
 #[test]
 fn the_order_of_a_list_is_a_change_and_that_of_a_set_is_not() {
     let text = |value| canonical(&json!({ "M": { "a": value } }));
-    assert_eq!(
-        text(json!({ "NS": ["1.50", "2"] })),
-        text(json!({ "NS": ["2", "1.5"] }))
-    );
-    assert_ne!(
-        text(json!({ "L": [{ "N": "1" }, { "N": "2" }] })),
-        text(json!({ "L": [{ "N": "2" }, { "N": "1" }] }))
-    );
+    assert_eq!(text(json!({ "NS": ["1.50", "2"] })), text(json!({ "NS": ["2", "1.5"] })));
+    assert_ne!(text(json!({ "L": [{ "N": "1" }, { "N": "2" }] })), text(json!({ "L": [{ "N": "2" }, { "N": "1" }] })));
 }
 
 #[test]
@@ -119,17 +103,11 @@ fn either_of_two_imported_items_may_win_but_not_their_mixture() {
         with_attributes(&key("a"), attributes)
     };
     let forbidden = |items: [Item; 2]| {
-        let object = object(
-            &ImportEncoding::uncompressed(ImportFormat::Json),
-            items.into(),
-        );
+        let object = object(&ImportEncoding::uncompressed(ImportFormat::Json), items.into());
         copies(import(object, RequestOptions::default()))[0]["lack"][0].clone()
     };
     let mixture = item_with(&["x", "y"]);
-    assert_eq!(
-        forbidden([item_with(&["x"]), item_with(&["y"])]),
-        json!(mixture)
-    );
+    assert_eq!(forbidden([item_with(&["x"]), item_with(&["y"])]), json!(mixture));
     assert_eq!(forbidden([item_with(&["x"]), mixture]), Value::Null);
 }
 
@@ -138,10 +116,7 @@ fn a_repeated_transaction_counts_again_only_after_its_ten_minutes() {
     let counter_after = |wait_s| {
         let increment = ItemAction::increment(key("a"));
         let transaction = ItemWrite::new(Route::TRANSACTION_WITH_TOKEN, TABLE, [increment]);
-        let mut machine = machine_after(
-            MachineState::default(),
-            [Operation::Write(transaction), Wait(wait_s)],
-        );
+        let mut machine = machine_after(MachineState::default(), [Operation::Write(transaction), Wait(wait_s)]);
         let first_token = 1;
         if !machine.attempt(&Repeat(first_token)) {
             return None;
@@ -161,10 +136,7 @@ fn an_item_expires_only_by_the_current_attribute_and_within_five_years() {
         let spelling = Spelling::UNUSUAL[0];
         let time = Scalar::N.value(&spelling.text(0));
         let steps = steps([
-            DefineExpiry {
-                ahead_s: -age_days * DAY_S,
-                spelling,
-            },
+            DefineExpiry { ahead_s: -age_days * DAY_S, spelling },
             Configure(TABLE, Setting::ToggleTimeToLive("ttl")),
             put(with_attributes(&key("a"), [(attribute, time)])),
             Wait(6 * DAY_S),
@@ -182,10 +154,8 @@ fn an_item_expires_only_by_the_current_attribute_and_within_five_years() {
 
 #[test]
 fn no_object_begins_like_utf_16() {
-    let encoding = ImportEncoding {
-        header_list: Some(vec!["pk", "sk"]),
-        ..ImportEncoding::uncompressed(ImportFormat::Csv)
-    };
+    let encoding =
+        ImportEncoding { header_list: Some(vec!["pk", "sk"]), ..ImportEncoding::uncompressed(ImportFormat::Csv) };
     let can_upload = |name| {
         let upload = Upload(object(&encoding, vec![key(name)]));
         machine_after(MachineState::default(), []).attempt(&upload)
@@ -197,8 +167,5 @@ fn no_object_begins_like_utf_16() {
 #[test]
 #[should_panic = "has lost the table of a snapshot"]
 fn a_snapshot_of_no_table_is_not_taken_for_an_empty_one() {
-    MachineState::default().contents(Snapshot {
-        table: 0,
-        interval: ReadInterval::END,
-    });
+    MachineState::default().contents(Snapshot { table: 0, interval: ReadInterval::END });
 }

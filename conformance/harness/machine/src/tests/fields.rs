@@ -1,7 +1,9 @@
-//! Tests that random programs use all of DynamoDB's API for recovery, by comparing their requests with AWS's model of that API.
+//! Tests that random programs use all of DynamoDB's API for recovery, by comparing their requests with AWS's model of
+//! that API.
 //!
-//! Some program has to send each field and each value of an enumeration, leave out each optional field, and send each pair of optional
-//! fields together. The constants below list the exceptions. A *path* names a field, as in `CreateTable/KeySchema/KeyType`.
+//! Some program has to send each field and each value of an enumeration, leave out each optional field, and send each
+//! pair of optional fields together. The constants below list the exceptions. A *path* names a field, as in
+//! `CreateTable/KeySchema/KeyType`.
 
 use std::collections::BTreeSet;
 
@@ -15,17 +17,8 @@ use crate::goal::fields::{NEVER_SENT, is_never_sent};
 use crate::step::merged;
 
 /// The test covers the operations that have one of these in their names. Query and Scan count only on an index.
-const WORDS: [&str; 9] = [
-    "Backup",
-    "Restore",
-    "Export",
-    "Import",
-    "TimeToLive",
-    "CreateTable",
-    "UpdateTable",
-    "Query",
-    "Scan",
-];
+const WORDS: [&str; 9] =
+    ["Backup", "Restore", "Export", "Import", "TimeToLive", "CreateTable", "UpdateTable", "Query", "Scan"];
 
 /// The ends of the paths of the optional fields that no program leaves out, each with the reason.
 #[rustfmt::skip]
@@ -148,10 +141,7 @@ impl Paths {
     fn note_pairs(&mut self, structure: &str, names: &[&String]) {
         for (position, &later) in names.iter().enumerate() {
             for &earlier in names.iter().take(position) {
-                self.together.insert(Pair {
-                    structure: structure.to_owned(),
-                    names: [earlier.clone(), later.clone()],
-                });
+                self.together.insert(Pair { structure: structure.to_owned(), names: [earlier.clone(), later.clone()] });
             }
         }
     }
@@ -159,14 +149,11 @@ impl Paths {
 
 impl Pair {
     fn is_excused(&self) -> bool {
-        let is_listed =
-            |names: &[&str; 2]| self.names.iter().all(|it| names.contains(&it.as_str()));
+        let is_listed = |names: &[&str; 2]| self.names.iter().all(|it| names.contains(&it.as_str()));
         // Most changes of a table have to come alone (TABLE-010, TABLE-032).
         self.structure.starts_with("UpdateTable")
             || self.structure.starts_with("List")
-            || NEVER_TOGETHER
-                .iter()
-                .any(|(names, _reason)| is_listed(names))
+            || NEVER_TOGETHER.iter().any(|(names, _reason)| is_listed(names))
     }
 }
 
@@ -186,14 +173,9 @@ fn form(operation: &str, input: &Value) -> String {
 fn requests(step: &Action) -> Vec<(&str, Value)> {
     match step {
         Action::Call(call) if !step.wants_error() => vec![(&call.call, call.input.clone())],
-        Action::Pages(read)
-            if read.pages.starts_with("List") || read.input.get("IndexName").is_some() =>
-        {
+        Action::Pages(read) if read.pages.starts_with("List") || read.input.get("IndexName").is_some() => {
             let with_cursor = merged(read.input.clone(), json!({ &read.as_input: "" }));
-            vec![
-                (&read.pages, read.input.clone()),
-                (&read.pages, with_cursor),
-            ]
+            vec![(&read.pages, read.input.clone()), (&read.pages, with_cursor)]
         }
         Action::Export(files) => vec![("DescribeExport", json!({ "ExportArn": files.export }))],
         // A wait for the lag asks for the latest restorable time.
@@ -219,11 +201,7 @@ fn gaps(allowed: &Paths, drawn: &Paths) -> Vec<String> {
     }
     for pair in allowed.together.difference(&drawn.together) {
         if !pair.is_excused() {
-            gaps.push(format!(
-                "never together: {}/{}",
-                pair.structure,
-                pair.names.join(", ")
-            ));
+            gaps.push(format!("never together: {}/{}", pair.structure, pair.names.join(", ")));
         }
     }
     gaps
@@ -233,8 +211,8 @@ fn is_covered(operation: &str) -> bool {
     WORDS.iter().any(|word| operation.contains(word)) && !operation.contains("Replica")
 }
 
-/// The turns of a run whose programs the test draws. Every sixth turn aims at fields and is cheap to draw, so all of those are taken,
-/// and only a few of the others. The test stops as soon as it has seen everything.
+/// The turns of a run whose programs the test draws. Every sixth turn aims at fields and is cheap to draw, so all of
+/// those are taken, and only a few of the others. The test stops as soon as it has seen everything.
 fn sampled_turns() -> impl Iterator<Item = u64> {
     (0..2_000).filter(|turn| {
         let aims_at_fields = turn % 6 == 2;
@@ -255,10 +233,7 @@ fn every_field_of_a_request_is_drawn_with_the_others_and_left_out_or_is_excused(
     let mut drawn = Paths::default();
     let mut missing_forms = BTreeSet::from(SHORTEST);
     for turn in sampled_turns() {
-        let steps = ProgramPlan::of_turn(SEED, turn, SMALL_DATA, &[])
-            .script()
-            .program
-            .steps;
+        let steps = ProgramPlan::of_turn(SEED, turn, SMALL_DATA, &[]).script().program.steps;
         for (name, input) in steps.iter().flat_map(requests) {
             if is_covered(name) {
                 drawn.note(name, &operations[name].input, Fields::Sent(&input));
@@ -272,15 +247,9 @@ fn every_field_of_a_request_is_drawn_with_the_others_and_left_out_or_is_excused(
 
     let gaps = gaps(&allowed, &drawn);
     assert!(gaps.is_empty(), "draw these, or excuse them: {gaps:#?}");
-    assert!(
-        missing_forms.is_empty(),
-        "draw these shortest forms: {missing_forms:?}"
-    );
+    assert!(missing_forms.is_empty(), "draw these shortest forms: {missing_forms:?}");
     for end in NEVER_SENT {
         let mut unsent = allowed.sent.difference(&drawn.sent);
-        assert!(
-            unsent.any(|path| path.ends_with(end)),
-            "{end} needs no excuse"
-        );
+        assert!(unsent.any(|path| path.ends_with(end)), "{end} needs no excuse");
     }
 }

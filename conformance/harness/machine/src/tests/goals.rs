@@ -1,4 +1,5 @@
-//! Programs reach every [`Goal`], and prefer the *open* ones, which no earlier program has reached. A run draws one program in each *turn*.
+//! Programs reach every [`Goal`], and prefer the *open* ones, which no earlier program has reached. A run draws one
+//! program in each *turn*.
 
 use std::collections::BTreeSet;
 
@@ -9,14 +10,8 @@ use serde_json::Value;
 use super::{FULL_DATA, SEED, SMALL_DATA};
 use crate::{Api, Feature, Goal, GoalGroup, ProgramPlan};
 
-const FAULTS: [Fault; 6] = [
-    Fault::CleanStop,
-    Fault::Kill,
-    Fault::LostResponse,
-    Fault::Disconnect,
-    Fault::Duplicate,
-    Fault::LostRequest,
-];
+const FAULTS: [Fault; 6] =
+    [Fault::CleanStop, Fault::Kill, Fault::LostResponse, Fault::Disconnect, Fault::Duplicate, Fault::LostRequest];
 
 /// The goals for a service that has every feature.
 fn all_goals() -> BTreeSet<Goal> {
@@ -43,7 +38,8 @@ fn open_after(turn_count: u64) -> Vec<String> {
     open.iter().map(Goal::to_string).collect()
 }
 
-/// The fields that cannot be reached are no goals: `NEVER_SENT` names each with its reason, and another test holds it to that.
+/// The fields that cannot be reached are no goals: `NEVER_SENT` names each with its reason, and another test holds it
+/// to that.
 #[test]
 fn every_goal_is_reached() {
     let open = open_after(200);
@@ -81,10 +77,7 @@ fn the_first_full_program_of_each_restart_sends_every_kind_of_token_again() {
 #[test]
 fn a_goal_whose_result_is_never_read_stays_open() {
     let whole = ProgramPlan::of_turn(SEED, 0, SMALL_DATA, &[Fault::LostResponse]).script();
-    let (goal, steps) = whole
-        .goals()
-        .find(|(goal, _)| matches!(goal, Goal::During(..)))
-        .unwrap();
+    let (goal, steps) = whole.goals().find(|(goal, _)| matches!(goal, Goal::During(..))).unwrap();
     let without_read = whole.ending_at(*steps.end() - 1);
     assert!(!without_read.goals().any(|(other, _)| other == goal));
 }
@@ -130,10 +123,7 @@ fn no_two_capacities_of_a_request_are_equal() {
     let mut has_seen_index_capacity = false;
     // These turns aim at the fields of requests, and so send many capacities.
     for turn in [8, 14, 20] {
-        let steps = ProgramPlan::of_turn(SEED, turn, SMALL_DATA, &[])
-            .script()
-            .program
-            .steps;
+        let steps = ProgramPlan::of_turn(SEED, turn, SMALL_DATA, &[]).script().program.steps;
         for (operation, input) in steps.iter().filter_map(Action::request) {
             let numbers = capacities(input);
             let distinct: BTreeSet<&u64> = numbers.iter().collect();

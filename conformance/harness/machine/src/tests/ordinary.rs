@@ -1,5 +1,5 @@
-//! The ordinary programs of a seed reach every pair of an event and a path, within their budget. The pairs are read from the steps, and
-//! not from the generator's own list of events.
+//! The ordinary programs of a seed reach every pair of an event and a path, within their budget. The pairs are read
+//! from the steps, and not from the generator's own list of events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,12 +12,7 @@ use crate::{Feature, OrdinaryPlan, Path, Script};
 /// The most steps that the programs of a seed may have together. The cost of the promises follows from it.
 const STEP_COUNT_MAX: usize = 13_000;
 const REAL_WAITS_S: i64 = 125;
-const PATHS: [Path; 4] = [
-    Path::Backup,
-    Path::SystemBackup,
-    Path::PointInTime,
-    Path::Export,
-];
+const PATHS: [Path; 4] = [Path::Backup, Path::SystemBackup, Path::PointInTime, Path::Export];
 
 /// Each event as its operation, and a text that its request has.
 const EVENTS: [(&str, &str); 31] = [
@@ -75,15 +70,8 @@ struct Recovery {
 }
 
 fn scripts(seed: u64, features: &BTreeSet<Feature>, wait_s_max: Option<i64>) -> Vec<Script> {
-    let plan = |number| OrdinaryPlan {
-        seed,
-        number,
-        features: features.clone(),
-        wait_s_max,
-    };
-    (0..OrdinaryPlan::COUNT)
-        .map(|it| plan(it).script())
-        .collect()
+    let plan = |number| OrdinaryPlan { seed, number, features: features.clone(), wait_s_max };
+    (0..OrdinaryPlan::COUNT).map(|it| plan(it).script()).collect()
 }
 
 fn all_features() -> BTreeSet<Feature> {
@@ -137,13 +125,7 @@ fn recoveries(script: &Script) -> Vec<Recovery> {
         let of_name = arns.filter(|&(_, &at)| at < captured && table_of(at) == name);
         let (arn, &created) = of_name.max_by_key(|&(_, at)| at).unwrap();
         let source = [name.to_string(), arn.clone()];
-        found.push(Recovery {
-            path,
-            source,
-            created,
-            captured,
-            recovered,
-        });
+        found.push(Recovery { path, source, created, captured, recovered });
     }
     found
 }
@@ -153,8 +135,7 @@ fn pairs(script: &Script) -> BTreeSet<Pair> {
     let text_of = |step: &Action| step.request().map_or(String::new(), |it| it.1.to_string());
     let texts = Vec::from_iter(steps.iter().map(text_of));
     let events_of = |(step, text): (&Action, &String)| {
-        let is_sent =
-            |(name, part): &(&str, &str)| step.operation() == Some(name) && text.contains(part);
+        let is_sent = |(name, part): &(&str, &str)| step.operation() == Some(name) && text.contains(part);
         Vec::from_iter(EVENTS.into_iter().filter(is_sent))
     };
     let events = Vec::from_iter(steps.iter().zip(&texts).map(events_of));
@@ -162,21 +143,12 @@ fn pairs(script: &Script) -> BTreeSet<Pair> {
     for recovery in recoveries(script) {
         let names_source = |at: &usize| recovery.source.iter().any(|it| texts[*at].contains(it));
         let life = recovery.created..recovery.captured;
-        let writes =
-            Vec::from_iter(life.filter(|at| steps[*at].writes_items() && names_source(at)));
-        for (at, events) in events
-            .iter()
-            .enumerate()
-            .take(recovery.recovered)
-            .skip(recovery.created)
-        {
+        let writes = Vec::from_iter(life.filter(|at| steps[*at].writes_items() && names_source(at)));
+        for (at, events) in events.iter().enumerate().take(recovery.recovered).skip(recovery.created) {
             let is_before_capture = at < recovery.captured;
             let positions = [
                 (Position::Write, writes.last().is_some_and(|&it| at < it)),
-                (
-                    Position::Capture,
-                    is_before_capture && writes.first().is_some_and(|&it| it < at),
-                ),
+                (Position::Capture, is_before_capture && writes.first().is_some_and(|&it| it < at)),
                 (Position::Recovery, at > recovery.captured),
             ];
             for &event in events {
@@ -214,14 +186,8 @@ fn check_seed(seed: u64) {
     let reached = BTreeSet::from_iter(scripts.iter().flat_map(pairs));
     let open = Vec::from_iter(all_pairs().difference(&reached).copied());
     assert!(open.is_empty(), "seed {seed} never reaches {open:?}");
-    let step_count: usize = scripts
-        .iter()
-        .map(|it| it.named(String::new()).steps.len())
-        .sum();
-    assert!(
-        step_count <= STEP_COUNT_MAX,
-        "seed {seed} has {step_count} steps"
-    );
+    let step_count: usize = scripts.iter().map(|it| it.named(String::new()).steps.len()).sum();
+    assert!(step_count <= STEP_COUNT_MAX, "seed {seed} has {step_count} steps");
 }
 
 #[test]
@@ -242,12 +208,7 @@ fn each_path_is_tried_without_the_others() {
         features.retain(|it| *it == Feature::of_path(path) || !it.is_path());
         let mut taken = BTreeSet::new();
         for number in [0, 1] {
-            let plan = OrdinaryPlan {
-                seed: 1,
-                number,
-                features: features.clone(),
-                wait_s_max: None,
-            };
+            let plan = OrdinaryPlan { seed: 1, number, features: features.clone(), wait_s_max: None };
             taken.extend(plan.script().origins.iter().filter_map(|it| it.path));
         }
         assert_eq!(taken, [path].into());
@@ -261,10 +222,7 @@ fn a_real_clock_has_time_for_every_path() {
     let mut compared = BTreeSet::new();
     for script in scripts(2, &features, Some(REAL_WAITS_S)) {
         assert!(script.program.waits_s_without_lag() <= REAL_WAITS_S as f64);
-        let comparisons = script
-            .origins
-            .iter()
-            .filter(|it| it.compares_items && !it.may_be_empty);
+        let comparisons = script.origins.iter().filter(|it| it.compares_items && !it.may_be_empty);
         compared.extend(comparisons.filter_map(|it| it.path));
     }
     assert!(compared.is_superset(&PATHS.into()));

@@ -23,28 +23,19 @@ fn every_fixed_scenario_is_possible() {
 #[test]
 fn a_program_is_the_case_that_its_file_gives() {
     for number in [0, 2] {
-        let script = ProgramPlan::new(SEED, number, SMALL_DATA)
-            .on_real_clock(7_200)
-            .script();
+        let script = ProgramPlan::new(SEED, number, SMALL_DATA).on_real_clock(7_200).script();
         let text = script.case_file("t", "", "").to_string();
-        let read = load::parse("a/b", "b.json", &text)
-            .unwrap()
-            .program()
-            .clone();
+        let read = load::parse("a/b", "b.json", &text).unwrap().program().clone();
         let drawn = script.named("a/b".to_owned());
         // `assert_eq!` would print both programs.
-        assert!(
-            format!("{drawn:?}") == format!("{read:?}"),
-            "program {number}"
-        );
+        assert!(format!("{drawn:?}") == format!("{read:?}"), "program {number}");
     }
 }
 
 #[test]
 fn a_service_without_any_feature_gets_a_valid_program_in_every_turn() {
     for number in 0..4 {
-        let mut plan =
-            ProgramPlan::new(SEED, number, FULL_DATA).with_one_of(&[Fault::LostResponse]);
+        let mut plan = ProgramPlan::new(SEED, number, FULL_DATA).with_one_of(&[Fault::LostResponse]);
         plan.features.clear();
         assert!(!plan.script().named(String::new()).steps.is_empty());
     }

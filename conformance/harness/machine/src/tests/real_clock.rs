@@ -10,20 +10,13 @@ use crate::state::MachineState;
 use crate::time::{INSTANT_S, LAG_WAIT_S, NO_LAG_WAIT_S};
 use crate::{Feature, ProgramPlan};
 
-const FIRST_INSTANT: RestoreSource = RestoreSource::Instant {
-    table: TABLE,
-    instant: 0,
-};
+const FIRST_INSTANT: RestoreSource = RestoreSource::Instant { table: TABLE, instant: 0 };
 
 #[test]
 fn an_operation_that_needs_more_time_than_is_left_is_not_possible() {
     let can_restore = |wait_s_max, feature: Option<Feature>| {
         let state = MachineState::new(feature).on_real_clock(wait_s_max);
-        let earlier = [
-            Operation::enable_recovery(TABLE),
-            Wait(INSTANT_S),
-            SaveInstant,
-        ];
+        let earlier = [Operation::enable_recovery(TABLE), Wait(INSTANT_S), SaveInstant];
         machine_after(state, earlier).attempt(&Operation::restore(FIRST_INSTANT))
     };
     // The program waits before it saves the instant, and then until that is restorable.
@@ -66,9 +59,6 @@ fn no_program_waits_longer_than_a_real_clock_allows() {
         let without_lag_s = plan.script().named(String::new()).waits_s_without_lag();
         plan.features.remove(&Feature::NoLag);
         let with_lag_s = plan.script().named(String::new()).waits_s();
-        assert!(
-            without_lag_s.max(with_lag_s) <= wait_s_max as f64,
-            "program {number}"
-        );
+        assert!(without_lag_s.max(with_lag_s) <= wait_s_max as f64, "program {number}");
     }
 }

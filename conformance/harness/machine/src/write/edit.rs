@@ -1,4 +1,5 @@
-//! The change that an update makes to one attribute: its predicted result, and its syntax in a request. Used by `ItemAction::Update`.
+//! The change that an update makes to one attribute: its predicted result, and its syntax in a request. Used by
+//! `ItemAction::Update`.
 
 use serde_json::{Value, json};
 
@@ -74,9 +75,7 @@ impl AttributeEdit {
     pub fn operand(&self) -> Option<Value> {
         match self {
             Self::SetFrom(_) | Self::Remove | Self::RemoveFirst => None,
-            Self::Set(value) | Self::SetIfAbsent(value) | Self::SetEntry(value) => {
-                Some(value.clone())
-            }
+            Self::Set(value) | Self::SetIfAbsent(value) | Self::SetEntry(value) => Some(value.clone()),
             Self::Add(step) => Some(Scalar::N.value(&step.to_string())),
             Self::AddToSet(member) | Self::DeleteFromSet(member) => Some(json!({ "SS": [member] })),
             Self::Append(value) => Some(json!({ "L": [value] })),
@@ -86,11 +85,7 @@ impl AttributeEdit {
     /// The section of an UpdateExpression to which it belongs.
     pub fn keyword(&self) -> &'static str {
         match self {
-            Self::Set(_)
-            | Self::SetIfAbsent(_)
-            | Self::SetFrom(_)
-            | Self::SetEntry(_)
-            | Self::Append(_) => "SET",
+            Self::Set(_) | Self::SetIfAbsent(_) | Self::SetFrom(_) | Self::SetEntry(_) | Self::Append(_) => "SET",
             Self::Remove | Self::RemoveFirst => "REMOVE",
             Self::Add(_) | Self::AddToSet(_) => "ADD",
             Self::DeleteFromSet(_) => "DELETE",

@@ -1,4 +1,5 @@
-//! Builds the API call for a write of the state machine. The write's *route* selects the kind of request, such as a batch.
+//! Builds the API call for a write of the state machine. The write's *route* selects the kind of request, such as a
+//! batch.
 
 use std::collections::BTreeMap;
 
@@ -6,9 +7,7 @@ use lookback_cases::program::Call;
 use lookback_traffic::statements::{refused, statement};
 use serde_json::{Map, Value, json};
 
-use super::{
-    ABSENT, ALIASED, AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, WriteCondition,
-};
+use super::{ABSENT, ALIASED, AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, WriteCondition};
 use crate::operation::Name;
 use crate::state::expiry::HARD_EXPIRY_NAMES;
 use crate::step::{call, call_by_name, merged, without_nulls};
@@ -30,9 +29,7 @@ impl ItemWrite {
         match self.route {
             Route::Single => self.single_request(first, names),
             Route::Transaction { .. } => Some(self.transaction(names, token)),
-            Route::Statement | Route::StatementBatch | Route::StatementTransaction => {
-                self.statements(names)
-            }
+            Route::Statement | Route::StatementBatch | Route::StatementTransaction => self.statements(names),
             // Programs send no condition on the remaining routes.
             _ if self.condition.is_some() => None,
             Route::Batch => Some(self.batch(names)),
@@ -50,9 +47,7 @@ impl ItemWrite {
             return None;
         }
         Some(match self.route {
-            Route::StatementBatch => {
-                call_by_name("BatchExecuteStatement", json!({ "Statements": statements }))
-            }
+            Route::StatementBatch => call_by_name("BatchExecuteStatement", json!({ "Statements": statements })),
             Route::StatementTransaction => {
                 let input = json!({ "TransactStatements": statements });
                 call_by_name("ExecuteTransaction", input)
@@ -76,8 +71,8 @@ impl ItemWrite {
     fn transaction(&self, names: TableNames<'_>, token: Option<&str>) -> Call {
         let mut items = Vec::new();
         for (position, change) in self.changes.iter().enumerate() {
-            // Put the condition on the last change. If it fails, a service without atomic transactions has already applied the others,
-            // which a later read detects.
+            // Put the condition on the last change. If it fails, a service without atomic transactions has already
+            // applied the others, which a later read detects.
             let is_last = position + 1 == self.changes.len();
             let mut condition = if is_last { self.condition } else { None };
             // A ConditionCheck is invalid without a condition.
@@ -98,11 +93,7 @@ impl ItemWrite {
         }
         let request = call(Api::BatchWriteItem, json!({ "RequestItems": by_table }));
         // A service processes at least one write of a batch, so only a larger batch can need to be repeated.
-        if self.changes.len() > 1 {
-            request.until_processed()
-        } else {
-            request
-        }
+        if self.changes.len() > 1 { request.until_processed() } else { request }
     }
 }
 
@@ -199,11 +190,8 @@ fn update_input(key: &Item, edits: &BTreeMap<&'static str, AttributeEdit>) -> Va
         section.push(edit.expression(&path, &operand));
     }
     // Reverse alphabetical order gives the conventional order of sections, which begins with SET and REMOVE.
-    let sections: Vec<String> = by_keyword
-        .iter()
-        .rev()
-        .map(|(keyword, expressions)| format!("{keyword} {}", expressions.join(", ")))
-        .collect();
+    let sections: Vec<String> =
+        by_keyword.iter().rev().map(|(keyword, expressions)| format!("{keyword} {}", expressions.join(", "))).collect();
     without_nulls(json!({
         "Key": key,
         "UpdateExpression": sections.join(" "),

@@ -15,11 +15,7 @@ const SHORT_NAMES: [&str; 6] = ["a", "b", "c", "d", "e", "f"];
 /// With at most this many puts and attributes, the pass also tries to remove each attribute from each put separately.
 const FEW: usize = 4;
 /// The fields of a request whose objects have names of attributes as their values.
-const FIELDS_WITH_NAMES: [&str; 3] = [
-    "KeySchema",
-    "AttributeDefinitions",
-    "ExpressionAttributeNames",
-];
+const FIELDS_WITH_NAMES: [&str; 3] = ["KeySchema", "AttributeDefinitions", "ExpressionAttributeNames"];
 
 /// The names of the attributes that are sent, and are in no table's key.
 fn non_key_names(sequence: &Sequence) -> BTreeSet<String> {
@@ -28,8 +24,8 @@ fn non_key_names(sequence: &Sequence) -> BTreeSet<String> {
     names.filter(|name| !keys.contains(name.as_str())).collect()
 }
 
-/// Removes each attribute that is in no key. A small case first gets edits that remove it from a single PutItem, because one version of
-/// an item may need an attribute that another does not.
+/// Removes each attribute that is in no key. A small case first gets edits that remove it from a single PutItem,
+/// because one version of an item may need an attribute that another does not.
 pub fn without_attributes(sequence: &Sequence) -> Vec<Edit> {
     let names = non_key_names(sequence);
     let puts = Vec::from_iter(sequence.select(|step| step.input().has("Item")));
@@ -57,7 +53,8 @@ fn without_attribute(name: String) -> Edit {
     })
 }
 
-/// Renames the keys of the first table to `pk` and `sk`, and the other attributes to `a`, `b` and so on, unless the case is handwritten.
+/// Renames the keys of the first table to `pk` and `sk`, and the other attributes to `a`, `b` and so on, unless the
+/// case is handwritten.
 pub fn short_names(sequence: &Sequence) -> Vec<Edit> {
     if sequence.is_handwritten {
         return Vec::new();
@@ -75,8 +72,8 @@ pub fn short_names(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
-/// Gives each key the name of its position, unless that is `taken`, and adds the new names to `taken`. A case may test a key schema with
-/// more than two attributes, whose further ones get `a`, `b` and so on.
+/// Gives each key the name of its position, unless that is `taken`, and adds the new names to `taken`. A case may test
+/// a key schema with more than two attributes, whose further ones get `a`, `b` and so on.
 fn renames_of_keys(keys: &[&str], taken: &mut BTreeSet<String>) -> Vec<Edit> {
     let new_names = SHORT_KEY_NAMES.into_iter().chain(SHORT_NAMES);
     let mut edits = Vec::new();
@@ -88,16 +85,12 @@ fn renames_of_keys(keys: &[&str], taken: &mut BTreeSet<String>) -> Vec<Edit> {
     edits
 }
 
-/// Gives attributes the first short names that are not `taken`. Of `a`, `colour` and `f`, the first stays, and the others become `b` and
-/// `c`: a short name stays only if it is among as many first ones as there are attributes.
+/// Gives attributes the first short names that are not `taken`. Of `a`, `colour` and `f`, the first stays, and the
+/// others become `b` and `c`: a short name stays only if it is among as many first ones as there are attributes.
 fn renames_of_others(names: &BTreeSet<String>, taken: &BTreeSet<String>) -> Vec<Edit> {
     let names_that_stay = Vec::from_iter(SHORT_NAMES.into_iter().take(names.len()));
-    let old_names = names
-        .iter()
-        .filter(|name| !names_that_stay.contains(&name.as_str()));
-    let new_names = SHORT_NAMES
-        .into_iter()
-        .filter(|name| !taken.contains(*name));
+    let old_names = names.iter().filter(|name| !names_that_stay.contains(&name.as_str()));
+    let new_names = SHORT_NAMES.into_iter().filter(|name| !taken.contains(*name));
     let pairs = old_names.zip(new_names);
     pairs.map(|(old, new)| renamed(old.clone(), new)).collect()
 }

@@ -26,13 +26,15 @@ fn made_sequential(group: Group) -> Edit {
     })
 }
 
-/// One edit for each entry (a write, a key or an uploaded line) that `is_removed` selects. The final check's only entry is never removed.
+/// One edit for each entry (a write, a key or an uploaded line) that `is_removed` selects. The final check's only entry
+/// is never removed.
 fn without_entries(sequence: &Sequence, is_removed: impl Fn(&Step, &Value) -> bool) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
         let entries = step.entries();
         let would_empty_check = position == sequence.check_position() && entries.len() <= 1;
-        // An import that a restart interrupts needs its many lines to be still running then, so its upload is left alone.
+        // An import that a restart interrupts needs its many lines to be still running then, so its upload is left
+        // alone.
         if would_empty_check || faults::feeds_interrupted_job(sequence, step) {
             continue;
         }
@@ -43,7 +45,8 @@ fn without_entries(sequence: &Sequence, is_removed: impl Fn(&Step, &Value) -> bo
     edits
 }
 
-/// Removes single writes. Concurrent writes to one item (a *race*) all stay, since with fewer writers the failure would only be rarer.
+/// Removes single writes. Concurrent writes to one item (a *race*) all stay, since with fewer writers the failure would
+/// only be rarer.
 pub fn without_writes(sequence: &Sequence) -> Vec<Edit> {
     without_entries(sequence, |step, _| !step.is_racing_write())
 }
@@ -72,20 +75,21 @@ fn as_in_csv(key: &Value) -> Value {
     cells.collect()
 }
 
-/// Removes whole steps, writes and others in the same pass, so that half of a long case can go at once. Racing writes stay, and so do the
-/// other steps that `is_removable_non_write` protects.
+/// Removes whole steps, writes and others in the same pass, so that half of a long case can go at once. Racing writes
+/// stay, and so do the other steps that `is_removable_non_write` protects.
 pub fn without_any_steps(sequence: &Sequence) -> Vec<Edit> {
     let steps = sequence.select_setup(|step| {
         let is_write = step.writes_items() && !step.is_racing_write();
-        // Steps that create a table stay. The shrinker tries many removals together, and the final check probably needs the table, so one
-        // such removal would spoil all the others.
+        // Steps that create a table stay. The shrinker tries many removals together, and the final check probably needs
+        // the table, so one such removal would spoil all the others.
         let creates_table = step.created_table().is_some();
         is_write || (is_removable_non_write(sequence, step) && !creates_table)
     });
     steps.map(|(position, _)| delete_step(position)).collect()
 }
 
-/// Removes steps that write no items. Polling steps and variable definitions are left to `tidy`, which removes them once they are unused.
+/// Removes steps that write no items. Polling steps and variable definitions are left to `tidy`, which removes them
+/// once they are unused.
 pub fn without_non_writes(sequence: &Sequence) -> Vec<Edit> {
     let steps = sequence.select_setup(|step| is_removable_non_write(sequence, step));
     steps.map(|(position, _)| delete_step(position)).collect()
@@ -93,8 +97,8 @@ pub fn without_non_writes(sequence: &Sequence) -> Vec<Edit> {
 
 /// Whether a step that writes no items may be removed by itself.
 fn is_removable_non_write(sequence: &Sequence, step: &Step) -> bool {
-    // Polling normally goes together with the call that it waits for. Polling as another account or region is unrelated to the tables of
-    // the final check, so it may be removed separately.
+    // Polling normally goes together with the call that it waits for. Polling as another account or region is unrelated
+    // to the tables of the final check, so it may be removed separately.
     let polls_as_usual_caller = step.awaits_work() && step.caller().is_none();
     let is_left_to_other_passes = step.is_wait() || step.is_let() || step.writes_items();
     // A precondition is a read by which a handwritten case verifies or awaits its setup.
@@ -108,9 +112,10 @@ fn is_removable_non_write(sequence: &Sequence, step: &Step) -> bool {
     step.is_read() || step.wants_error() || step.calls(CreateTable)
 }
 
-/// For each restored or imported table (a *copy*), from last to first, tries to do without the restore or the import. One edit creates
-/// an empty table of that name instead. Another uses the table that was created before it, which is probably its source. Both then call
-/// [`slice()`] to remove the steps on which the final check no longer depends, such as the backup.
+/// For each restored or imported table (a *copy*), from last to first, tries to do without the restore or the import.
+/// One edit creates an empty table of that name instead. Another uses the table that was created before it, which is
+/// probably its source. Both then call [`slice()`] to remove the steps on which the final check no longer depends, such
+/// as the backup.
 ///
 /// A handwritten case is left alone, because the rule that it tests may be about the restore or the import.
 pub fn without_copying(sequence: &Sequence) -> Vec<Edit> {
@@ -123,10 +128,9 @@ pub fn without_copying(sequence: &Sequence) -> Vec<Edit> {
             continue;
         };
         let mut earlier = sequence.iter().take(position).rev();
-        // The request of an import defines its table. That of a restore does not, so take the latest definition before it.
-        let definition = step
-            .definition()
-            .or_else(|| earlier.clone().find_map(Step::definition));
+        // The request of an import defines its table. That of a restore does not, so take the latest definition before
+        // it.
+        let definition = step.definition().or_else(|| earlier.clone().find_map(Step::definition));
         if let Some(definition) = definition {
             let create = creation_in_place_of(step, copy, definition.clone());
             edits.push(both(replace_step(position, create), edit(slice)));
@@ -138,7 +142,8 @@ pub fn without_copying(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
-/// A CreateTable of `table` that takes over from `step` the shrinker's notes (`marks`), and the group of steps with which it overlaps.
+/// A CreateTable of `table` that takes over from `step` the shrinker's notes (`marks`), and the group of steps with
+/// which it overlaps.
 fn creation_in_place_of(step: &Step, table: &str, mut definition: Value) -> Step {
     definition.set("TableName", table);
     let mut create = step::call(CreateTable, definition);
@@ -159,17 +164,15 @@ fn with_source_for_copy(position: usize, copy: &str, source: &str) -> Edit {
     })
 }
 
-/// Removes a branch. Some cases accept that a restore is rejected as too early, and compute from the outcome which table to read. This
-/// edit retries the restore until it is accepted, and always reads the restored table.
+/// Removes a branch. Some cases accept that a restore is rejected as too early, and compute from the outcome which
+/// table to read. This edit retries the restore until it is accepted, and always reads the restored table.
 pub fn without_branches(sequence: &Sequence) -> Vec<Edit> {
     let checked_table = json!(sequence.check().scanned_table());
     let Some(variable) = step::variables(&checked_table).pop_first() else {
         return Vec::new();
     };
     let mut edits = Vec::new();
-    for (position, restore) in
-        sequence.select(|step| step.accepts_any_response() && step.names_time())
-    {
+    for (position, restore) in sequence.select(|step| step.accepts_any_response() && step.names_time()) {
         let variable = variable.clone();
         let copy = json!(restore.created_table());
         edits.push(edit(move |sequence| {

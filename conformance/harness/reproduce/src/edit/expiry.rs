@@ -1,4 +1,5 @@
-//! Replaces the expiry of an item by its deletion, so that a failure names the time to live only if no other deletion will do.
+//! Replaces the expiry of an item by its deletion, so that a failure names the time to live only if no other deletion
+//! will do.
 
 use lookback_protocol::wire::Operation::{DeleteItem, PutItem, UpdateTimeToLive};
 use serde_json::{Value, json};
@@ -8,14 +9,14 @@ use crate::json::Json;
 use crate::sequence::Sequence;
 use crate::step::{self, Step};
 
-/// For each item with a time to live, an edit that deletes it before the longest later wait, and leaves the time to live off.
+/// For each item with a time to live, an edit that deletes it before the longest later wait, and leaves the time to
+/// live off.
 pub fn deletions(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (enabling, setting) in sequence.select_setup(|it| it.calls(UpdateTimeToLive)) {
         for (position, put) in sequence.select_setup(|it| it.calls(PutItem)) {
             let later = sequence.iter().enumerate().skip(position.max(enabling) + 1);
-            let longest =
-                later.max_by(|(_, a), (_, b)| a.wait_length_s().total_cmp(&b.wait_length_s()));
+            let longest = later.max_by(|(_, a), (_, b)| a.wait_length_s().total_cmp(&b.wait_length_s()));
             if let Some((wait, _)) = longest.filter(|(_, it)| it.is_wait())
                 && let Some(deletion) = deletion(sequence, setting.input(), put)
             {
@@ -36,9 +37,7 @@ fn deletion(sequence: &Sequence, setting: &Value, put: &Step) -> Option<Step> {
     if !put.input().is("TableName", table) || item.get(attribute).is_none() {
         return None;
     }
-    let definition = sequence
-        .definitions()
-        .find(|it| it.is("TableName", table))?;
+    let definition = sequence.definitions().find(|it| it.is("TableName", table))?;
     let names = step::key_names(definition).into_iter();
     let key = names.map(|name| Some((name, item.get(name)?.clone())));
     let input = json!({ "TableName": table, "Key": key.collect::<Option<Value>>()? });

@@ -36,9 +36,7 @@ fn tokens(text: &str) -> Vec<String> {
 
 /// The name and the text of each expression of a request.
 fn expressions(request: &Value) -> impl Iterator<Item = (&String, &str)> {
-    let fields = request
-        .fields("")
-        .filter(|(name, _)| name.ends_with("Expression"));
+    let fields = request.fields("").filter(|(name, _)| name.ends_with("Expression"));
     fields.filter_map(|(name, it)| Some((name, it.as_str()?)))
 }
 
@@ -64,8 +62,9 @@ fn is_one_of(words: &[&str], token: &str) -> bool {
     words.iter().any(|word| word.eq_ignore_ascii_case(token))
 }
 
-/// Splits a text at the separators outside parentheses. The first part has no separator, and is empty if the text begins with one. So
-/// `SET a = :a, b = :b` has three parts: an empty one, `a = :a` after `SET`, and `b = :b` after the comma.
+/// Splits a text at the separators outside parentheses. The first part has no separator, and is empty if the text
+/// begins with one. So `SET a = :a, b = :b` has three parts: an empty one, `a = :a` after `SET`, and `b = :b` after the
+/// comma.
 fn split(text: &str, separators: &[&str]) -> Vec<ExpressionPart> {
     let mut parts = vec![ExpressionPart::default()];
     let mut depth = 0;
@@ -76,10 +75,7 @@ fn split(text: &str, separators: &[&str]) -> Vec<ExpressionPart> {
             _ => {}
         }
         if depth == 0 && is_one_of(separators, &token) {
-            parts.push(ExpressionPart {
-                separator: token,
-                text: String::new(),
-            });
+            parts.push(ExpressionPart { separator: token, text: String::new() });
         } else if let Some(part) = parts.last_mut() {
             part.text += &token;
         }
@@ -87,7 +83,8 @@ fn split(text: &str, separators: &[&str]) -> Vec<ExpressionPart> {
     parts
 }
 
-/// The expression that is left without one of its parts. Without its first action, `SET a = :a, b = :b` becomes `SET b = :b`.
+/// The expression that is left without one of its parts. Without its first action, `SET a = :a, b = :b` becomes
+/// `SET b = :b`.
 fn without_part(mut parts: Vec<ExpressionPart>, index: usize) -> String {
     let removed = parts.remove(index);
     // The next part takes the place of the removed one, unless it begins a clause of its own.
@@ -97,20 +94,19 @@ fn without_part(mut parts: Vec<ExpressionPart>, index: usize) -> String {
         next.separator = removed.separator;
         next.text = format!(" {}", next.text.trim_start());
     }
-    parts
-        .into_iter()
-        .map(|it| it.separator + &it.text)
-        .collect()
+    parts.into_iter().map(|it| it.separator + &it.text).collect()
 }
 
-/// The shorter variants of an expression: with one action or term removed, without its negation, or without its outer parentheses.
+/// The shorter variants of an expression: with one action or term removed, without its negation, or without its outer
+/// parentheses.
 fn shorter_texts(text: &str) -> Vec<String> {
     let parts = split(text, &SEPARATORS);
     let mut candidates = Vec::new();
     for index in 0..parts.len() {
         candidates.push(without_part(parts.clone(), index));
     }
-    // Keep only what follows the last NOT. Without a NOT that is the whole text, which is dropped below, since it is not shorter.
+    // Keep only what follows the last NOT. Without a NOT that is the whole text, which is dropped below, since it is
+    // not shorter.
     if let Some(negated) = split(text, &["NOT"]).pop() {
         candidates.push(negated.text);
     }
@@ -118,13 +114,11 @@ fn shorter_texts(text: &str) -> Vec<String> {
         candidates.push(inner.to_owned());
     }
     let trimmed = candidates.iter().map(|it| it.trim().to_owned());
-    trimmed
-        .filter(|it| !it.is_empty() && it.len() < text.len())
-        .collect()
+    trimmed.filter(|it| !it.is_empty() && it.len() < text.len()).collect()
 }
 
-/// The edit that replaces an expression by `text`, and drops the placeholders that become unused. `position` is that of the step, and
-/// `pointer` leads to the expression within its request.
+/// The edit that replaces an expression by `text`, and drops the placeholders that become unused. `position` is that of
+/// the step, and `pointer` leads to the expression within its request.
 fn with_text(position: usize, pointer: String, text: String) -> Edit {
     edit_step(position, move |step| {
         if let Some(expression) = step.input_mut(&pointer) {
@@ -154,7 +148,8 @@ fn has_only_letters(name: &str) -> bool {
     name.chars().all(|letter| letter.is_ascii_alphabetic())
 }
 
-/// Writes the names of attributes into their expressions, in place of placeholders such as `#a`, if the names have only letters.
+/// Writes the names of attributes into their expressions, in place of placeholders such as `#a`, if the names have only
+/// letters.
 pub fn without_name_placeholders(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, step) in sequence.iter().enumerate() {
@@ -199,10 +194,7 @@ pub fn rename(step: &mut Step, old: &str, new: &str) {
             && let Value::String(text) = value
         {
             let words = tokens(text);
-            *text = words
-                .iter()
-                .map(|word| if word == old { new } else { word })
-                .collect();
+            *text = words.iter().map(|word| if word == old { new } else { word }).collect();
         }
     }
 }

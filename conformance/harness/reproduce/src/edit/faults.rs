@@ -1,5 +1,6 @@
-//! Shrinking passes that remove injected faults or make them milder, so that a test has only the faults that its failure needs. They are
-//! listed in `edit::PASSES`. A *fault* is an injected failure, such as a lost response or a restart.
+//! Shrinking passes that remove injected faults or make them milder, so that a test has only the faults that its
+//! failure needs. They are listed in `edit::PASSES`. A *fault* is an injected failure, such as a lost response or a
+//! restart.
 
 use lookback_cases::case::fault::Fault;
 
@@ -62,8 +63,8 @@ fn remove_load(step: &mut Step) {
     }
 }
 
-/// Whether a step uploads the source of an import that a restart interrupts. Its lines are not removed one by one: with barely enough of
-/// them, the import would sometimes finish before the restart, and the test would be flaky.
+/// Whether a step uploads the source of an import that a restart interrupts. Its lines are not removed one by one: with
+/// barely enough of them, the import would sometimes finish before the restart, and the test would be flaky.
 pub fn feeds_interrupted_job(sequence: &Sequence, step: &Step) -> bool {
     let is_long_upload = step.is_upload() && step.sent().len() >= BUSY_LINES;
     is_long_upload && sequence.any(is_interrupted_import)
@@ -75,8 +76,8 @@ fn is_interrupted_import(step: &Step) -> bool {
     is_import && restarts_service
 }
 
-/// Offers two cuts of the source of an interrupted import: to one line, in case the failure does not need the import to be still running at
-/// the restart, and to [`BUSY_LINES`], in case it does.
+/// Offers two cuts of the source of an interrupted import: to one line, in case the failure does not need the import to
+/// be still running at the restart, and to [`BUSY_LINES`], in case it does.
 pub fn shorter_jobs(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, _) in sequence.select(|step| feeds_interrupted_job(sequence, step)) {

@@ -1,8 +1,9 @@
-//! Guesses which small part of a failing sequence reproduces the failure. `shrink::first` tries these guesses before the shrinking
-//! passes, because a right one saves most of the runs.
+//! Guesses which small part of a failing sequence reproduces the failure. `shrink::first` tries these guesses before
+//! the shrinking passes, because a right one saves most of the runs.
 //!
-//! For example, a restored table lacks one of 200 items. The first guess writes only that item (the [subject](crate::subject::TrackedItem))
-//! and one *companion*: an item that the service returned correctly, and that is kept for comparison.
+//! For example, a restored table lacks one of 200 items. The first guess writes only that item (the
+//! [subject](crate::subject::TrackedItem)) and one *companion*: an item that the service returned correctly, and that
+//! is kept for comparison.
 
 use serde_json::Value;
 
@@ -17,8 +18,8 @@ const SEVERAL_COMPANIONS: usize = 8;
 /// Two guesses keep all keys, and instead drop the writes that exceed one of these sizes.
 const WRITE_BYTES_MAX: [usize; 2] = [1024, 32 * 1024];
 
-/// The guesses, roughly from smallest to largest. All but one start from the *slice*: the steps on which the failing last step depends. A
-/// guess that cannot be built is left out.
+/// The guesses, roughly from smallest to largest. All but one start from the *slice*: the steps on which the failing
+/// last step depends. A guess that cannot be built is left out.
 pub fn guesses(sequence: &Sequence, failure: &TrackedFailure) -> Vec<Sequence> {
     let sliced = applied(sequence, &slice::sliced(sequence));
     // Reduces `base` to the writes of the wrong item, and of up to `companion_count` companions.
@@ -55,8 +56,8 @@ fn with_only_keys(sequence: &Sequence, keys: &[Value]) -> Option<Sequence> {
     applied(&plain, &calls::without_other_keys(&plain, keys))
 }
 
-/// The key that the last step asks for, or that of the first item which it expects. The names of the key attributes are taken from the
-/// first table of the sequence.
+/// The key that the last step asks for, or that of the first item which it expects. The names of the key attributes are
+/// taken from the first table of the sequence.
 fn first_key(sequence: &Sequence) -> Option<Value> {
     let check = sequence.check();
     let lists = check.lists();

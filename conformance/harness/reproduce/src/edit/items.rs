@@ -1,7 +1,8 @@
-//! Finds the items and keys in a sequence's steps, so that a shrinking pass can change them in requests and assertions alike.
+//! Finds the items and keys in a sequence's steps, so that a shrinking pass can change them in requests and assertions
+//! alike.
 //!
-//! For example, a pass that renames an attribute has to rename it in each PutItem and in the items that the last step expects. It gives
-//! [`visit_items`] a function that changes one item.
+//! For example, a pass that renames an attribute has to rename it in each PutItem and in the items that the last step
+//! expects. It gives [`visit_items`] a function that changes one item.
 
 use serde_json::{Map, Value};
 
@@ -25,7 +26,8 @@ pub fn visit_objects_in(value: &mut Value, field_names: &[&str], visit: &mut dyn
         }
         Value::Object(fields) => {
             for (name, inner) in fields {
-                // A response pattern wraps the item in `{"$item": ...}`, so descend into it instead of visiting the wrapper.
+                // A response pattern wraps the item in `{"$item": ...}`, so descend into it instead of visiting the
+                // wrapper.
                 let holds_objects = field_names.contains(&name.as_str()) && !inner.has("$item");
                 match inner {
                     Value::Object(item) if holds_objects => visit(item),
@@ -47,8 +49,8 @@ fn visit_each(items: &mut [Value], visit: &mut dyn FnMut(&mut Item)) {
 /// Visits every item and key that a sequence sends or expects.
 pub fn visit_items(sequence: &mut Sequence, visit: &mut dyn FnMut(&mut Item)) {
     for step in &mut sequence.steps {
-        // The step's lists of expected items (`are`, `contain` and `lack`) are taken out and visited directly. Otherwise the search by
-        // field name would mistake an attribute called `Item` for a field of a request.
+        // The step's lists of expected items (`are`, `contain` and `lack`) are taken out and visited directly.
+        // Otherwise the search by field name would mistake an attribute called `Item` for a field of a request.
         let mut lists = step.take_lists();
         // Everything else in the step has its items in fields with known names.
         for part in step.json_values_mut() {
@@ -59,7 +61,8 @@ pub fn visit_items(sequence: &mut Sequence, visit: &mut dyn FnMut(&mut Item)) {
         }
         step.set_lists(lists);
     }
-    // The *subject* is the wrong item that the shrunk case must still show. It has to follow each change of a key or a name.
+    // The *subject* is the wrong item that the shrunk case must still show. It has to follow each change of a key or a
+    // name.
     if let Some(subject) = &mut sequence.subject {
         visit(&mut subject.key);
         if let Some(attribute) = &mut subject.attribute {

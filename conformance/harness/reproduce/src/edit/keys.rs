@@ -1,7 +1,9 @@
-//! A shrinking pass that simplifies a table's primary key while distinct items keep distinct keys. It is listed in `edit::PASSES`.
+//! A shrinking pass that simplifies a table's primary key while distinct items keep distinct keys. It is listed in
+//! `edit::PASSES`.
 //!
-//! For example, two items have the composite keys (`x`, 1) and (`x`, 2). One edit gives them the single keys `a` and `b`. Another keeps
-//! only the sort key, which tells them apart alone. No edit keeps only the partition key, which would merge them.
+//! For example, two items have the composite keys (`x`, 1) and (`x`, 2). One edit gives them the single keys `a` and
+//! `b`. Another keeps only the sort key, which tells them apart alone. No edit keeps only the partition key, which
+//! would merge them.
 
 use std::collections::BTreeSet;
 
@@ -23,12 +25,13 @@ struct NewKey {
     old_names: Vec<String>,
     /// The attribute that is the new key. It is one of `old_names`.
     name: String,
-    /// The old keys that become the strings `a`, `b` and so on, in this order. `None` if the attribute keeps its values.
+    /// The old keys that become the strings `a`, `b` and so on, in this order. `None` if the attribute keeps its
+    /// values.
     lettered_keys: Option<Vec<KeyValues>>,
 }
 
-/// The edits for each table. The first gives it a single string key with the values `a`, `b` and so on. If its key has two attributes,
-/// there is a further edit for each of them that alone tells all items apart.
+/// The edits for each table. The first gives it a single string key with the values `a`, `b` and so on. If its key has
+/// two attributes, there is a further edit for each of them that alone tells all items apart.
 pub fn simpler_keys(sequence: &Sequence) -> Vec<Edit> {
     let items = Vec::from_iter(sequence.iter().flat_map(sent_items));
     let mut edits = Vec::new();
@@ -77,21 +80,13 @@ fn count_of_distinct_keys(names: &[String], items: &[Item]) -> usize {
     BTreeSet::from_iter(keys).len()
 }
 
-/// The edit that reduces the key with the attributes `names` to the attribute `kept`, in every item and in every table with that key.
-/// `kept` is `None` if the definition has no key schema at all, and the edit then changes nothing.
-fn with_one_key(
-    names: &[String],
-    kept: Option<&String>,
-    lettered_keys: Option<Vec<KeyValues>>,
-) -> Edit {
+/// The edit that reduces the key with the attributes `names` to the attribute `kept`, in every item and in every table
+/// with that key. `kept` is `None` if the definition has no key schema at all, and the edit then changes nothing.
+fn with_one_key(names: &[String], kept: Option<&String>, lettered_keys: Option<Vec<KeyValues>>) -> Edit {
     let Some(name) = kept.cloned() else {
         return edit(|_| {});
     };
-    let new_key = NewKey {
-        old_names: names.to_vec(),
-        name,
-        lettered_keys,
-    };
+    let new_key = NewKey { old_names: names.to_vec(), name, lettered_keys };
     edit(move |sequence| {
         visit_items(sequence, &mut |item| new_key.change_item(item));
         for definition in sequence.iter_mut().filter_map(Step::definition_mut) {

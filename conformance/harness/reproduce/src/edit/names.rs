@@ -1,8 +1,10 @@
-//! The last shrinking pass of `edit::PASSES`. It names tables and variables by their roles, so that two failures with the same calls
-//! produce the same test. For example, the first two tables that are restored get names that end in `restored` and `restored2`.
+//! The last shrinking pass of `edit::PASSES`. It names tables and variables by their roles, so that two failures with
+//! the same calls produce the same test. For example, the first two tables that are restored get names that end in
+//! `restored` and `restored2`.
 //!
-//! `${case}` in a name stands for the prefix that a running case gives to its resources. A *handwritten case* was written to
-//! test one rule of DynamoDB. It keeps the names of its objects and indexes, because the rule may depend on them.
+//! `${case}` in a name stands for the prefix that a running case gives to its resources. A *handwritten case* was
+//! written to test one rule of DynamoDB. It keeps the names of its objects and indexes, because the rule may depend on
+//! them.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +17,8 @@ use crate::pytest::snake_case;
 use crate::sequence::Sequence;
 use crate::step::{self, Action, Step, TABLE_PREFIX};
 
-/// If a sequence has more different values than this in one of the [`LABELS`], they are not renamed, because their original names may help
-/// the reader to tell them apart.
+/// If a sequence has more different values than this in one of the [`LABELS`], they are not renamed, because their
+/// original names may help the reader to tell them apart.
 const RENAMED_LABELS_MAX: usize = 2;
 
 /// The fields of a request whose values are freely chosen names, each with the role after which those are named.
@@ -42,7 +44,8 @@ pub fn named_by_role(_: &Sequence) -> Vec<Edit> {
     ]
 }
 
-/// Takes pairs of a name and a role, and maps each name to its first role. Further names with the same role are numbered: `table`, `table2`.
+/// Takes pairs of a name and a role, and maps each name to its first role. Further names with the same role are
+/// numbered: `table`, `table2`.
 fn numbered(roles: impl IntoIterator<Item = (String, String)>) -> NewNames {
     let mut new_names = NewNames::new();
     let mut counts = BTreeMap::<String, u32>::new();
@@ -64,8 +67,8 @@ fn numbered(roles: impl IntoIterator<Item = (String, String)>) -> NewNames {
 /// Renames tables in all texts of a step, also within ARNs and statements.
 pub fn rename_tables_of(step: &mut Step, new_names: &NewNames) {
     step.map_strings(&|text| {
-        // The name of every table begins with `TABLE_PREFIX`. So after a split at that prefix, each part but the first consists of the
-        // remainder of a table's name and then the text that follows the name.
+        // The name of every table begins with `TABLE_PREFIX`. So after a split at that prefix, each part but the first
+        // consists of the remainder of a table's name and then the text that follows the name.
         let mut parts = text.split(TABLE_PREFIX);
         let mut renamed = parts.next().unwrap_or_default().to_owned();
         for (name, rest) in parts.map(step::split_name) {
@@ -130,9 +133,7 @@ fn rename_objects(sequence: &mut Sequence) {
 
 /// Renames the global index to `index`, if there is exactly one.
 fn rename_index(sequence: &mut Sequence) {
-    let indexes = sequence
-        .definitions()
-        .flat_map(|it| it.list("GlobalSecondaryIndexes"));
+    let indexes = sequence.definitions().flat_map(|it| it.list("GlobalSecondaryIndexes"));
     let names = Vec::from_iter(indexes.filter_map(|it| Some(it.text("IndexName")?.to_owned())));
     if let [name] = &names[..]
         && !sequence.is_handwritten
@@ -181,7 +182,8 @@ fn rename_variables(sequence: &mut Sequence) {
         if let Action::Let(definitions) = &mut step.action {
             rename_keys(&mut definitions.values, &new_names);
         }
-        // A write that races with others names the variable in which a later read stores the value that has won the race.
+        // A write that races with others names the variable in which a later read stores the value that has won the
+        // race.
         if let Some(winner) = &mut step.marks.winner
             && let Some(new_name) = new_names.get(winner)
         {

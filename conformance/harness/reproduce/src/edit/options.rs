@@ -1,5 +1,5 @@
-//! A shrinking pass that removes the optional parts of requests and assertions, such as a `Limit` or a `ConditionExpression`. It is listed
-//! in `edit::PASSES`.
+//! A shrinking pass that removes the optional parts of requests and assertions, such as a `Limit` or a
+//! `ConditionExpression`. It is listed in `edit::PASSES`.
 
 use lookback_protocol::wire::Operation::Query;
 use serde_json::{Value, json};
@@ -10,8 +10,8 @@ use crate::json::{Json, child};
 use crate::sequence::Sequence;
 use crate::step::{self, Action, ItemLists, Step};
 
-/// The optional request fields that can be removed without making the correct response unspecified. Their order is that of the edits,
-/// so sorting them would change what a case shrinks to.
+/// The optional request fields that can be removed without making the correct response unspecified. Their order is that
+/// of the edits, so sorting them would change what a case shrinks to.
 const OPTIONS: [&str; 37] = [
     "AttributesToGet",
     "ClientRequestToken",
@@ -54,12 +54,9 @@ const OPTIONS: [&str; 37] = [
 /// The legacy fields that have an entry for each attribute.
 const LEGACY_MAPS: [&str; 4] = ["AttributeUpdates", "Expected", "QueryFilter", "ScanFilter"];
 /// Each field that may have the ARN of a table, and the field that takes the table's name instead.
-const TABLE_FIELDS: [(&str, &str); 2] = [
-    ("TableName", "TableName"),
-    ("SourceTableArn", "SourceTableName"),
-];
-/// A Query is assumed to need only one page if the sequence has at most this many *entries*: single writes, lines of uploads, and elements
-/// of batches or transactions.
+const TABLE_FIELDS: [(&str, &str); 2] = [("TableName", "TableName"), ("SourceTableArn", "SourceTableName")];
+/// A Query is assumed to need only one page if the sequence has at most this many *entries*: single writes, lines of
+/// uploads, and elements of batches or transactions.
 const ONE_PAGE_WRITES_MAX: usize = 2;
 
 /// One edit for each optional part of each step.
@@ -82,8 +79,8 @@ pub fn without_options(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
-/// Edits that make the source file of an import ordinary: it ends with a line feed, its JSON is not restricted to ASCII, and it is not
-/// compressed.
+/// Edits that make the source file of an import ordinary: it ends with a line feed, its JSON is not restricted to
+/// ASCII, and it is not compressed.
 fn with_default_encoding(position: usize, step: &Step) -> Vec<Edit> {
     let mut edits = Vec::new();
     let lacks_final_line_feed = step.marks.has_open_end;
@@ -137,10 +134,7 @@ fn without_partial_items(position: usize, step: &Step) -> Vec<Edit> {
     edits
 }
 
-fn edit_lists(
-    position: usize,
-    change: impl Fn(&mut ItemLists<Vec<Value>>) + Send + Sync + 'static,
-) -> Edit {
+fn edit_lists(position: usize, change: impl Fn(&mut ItemLists<Vec<Value>>) + Send + Sync + 'static) -> Edit {
     edit_step(position, move |step| {
         let mut lists = step.take_lists();
         change(&mut lists);
@@ -171,12 +165,11 @@ fn option_pointers(step: &Step) -> Vec<String> {
 }
 
 fn without_option(position: usize, step: &Step, pointer: &str) -> Edit {
-    // A step may test whether the service supports an option, by expecting it back in a description such as `TableDescription`. Such a step
-    // has an *excuse*: a reason why another response makes the case inconclusive instead of failed. Without the option, that expectation
-    // cannot hold, so it is removed too.
+    // A step may test whether the service supports an option, by expecting it back in a description such as
+    // `TableDescription`. Such a step has an *excuse*: a reason why another response makes the case inconclusive
+    // instead of failed. Without the option, that expectation cannot hold, so it is removed too.
     let mut descriptions = step.expected_body().fields("");
-    let asks_for_echo =
-        step.excuse().is_some() && descriptions.any(|(_, description)| description.has(pointer));
+    let asks_for_echo = step.excuse().is_some() && descriptions.any(|(_, description)| description.has(pointer));
     let clean_up = edit_step(position, move |step| {
         expressions::prune_placeholders(step);
         if asks_for_echo {
@@ -200,8 +193,9 @@ fn remove_billing_override(step: &mut Step) {
     step.unset("ProvisionedThroughputOverride");
 }
 
-/// Whether the failing last step lists all items that it expects, and nothing is written after the first `let` step, which is taken to be
-/// the one that saves the time for `ExportTime`. An export of the present state then has the same items.
+/// Whether the failing last step lists all items that it expects, and nothing is written after the first `let` step,
+/// which is taken to be the one that saves the time for `ExportTime`. An export of the present state then has the same
+/// items.
 fn expects_present_items(sequence: &Sequence) -> bool {
     let mut since_instant = sequence.iter().skip_while(|step| !step.is_let());
     sequence.check().lists().are.is_some() && !since_instant.any(|step| step.writes_items())

@@ -1,8 +1,8 @@
-//! A shrinking pass for failures that need many items or much data. It replaces different items by numbered copies of one, which the
-//! generated test can write in a loop. It is listed in `edit::PASSES`.
+//! A shrinking pass for failures that need many items or much data. It replaces different items by numbered copies of
+//! one, which the generated test can write in a loop. It is listed in `edit::PASSES`.
 //!
-//! For example, a Scan loses items after its first page. The 300 random items of the case become 300 items with the keys `00000000` to
-//! `00000299`, and with one long string each.
+//! For example, a Scan loses items after its first page. The 300 random items of the case become 300 items with the
+//! keys `00000000` to `00000299`, and with one long string each.
 
 use std::ops::Range;
 
@@ -41,9 +41,9 @@ enum Preserved {
 pub fn numbered_copies(sequence: &Sequence) -> Vec<Edit> {
     // A step with a group is sent concurrently with others, and is left alone.
     let is_write = |step: &Step| step.writes_items() && step.group().is_none();
-    let runs = sequence.setup().chunk_by(|one, next| {
-        is_write(one) && is_write(next) && step::tables(one) == step::tables(next)
-    });
+    let runs = sequence
+        .setup()
+        .chunk_by(|one, next| is_write(one) && is_write(next) && step::tables(one) == step::tables(next));
     let mut edits = Vec::new();
     let mut start = 0;
     for run in runs {
@@ -54,20 +54,15 @@ pub fn numbered_copies(sequence: &Sequence) -> Vec<Edit> {
         if items.len() < MANY_ITEMS || is_one_loop(&items) {
             continue;
         }
-        for preserved in [
-            Preserved::Count,
-            Preserved::Size,
-            Preserved::Content,
-            Preserved::Versions,
-        ] {
+        for preserved in [Preserved::Count, Preserved::Size, Preserved::Content, Preserved::Versions] {
             edits.push(with_copies(positions.clone(), items.clone(), preserved));
         }
     }
     edits
 }
 
-/// The edit that replaces the steps at `positions`, which write `items`, by writes of copies. It changes nothing if there can be no such
-/// copies.
+/// The edit that replaces the steps at `positions`, which write `items`, by writes of copies. It changes nothing if
+/// there can be no such copies.
 fn with_copies(positions: Range<usize>, items: Vec<Value>, preserved: Preserved) -> Edit {
     edit(move |sequence| {
         if let Some(copies) = copies(sequence, &items, preserved)
@@ -75,21 +70,22 @@ fn with_copies(positions: Range<usize>, items: Vec<Value>, preserved: Preserved)
             && let Some(steps) = writes(first, &copies, preserved)
         {
             sequence.steps.splice(positions.clone(), steps);
-            // The `subject` is the wrong item of the original failure, which each candidate must get wrong too. That item is now gone.
+            // The `subject` is the wrong item of the original failure, which each candidate must get wrong too. That
+            // item is now gone.
             sequence.subject = None;
         }
     })
 }
 
-/// The length of an item's JSON once templates such as `${repeat:x:1000}` are expanded. It is 0 if the item has a variable whose value is
-/// known only at run time.
+/// The length of an item's JSON once templates such as `${repeat:x:1000}` are expanded. It is 0 if the item has a
+/// variable whose value is known only at run time.
 fn expanded_size(item: &Value) -> usize {
     let expanded = Bindings::new().value(item);
     expanded.map_or(0, |it| it.to_string().len())
 }
 
-/// As many items as before, all made from the largest. They differ only in one attribute, the *counter*. `None` if no table of the
-/// sequence has a key that fits that item.
+/// As many items as before, all made from the largest. They differ only in one attribute, the *counter*. `None` if no
+/// table of the sequence has a key that fits that item.
 fn copies(sequence: &Sequence, items: &[Value], preserved: Preserved) -> Option<Vec<Value>> {
     let mut prototype = items.iter().max_by_key(|item| expanded_size(item))?.clone();
     let key_names = key_names_of(sequence, &prototype)?;
@@ -162,9 +158,7 @@ fn writes(original: &Step, items: &[Value], preserved: Preserved) -> Option<Vec<
 }
 
 fn batch_of_puts(table: &str, items: &[Value]) -> Step {
-    let puts = items
-        .iter()
-        .map(|it| json!({ "PutRequest": { "Item": it } }));
+    let puts = items.iter().map(|it| json!({ "PutRequest": { "Item": it } }));
     let input = json!({ "RequestItems": { table: Value::from_iter(puts) } });
     step::call(BatchWriteItem, input)
 }

@@ -1,8 +1,7 @@
-//! Shrinking passes that replace requests by simpler ones, such as a batch by single writes. Used by `edit::PASSES` and `guesses`.
+//! Shrinking passes that replace requests by simpler ones, such as a batch by single writes. Used by `edit::PASSES` and
+//! `guesses`.
 
-use lookback_protocol::wire::Operation::{
-    BatchWriteItem, ImportTable, PutItem, TransactWriteItems, UpdateItem,
-};
+use lookback_protocol::wire::Operation::{BatchWriteItem, ImportTable, PutItem, TransactWriteItems, UpdateItem};
 use serde_json::{Value, json};
 
 use super::{Edit, as_transaction, both, edit, remove_part, replace_step};
@@ -14,7 +13,8 @@ use crate::step::{Action, RequestEntry, Step};
 /// A batch or a transaction with up to so many writes is taken apart.
 const SINGLE_WRITES_MAX: usize = 3;
 
-/// The JSON pointers to the requests nested in a step's transaction or batch, followed by the empty pointer for the step's own input.
+/// The JSON pointers to the requests nested in a step's transaction or batch, followed by the empty pointer for the
+/// step's own input.
 pub fn request_pointers(step: &Step) -> Vec<String> {
     let mut pointers = Vec::new();
     for (index, action) in step.input().list("TransactItems").iter().enumerate() {
@@ -29,8 +29,8 @@ pub fn request_pointers(step: &Step) -> Vec<String> {
     pointers
 }
 
-/// Decodes the source files of imports into items, so that the passes on items apply to them. `InputFormatOptions` is removed, because
-/// CSV is encoded again with commas and a header line.
+/// Decodes the source files of imports into items, so that the passes on items apply to them. `InputFormatOptions` is
+/// removed, because CSV is encoded again with commas and a header line.
 pub fn decoded_sources(sequence: &Sequence) -> Vec<Edit> {
     // A handwritten case keeps its files as written, because the rule that it tests may be about their exact text or
     // their format options.
@@ -59,8 +59,8 @@ fn imports_object_of(step: &Step, put: &Step) -> bool {
     step.calls(ImportTable) && upload.put.starts_with(prefix.unwrap_or_default())
 }
 
-/// A copy of the step with another request. Its assertions were about the response to the old request, so they are dropped, and the new
-/// request only has to succeed. A step that expects an error still does.
+/// A copy of the step with another request. Its assertions were about the response to the old request, so they are
+/// dropped, and the new request only has to succeed. A step that expects an error still does.
 fn with_request(step: &Step, operation: &str, input: Value) -> Step {
     let mut step = step.clone();
     if !step.wants_error() {
@@ -120,23 +120,20 @@ fn single_write(step: &Step, entry: &RequestEntry<'_>) -> Option<Step> {
     Some(with_request(step, &operation, input))
 }
 
-/// Replaces an UpdateItem by a PutItem of its key. The item gets an attribute such as `"version": {"S": "version 2"}`, with the position of
-/// the step, so that a read still shows which write it has seen.
+/// Replaces an UpdateItem by a PutItem of its key. The item gets an attribute such as `"version": {"S": "version 2"}`,
+/// with the position of the step, so that a read still shows which write it has seen.
 pub fn puts_for_updates(sequence: &Sequence) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (position, update) in sequence.select_setup(|step| step.calls(UpdateItem)) {
-        // This is one of several concurrent writes to the same item. A later read tells by their values which was applied last, so the
-        // values must stay.
+        // This is one of several concurrent writes to the same item. A later read tells by their values which was
+        // applied last, so the values must stay.
         if update.is_racing_write() {
             continue;
         }
         let mut item = update.input().at("Key").clone();
         item.set("version", json!({ "S": format!("version {position}") }));
         let input = json!({ "TableName": update.input().at("TableName"), "Item": item });
-        edits.push(replace_step(
-            position,
-            with_request(update, PutItem.name(), input),
-        ));
+        edits.push(replace_step(position, with_request(update, PutItem.name(), input)));
     }
     edits
 }

@@ -1,8 +1,8 @@
 //! A shrinking pass that keeps only the steps on which the final check depends.
 //!
-//! It walks backwards from the final check, and tracks the tables and variables that later steps need. For example, the final check scans a
-//! restored table, and so needs its restore. That needs the backup's ARN, and so the backup, which needs the source table and the writes to
-//! it. Writes to other tables are removed.
+//! It walks backwards from the final check, and tracks the tables and variables that later steps need. For example, the
+//! final check scans a restored table, and so needs its restore. That needs the backup's ARN, and so the backup, which
+//! needs the source table and the writes to it. Writes to other tables are removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,9 +23,9 @@ pub fn sliced(_: &Sequence) -> Vec<Edit> {
 /// Removes the steps on which the final check does not depend.
 pub fn slice(sequence: &mut Sequence) {
     let tables_by_arn = tables_by_arn(sequence);
-    // When several writes race, a later read stores the value of the one that has won in a variable. These are the names of such variables.
-    let winner_variables =
-        BTreeSet::from_iter(sequence.iter().filter_map(|it| it.marks.winner.clone()));
+    // When several writes race, a later read stores the value of the one that has won in a variable. These are the
+    // names of such variables.
+    let winner_variables = BTreeSet::from_iter(sequence.iter().filter_map(|it| it.marks.winner.clone()));
     let mut needed = used_names(sequence.check(), &tables_by_arn);
     let mut removed = BTreeSet::new();
     for (position, step) in sequence.setup().iter().enumerate().rev() {
@@ -39,12 +39,10 @@ pub fn slice(sequence: &mut Sequence) {
             needed.extend(used);
             continue;
         }
-        // The final check uses nothing from this step, but may still rely on it to let time pass, or to find out what to expect. Such a step
-        // stays, without making what it uses needed. Other passes try to remove it.
+        // The final check uses nothing from this step, but may still rely on it to let time pass, or to find out what
+        // to expect. Such a step stays, without making what it uses needed. Other passes try to remove it.
         let affects_timing = step.is_wait() || step.is_restart() || step.awaits_work();
-        let finds_winner_of_race = step
-            .defined_variables()
-            .any(|name| winner_variables.contains(name));
+        let finds_winner_of_race = step.defined_variables().any(|name| winner_variables.contains(name));
         let stays = affects_timing || finds_winner_of_race || is_precondition(sequence, step);
         if !stays {
             removed.insert(position);
@@ -77,8 +75,9 @@ fn used_names(step: &Step, tables_by_arn: &BTreeMap<String, Names>) -> Names {
     names
 }
 
-/// Whether the final check could see an effect of `step` on the tables that `step` names. A backup or an export does not change its table, so
-/// it counts only if the final check is a listing, such as ListBackups. If a later step uses its ARN, [`slice()`] keeps it for that reason.
+/// Whether the final check could see an effect of `step` on the tables that `step` names. A backup or an export does
+/// not change its table, so it counts only if the final check is a listing, such as ListBackups. If a later step uses
+/// its ARN, [`slice()`] keeps it for that reason.
 fn is_visible_change(step: &Step, check: &Step) -> bool {
     if step.calls_any(&[CreateBackup, ExportTableToPointInTime]) {
         return check.access() == Some(Access::Listing);
@@ -87,8 +86,9 @@ fn is_visible_change(step: &Step, check: &Step) -> bool {
     !step.is_read() && !only_computes_variables
 }
 
-/// Whether a step is a change that the author of a [handwritten case](Sequence::is_handwritten) may have meant to test. For
-/// example, a case deletes a table to show that its backup survives. The deletion stays even if the failure does not need it.
+/// Whether a step is a change that the author of a [handwritten case](Sequence::is_handwritten) may have meant to test.
+/// For example, a case deletes a table to show that its backup survives. The deletion stays even if the failure does
+/// not need it.
 fn is_intended_change(sequence: &Sequence, step: &Step) -> bool {
     let is_successful_change = step.is_change() && !step.wants_error();
     let only_provides_data = step.calls(CreateTable) || step.writes_items();
@@ -98,7 +98,8 @@ fn is_intended_change(sequence: &Sequence, step: &Step) -> bool {
 /// Whether a step is a read by which a [handwritten case](Sequence::is_handwritten) verifies or awaits its setup.
 pub fn is_precondition(sequence: &Sequence, step: &Step) -> bool {
     let only_reads = step.is_read() && !step.binds();
-    // A step with an excuse verifies an assumption: an unexpected response makes the case inconclusive instead of failed.
+    // A step with an excuse verifies an assumption: an unexpected response makes the case inconclusive instead of
+    // failed.
     let verifies_or_awaits = step.excuse().is_some() || step.polls();
     sequence.is_handwritten && only_reads && verifies_or_awaits
 }

@@ -1,7 +1,8 @@
-//! Simplifies PartiQL statements for the shrinker, and translates them into transactions for the reference model, which lacks PartiQL.
+//! Simplifies PartiQL statements for the shrinker, and translates them into transactions for the reference model, which
+//! lacks PartiQL.
 //!
-//! [`shorter`] is a shrinking pass. [`as_transaction`] is called by `oracle::model` and by `edit::requests`. Neither parses PartiQL in
-//! general: they know only the forms that Lookback's own generators write.
+//! [`shorter`] is a shrinking pass. [`as_transaction`] is called by `oracle::model` and by `edit::requests`. Neither
+//! parses PartiQL in general: they know only the forms that Lookback's own generators write.
 
 use serde_json::{Value, json};
 
@@ -46,8 +47,8 @@ impl<'a> Insert<'a> {
     }
 }
 
-/// The input of a TransactWriteItems that has the same effect as the PartiQL request `input`. `None` if its statements are not of a known
-/// form.
+/// The input of a TransactWriteItems that has the same effect as the PartiQL request `input`. `None` if its statements
+/// are not of a known form.
 pub fn as_transaction(input: &Value) -> Option<Value> {
     let Some(Insert { table, attributes }) = Insert::parse(input) else {
         // The generator of traffic writes all other statements, and knows their effect.
@@ -69,9 +70,7 @@ pub fn shorter(sequence: &Sequence) -> Vec<Edit> {
             let mut without_attribute = insert.clone();
             without_attribute.attributes.remove(index);
             let mut with_simplest_value = without_attribute.clone();
-            with_simplest_value
-                .attributes
-                .insert(index, (*name, &simplest_value));
+            with_simplest_value.attributes.insert(index, (*name, &simplest_value));
 
             for shorter in [without_attribute, with_simplest_value] {
                 let mut edited = step.clone();

@@ -58,8 +58,8 @@ pub fn without_indexes(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
-/// Switches tables to on-demand billing, reduces key schemas to one attribute, simplifies projections, and removes unused attribute
-/// definitions.
+/// Switches tables to on-demand billing, reduces key schemas to one attribute, simplifies projections, and removes
+/// unused attribute definitions.
 pub fn simpler_definitions(sequence: &Sequence) -> Vec<Edit> {
     // A case that was written by hand keeps its definitions, because the rule that it tests may depend on them.
     if sequence.is_handwritten {
@@ -75,8 +75,9 @@ pub fn simpler_definitions(sequence: &Sequence) -> Vec<Edit> {
     edits
 }
 
-/// The edits for the table that a step defines. For each key attribute of the table or of an index, one makes it the only key. For each
-/// index, one projects all attributes, and another only the keys if the index lists further attributes.
+/// The edits for the table that a step defines. For each key attribute of the table or of an index, one makes it the
+/// only key. For each index, one projects all attributes, and another only the keys if the index lists further
+/// attributes.
 fn simpler_keys_and_projections(position: usize, step: &Step) -> Vec<Edit> {
     let Some(table) = step.definition_pointer() else {
         return Vec::new();
@@ -130,8 +131,9 @@ fn without_unused_attributes(position: usize, step: &Step) -> Vec<Edit> {
     edits
 }
 
-/// An [`Edit`] that switches all tables to on-demand billing. It is a single edit for all steps, because an on-demand table rejects any
-/// throughput that is left on an index or in an UpdateTable. The position of an UpdateTable with nothing left to do is added to `removed`.
+/// An [`Edit`] that switches all tables to on-demand billing. It is a single edit for all steps, because an on-demand
+/// table rejects any throughput that is left on an index or in an UpdateTable. The position of an UpdateTable with
+/// nothing left to do is added to `removed`.
 fn make_all_on_demand(sequence: &mut Sequence, removed: &mut BTreeSet<usize>) {
     for (position, step) in sequence.iter_mut().enumerate() {
         if let Some(table) = step.definition_mut() {

@@ -1,11 +1,12 @@
-//! Replaces references to generated data by the data itself, so that the shrinker can edit single requests and items. It is a part of the
-//! module `literal`, whose `Speller` collects the resulting steps in `self.steps`.
+//! Replaces references to generated data by the data itself, so that the shrinker can edit single requests and items.
+//! It is a part of the module `literal`, whose `Speller` collects the resulting steps in `self.steps`.
 //!
-//! A case names generated data by a [`Dataset`]: a seed, and the *rounds* (batches of generated writes) made so far. A *template* is a text
-//! with variables, such as `${now}`. A method that returns `Option<()>` returns `None` if it cannot expand its step.
+//! A case names generated data by a [`Dataset`]: a seed, and the *rounds* (batches of generated writes) made so far. A
+//! *template* is a text with variables, such as `${now}`. A method that returns `Option<()>` returns `None` if it
+//! cannot expand its step.
 //!
-//! A `$write` step becomes the requests of one more round. A `$data` reference becomes the items of a table, the records of an
-//! incremental export, or the lines of an upload.
+//! A `$write` step becomes the requests of one more round. A `$data` reference becomes the items of a table, the
+//! records of an incremental export, or the lines of an upload.
 
 use std::collections::BTreeSet;
 
@@ -33,8 +34,8 @@ const YEAR_S: i64 = 365 * 86_400;
 /// The offset of a time to live that is more than five years old, and so never deletes its item (TTL-005).
 const ANCIENT_S: i64 = -6 * YEAR_S;
 
-/// The times to live that generated items may have: the start of the name of each one's variable, and its distance in seconds from the time
-/// at which the expiring items of its round expire.
+/// The times to live that generated items may have: the start of the name of each one's variable, and its distance in
+/// seconds from the time at which the expiring items of its round expire.
 const TIMES_TO_LIVE: [(&str, i64); 3] = [("expiry", 0), ("future", YEAR_S), ("ancient", ANCIENT_S)];
 
 fn dataset(value: &Value) -> Option<Dataset> {
@@ -59,10 +60,10 @@ impl Speller<'_> {
 
     /// Prepares a round whose items expire at `at`, an expression such as `${now}` that has a value only at run time.
     ///
-    /// The generator needs a number, so this returns a placeholder for `at`, and the generator derives each of [`TIMES_TO_LIVE`] from that.
-    /// For each of them, this adds a `let` step that computes the real time into a variable, and notes in `self.times` that
-    /// [`Self::literal`] has to replace the generated number by that variable. In the first such round, for example, `1913572468` becomes
-    /// `${expiry0_s}`.
+    /// The generator needs a number, so this returns a placeholder for `at`, and the generator derives each of
+    /// [`TIMES_TO_LIVE`] from that. For each of them, this adds a `let` step that computes the real time into a
+    /// variable, and notes in `self.times` that [`Self::literal`] has to replace the generated number by that variable.
+    /// In the first such round, for example, `1913572468` becomes `${expiry0_s}`.
     fn add_times(&mut self, at: &Value) -> u64 {
         // `self.times` grows with each round, so each round gets a placeholder and variables of its own.
         let suffix = self.times.len();
@@ -70,29 +71,23 @@ impl Speller<'_> {
         for (name, offset_s) in TIMES_TO_LIVE {
             let exact_name = format!("{name}{suffix}");
             let exact = json!({ "$add": [at, offset_s] });
-            // The whole seconds are the text before the first dot, which `$first` returns. A dot is appended, in case the time has no
-            // fraction.
+            // The whole seconds are the text before the first dot, which `$first` returns. A dot is appended, in case
+            // the time has no fraction.
             let whole_name = format!("{exact_name}_s");
             let whole = json!({ "$first": [template(&exact_name) + ".", "."] });
 
-            self.times.insert(
-                (placeholder_s + offset_s).to_string(),
-                template(&whole_name),
-            );
+            self.times.insert((placeholder_s + offset_s).to_string(), template(&whole_name));
             let values = [(whole_name, whole), (exact_name, exact)].into();
-            self.steps
-                .push(Action::Let(LetStep { values, note: None }).into());
+            self.steps.push(Action::Let(LetStep { values, note: None }).into());
         }
-        // Some items have their time in milliseconds. Read as seconds, that is so far in the future that they never expire.
-        self.times.insert(
-            format!("{placeholder_s}000"),
-            format!("${{expiry{suffix}_s}}000"),
-        );
+        // Some items have their time in milliseconds. Read as seconds, that is so far in the future that they never
+        // expire.
+        self.times.insert(format!("{placeholder_s}000"), format!("${{expiry{suffix}_s}}000"));
         placeholder_s.unsigned_abs()
     }
 
-    /// Adds the requests of a round of writes. The variables that the round binds, which name the dataset after it, go into
-    /// `self.constants`.
+    /// Adds the requests of a round of writes. The variables that the round binds, which name the dataset after it, go
+    /// into `self.constants`.
     pub(super) fn add_writes(&mut self, round: &Round) -> Option<()> {
         let data = dataset(&round.input.data)?;
         let activity = match &round.input.expiring_at {
@@ -102,14 +97,13 @@ impl Speller<'_> {
         let mut table = round.input.table.as_str();
         if activity == Activity::ByArn {
             let describe = step::call(DescribeTable, json!({ "TableName": table }));
-            self.steps
-                .push(describe.binding("table_arn", "/Table/TableArn"));
+            self.steps.push(describe.binding("table_arn", "/Table/TableArn"));
             table = "${table_arn}";
         }
         let mut writes = data.next_writes(activity);
         let mut omitted = BTreeSet::new();
-        // Items whose time to live has long passed are only put if the case waits long enough for the service to delete expired items. The
-        // runner of cases follows the same rule.
+        // Items whose time to live has long passed are only put if the case waits long enough for the service to delete
+        // expired items. The runner of cases follows the same rule.
         if let Activity::PutExpiring(at_s) = activity
             && !self.program.waits_for_expiry()
         {
@@ -130,15 +124,15 @@ impl Speller<'_> {
         let expired = written.after(Activity::Expire, BTreeSet::new());
         let results = json!({ "data": written, "expired": expired });
         for (name, pointer) in &round.bind {
-            self.constants
-                .insert(name.clone(), results.at(pointer).clone());
+            self.constants.insert(name.clone(), results.at(pointer).clone());
         }
         Some(())
     }
 
     /// Adds a `put`, which uploads lines of text to S3, for each generated object.
     pub(super) fn add_objects(&mut self, step: &PutStep, reference: &Value) -> Option<()> {
-        // A compressed file may consist of several concatenated streams (members). A flush marker between the lines separates them.
+        // A compressed file may consist of several concatenated streams (members). A flush marker between the lines
+        // separates them.
         let member_count = reference.at("members").as_u64().unwrap_or(1) as usize;
         for (name, bytes) in generated_objects(reference, None).ok()? {
             let text = escaped(&String::from_utf8(bytes).ok()?);
@@ -157,7 +151,8 @@ impl Speller<'_> {
         Some(())
     }
 
-    /// Adds `step`, with its `reference` to generated data replaced by the items or records that it expects. A reference has these fields:
+    /// Adds `step`, with its `reference` to generated data replaced by the items or records that it expects. A
+    /// reference has these fields:
     ///
     /// | field | meaning |
     /// | --- | --- |
@@ -187,7 +182,8 @@ impl Speller<'_> {
         } else {
             lists.are = Some(contents.items().map(|(_, item)| self.item(item)).collect());
         }
-        // Further reads, such as GetItem and Query, need the exact contents of the table, and only the list `are` gives those.
+        // Further reads, such as GetItem and Query, need the exact contents of the table, and only the list `are` gives
+        // those.
         let has_further_reads = lists.are.is_some() && reference.at("scan_only") != true;
         let table = step.scanned_table().map(str::to_owned);
         step.set_lists(lists);
@@ -219,14 +215,9 @@ impl Speller<'_> {
         records
     }
 
-    /// The items that are present, and the keys that are deleted, in every state from `oldest` to `contents`. Keys that were written in
-    /// between are left out, because they may have any version.
-    fn unchanged_since(
-        &self,
-        oldest: &Dataset,
-        schema: &Schema,
-        contents: &Contents,
-    ) -> ItemLists<Vec<Value>> {
+    /// The items that are present, and the keys that are deleted, in every state from `oldest` to `contents`. Keys that
+    /// were written in between are left out, because they may have any version.
+    fn unchanged_since(&self, oldest: &Dataset, schema: &Schema, contents: &Contents) -> ItemLists<Vec<Value>> {
         let rewritten = contents.written_since(oldest.round_count());
         let rewritten_keys = BTreeSet::from_iter(rewritten.map(|(key, _)| key));
         let mut present = Vec::new();
@@ -241,15 +232,12 @@ impl Speller<'_> {
                 None => deleted.push(self.item(&schema.key_item(key))),
             }
         }
-        ItemLists {
-            contain: Some(present),
-            lack: Some(deleted),
-            ..ItemLists::default()
-        }
+        ItemLists { contain: Some(present), lack: Some(deleted), ..ItemLists::default() }
     }
 }
 
-/// Splits the writes into one for each item, and removes the items that expire before `at_s`. Returns their positions among all items.
+/// Splits the writes into one for each item, and removes the items that expire before `at_s`. Returns their positions
+/// among all items.
 fn remove_expired(writes: &mut Vec<Write>, at_s: u64) -> BTreeSet<usize> {
     let effects = std::mem::take(writes).into_iter().flat_map(|it| it.effects);
     let mut omitted = BTreeSet::new();

@@ -1,9 +1,9 @@
-//! Spells out the further reads that the runner makes after it has scanned a table of generated items: by key, by parallel Scan, by Query
-//! and through indexes.
+//! Spells out the further reads that the runner makes after it has scanned a table of generated items: by key, by
+//! parallel Scan, by Query and through indexes.
 //!
-//! In the original case, one step stands for all these reads. Here the [`Speller`], which collects the steps for the shrinker, gets a
-//! separate step for each, with its request and the expected items written out, so that a failure in one can be shrunk. `literal::data`
-//! calls [`Speller::add_reads`].
+//! In the original case, one step stands for all these reads. Here the [`Speller`], which collects the steps for the
+//! shrinker, gets a separate step for each, with its request and the expected items written out, so that a failure in
+//! one can be shrunk. `literal::data` calls [`Speller::add_reads`].
 
 use std::collections::BTreeMap;
 
@@ -25,8 +25,8 @@ const PAGE_ITEMS: usize = 97;
 const BATCH_KEYS_MAX: usize = 100;
 
 impl Speller<'_> {
-    /// Adds a read, and notes in it how it reads and which index. The runner describes a failed read in the same terms, so the shrinker can
-    /// find the step that corresponds to it.
+    /// Adds a read, and notes in it how it reads and which index. The runner describes a failed read in the same terms,
+    /// so the shrinker can find the step that corresponds to it.
     fn add_read(&mut self, by: ReadBy, index: Option<&Index>, mut step: Step) {
         let index = index.map(|it| it.name.to_owned());
         step.marks.read = Some(Read { by, index });
@@ -35,21 +35,12 @@ impl Speller<'_> {
 
     /// A list of patterns `{"$item": ...}`, each of which matches one of the items.
     fn patterns<'i>(&self, items: impl IntoIterator<Item = &'i Item>) -> Value {
-        items
-            .into_iter()
-            .map(|it| json!({ "$item": self.item(it) }))
-            .collect()
+        items.into_iter().map(|it| json!({ "$item": self.item(it) })).collect()
     }
 
-    /// Adds all further reads of a table that has `contents`. `indexes` says which of the schema's indexes the table has: `none`,
-    /// `global`, or by default all.
-    pub(super) fn add_reads(
-        &mut self,
-        table: &str,
-        schema: &Schema,
-        contents: &Contents,
-        indexes: Option<&str>,
-    ) {
+    /// Adds all further reads of a table that has `contents`. `indexes` says which of the schema's indexes the table
+    /// has: `none`, `global`, or by default all.
+    pub(super) fn add_reads(&mut self, table: &str, schema: &Schema, contents: &Contents, indexes: Option<&str>) {
         let items = Vec::from_iter(contents.items().map(|(_, item)| item));
         self.add_lookups(table, schema, contents);
         self.add_parallel_scans(table, &items);
@@ -93,8 +84,8 @@ impl Speller<'_> {
         self.add_read(ReadBy::BatchGetItem, None, batch);
     }
 
-    /// Adds a Scan with one segment, and a Scan of the second of two segments. The first has to return all items. The second only has to
-    /// succeed, because the assignment of items to segments is unspecified.
+    /// Adds a Scan with one segment, and a Scan of the second of two segments. The first has to return all items. The
+    /// second only has to succeed, because the assignment of items to segments is unspecified.
     fn add_parallel_scans(&mut self, table: &str, items: &[&Item]) {
         let last_segment_of = |segment_count: u32| {
             let input = json!({
@@ -135,22 +126,17 @@ impl Speller<'_> {
             query.set("Select", "ALL_ATTRIBUTES");
             self.add_queries(query, schema, Some(index), &indexed_items);
         } else {
-            // A global index is only eventually consistent. The Queries are not retried if their items are wrong, so wait for the index
-            // first.
+            // A global index is only eventually consistent. The Queries are not retried if their items are wrong, so
+            // wait for the index first.
             self.steps.push(step::wait(INDEX_WITHIN_S));
             self.add_queries(query, schema, Some(index), &entries);
         }
     }
 
-    /// Reads the largest partition forwards, and, if there is a sort key, its lower half backwards in small pages. `query` is the input of
-    /// a Query without its key condition, and `items` are all that the table or the index returns.
-    fn add_queries(
-        &mut self,
-        mut query: Value,
-        schema: &Schema,
-        index: Option<&Index>,
-        items: &[&Item],
-    ) {
+    /// Reads the largest partition forwards, and, if there is a sort key, its lower half backwards in small pages.
+    /// `query` is the input of a Query without its key condition, and `items` are all that the table or the index
+    /// returns.
+    fn add_queries(&mut self, mut query: Value, schema: &Schema, index: Option<&Index>, items: &[&Item]) {
         let (hash, range) = match index {
             Some(index) => (index.hash, index.range),
             None => (schema.hash, schema.range),
@@ -187,14 +173,12 @@ impl Speller<'_> {
     /// Adds a Query that has to return `items`, which are in the order of their sort keys.
     fn add_query(&mut self, input: &Value, index: Option<&Index>, items: &[&Item]) {
         let mut body = self.patterns(items.iter().copied());
-        // The entries of an index that have the same sort key come in any order. So demand the entries in any order, and only their
-        // sort keys in the right one.
+        // The entries of an index that have the same sort key come in any order. So demand the entries in any order,
+        // and only their sort keys in the right one.
         if let Some(index) = index {
             body = json!({ "$unordered": body });
             if let Some(range) = index.range {
-                let sort_keys = items
-                    .iter()
-                    .map(|it| json!({ range: self.item(it).get(range) }));
+                let sort_keys = items.iter().map(|it| json!({ range: self.item(it).get(range) }));
                 body = json!({ "$all": [body, Value::from_iter(sort_keys)] });
             }
         }
@@ -207,13 +191,7 @@ impl Speller<'_> {
 fn largest_partition<'i>(items: &[&'i Item], hash: &str) -> Vec<&'i Item> {
     let mut partitions = BTreeMap::<_, Vec<_>>::new();
     for &item in items {
-        partitions
-            .entry(Scalar::of(item, hash))
-            .or_default()
-            .push(item);
+        partitions.entry(Scalar::of(item, hash)).or_default().push(item);
     }
-    partitions
-        .into_values()
-        .max_by_key(Vec::len)
-        .unwrap_or_default()
+    partitions.into_values().max_by_key(Vec::len).unwrap_or_default()
 }

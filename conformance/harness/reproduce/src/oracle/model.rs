@@ -1,8 +1,8 @@
-//! Runs a program on a fresh reference model. `oracle` uses this to compute what a shrunk case has to expect, and to verify that a correct
-//! service passes it.
+//! Runs a program on a fresh reference model. `oracle` uses this to compute what a shrunk case has to expect, and to
+//! verify that a correct service passes it.
 //!
-//! An *era* is a number that shifts the model's clock and the names of resources. Expectations are computed in the first era, and verified
-//! in later ones. That exposes an expectation which only holds for one particular time or name.
+//! An *era* is a number that shifts the model's clock and the names of resources. Expectations are computed in the
+//! first era, and verified in later ones. That exposes an expectation which only holds for one particular time or name.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -26,10 +26,12 @@ use crate::step::{Access, IMPORT_STATUS};
 
 /// The era in which expectations are computed.
 pub const FIRST_ERA: u64 = 0;
-/// By how much the clock of each era starts later than that of the one before. It is no round number, so the time of day differs too.
+/// By how much the clock of each era starts later than that of the one before. It is no round number, so the time of
+/// day differs too.
 const ERA_S: u64 = 1_000_003;
 
-/// The prefix of resource names. It is the same for all runs in this process, so that error messages which name a table can be compared.
+/// The prefix of resource names. It is the same for all runs in this process, so that error messages which name a table
+/// can be compared.
 static PREFIX: OnceLock<String> = OnceLock::new();
 
 /// What a program has done on the model.
@@ -50,8 +52,8 @@ fn parsed(body: &[u8]) -> Option<Value> {
     serde_json::from_slice(body).ok()
 }
 
-/// The TransactWriteItems that has the same effect as a request with PartiQL. The model has no PartiQL, but the statements that Lookback
-/// generates can be translated. `None` for any other request.
+/// The TransactWriteItems that has the same effect as a request with PartiQL. The model has no PartiQL, but the
+/// statements that Lookback generates can be translated. `None` for any other request.
 fn as_transaction(request: &Request) -> Option<Request> {
     if Access::of(&request.operation) != Access::Statement {
         return None;
@@ -85,26 +87,18 @@ impl Wrapper for Adapter {
 
 lookback_client::target_from_wrapper!(Adapter);
 
-/// Runs a program on a model whose `choices` decide what DynamoDB leaves open. Each `era` has its own resource names and start time.
+/// Runs a program on a model whose `choices` decide what DynamoDB leaves open. Each `era` has its own resource names
+/// and start time.
 pub async fn run(program: Program, choices: Choices, era: u64) -> Result<ModelRun, OracleError> {
     // The model never yields, so in the caller's task it would hold up signals and the progress display.
     let task = tokio::spawn(run_in_this_task(program, choices, era));
     task.await.map_err(OracleError::by)?
 }
 
-async fn run_in_this_task(
-    program: Program,
-    choices: Choices,
-    era: u64,
-) -> Result<ModelRun, OracleError> {
-    let settings = Settings {
-        choices,
-        ..Settings::default()
-    };
+async fn run_in_this_task(program: Program, choices: Choices, era: u64) -> Result<ModelRun, OracleError> {
+    let settings = Settings { choices, ..Settings::default() };
     let (model, server): (Arc<dyn Target>, _) = if program.steps.iter().any(needs_http) {
-        let started = reference::start(settings, Identities::default())
-            .await
-            .map_err(OracleError::by)?;
+        let started = reference::start(settings, Identities::default()).await.map_err(OracleError::by)?;
         (Arc::new(started.endpoint), Some(started.running))
     } else {
         (Arc::new(Model::new(settings)), None)
@@ -112,17 +106,11 @@ async fn run_in_this_task(
     // The model's time is virtual, so this only moves its clock.
     let start_of_era = Duration::from_secs(era * ERA_S);
     model.wait(start_of_era).await.map_err(OracleError::by)?;
-    let adapter = Adapter {
-        model,
-        has_failed_job: AtomicBool::new(false),
-    };
+    let adapter = Adapter { model, has_failed_job: AtomicBool::new(false) };
     let options = Options {
         prefix: PREFIX.get_or_init(|| Options::new().prefix).clone(),
         // The caller reads the model's responses from the variables in which the program has stored them.
-        policy: Policy {
-            keeps_variables: true,
-            ..Policy::default()
-        },
+        policy: Policy { keeps_variables: true, ..Policy::default() },
         ..Options::new()
     };
     // The runner puts the number of a case into the names of its resources.

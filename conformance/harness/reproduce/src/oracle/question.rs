@@ -1,12 +1,12 @@
 //! Finds out what a sequence returns on the reference model, for `oracle::completed`.
 //!
-//! [`recording_copy`] makes a copy of the sequence that stores results in variables instead of asserting them. The caller runs that on
-//! the model. [`with_recorded_results`] then turns the variables into the sequence's new expectations: the outcome of each write, and
-//! the items that the last step (the [check](Sequence::check)) finds.
+//! [`recording_copy`] makes a copy of the sequence that stores results in variables instead of asserting them. The
+//! caller runs that on the model. [`with_recorded_results`] then turns the variables into the sequence's new
+//! expectations: the outcome of each write, and the items that the last step (the [check](Sequence::check)) finds.
 //!
-//! A *template* is a string with variables, such as `${case}-t`, whose value differs in each run. Suppose that it is `run1-t` on the
-//! model, and that the model returns an item with this text. The new expectation must then say `${case}-t` and not `run1-t`, or it would
-//! hold in no other run. So the copy also records the value of each template.
+//! A *template* is a string with variables, such as `${case}-t`, whose value differs in each run. Suppose that it is
+//! `run1-t` on the model, and that the model returns an item with this text. The new expectation must then say
+//! `${case}-t` and not `run1-t`, or it would hold in no other run. So the copy also records the value of each template.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,8 +35,9 @@ fn error_of(position: usize) -> String {
 /// The templates whose values may appear in a response.
 pub fn templates(sequence: &Sequence) -> Vec<String> {
     let mut templates = BTreeSet::new();
-    // `FROM_MODEL` is a placeholder in a check of one response field, such as an ARN or a time. That field may have the value of any
-    // variable. If the final check is about items, only the variables in which a GetItem has stored what it read can matter.
+    // `FROM_MODEL` is a placeholder in a check of one response field, such as an ARN or a time. That field may have the
+    // value of any variable. If the final check is about items, only the variables in which a GetItem has stored what
+    // it read can matter.
     let checks_field = sequence.mentions(FROM_MODEL);
     for step in sequence.setup() {
         if checks_field || step.calls(GetItem) {
@@ -51,8 +52,9 @@ pub fn templates(sequence: &Sequence) -> Vec<String> {
             }
         });
     }
-    // An uploaded line of text is one string, so the loop above has missed the templates of the single values in it. Take those from the
-    // items that the final check expects. This takes only templates that need no step's variable, such as `${repeat:x:3}`.
+    // An uploaded line of text is one string, so the loop above has missed the templates of the single values in it.
+    // Take those from the items that the final check expects. This takes only templates that need no step's variable,
+    // such as `${repeat:x:3}`.
     sequence.check().each_string(&mut |text| {
         if text.contains("${") && step::variables(&Value::from(text)).is_empty() {
             templates.insert(text.to_owned());
@@ -61,9 +63,9 @@ pub fn templates(sequence: &Sequence) -> Vec<String> {
     templates.into_iter().collect()
 }
 
-/// A copy of the sequence that stores three things in variables, and asserts none of them: the outcome of each write, the result of the
-/// last step, and the values of `templates`. A write keeps its expectations if it stores a part of its response in a variable of its own,
-/// or if more than one outcome is correct.
+/// A copy of the sequence that stores three things in variables, and asserts none of them: the outcome of each write,
+/// the result of the last step, and the values of `templates`. A write keeps its expectations if it stores a part of
+/// its response in a variable of its own, or if more than one outcome is correct.
 pub fn recording_copy(sequence: &Sequence, templates: &[String]) -> Sequence {
     let mut steps = sequence.setup().to_vec();
     for (position, step) in steps.iter_mut().enumerate() {
@@ -88,17 +90,21 @@ pub fn recording_copy(sequence: &Sequence, templates: &[String]) -> Sequence {
 
 /// Whether several outcomes of a write are correct, so that the model's must not become the only expected one.
 fn has_open_outcome(write: &Step) -> bool {
-    // Whether a concurrent write succeeds may depend on which of its group arrives first, unless the case demands plain success of it.
+    // Whether a concurrent write succeeds may depend on which of its group arrives first, unless the case demands plain
+    // success of it.
     let may_lose_race = write.group().is_some() && !write.wants_only_success();
-    // The case lists several allowed responses (`any_of`) for a write that is sent once, and not repeated until it gets a certain one.
+    // The case lists several allowed responses (`any_of`) for a write that is sent once, and not repeated until it gets
+    // a certain one.
     let allows_several_responses = write.has_alternatives() && !write.polls();
     may_lose_race || allows_several_responses
 }
 
-/// Makes a sequence expect what the model has returned, and removes the writes that have become invalid. `variables` are those with which
-/// the [`recording_copy`] has ended on the model, and `has_failed_job` says whether an import has ended as FAILED there.
+/// Makes a sequence expect what the model has returned, and removes the writes that have become invalid. `variables`
+/// are those with which the [`recording_copy`] has ended on the model, and `has_failed_job` says whether an import has
+/// ended as FAILED there.
 ///
-/// `None` if the pattern of the final check no longer fits the model's response, for example because the one item that it expects is gone.
+/// `None` if the pattern of the final check no longer fits the model's response, for example because the one item that
+/// it expects is gone.
 pub fn with_recorded_results(
     mut sequence: Sequence,
     templates: &[String],
@@ -109,9 +115,7 @@ pub fn with_recorded_results(
     let invalid_writes = expect_outcomes(&mut sequence, variables);
     let values = variables.get(TEMPLATES).and_then(Value::as_array);
     let (Some(values), Some(check)) = (values, sequence.steps.last_mut()) else {
-        return Err(OracleError(format!(
-            "the model has not computed {TEMPLATES}"
-        )));
+        return Err(OracleError(format!("the model has not computed {TEMPLATES}")));
     };
     let found = variables.get(FOUND).unwrap_or(&Value::Null);
     let expansions = Vec::from_iter(templates.iter().zip(values));
@@ -119,7 +123,8 @@ pub fn with_recorded_results(
     if !still_fits {
         return Ok(None);
     }
-    // If the model has rejected the final check, `found` is the body of the error. DynamoDB spells its message field in both ways.
+    // If the model has rejected the final check, `found` is the body of the error. DynamoDB spells its message field in
+    // both ways.
     let message = found.text("message").or(found.text("Message"));
     let rejections = Rejections {
         message_of_check: message.map(str::to_owned),
@@ -132,18 +137,12 @@ pub fn with_recorded_results(
     let Some(valid) = sequence.without(&invalid_writes) else {
         return Ok(None);
     };
-    Ok(Some(Completed {
-        sequence: tidy::tidied(valid, &tables),
-        rejections,
-    }))
+    Ok(Some(Completed { sequence: tidy::tidied(valid, &tables), rejections }))
 }
 
-/// Makes each recorded write expect the outcome that it had on the model. Returns the positions of the writes that had to succeed, and
-/// that the model now rejects: an edit has made those invalid.
-fn expect_outcomes(
-    sequence: &mut Sequence,
-    variables: &BTreeMap<String, Value>,
-) -> BTreeSet<usize> {
+/// Makes each recorded write expect the outcome that it had on the model. Returns the positions of the writes that had
+/// to succeed, and that the model now rejects: an edit has made those invalid.
+fn expect_outcomes(sequence: &mut Sequence, variables: &BTreeMap<String, Value>) -> BTreeSet<usize> {
     let mut invalid = BTreeSet::new();
     for (position, write) in sequence.iter_mut().enumerate() {
         let Some(error) = variables.get(&error_of(position)) else {

@@ -1,7 +1,8 @@
-//! Writes the body of a generated pytest function for `pytest`: its skip conditions, the names of its resources, and its steps.
+//! Writes the body of a generated pytest function for `pytest`: its skip conditions, the names of its resources, and
+//! its steps.
 //!
-//! The steps have three parts: the setup, the step that fails (the *final check*), and perhaps a [sequel](crate::sequel) of reads which
-//! verify that a fix really works.
+//! The steps have three parts: the setup, the step that fails (the *final check*), and perhaps a
+//! [sequel](crate::sequel) of reads which verify that a fix really works.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +21,8 @@ use crate::step::{self, Marks, Step, TABLE_PREFIX};
 
 /// With more tables than this, the test writes their names inline instead of defining a variable for each.
 const NAMED_TABLES_MAX: usize = 4;
-/// What the helper `read_export` reads only if it is asked to, because a broken part would fail a test that is about another.
+/// What the helper `read_export` reads only if it is asked to, because a broken part would fail a test that is about
+/// another.
 const EXPORT_PARTS: [&str; 13] = [
     "keys",
     "lines",
@@ -40,7 +42,8 @@ const EXPORT_PARTS: [&str; 13] = [
 /// The statements of a test function, and what they need of `helpers.py`.
 pub struct TestBody {
     pub text: String,
-    /// The assignment of `SETTINGS`, with the fields of the helpers' `DEFAULTS` that this test needs otherwise. Empty if there are none.
+    /// The assignment of `SETTINGS`, with the fields of the helpers' `DEFAULTS` that this test needs otherwise. Empty
+    /// if there are none.
     pub settings: String,
 }
 
@@ -49,8 +52,8 @@ pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> TestBody {
     let mut writer = TestWriter::new(sequence, finding);
     let mut bare_steps = Vec::from_iter(sequence.iter().map(bare_step));
     steps::poll_instead_of_sleeping(sequence, &mut bare_steps);
-    // A *guard* makes the test verify that a resource is not someone else's before it changes it. If a request cannot be guarded, the test
-    // skips itself.
+    // A *guard* makes the test verify that a resource is not someone else's before it changes it. If a request cannot
+    // be guarded, the test skips itself.
     if let Err(why) = guard::mark(sequence, &mut bare_steps) {
         writer.line(&format!("pytest.skip({})", quoted(&why)));
     }
@@ -59,20 +62,15 @@ pub fn body(sequence: &Sequence, finding: Option<&Finding>) -> TestBody {
     writer.name_resources();
     writer.write_all_steps(bare_steps);
 
-    TestBody {
-        settings: writer.settings(),
-        text: writer.text,
-    }
+    TestBody { settings: writer.settings(), text: writer.text }
 }
 
-/// A step as the test has to send it, without the shrinker's notes (*marks*) except those on how to wait, and without its group of
-/// concurrent calls. Similar steps are written as one loop, and those notes would make them look different.
+/// A step as the test has to send it, without the shrinker's notes (*marks*) except those on how to wait, and without
+/// its group of concurrent calls. Similar steps are written as one loop, and those notes would make them look
+/// different.
 fn bare_step(step: &Step) -> Step {
     let mut bare = source::encoded(step);
-    bare.marks = Marks {
-        timing: step.marks.timing.clone(),
-        ..Marks::default()
-    };
+    bare.marks = Marks { timing: step.marks.timing.clone(), ..Marks::default() };
     bare.leave_group();
     bare
 }
@@ -124,9 +122,8 @@ impl TestWriter<'_> {
         }
         if used.contains("read_export") {
             let words = words_of(sequence);
-            let is_read = |part: &&str| {
-                words.contains(*part) || used.contains(*part) || self.text.contains(&quoted(part))
-            };
+            let is_read =
+                |part: &&str| words.contains(*part) || used.contains(*part) || self.text.contains(&quoted(part));
             let parts = Vec::from_iter(EXPORT_PARTS.into_iter().filter(is_read));
             settings.insert("export_parts".to_owned(), json!(parts));
         }
@@ -145,24 +142,20 @@ impl TestWriter<'_> {
             tables.clear();
         }
         for table in &tables {
-            let name = self
-                .names
-                .define(table, table.trim_start_matches(TABLE_PREFIX));
+            let name = self.names.define(table, table.trim_start_matches(TABLE_PREFIX));
             self.line(&format!("{name} = {}", self.boto3().interpolated(table)));
         }
         for bucket in self.sequence.used_buckets() {
             // Most cases call their only bucket `files`.
             let preferred = if bucket == "files" { "bucket" } else { bucket };
             let name = self.names.define(bucket, preferred);
-            let text = self
-                .boto3()
-                .interpolated(&format!("{TABLE_PREFIX}{}", bucket.to_lowercase()));
+            let text = self.boto3().interpolated(&format!("{TABLE_PREFIX}{}", bucket.to_lowercase()));
             self.line(&format!("{name} = create_bucket(s3, {text})"));
         }
     }
 
-    /// Writes all steps. `bare_steps` has the result of [`bare_step`] for each step of the sequence. A bare step does not say whether it is
-    /// concurrent or belongs to the sequel, so this walks through the original steps beside them.
+    /// Writes all steps. `bare_steps` has the result of [`bare_step`] for each step of the sequence. A bare step does
+    /// not say whether it is concurrent or belongs to the sequel, so this walks through the original steps beside them.
     fn write_all_steps(&mut self, mut bare_steps: Vec<Step>) {
         let up_to_check = Vec::from_iter(self.sequence.iter().filter(|it| !it.marks.is_sequel));
         let sequel = bare_steps.split_off(up_to_check.len());
@@ -179,7 +172,8 @@ impl TestWriter<'_> {
         self.write_steps(&sequel);
     }
 
-    /// Writes steps of which the last is the final check. The final check is written separately, so that it is never folded into a loop.
+    /// Writes steps of which the last is the final check. The final check is written separately, so that it is never
+    /// folded into a loop.
     fn write_steps_and_check(&mut self, mut steps: Vec<Step>) {
         let Some(mut check) = steps.pop() else {
             return;

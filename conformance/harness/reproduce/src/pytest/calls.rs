@@ -1,10 +1,11 @@
-//! Writes the Python statements of a `call` step (one request) or a `pages` step (all pages of a read), for `TestWriter::write_step`.
+//! Writes the Python statements of a `call` step (one request) or a `pages` step (all pages of a read), for
+//! `TestWriter::write_step`.
 //!
-//! A request becomes a plain call of boto3 if boto3 can send it unchanged, and shows as much of the response as the case needs. Otherwise
-//! the module `wire` writes it as raw HTTP.
+//! A request becomes a plain call of boto3 if boto3 can send it unchanged, and shows as much of the response as the
+//! case needs. Otherwise the module `wire` writes it as raw HTTP.
 //!
-//! A step that *polls* repeats its request until the response matches its expectation, and each earlier response has to match
-//! [`Step::always`]. The one step at which the test is meant to fail has the mark `is_check`.
+//! A step that *polls* repeats its request until the response matches its expectation, and each earlier response has to
+//! match [`Step::always`]. The one step at which the test is meant to fail has the mark `is_check`.
 
 use std::collections::BTreeMap;
 
@@ -13,8 +14,8 @@ use lookback_cases::finding::Finding;
 use lookback_cases::margins::DESCRIPTION_STALE_S;
 use lookback_cases::program::build;
 use lookback_protocol::wire::Operation::{
-    self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, ListBackups,
-    ListExports, ListImports,
+    self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, ListBackups, ListExports,
+    ListImports,
 };
 
 use super::conditions::{IfAbsent, ResponsePart};
@@ -29,17 +30,9 @@ const POLL_S: f64 = 60.0;
 /// A longer request gets a line of its own, even if only one field of its response is used.
 const INLINE_CHARS_MAX: usize = 63;
 /// The path to the description of point-in-time recovery. It is too long to repeat in each assertion.
-const RECOVERY: [&str; 2] = [
-    "ContinuousBackupsDescription",
-    "PointInTimeRecoveryDescription",
-];
+const RECOVERY: [&str; 2] = ["ContinuousBackupsDescription", "PointInTimeRecoveryDescription"];
 /// These reads may be stale, so a test repeats them.
-const STALE_READS: [Operation; 4] = [
-    DescribeContinuousBackups,
-    ListBackups,
-    ListExports,
-    ListImports,
-];
+const STALE_READS: [Operation; 4] = [DescribeContinuousBackups, ListBackups, ListExports, ListImports];
 
 /// A kind of job for whose end `helpers.py` can wait.
 struct AwaitedJob {
@@ -85,13 +78,14 @@ fn awaited_job(step: &Step) -> Option<&'static AwaitedJob> {
     Some(job)
 }
 
-/// The timeout for polling until the response is as expected. `None` if the step needs no such loop, for example because it polls only
-/// to get past some errors (`is_retry`), which `register_retries` takes care of.
+/// The timeout for polling until the response is as expected. `None` if the step needs no such loop, for example
+/// because it polls only to get past some errors (`is_retry`), which `register_retries` takes care of.
 fn poll_limit_s(step: &Step) -> Option<f64> {
     if step.polls() && !is_retry(step) {
         return Some(step.within_s().unwrap_or(POLL_S));
     }
-    // A step with an excuse demands something that DynamoDB does not promise. A mismatch skips the test, so it is not worth polling for.
+    // A step with an excuse demands something that DynamoDB does not promise. A mismatch skips the test, so it is not
+    // worth polling for.
     let asserts_body = !step.expected_body().is_null() && step.excuse().is_none();
     if step.calls_any(&STALE_READS) && asserts_body {
         return Some(DESCRIPTION_STALE_S);
@@ -99,8 +93,8 @@ fn poll_limit_s(step: &Step) -> Option<f64> {
     None
 }
 
-/// If a step looks only at fields below [`RECOVERY`], returns the step and its expectation without that part of their paths. The test
-/// then reads the description into a variable once.
+/// If a step looks only at fields below [`RECOVERY`], returns the step and its expectation without that part of their
+/// paths. The test then reads the description into a variable once.
 fn within_recovery(step: &Step, expectation: &Expectation) -> Option<(Step, Expectation)> {
     let (outer, body) = only_field(expectation.body.as_ref()?)?;
     let (inner, body) = only_field(body)?;
@@ -122,17 +116,18 @@ fn within_recovery(step: &Step, expectation: &Expectation) -> Option<(Step, Expe
 }
 
 impl TestWriter<'_> {
-    /// Writes a request with its assertions, and with the loop that repeats it if it needs one. It takes the first of three forms that
-    /// fits. The order matters, because a check that polls a job may fit all of them.
+    /// Writes a request with its assertions, and with the loop that repeats it if it needs one. It takes the first of
+    /// three forms that fits. The order matters, because a check that polls a job may fit all of them.
     ///
     /// 1. A poll for the end of a job becomes one call of a helper, such as `wait_for_export`.
     /// 2. A poll at which the test is meant to fail becomes a loop that asserts the responses before the last too.
     /// 3. Any other request is written once, within a plain polling loop if it needs one.
     pub(super) fn write_call(&mut self, step: &Step) {
-        // This tells the test's client which errors to retry, for all forms. It returns a timeout if the step needs a retry loop of its
-        // own, which only the third form writes.
+        // This tells the test's client which errors to retry, for all forms. It returns a timeout if the step needs a
+        // retry loop of its own, which only the third form writes.
         let retry_limit_s = self.register_retries(step);
-        // The helper that waits for a job returns only the last response, so it cannot show a failure in an earlier one.
+        // The helper that waits for a job returns only the last response, so it cannot show a failure in an earlier
+        // one.
         let is_last_response_enough = !self.has_wrong_intermediate_response(step);
         if is_last_response_enough && let Some(job) = awaited_job(step) {
             self.write_wait_for_job(step, job);
@@ -146,13 +141,13 @@ impl TestWriter<'_> {
         }
     }
 
-    /// Writes a request and its assertions, in a loop if the step polls for a response or has a `retry_limit_s`. If both apply, the one
-    /// loop has the timeout of the poll.
+    /// Writes a request and its assertions, in a loop if the step polls for a response or has a `retry_limit_s`. If
+    /// both apply, the one loop has the timeout of the poll.
     fn write_plain_call(&mut self, step: &Step, retry_limit_s: Option<f64>) {
         let success = Expectation::default();
         let (expectation, limit_s) = if step.is_repeated_batch() {
-            // The helper `write_batch` repeats a BatchWriteItem until all its writes are processed, so there is nothing more to assert or
-            // to poll for.
+            // The helper `write_batch` repeats a BatchWriteItem until all its writes are processed, so there is nothing
+            // more to assert or to poll for.
             (&success, retry_limit_s)
         } else {
             let expectation = step.expectation().unwrap_or(&success);
@@ -187,10 +182,9 @@ impl TestWriter<'_> {
         let Some(finding) = self.finding_of(step) else {
             return false;
         };
-        // The finding does not say which response was wrong. If it points at a field that the final expectation has, it was the last.
-        let is_about_last_response = finding
-            .pointer()
-            .is_some_and(|it| step.expected_body().has(it));
+        // The finding does not say which response was wrong. If it points at a field that the final expectation has, it
+        // was the last.
+        let is_about_last_response = finding.pointer().is_some_and(|it| step.expected_body().has(it));
         step.always().is_some() && !is_about_last_response
     }
 
@@ -203,15 +197,14 @@ impl TestWriter<'_> {
             return;
         }
         let response_or_error = self.invocation(step).catching_errors();
-        let was_wrongly_rejected = self
-            .finding_of(step)
-            .is_some_and(Finding::is_wrong_rejection);
+        let was_wrongly_rejected = self.finding_of(step).is_some_and(Finding::is_wrong_rejection);
         if step.accepts_any_response() {
             // Any response will do, even an error.
             self.line(&response_or_error);
         } else if step.wants_error() {
             self.line(&format!("response = {response_or_error}"));
-            // `assert_or_skip` writes a `pytest.skip` in place of the assertion if the step demands something that is not promised.
+            // `assert_or_skip` writes a `pytest.skip` in place of the assertion if the step demands something that is
+            // not promised.
             self.assert_or_skip(step, &self.boto3().of_client_error(expectation));
         } else if was_wrongly_rejected {
             // A failed assertion reads better than an exception.
@@ -225,7 +218,8 @@ impl TestWriter<'_> {
         }
     }
 
-    /// Writes statements that evaluate the Python expression `request`, assert its result, and assign the step's variables from it.
+    /// Writes statements that evaluate the Python expression `request`, assert its result, and assign the step's
+    /// variables from it.
     pub(super) fn write_result(
         &mut self,
         step: &Step,
@@ -237,18 +231,12 @@ impl TestWriter<'_> {
         let expectation = expectation.unwrap_or(&success);
         if let Some((step, expectation)) = within_recovery(step, expectation) {
             self.line(&format!("response = {request}"));
-            let path = RECOVERY
-                .map(|it| format!(".get({}, {{}})", quoted(it)))
-                .concat();
+            let path = RECOVERY.map(|it| format!(".get({}, {{}})", quoted(it))).concat();
             let description = format!("response{path}");
             self.write_result_named("found", &step, &description, &expectation, encoding);
             return;
         }
-        let name = if step.call().is_some() {
-            "response"
-        } else {
-            "found"
-        };
+        let name = if step.call().is_some() { "response" } else { "found" };
         self.write_result_named(name, step, request, expectation, encoding);
     }
 

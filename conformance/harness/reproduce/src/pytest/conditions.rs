@@ -1,6 +1,8 @@
-//! Translates the expectations of a case into lists of Python conditions, all of which must hold. The `TestWriter` asserts them.
+//! Translates the expectations of a case into lists of Python conditions, all of which must hold. The `TestWriter`
+//! asserts them.
 //!
-//! For example, `{"body": {"Count": 2}, "absent": ["/Items"]}` gives `response.get("Count") == 2` and `"Items" not in response`.
+//! For example, `{"body": {"Count": 2}, "absent": ["/Items"]}` gives `response.get("Count") == 2` and
+//! `"Items" not in response`.
 //!
 //! A *response* is what boto3 returns. A *reply* is the raw HTTP response that the helper `send` returns.
 
@@ -33,11 +35,7 @@ const STATUS_OF_ERROR: u16 = 400;
 
 /// The condition that all of these hold.
 pub fn all_of(conditions: &[String]) -> String {
-    if conditions.is_empty() {
-        "True".to_owned()
-    } else {
-        conditions.join(" and ")
-    }
+    if conditions.is_empty() { "True".to_owned() } else { conditions.join(" and ") }
 }
 
 /// The condition that all conditions of one alternative hold.
@@ -49,7 +47,8 @@ fn any_of(alternatives: impl Iterator<Item = Vec<String>>) -> String {
     format!("({})", Vec::from_iter(terms).join(" or "))
 }
 
-/// The condition that not all of these hold, as a person would write it: `a == b` becomes `a != b`, and `not a` becomes `a`.
+/// The condition that not all of these hold, as a person would write it: `a == b` becomes `a != b`, and `not a` becomes
+/// `a`.
 pub fn negation(conditions: &[String]) -> String {
     let [only] = conditions else {
         return format!("not ({})", all_of(conditions));
@@ -88,7 +87,8 @@ enum OuterStatus {
     Open,
 }
 
-/// The HTTP status that an expectation states or implies. `None` if an enclosing expectation or its own alternatives determine it.
+/// The HTTP status that an expectation states or implies. `None` if an enclosing expectation or its own alternatives
+/// determine it.
 fn demanded_status(expectation: &Expectation, outer: OuterStatus) -> Option<Value> {
     if let Some(stated) = &expectation.status {
         return Some(json!(stated));
@@ -113,7 +113,8 @@ fn of_raw_content(expectation: &Expectation) -> Vec<String> {
         Some(false) => conditions.push("reply.content".to_owned()),
         None => {}
     }
-    // The allowed values of the checksum header. `Named` is `"crc": "required"`, and `IfPresent(true)` allows a missing header too.
+    // The allowed values of the checksum header. `Named` is `"crc": "required"`, and `IfPresent(true)` allows a missing
+    // header too.
     let checksums = match expectation.crc {
         Some(Crc::Named(_)) => Some("[reply.crc32]"),
         Some(Crc::IfPresent(true)) => Some("[reply.crc32, None]"),
@@ -131,19 +132,13 @@ impl Python<'_> {
         let mut conditions = self.of_body_without_alternatives(body, expectation);
         if !expectation.any_of.is_empty() {
             let alternatives = expectation.any_of.iter();
-            conditions.push(any_of(
-                alternatives.map(|it| self.of_body(&body.non_raising(), it)),
-            ));
+            conditions.push(any_of(alternatives.map(|it| self.of_body(&body.non_raising(), it))));
         }
         conditions
     }
 
     /// The conditions that a body matches the expectation's pattern, and lacks the parts that have to be absent.
-    fn of_body_without_alternatives(
-        &self,
-        body: &ResponsePart,
-        expectation: &Expectation,
-    ) -> Vec<String> {
+    fn of_body_without_alternatives(&self, body: &ResponsePart, expectation: &Expectation) -> Vec<String> {
         let mut conditions = Vec::new();
         if let Some(pattern) = &expectation.body {
             conditions.extend(self.matches(body, pattern));
@@ -171,19 +166,19 @@ impl Python<'_> {
         })
     }
 
-    /// The condition on the type of an error, for which `error` is the Python expression. `None` if no type is expected.
+    /// The condition on the type of an error, for which `error` is the Python expression. `None` if no type is
+    /// expected.
     fn has_error(&self, error: &str, expectation: &Expectation) -> Option<String> {
         Some(self.is_one_of(error, &as_values(expectation.error.as_ref()?)))
     }
 
-    /// The condition that `message`, a Python expression, matches one of the expected regular expressions. `None` if there are none.
+    /// The condition that `message`, a Python expression, matches one of the expected regular expressions. `None` if
+    /// there are none.
     fn has_message(&self, message: &str, expectation: &Expectation) -> Option<String> {
         match &as_values(expectation.message.as_ref()?)[..] {
             [] => None,
             [only] => Some(self.search(message, only)),
-            several => Some(any_of(
-                several.iter().map(|it| vec![self.search(message, it)]),
-            )),
+            several => Some(any_of(several.iter().map(|it| vec![self.search(message, it)]))),
         }
     }
 
@@ -192,23 +187,18 @@ impl Python<'_> {
         let mut conditions = Vec::new();
         conditions.extend(self.has_error("response.get(\"Error\", {}).get(\"Code\")", expectation));
         conditions.push("response[\"ResponseMetadata\"][\"HTTPStatusCode\"] == 400".to_owned());
-        conditions
-            .extend(self.has_message("response[\"Error\"].get(\"Message\", \"\")", expectation));
+        conditions.extend(self.has_message("response[\"Error\"].get(\"Message\", \"\")", expectation));
         conditions
     }
 
-    /// The conditions on the `reply` of the helper `send`. `absence` says whether they may raise an exception if a field is missing.
+    /// The conditions on the `reply` of the helper `send`. `absence` says whether they may raise an exception if a
+    /// field is missing.
     pub fn of_reply(&self, expectation: &Expectation, absence: IfAbsent) -> Vec<String> {
         self.of_inner_reply(expectation, absence, OuterStatus::Open)
     }
 
     /// Like `of_reply`, for an expectation that may be one of the alternatives of another.
-    fn of_inner_reply(
-        &self,
-        expectation: &Expectation,
-        absence: IfAbsent,
-        outer: OuterStatus,
-    ) -> Vec<String> {
+    fn of_inner_reply(&self, expectation: &Expectation, absence: IfAbsent, outer: OuterStatus) -> Vec<String> {
         let mut conditions = Vec::new();
         let mut status_for_alternatives = outer;
         if let Some(status) = demanded_status(expectation, outer) {
@@ -217,7 +207,8 @@ impl Python<'_> {
         }
         conditions.extend(self.has_error("reply.error", expectation));
         conditions.extend(self.has_message("reply.message", expectation));
-        // The alternatives for a reply may differ in more than their bodies, so they are written as whole replies below.
+        // The alternatives for a reply may differ in more than their bodies, so they are written as whole replies
+        // below.
         let body = ResponsePart::named(REPLY_BODY, absence);
         conditions.extend(self.of_body_without_alternatives(&body, expectation));
         if !expectation.headers.is_empty() {
@@ -227,8 +218,7 @@ impl Python<'_> {
         conditions.extend(of_raw_content(expectation));
         if !expectation.any_of.is_empty() {
             // An alternative that does not fit must be false and not raise, so that the next one is tried.
-            let of_alternative =
-                |it| self.of_inner_reply(it, IfAbsent::IsFalse, status_for_alternatives);
+            let of_alternative = |it| self.of_inner_reply(it, IfAbsent::IsFalse, status_for_alternatives);
             conditions.push(any_of(expectation.any_of.iter().map(of_alternative)));
         }
         conditions

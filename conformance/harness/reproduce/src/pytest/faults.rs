@@ -1,8 +1,10 @@
-//! Writes the Python statements of a step with an injected fault, such as a lost response or a restart, for `TestWriter::write_step`.
+//! Writes the Python statements of a step with an injected fault, such as a lost response or a restart, for
+//! `TestWriter::write_step`.
 //!
-//! Usually a helper of `faults.py` injects the fault, and the test goes on. But the failure may be the [`Harm`] that the fault itself
-//! has done, such as a lost table or a job that never ends (a *stuck* job). The assertion that shows the harm is then written into the
-//! test's body, where its reader sees it. For a table that is lost in a kill, that is:
+//! Usually a helper of `faults.py` injects the fault, and the test goes on. But the failure may be the [`Harm`] that
+//! the fault itself has done, such as a lost table or a job that never ends (a *stuck* job). The assertion that shows
+//! the harm is then written into the test's body, where its reader sees it. For a table that is lost in a kill, that
+//! is:
 //!
 //! ```text
 //! restart(ddb, "KILL")
@@ -28,17 +30,15 @@ use crate::step::{self, Step, TABLE_PREFIX};
 /// The environment variable with the command that restarts the emulator.
 pub const RESTART_VARIABLE: &str = "DYNAMODB_RESTART";
 
-// `helpers.py` has optional statements, each below a comment `# only with: WORD`. The test's file gets them if `select_helpers` is called
-// with that word. So these two have to be spelled as they are there.
+// `helpers.py` has optional statements, each below a comment `# only with: WORD`. The test's file gets them if
+// `select_helpers` is called with that word. So these two have to be spelled as they are there.
 /// The setting by which the clean-up lists backups, to find those whose ARNs the test has never seen.
 const LISTS_BACKUPS: &str = "lists_backups";
 
 // The Python conditions on the items that are `found` after a restart under writes.
 const NO_WRITE_IS_LOST: &str = "[it for it in acknowledged if it not in found] == []";
-const NO_TRANSACTION_IS_PARTIAL: &str =
-    "[it for it in sent if (it[0] in found) != (it[1] in found)] == []";
-const EACH_ITEM_WAS_SENT: &str =
-    "unordered(found) == unordered([it for items in sent for it in items if it in found])";
+const NO_TRANSACTION_IS_PARTIAL: &str = "[it for it in sent if (it[0] in found) != (it[1] in found)] == []";
+const EACH_ITEM_WAS_SENT: &str = "unordered(found) == unordered([it for items in sent for it in items if it in found])";
 
 /// The name of the signal that stops the service, as a Python string.
 fn signal(fault: Fault) -> &'static str {
@@ -48,8 +48,8 @@ fn signal(fault: Fault) -> &'static str {
     }
 }
 
-/// The errors by which a service may tell a repeated call that its first copy has taken effect, for all calls that have a fault. For
-/// example, a second CreateTable gets `ResourceInUseException`.
+/// The errors by which a service may tell a repeated call that its first copy has taken effect, for all calls that have
+/// a fault. For example, a second CreateTable gets `ResourceInUseException`.
 pub fn repetition_errors(sequence: &Sequence) -> Value {
     let mut errors = BTreeSet::<&str>::new();
     for step in &sequence.steps {
@@ -62,7 +62,8 @@ pub fn repetition_errors(sequence: &Sequence) -> Value {
     json!(errors)
 }
 
-/// Wraps a request in the Python helper that injects the fault of its step: `f(args)` becomes `with_duplicate(f, args)`, for example.
+/// Wraps a request in the Python helper that injects the fault of its step: `f(args)` becomes
+/// `with_duplicate(f, args)`, for example.
 pub fn with_fault(step: &Step, request: Invocation) -> Invocation {
     match step.fault() {
         None => request,
@@ -70,9 +71,7 @@ pub fn with_fault(step: &Step, request: Invocation) -> Invocation {
         Some(Fault::Duplicate) => request.through("with_duplicate", &[]),
         Some(Fault::LostRequest) => request.through("with_lost_request", &["ddb"]),
         Some(Fault::Disconnect) => request.through("with_disconnect", &["ddb"]),
-        Some(stop @ (Fault::CleanStop | Fault::Kill)) => {
-            request.through("with_restart", &["ddb", signal(stop)])
-        }
+        Some(stop @ (Fault::CleanStop | Fault::Kill)) => request.through("with_restart", &["ddb", signal(stop)]),
     }
 }
 
@@ -80,7 +79,8 @@ fn restart_statement(stop: Fault) -> String {
     format!("restart(ddb, {})", signal(stop))
 }
 
-/// A restart lists the reads whose responses it must not change in `keeps`, each as `{"Operation": input}`. Returns the one at `position`.
+/// A restart lists the reads whose responses it must not change in `keeps`, each as `{"Operation": input}`. Returns the
+/// one at `position`.
 fn compared_read(restart: &Restart, position: usize) -> Step {
     let read = restart.input.keeps.iter().flatten().nth(position);
     let Some((operation, input)) = read.and_then(only_field) else {
@@ -96,8 +96,8 @@ impl<'s> TestWriter<'s> {
     }
 
     pub(super) fn write_call_with_fault(&mut self, step: &Step, operation: &str) {
-        // A fault makes the client send the request again, while its first copy may still be at work. The test's client has to retry
-        // the errors that this causes, such as `TransactionInProgressException`.
+        // A fault makes the client send the request again, while its first copy may still be at work. The test's client
+        // has to retry the errors that this causes, such as `TransactionInProgressException`.
         for error in errors_of_overlap(operation) {
             self.transient_errors.insert((*error).to_owned());
         }
@@ -110,7 +110,8 @@ impl<'s> TestWriter<'s> {
         }
     }
 
-    /// Writes a call whose request or response is lost or duplicated. `write_call` injects that fault, through [`with_fault`].
+    /// Writes a call whose request or response is lost or duplicated. `write_call` injects that fault, through
+    /// [`with_fault`].
     fn write_call_with_network_fault(&mut self, step: &Step) {
         self.write_call(step);
         if self.harm_of(step) == Some(&Harm::Crash) {
@@ -118,8 +119,8 @@ impl<'s> TestWriter<'s> {
             self.line("assert \"TableNames\" in ddb.list_tables()");
             return;
         }
-        // The first try of a CreateBackup may have made a backup too, whose ARN the test has never seen. So the test waits for all backups
-        // of the table, and its clean-up finds them by listing.
+        // The first try of a CreateBackup may have made a backup too, whose ARN the test has never seen. So the test
+        // waits for all backups of the table, and its clean-up finds them by listing.
         if step.calls(CreateBackup) {
             self.flags.insert(LISTS_BACKUPS);
             let table = self.boto3().value(step.input().at("TableName"));
@@ -128,15 +129,17 @@ impl<'s> TestWriter<'s> {
         }
     }
 
-    /// Writes a call that is followed by a restart. If the restart has left a job stuck or has lost a table, it is a statement of the
-    /// test's body, after the call without its fault. Otherwise the helper `with_restart` makes both the call and the restart.
+    /// Writes a call that is followed by a restart. If the restart has left a job stuck or has lost a table, it is a
+    /// statement of the test's body, after the call without its fault. Otherwise the helper `with_restart` makes both
+    /// the call and the restart.
     fn write_interrupted_call(&mut self, step: &Step, stop: Fault) {
         // An import always goes through `with_restart`, which can delay the restart until the import is under way.
         let may_restart_in_body = !step.calls(ImportTable);
         let without_fault = step.clone().with(Step::remove_fault);
         match self.harm_of(step) {
             Some(Harm::StuckJob { .. }) if may_restart_in_body => {
-                // This tells the test's client which errors to retry. The request below gets no loop, so the returned timeout is not used.
+                // This tells the test's client which errors to retry. The request below gets no loop, so the returned
+                // timeout is not used.
                 self.register_retries(step);
                 self.line(&format!("response = {}", self.request(&without_fault)));
                 self.line(&restart_statement(stop));
@@ -171,26 +174,17 @@ impl<'s> TestWriter<'s> {
     fn assert_table_survives(&mut self, step: &Step) {
         if let Some(Harm::LostTable { table, .. }) = self.harm_of(step) {
             let table = self.boto3().text(&format!("{TABLE_PREFIX}{table}"));
-            self.line(&format!(
-                "assert \"Table\" in response_of(ddb.describe_table, TableName={table})"
-            ));
+            self.line(&format!("assert \"Table\" in response_of(ddb.describe_table, TableName={table})"));
         }
     }
 
-    /// Asserts that a restart leaves one field of a description unchanged. `pointer` is empty if the described resource disappeared or
-    /// reappeared. The error codes are then compared.
+    /// Asserts that a restart leaves one field of a description unchanged. `pointer` is empty if the described resource
+    /// disappeared or reappeared. The error codes are then compared.
     fn restart_between_reads(&mut self, read: &Step, pointer: &str, stop: Fault) {
         let response = self.invocation(read).catching_errors();
-        let compared = if pointer.is_empty() {
-            "/Error/Code"
-        } else {
-            pointer
-        };
+        let compared = if pointer.is_empty() { "/Error/Code" } else { pointer };
         let path = segments(compared);
-        let value = format!(
-            "optional({response}, [{}])",
-            joined(path.iter().map(|it| quoted(it)))
-        );
+        let value = format!("optional({response}, [{}])", joined(path.iter().map(|it| quoted(it))));
         self.line(&format!("before = {value}"));
         self.line(&restart_statement(stop));
         self.line(&format!("after = {value}"));
@@ -203,11 +197,9 @@ impl<'s> TestWriter<'s> {
             Load::PutItem(table) => (self.boto3().text(table), ""),
             Load::TransactWriteItems(table) => (self.boto3().text(table), ", items_per_write=2"),
         };
-        let call = format!(
-            "restart_under_writes(ddb, {}, {table}{options})",
-            signal(stop)
-        );
-        // The helper returns a pair: the writes that it has sent, each as a list of items, and the items that were acknowledged.
+        let call = format!("restart_under_writes(ddb, {}, {table}{options})", signal(stop));
+        // The helper returns a pair: the writes that it has sent, each as a list of items, and the items that were
+        // acknowledged.
         match self.harm_of(step) {
             Some(Harm::LostWrite) => {
                 self.line(&format!("_, acknowledged = {call}"));
@@ -237,9 +229,7 @@ impl<'s> TestWriter<'s> {
 
     fn assert_index_matches_table(&mut self, step: &Step, table: &str, index: &str) {
         let arguments = format!("ddb, {table}, {}", quoted(index));
-        let assertion = format!(
-            "assert unordered(scan_index({arguments})) == unordered(index_entries({arguments}))"
-        );
+        let assertion = format!("assert unordered(scan_index({arguments})) == unordered(index_entries({arguments}))");
         self.in_polling_loop(step, Some(INDEX_WITHIN_S), |it| it.line(&assertion));
     }
 }

@@ -1,7 +1,8 @@
 //! The one file of helpers that the tests of a folder share, and the lines by which a test imports what it uses.
 //!
-//! That file is `helpers.py`, followed by the definitions of `faults.py`. This is no real parser of Python. It relies on the layout of those
-//! two: two empty lines between definitions and nowhere else, and docstrings whose quotes start a line.
+//! That file is `helpers.py`, followed by the definitions of `faults.py`. This is no real parser of Python. It relies
+//! on the layout of those two: two empty lines between definitions and nowhere else, and docstrings whose quotes start
+//! a line.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +13,8 @@ use super::layout::{self, code_of};
 /// The name of the module, unless a folder has another file of that name.
 pub const MODULE: &str = "lookback_helpers";
 
-/// Two empty lines. They separate the parts of a Python file: first its head with the imports, and then one definition each.
+/// Two empty lines. They separate the parts of a Python file: first its head with the imports, and then one definition
+/// each.
 const PART_SEPARATOR: &str = "\n\n\n";
 const HELPERS_PY: &str = include_str!("helpers.py");
 const FAULTS_PY: &str = include_str!("faults.py");
@@ -32,8 +34,8 @@ pub fn file_and_mark() -> (String, String) {
     (format!("{code}{PART_SEPARATOR}{mark}\n"), mark)
 }
 
-/// The identifiers in Python code, excluding attributes, comments and docstrings. Strings are ignored too, except that `{prefix}` in one
-/// counts as a use of `prefix`.
+/// The identifiers in Python code, excluding attributes, comments and docstrings. Strings are ignored too, except that
+/// `{prefix}` in one counts as a use of `prefix`.
 pub fn identifiers(code: &str) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     let mut is_in_docstring = false;
@@ -60,7 +62,8 @@ fn identifiers_of_line(line: &str) -> Vec<String> {
     for path in before_comment.split(is_separator) {
         names.push(before_first_dot(path).to_owned());
     }
-    // Strings were skipped above. But a name such as `f"{prefix}-t"` uses the pytest fixture `prefix`, so the file has to define that.
+    // Strings were skipped above. But a name such as `f"{prefix}-t"` uses the pytest fixture `prefix`, so the file has
+    // to define that.
     if line.contains("{prefix}") {
         names.push("prefix".to_owned());
     }
@@ -75,9 +78,7 @@ fn before_first_dot(path: &str) -> &str {
 /// The name of the function or the constant that a definition defines.
 fn defined_name(definition: &str) -> &str {
     let is_decorator_or_comment = |line: &str| line.starts_with(['@', '#']);
-    let first_line = definition
-        .lines()
-        .find(|line| !is_decorator_or_comment(line));
+    let first_line = definition.lines().find(|line| !is_decorator_or_comment(line));
     let from_name = first_line.unwrap_or_default().trim_start_matches("def ");
     from_name.split(['(', ' ', ':']).next().unwrap_or_default()
 }
@@ -88,21 +89,18 @@ fn imported_name(line: &str) -> &str {
     before_first_dot(last_word)
 }
 
-/// The text of each function and constant in the two Python files. The alias `Client` stands in the head, below the imports.
+/// The text of each function and constant in the two Python files. The alias `Client` stands in the head, below the
+/// imports.
 fn definitions() -> impl Iterator<Item = &'static str> {
     let files = [FAULTS_PY, HELPERS_PY].into_iter();
-    files
-        .flat_map(|it| it.trim_end().split(PART_SEPARATOR).skip(1))
-        .chain(["Client = Any"])
+    files.flat_map(|it| it.trim_end().split(PART_SEPARATOR).skip(1)).chain(["Client = Any"])
 }
 
 /// Whether the helpers define or import a name, so that a test must not use it for a variable.
 pub fn is_defined(name: &str) -> bool {
     name == "SETTINGS"
         || definitions().any(|it| defined_name(it) == name)
-        || HELPERS_PY
-            .lines()
-            .any(|it| it.contains("import ") && imported_name(it) == name)
+        || HELPERS_PY.lines().any(|it| it.contains("import ") && imported_name(it) == name)
 }
 
 /// The import lines of a test: those of other modules, and then that of the helpers.
@@ -131,18 +129,17 @@ pub fn imports(test: &str) -> String {
 fn other_imports(names: &BTreeSet<String>, code: &str) -> Vec<String> {
     let head = HELPERS_PY.split(PART_SEPARATOR).next().unwrap_or_default();
     let is_used = |line: &&str| {
-        // `import urllib.parse` and `import urllib.request` both bind `urllib`, so `names` cannot tell which of them is needed.
-        let is_unused_module = line
-            .strip_prefix("import ")
-            .is_some_and(|module| module.contains('.') && !code.contains(module));
+        // `import urllib.parse` and `import urllib.request` both bind `urllib`, so `names` cannot tell which of them is
+        // needed.
+        let is_unused_module =
+            line.strip_prefix("import ").is_some_and(|module| module.contains('.') && !code.contains(module));
         let is_import = line.starts_with("import ") || line.starts_with("from ");
         is_import && names.contains(imported_name(line)) && !is_unused_module
     };
-    let groups = head
-        .split("\n\n")
-        .map(|group| Vec::from_iter(group.lines().filter(is_used)));
+    let groups = head.split("\n\n").map(|group| Vec::from_iter(group.lines().filter(is_used)));
     let mut groups = Vec::from_iter(groups.filter(|it| !it.is_empty()));
-    // The helpers themselves do not need this module. The first group is the standard library, of which every test uses `os`.
+    // The helpers themselves do not need this module. The first group is the standard library, of which every test uses
+    // `os`.
     if let Some(standard) = groups.first_mut() {
         standard.push("import sys");
         standard.sort_by_key(|it| (it.starts_with("from "), *it));

@@ -1,7 +1,7 @@
 //! Wraps long lines of generated Python, and escapes text, for the other modules of `pytest`.
 //!
-//! [`code_of`] finds the brackets and separators at which a line may break. It relies on every string literal in the generated code having
-//! double quotes and only printable ASCII.
+//! [`code_of`] finds the brackets and separators at which a line may break. It relies on every string literal in the
+//! generated code having double quotes and only printable ASCII.
 
 use std::ops::Range;
 use std::str::CharIndices;
@@ -37,8 +37,8 @@ pub fn escaped(text: &str) -> String {
     escaped
 }
 
-/// The indented docstring of a test. Characters outside printable ASCII are written as escapes such as `\u00e9`. A docstring with a
-/// backslash is a raw string, so that Python does not interpret it.
+/// The indented docstring of a test. Characters outside printable ASCII are written as escapes such as `\u00e9`. A
+/// docstring with a backslash is a raw string, so that Python does not interpret it.
 pub fn docstring(paragraphs: &[String]) -> String {
     let mut text = String::new();
     for letter in paragraphs.join("\n\n").chars() {
@@ -80,11 +80,7 @@ pub fn code_of(line: &str) -> Vec<CodeChar> {
         if ")]}".contains(letter) {
             depth = depth.saturating_sub(1);
         }
-        code.push(CodeChar {
-            letter,
-            offset,
-            depth,
-        });
+        code.push(CodeChar { letter, offset, depth });
         if "([{".contains(letter) {
             depth += 1;
         }
@@ -124,15 +120,14 @@ fn fits(line: &str, level: usize) -> bool {
     INDENT.len() * level + line.len() <= WIDTH
 }
 
-/// The byte range between the brackets of the longest outermost pair. `None` if the line has no pair with anything in it.
+/// The byte range between the brackets of the longest outermost pair. `None` if the line has no pair with anything in
+/// it.
 fn longest_bracket(line: &str) -> Option<Range<usize>> {
     let mut brackets = code_of(line);
     brackets.retain(|it| it.depth == 0 && "([{}])".contains(it.letter));
     // At the outermost level, opening and closing brackets alternate.
     let (pairs, _unpaired) = brackets.as_chunks();
-    let insides = pairs
-        .iter()
-        .map(|[open, close]| open.offset + 1..close.offset);
+    let insides = pairs.iter().map(|[open, close]| open.offset + 1..close.offset);
     insides.max_by_key(Range::len).filter(|it| !it.is_empty())
 }
 
@@ -144,7 +139,8 @@ fn lines_of_bracket(inside: &str, level: usize) -> Vec<String> {
     for separator in SEPARATORS {
         let parts = split_before(inside, separator);
         if parts.len() > 1 {
-            // A comma moves to the end of its line, and the last part gets one too. Any other separator starts the next line.
+            // A comma moves to the end of its line, and the last part gets one too. Any other separator starts the next
+            // line.
             let comma = if separator == ", " { "," } else { "" };
             let trimmed = parts.iter().map(|it| it.trim_start_matches([',', ' ']));
             return trimmed.map(|part| format!("{part}{comma}")).collect();
@@ -153,8 +149,8 @@ fn lines_of_bracket(inside: &str, level: usize) -> Vec<String> {
     vec![inside.to_owned()]
 }
 
-/// Indents a statement by `level` levels, and ends it with a line feed. If it is too long, the contents of its longest bracket pair move
-/// to lines of their own, which are wrapped in turn:
+/// Indents a statement by `level` levels, and ends it with a line feed. If it is too long, the contents of its longest
+/// bracket pair move to lines of their own, which are wrapped in turn:
 ///
 /// ```text
 /// ddb.put_item(

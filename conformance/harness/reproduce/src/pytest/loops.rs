@@ -1,8 +1,9 @@
-//! Finds consecutive values or steps that differ only in evenly spaced numbers, so that `steps` and `values` can write them as a loop.
+//! Finds consecutive values or steps that differ only in evenly spaced numbers, so that `steps` and `values` can write
+//! them as a loop.
 //!
-//! A *round* is one iteration, and the *period* is the number of values in it. For example, take `k05`, `k07`, `k09`, `k11` with a
-//! period of 1. The first two rounds suggest the *template* `k${count:5:2:2}`, whose [`Counter`] starts at 5, grows by 2 and has two
-//! digits. All four rounds match it, so they become `f"k{5 + 2 * i:02}" for i in range(4)`.
+//! A *round* is one iteration, and the *period* is the number of values in it. For example, take `k05`, `k07`, `k09`,
+//! `k11` with a period of 1. The first two rounds suggest the *template* `k${count:5:2:2}`, whose [`Counter`] starts at
+//! 5, grows by 2 and has two digits. All four rounds match it, so they become `f"k{5 + 2 * i:02}" for i in range(4)`.
 
 use serde_json::{Map, Value};
 
@@ -37,11 +38,7 @@ impl Counter {
         let next = i64::from(second.parse::<u32>().ok()?);
         let is_padded = first.starts_with('0');
         let width = if is_padded { first.len() } else { 1 };
-        Some(Self {
-            start,
-            step: next - start,
-            width,
-        })
+        Some(Self { start, step: next - start, width })
     }
 
     /// Parses a variable name of the form `count:START:STEP:WIDTH`.
@@ -50,11 +47,7 @@ impl Counter {
         let [start, step, width] = parts[..] else {
             return None;
         };
-        Some(Self {
-            start: start.parse().ok()?,
-            step: step.parse().ok()?,
-            width: width.parse().ok()?,
-        })
+        Some(Self { start: start.parse().ok()?, step: step.parse().ok()?, width: width.parse().ok()? })
     }
 
     fn template(&self) -> String {
@@ -62,11 +55,7 @@ impl Counter {
     }
 
     fn text_in_round(&self, round: i64) -> String {
-        format!(
-            "{:0width$}",
-            self.start + self.step * round,
-            width = self.width
-        )
+        format!("{:0width$}", self.start + self.step * round, width = self.width)
     }
 
     /// The field of an f-string in a loop over `i`, such as `5 + 2 * i:03`.
@@ -95,8 +84,8 @@ pub fn is_counted(text: &str) -> bool {
     text.contains("${count:")
 }
 
-/// Guesses the template of a loop's body from the first two rounds. The caller must verify it against every round. `None` if they
-/// differ in more than the numbers within their strings.
+/// Guesses the template of a loop's body from the first two rounds. The caller must verify it against every round.
+/// `None` if they differ in more than the numbers within their strings.
 fn guess_template(first: &Value, second: &Value) -> Option<Value> {
     if first == second {
         return Some(first.clone());
@@ -116,9 +105,7 @@ fn guess_template(first: &Value, second: &Value) -> Option<Value> {
             }
             Some(fields.into())
         }
-        (Value::String(first), Value::String(second)) => {
-            guess_text_template(first, second).map(Value::from)
-        }
+        (Value::String(first), Value::String(second)) => guess_text_template(first, second).map(Value::from),
         _ => None,
     }
 }
@@ -174,8 +161,8 @@ pub fn leading_loop(values: &[Value], period: usize) -> Option<Loop<Value>> {
     Some(Loop { round, count })
 }
 
-/// Like `leading_loop`, for steps. The JSON of a step includes its `marks`, the notes that say, for example, how the test waits at it. So
-/// steps that wait differently do not become rounds of one loop.
+/// Like `leading_loop`, for steps. The JSON of a step includes its `marks`, the notes that say, for example, how the
+/// test waits at it. So steps that wait differently do not become rounds of one loop.
 pub fn leading_steps(steps_as_json: &[Value], period: usize) -> Option<Loop<Step>> {
     let Loop { round, count } = leading_loop(steps_as_json, period)?;
     let round = serde_json::from_value(round.into()).ok()?;

@@ -1,5 +1,6 @@
-//! Chooses the Python names for the tables and variables of a case. They must not clash with keywords, or with the *helpers*, the Python
-//! functions that are copied into the test file. The `TestWriter` of a test owns one [`PythonNames`].
+//! Chooses the Python names for the tables and variables of a case. They must not clash with keywords, or with the
+//! *helpers*, the Python functions that are copied into the test file. The `TestWriter` of a test owns one
+//! [`PythonNames`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,15 +14,16 @@ const RESERVED: &str = "abs acknowledged after all and any as assert async attem
 
 #[derive(Default)]
 pub struct PythonNames {
-    /// The Python names. The key is the name of a case variable, or the name of a table as the case spells it, such as `${case}-t`.
+    /// The Python names. The key is the name of a case variable, or the name of a table as the case spells it, such as
+    /// `${case}-t`.
     by_key: BTreeMap<String, String>,
     /// The case variables that may be `None`, because they come from a response that may be an error.
     pub optional: BTreeSet<String>,
 }
 
 impl PythonNames {
-    /// Returns the Python name for `key`. On first use, derives an unused name from `preferred`: `BackupArn` gives `backup_arn`, or
-    /// `backup_arn_` if that is taken.
+    /// Returns the Python name for `key`. On first use, derives an unused name from `preferred`: `BackupArn` gives
+    /// `backup_arn`, or `backup_arn_` if that is taken.
     pub fn define(&mut self, key: &str, preferred: &str) -> String {
         if let Some(name) = self.get(key) {
             return name.to_owned();
@@ -49,10 +51,6 @@ impl PythonNames {
 
     /// A translator of values into Python that uses these names.
     pub fn python(&self, encoding: PythonEncoding) -> Python<'_> {
-        Python {
-            names: self,
-            encoding,
-            now: "now()",
-        }
+        Python { names: self, encoding, now: "now()" }
     }
 }

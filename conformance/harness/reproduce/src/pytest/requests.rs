@@ -17,10 +17,7 @@ pub struct Invocation {
 
 impl Invocation {
     pub fn new(function: &str, arguments: impl IntoIterator<Item = String>) -> Self {
-        Self {
-            function: function.to_owned(),
-            arguments: arguments.into_iter().collect(),
-        }
+        Self { function: function.to_owned(), arguments: arguments.into_iter().collect() }
     }
 
     fn text(&self) -> String {
@@ -90,7 +87,8 @@ fn has_valid_schema(table: &Value) -> bool {
 impl Step {
     /// Whether it is a batch that the helper `write_batch` repeats until all its writes are processed.
     pub(super) fn is_repeated_batch(&self) -> bool {
-        // The helper hides the responses, so it does not suit a step that needs one, or at which the test is meant to fail.
+        // The helper hides the responses, so it does not suit a step that needs one, or at which the test is meant to
+        // fail.
         let needs_response = self.binds() || self.wants_error() || self.marks.is_check;
         self.calls(BatchWriteItem) && self.polls() && !needs_response
     }
@@ -115,7 +113,8 @@ impl TestWriter<'_> {
         faults::with_fault(step, self.invocation_without_fault(step))
     }
 
-    /// The call that sends a step's request, without its fault: a method of boto3, or a function of `helpers.py` around one.
+    /// The call that sends a step's request, without its fault: a method of boto3, or a function of `helpers.py` around
+    /// one.
     fn invocation_without_fault(&self, step: &Step) -> Invocation {
         let Some((operation, input)) = step.request() else {
             unreachable!("{} is no request", step.label());
@@ -147,8 +146,8 @@ impl TestWriter<'_> {
             return Invocation::new("write_batch", [client, writes]);
         }
         if step.marks.timing.has_short_period {
-            // By default, a test shortens its waits on an emulator. The period of this incremental export is then below DynamoDB's minimum
-            // of 15 minutes. If the service rejects it for that, the helper skips the test.
+            // By default, a test shortens its waits on an emulator. The period of this incremental export is then below
+            // DynamoDB's minimum of 15 minutes. If the service rejects it for that, the helper skips the test.
             let mut arguments = vec![client];
             arguments.extend(self.keywords(input));
             return Invocation::new("export_period", arguments);
@@ -164,13 +163,8 @@ impl TestWriter<'_> {
     /// Whether the test can omit the step's `ClientToken`, and let boto3 generate one.
     fn may_leave_token_to_boto3(&self, step: &Step) -> bool {
         // The token may matter to the test if any step expects an error, or expects the token in a response.
-        let is_about_tokens = self
-            .sequence
-            .any(|it| it.wants_error() || it.expects("ClientToken"));
-        let token_count = self
-            .sequence
-            .select(|it| it.input().has("ClientToken"))
-            .count();
+        let is_about_tokens = self.sequence.any(|it| it.wants_error() || it.expects("ClientToken"));
+        let token_count = self.sequence.select(|it| it.input().has("ClientToken")).count();
         // A request that is sent again, by another step or by a fault, has to carry the same token.
         let is_sent_once = token_count == 1 && step.fault().is_none();
         is_sent_once && !is_about_tokens && shapes::is_known(step)
@@ -198,8 +192,8 @@ impl TestWriter<'_> {
         arguments
     }
 
-    /// The call of the Python helper `definition` that gives these fields of CreateTable, such as `definition(table, {"pk": "S"})`.
-    /// `None` if the helper cannot express them, or would not be shorter.
+    /// The call of the Python helper `definition` that gives these fields of CreateTable, such as
+    /// `definition(table, {"pk": "S"})`. `None` if the helper cannot express them, or would not be shorter.
     fn definition(&self, table: &Value) -> Option<String> {
         // For a single table, the plain request is shorter than the helper.
         let has_several_tables = self.sequence.definitions().count() > 1;
@@ -221,7 +215,8 @@ impl TestWriter<'_> {
         let name = others.unset("TableName")?;
         others.unset("KeySchema");
         others.unset("BillingMode");
-        // The helper defines only the table's keys. If an index has others, the whole list is passed, and overrides the helper's.
+        // The helper defines only the table's keys. If an index has others, the whole list is passed, and overrides the
+        // helper's.
         if attributes.len() == keys.len() {
             others.unset("AttributeDefinitions");
         }

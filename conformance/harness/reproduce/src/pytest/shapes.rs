@@ -1,7 +1,9 @@
-//! Decides whether boto3 can send a request unchanged, by comparing it with the API model. Used by `requests` and `wire`.
+//! Decides whether boto3 can send a request unchanged, by comparing it with the API model. Used by `requests` and
+//! `wire`.
 //!
-//! Cases also send malformed requests, which boto3 would reject or alter before the service sees them. The generated test has to send
-//! those in another way. A *shape* is the type that the API model gives to a request or to one of its fields.
+//! Cases also send malformed requests, which boto3 would reject or alter before the service sees them. The generated
+//! test has to send those in another way. A *shape* is the type that the API model gives to a request or to one of its
+//! fields.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_protocol::shape::{Kind, Shape, api};
@@ -11,24 +13,17 @@ use crate::json::{Json, only_field};
 use crate::step::Step;
 
 /// The fields of the PartiQL requests that cases send.
-const STATEMENT_FIELDS: [&str; 6] = [
-    "Statement",
-    "Statements",
-    "TransactStatements",
-    "Parameters",
-    "ConsistentRead",
-    "ClientRequestToken",
-];
+const STATEMENT_FIELDS: [&str; 6] =
+    ["Statement", "Statements", "TransactStatements", "Parameters", "ConsistentRead", "ClientRequestToken"];
 
 /// Whether the request of a step has only the fields and types of the API model, so that boto3 accepts it.
 pub fn is_known(step: &Step) -> bool {
-    let operation = step
-        .operation()
-        .and_then(|name| api().ok()?.operations.get(name));
+    let operation = step.operation().and_then(|name| api().ok()?.operations.get(name));
     if let Some(operation) = operation {
         return fits(&operation.input, step.input());
     }
-    // The API model has no PartiQL operations. Their requests in cases are well-formed, so checking the field names is enough.
+    // The API model has no PartiQL operations. Their requests in cases are well-formed, so checking the field names is
+    // enough.
     let mut fields = step.input().fields("");
     step.is_statement() && fields.all(|(name, _)| STATEMENT_FIELDS.contains(&name.as_str()))
 }
@@ -38,7 +33,8 @@ fn is_variable(value: &Value) -> bool {
     value.as_str().is_some_and(|it| it.starts_with("${"))
 }
 
-/// Whether a value has the type that the API model gives as `shape`. A variable fits any shape, because its type is not known yet.
+/// Whether a value has the type that the API model gives as `shape`. A variable fits any shape, because its type is not
+/// known yet.
 fn fits(shape: &Shape, value: &Value) -> bool {
     match (&shape.kind, value) {
         _ if is_variable(value) => true,
@@ -46,12 +42,8 @@ fn fits(shape: &Shape, value: &Value) -> bool {
             let member = members.iter().find(|member| member.name == *name);
             member.is_some_and(|member| fits(&member.shape, value))
         }),
-        (Kind::List { element, .. }, Value::Array(list)) => {
-            list.iter().all(|value| fits(element, value))
-        }
-        (Kind::Map { value: shape, .. }, Value::Object(fields)) => {
-            fields.values().all(|it| fits(shape, it))
-        }
+        (Kind::List { element, .. }, Value::Array(list)) => list.iter().all(|value| fits(element, value)),
+        (Kind::Map { value: shape, .. }, Value::Object(fields)) => fields.values().all(|it| fits(shape, it)),
         (Kind::AttributeValue, _) => is_attribute_value(value),
         (Kind::String { .. }, _) => value.is_string(),
         (Kind::Boolean, _) => value.is_boolean(),

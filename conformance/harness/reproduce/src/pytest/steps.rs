@@ -1,8 +1,10 @@
-//! Translates the steps of a case into the Python statements of its test. The module `body` calls it. Similar consecutive steps are merged
-//! into one call or a loop. [`TestWriter::write_step`] hands each kind of step to its own method.
+//! Translates the steps of a case into the Python statements of its test. The module `body` calls it. Similar
+//! consecutive steps are merged into one call or a loop. [`TestWriter::write_step`] hands each kind of step to its own
+//! method.
 //!
-//! A *helper* is a Python function, such as `put_items`, that is copied into the test file. A step *binds* a variable if it stores a part
-//! of its response for later steps. `self.boto3()` translates values into Python, in the form that boto3 takes.
+//! A *helper* is a Python function, such as `put_items`, that is copied into the test file. A step *binds* a variable
+//! if it stores a part of its response for later steps. `self.boto3()` translates values into Python, in the form that
+//! boto3 takes.
 
 mod data;
 mod time;
@@ -30,8 +32,8 @@ struct Puts<'s> {
 
 /// `None` unless the step is a batch that only puts items into one table, and that the helper `put_items` can send.
 ///
-/// Unlike [`Step::is_repeated_batch`], this need not exclude the step with the mark `is_check`. `body` passes that step straight to
-/// [`TestWriter::write_step`], so it never gets here.
+/// Unlike [`Step::is_repeated_batch`], this need not exclude the step with the mark `is_check`. `body` passes that step
+/// straight to [`TestWriter::write_step`], so it never gets here.
 fn batch_of_puts(step: &Step) -> Option<Puts<'_>> {
     let needs_response = step.wants_error() || step.binds();
     let has_own_caller_or_fault = step.caller().is_some() || step.fault().is_some();
@@ -48,7 +50,8 @@ fn batch_of_puts(step: &Step) -> Option<Puts<'_>> {
     Some(Puts { table, items })
 }
 
-/// A loop of two rounds, if the first two steps are the same call or restart. A loop makes it obvious that they are identical.
+/// A loop of two rounds, if the first two steps are the same call or restart. A loop makes it obvious that they are
+/// identical.
 fn leading_pair(steps: &[Step]) -> Option<Loop<Step>> {
     let [first, second, ..] = steps else {
         return None;
@@ -57,26 +60,22 @@ fn leading_pair(steps: &[Step]) -> Option<Loop<Step>> {
     if first != second || !is_call_or_restart {
         return None;
     }
-    Some(Loop {
-        round: vec![first.clone()],
-        count: 2,
-    })
+    Some(Loop { round: vec![first.clone()], count: 2 })
 }
 
 fn uses(value: &Value, variable: &str) -> bool {
     step::variables(value).contains(variable)
 }
 
-/// Sorts the variables of a `let` so that each comes after those that its value uses. Otherwise they keep their order. For example,
-/// `a = b + 1, b = 2, c = 3` becomes `b, a, c`.
-fn in_dependency_order<'s>(
-    mut pending: Vec<(&'s String, &'s Value)>,
-) -> Vec<(&'s String, &'s Value)> {
+/// Sorts the variables of a `let` so that each comes after those that its value uses. Otherwise they keep their order.
+/// For example, `a = b + 1, b = 2, c = 3` becomes `b, a, c`.
+fn in_dependency_order<'s>(mut pending: Vec<(&'s String, &'s Value)>) -> Vec<(&'s String, &'s Value)> {
     let mut ordered = Vec::new();
     while !pending.is_empty() {
         let is_ready = |value: &Value| pending.iter().all(|(name, _)| !uses(value, name));
         let first_ready = pending.iter().position(|(_, value)| is_ready(value));
-        // A value that uses the earlier value of its own variable never becomes ready. If none is ready, go on in the given order.
+        // A value that uses the earlier value of its own variable never becomes ready. If none is ready, go on in the
+        // given order.
         ordered.push(pending.remove(first_ready.unwrap_or(0)));
     }
     ordered
@@ -102,15 +101,16 @@ impl TestWriter<'_> {
         }
     }
 
-    /// If the steps begin with batches of puts, writes those as one call of `put_items`, and returns the number of steps that it covers.
+    /// If the steps begin with batches of puts, writes those as one call of `put_items`, and returns the number of
+    /// steps that it covers.
     fn write_leading_batches(&mut self, steps: &[Step]) -> Option<usize> {
         let Puts { table, mut items } = batch_of_puts(steps.first()?)?;
         if items.len() <= 1 {
             return None;
         }
         let mut count = 1;
-        // The helper cuts its items into full batches. So a further batch may only be merged if all earlier ones are full, or else the test
-        // would send other requests than the case.
+        // The helper cuts its items into full batches. So a further batch may only be merged if all earlier ones are
+        // full, or else the test would send other requests than the case.
         while items.len() % BATCH_WRITES == 0
             && let Some(next) = steps.get(count).and_then(batch_of_puts)
             && next.table == table
@@ -119,11 +119,7 @@ impl TestWriter<'_> {
             count += 1;
         }
         let python = self.boto3();
-        self.line(&format!(
-            "put_items(ddb, {}, {})",
-            python.text(table),
-            python.list(&items)
-        ));
+        self.line(&format!("put_items(ddb, {}, {})", python.text(table), python.list(&items)));
         Some(count)
     }
 
@@ -132,17 +128,13 @@ impl TestWriter<'_> {
         let Loop { round, count } = (1..=PERIOD_MAX)
             .find_map(|period| loops::leading_steps(steps_as_json, period))
             .or_else(|| leading_pair(steps))?;
-        // The JSON pointer of a binding becomes literal Python subscripts, such as `["Items"][0]`. So there is no loop if a pointer differs
-        // from round to round.
+        // The JSON pointer of a binding becomes literal Python subscripts, such as `["Items"][0]`. So there is no loop
+        // if a pointer differs from round to round.
         let mut bindings = round.iter().flat_map(|step| step.bound());
         if bindings.any(|(_, pointer)| loops::is_counted(pointer)) {
             return None;
         }
-        let variable = if round.iter().any(loops::has_counter) {
-            "i"
-        } else {
-            "_"
-        };
+        let variable = if round.iter().any(loops::has_counter) { "i" } else { "_" };
         self.line(&format!("for {variable} in range({count}):"));
         self.indented(|writer| {
             for step in &round {
@@ -169,12 +161,11 @@ impl TestWriter<'_> {
         self.write_result(first, &call, expectation, PythonEncoding::Boto3);
     }
 
-    /// The arguments for the helper that sends concurrent steps: a lambda for each step, or one generator expression if the steps form a
-    /// loop, for example because they differ only in a counter.
+    /// The arguments for the helper that sends concurrent steps: a lambda for each step, or one generator expression if
+    /// the steps form a loop, for example because they differ only in a counter.
     fn lambdas(&self, steps: &[Step]) -> String {
         let steps_as_json = json!(steps);
-        if let Some(Loop { round, count }) =
-            loops::leading_steps(steps_as_json.list(""), loops::SINGLE)
+        if let Some(Loop { round, count }) = loops::leading_steps(steps_as_json.list(""), loops::SINGLE)
             && count == steps.len()
         {
             let request = joined(round.iter().map(|step| self.racing_request(step)));
@@ -185,35 +176,30 @@ impl TestWriter<'_> {
         joined(steps.iter().map(lambda))
     }
 
-    /// The expression for a concurrent request. If a correct service may reject it, the error is returned instead of raised.
+    /// The expression for a concurrent request. If a correct service may reject it, the error is returned instead of
+    /// raised.
     fn racing_request(&self, step: &Step) -> String {
         let request = self.request(step);
-        let has_several_outcomes =
-            step.accepts_any_response() || (step.has_alternatives() && !step.polls());
+        let has_several_outcomes = step.accepts_any_response() || (step.has_alternatives() && !step.polls());
         if step.wants_error() || has_several_outcomes {
             return format!("response_of(lambda: {request})");
         }
         request
     }
 
-    /// Writes the step's [guards](super::guard), which verify at run time that it will not change someone else's resource.
+    /// Writes the step's [guards](super::guard), which verify at run time that it will not change someone else's
+    /// resource.
     fn write_guards(&mut self, step: &Step) {
         let client = self.client(step);
         for guard in &step.marks.guards {
             let python = self.boto3();
             let statement = match guard {
-                Guard::Table(name) => format!(
-                    "guard_table({client}, prefix, {})",
-                    python.interpolated(name)
-                ),
+                Guard::Table(name) => format!("guard_table({client}, prefix, {})", python.interpolated(name)),
                 Guard::NewTable(name) => {
                     let name = python.interpolated(name);
                     format!("guard_table({client}, prefix, {name}, creates=True)")
                 }
-                Guard::Backup(arn) => format!(
-                    "guard_backup({client}, prefix, {})",
-                    python.interpolated(arn)
-                ),
+                Guard::Backup(arn) => format!("guard_backup({client}, prefix, {})", python.interpolated(arn)),
                 Guard::Bucket(name) => {
                     let name = python.interpolated(name);
                     format!("require_missing(s3.list_objects_v2, Bucket={name})")
@@ -226,8 +212,8 @@ impl TestWriter<'_> {
         }
     }
 
-    /// Writes one step of any kind. Before it come its guards and, if a restore or an export needs one, a fixed wait until its point in
-    /// time can be restored.
+    /// Writes one step of any kind. Before it come its guards and, if a restore or an export needs one, a fixed wait
+    /// until its point in time can be restored.
     pub(super) fn write_step(&mut self, step: &Step) {
         self.write_guards(step);
         self.write_wait_for_lag(step);
@@ -246,9 +232,7 @@ impl TestWriter<'_> {
             }
             Action::Objects(listing) => {
                 let bucket = self.boto3().text(&listing.objects);
-                let prefix = self
-                    .boto3()
-                    .text(listing.prefix.as_deref().unwrap_or_default());
+                let prefix = self.boto3().text(listing.prefix.as_deref().unwrap_or_default());
                 let request = format!("list_objects(s3, {bucket}, {prefix})");
                 self.write_result(step, &request, step.expectation(), PythonEncoding::Boto3);
             }
@@ -262,8 +246,8 @@ impl TestWriter<'_> {
         }
     }
 
-    /// Writes a call of the helper `wait_for_table`. If the failure is that this table never gets its status, the call stays the same, but
-    /// the test file also gets the optional code of `helpers.py` that stops such a wait early.
+    /// Writes a call of the helper `wait_for_table`. If the failure is that this table never gets its status, the call
+    /// stays the same, but the test file also gets the optional code of `helpers.py` that stops such a wait early.
     fn write_wait_for_table(&mut self, step: &Step, table: &str, status: &str) {
         self.give_up_early_if_stuck(step);
         let name = self.boto3().text(table);
@@ -278,10 +262,7 @@ impl TestWriter<'_> {
     fn write_let(&mut self, step: &Step) {
         let values = Vec::from_iter(step.computed());
         // All values of one `let` must see the same time. So if several read the clock, read it into a variable first.
-        let clock_reads = values
-            .iter()
-            .filter(|(_, value)| uses(value, "now"))
-            .count();
+        let clock_reads = values.iter().filter(|(_, value)| uses(value, "now")).count();
         let now = if clock_reads > 1 {
             self.line("time_s = now()");
             "time_s"
@@ -289,10 +270,7 @@ impl TestWriter<'_> {
             "now()"
         };
         for (variable, value) in in_dependency_order(values) {
-            let python = Python {
-                now,
-                ..self.boto3()
-            };
+            let python = Python { now, ..self.boto3() };
             let expression = python.computed(value);
             let name = self.names.define(variable, variable);
             self.line(&format!("{name} = {expression}"));

@@ -1,5 +1,5 @@
-//! Translates the values of a case into Python expressions, for the `TestWriter` that generates a pytest file. Text from a case only ever
-//! becomes a string literal, never code.
+//! Translates the values of a case into Python expressions, for the `TestWriter` that generates a pytest file. Text
+//! from a case only ever becomes a string literal, never code.
 //!
 //! For example, `{"TableName": "${case}-t", "Limit": "${n}"}` becomes `{"TableName": f"{prefix}-t", "Limit": n}`.
 
@@ -56,8 +56,9 @@ fn only_variable(text: &str) -> Option<&str> {
 }
 
 impl Python<'_> {
-    /// The expression for a variable of a case: the one that the test has defined, or else one of the runner's built-in ones. A variable
-    /// that is neither becomes Python's `None`. In the test, `ddb` is the DynamoDB client, and `prefix` starts the names of resources.
+    /// The expression for a variable of a case: the one that the test has defined, or else one of the runner's built-in
+    /// ones. A variable that is neither becomes Python's `None`. In the test, `ddb` is the DynamoDB client, and
+    /// `prefix` starts the names of resources.
     fn variable(&self, name: &str) -> String {
         let built_in = match name {
             "case" => "prefix",
@@ -72,7 +73,8 @@ impl Python<'_> {
         self.names.get(name).unwrap_or(built_in).to_owned()
     }
 
-    /// The expression for a string of a case. If the string is exactly one variable, the expression keeps that variable's type.
+    /// The expression for a string of a case. If the string is exactly one variable, the expression keeps that
+    /// variable's type.
     pub fn text(&self, text: &str) -> String {
         // The name of a table, such as `${case}-t`, may have a Python variable of its own.
         if text.contains("${")
@@ -113,8 +115,9 @@ impl Python<'_> {
             sum.push_field(&counter.python());
             return;
         }
-        // Besides a plain name, `variable` may return a literal or a call, which are recognised by their text. A plain name becomes a field
-        // of an f-string. `as_text`, a helper of the test, keeps a string as it is and writes any other value as JSON.
+        // Besides a plain name, `variable` may return a literal or a call, which are recognised by their text. A plain
+        // name becomes a field of an f-string. `as_text`, a helper of the test, keeps a string as it is and writes any
+        // other value as JSON.
         let expression = self.variable(name);
         let is_string_literal = expression.starts_with('"');
         let is_function_call = expression.contains('(');
@@ -174,14 +177,12 @@ impl Python<'_> {
     }
 
     fn dict(&self, fields: &Map<String, Value>, write: fn(&Self, &Value) -> String) -> String {
-        let entry = |(name, value): (&String, &Value)| {
-            format!("{}: {}", self.text(name), write(self, value))
-        };
+        let entry = |(name, value): (&String, &Value)| format!("{}: {}", self.text(name), write(self, value));
         format!("{{{}}}", joined(fields.iter().map(entry)))
     }
 
-    /// A list, in which elements that count up become a comprehension. For example, `k0` to `k9` become one expression that ends in `for i
-    /// in range(10)`.
+    /// A list, in which elements that count up become a comprehension. For example, `k0` to `k9` become one expression
+    /// that ends in `for i in range(10)`.
     pub fn list(&self, list: &[Value]) -> String {
         // A list that has a counter is within a loop. The name `i` is taken there, so there can be no comprehension.
         let is_in_loop = list.iter().any(loops::has_counter);
@@ -192,8 +193,7 @@ impl Python<'_> {
                 && let Some(run) = loops::leading_loop(rest, loops::SINGLE)
                 && let [element] = &run.round[..]
             {
-                let comprehension =
-                    format!("{} for i in range({})", self.value(element), run.count);
+                let comprehension = format!("{} for i in range({})", self.value(element), run.count);
                 if run.count == list.len() {
                     return format!("[{comprehension}]");
                 }
@@ -207,7 +207,8 @@ impl Python<'_> {
         format!("[{}]", joined(parts))
     }
 
-    /// The expression for a value of a `let` step. Unlike other values, it may call functions such as `$add`, at any depth.
+    /// The expression for a value of a `let` step. Unlike other values, it may call functions such as `$add`, at any
+    /// depth.
     pub fn computed(&self, value: &Value) -> String {
         if let Some((function, arguments)) = operator(value) {
             return self.function_call(function, arguments);
@@ -215,16 +216,16 @@ impl Python<'_> {
         match value {
             Value::Array(list) => format!("[{}]", joined(list.iter().map(|it| self.computed(it)))),
             // A binary attribute value is left to `value`, which converts it to bytes for boto3.
-            Value::Object(fields) if !value.has("B") && !value.has("BS") => {
-                self.dict(fields, Self::computed)
-            }
+            Value::Object(fields) if !value.has("B") && !value.has("BS") => self.dict(fields, Self::computed),
             _ => self.value(value),
         }
     }
 
-    /// The expression for a function of a `let`, such as `{"$add": ["${now}", 5]}`. `LetStep` in `lookback_cases` defines each function.
+    /// The expression for a function of a `let`, such as `{"$add": ["${now}", 5]}`. `LetStep` in `lookback_cases`
+    /// defines each function.
     fn function_call(&self, function: &str, arguments: &Value) -> String {
-        // These are Python expressions already. Some arms look at their text, but only to write `a - 5` for `a + -5` and the like.
+        // These are Python expressions already. Some arms look at their text, but only to write `a - 5` for `a + -5`
+        // and the like.
         let [first, second, third] = ["/0", "/1", "/2"].map(|it| self.computed(arguments.at(it)));
         match function {
             "$add" if second == "0" => first,
@@ -249,7 +250,8 @@ impl Python<'_> {
     }
 }
 
-/// Recognises the arguments `["${time}.", "."]` of `$first`, which truncate a time to whole seconds. Returns the variable's name.
+/// Recognises the arguments `["${time}.", "."]` of `$first`, which truncate a time to whole seconds. Returns the
+/// variable's name.
 fn truncated_time(arguments: &Value) -> Option<&str> {
     match pieces(arguments.text("/0")?)[..] {
         [Piece::Name(time), Piece::Text(".")] if arguments.is("/1", ".") => Some(time),

@@ -1,8 +1,9 @@
-//! Writes the Python for requests that boto3 cannot send, or whose responses it would alter. The module `calls` uses it. Such a request
-//! goes through the Python helper `send`, and the test keeps its raw HTTP response in the variable `reply`.
+//! Writes the Python for requests that boto3 cannot send, or whose responses it would alter. The module `calls` uses
+//! it. Such a request goes through the Python helper `send`, and the test keeps its raw HTTP response in the variable
+//! `reply`.
 //!
-//! `self.wire()` translates values and expectations into Python in the form that they have on the wire. A step *binds* a variable if it
-//! stores a part of its response for later steps.
+//! `self.wire()` translates values and expectations into Python in the form that they have on the wire. A step *binds*
+//! a variable if it stores a part of its response for later steps.
 
 use lookback_cases::case::{Expectation, Quantity};
 use lookback_cases::finding::{Got, Wanted};
@@ -28,16 +29,11 @@ fn looks_at_wire(step: &Step) -> bool {
         || expectation.status.as_ref().is_some_and(is_unusual);
 
     // boto3 reshapes the body of an error.
-    let looks_at_fields =
-        expectation.body.is_some() || !expectation.absent.is_empty() || step.binds();
-    let looks_at_raw_error =
-        (expectation.wants_error() && looks_at_fields) || step.expects("SerializationException");
+    let looks_at_fields = expectation.body.is_some() || !expectation.absent.is_empty() || step.binds();
+    let looks_at_raw_error = (expectation.wants_error() && looks_at_fields) || step.expects("SerializationException");
 
     // boto3 adds fields of its own to a response, which would fail a pattern that allows no further fields.
-    let lists_all_fields = matches!(
-        operator(step.expected_body()),
-        Some(("$exactly" | "$members", _))
-    );
+    let lists_all_fields = matches!(operator(step.expected_body()), Some(("$exactly" | "$members", _)));
 
     // One alternative may be a success and another an error, and only a raw reply has the same form for both.
     looks_at_http || looks_at_raw_error || lists_all_fields || step.has_alternatives()
@@ -60,19 +56,21 @@ fn is_time_parameter(name: &str) -> bool {
 impl TestWriter<'_> {
     /// Whether a step's request has to be sent as raw HTTP.
     pub(super) fn needs_wire(&self, step: &Step) -> bool {
-        // boto3 may cut the fraction off a time in a request. That matters only if the test also uses or checks a time in a response.
+        // boto3 may cut the fraction off a time in a request. That matters only if the test also uses or checks a time
+        // in a response.
         let needs_exact_time = self.reads_times && any_string(step.input(), is_time_parameter);
-        // boto3 raises an exception for an error, but these steps need the response as a value in any case: to bind variables from it, or
-        // to skip the test if it is not the expected error. A step has an excuse if what it expects is not guaranteed.
-        let takes_any_response = (step.accepts_any_response() && step.binds())
-            || (step.excuse().is_some() && step.wants_error());
+        // boto3 raises an exception for an error, but these steps need the response as a value in any case: to bind
+        // variables from it, or to skip the test if it is not the expected error. A step has an excuse if what it
+        // expects is not guaranteed.
+        let takes_any_response =
+            (step.accepts_any_response() && step.binds()) || (step.excuse().is_some() && step.wants_error());
         let needs_raw_request = is_beyond_boto3(step) || needs_exact_time;
-        let needs_raw_response =
-            looks_at_wire(step) || takes_any_response || self.has_hidden_failure(step);
+        let needs_raw_response = looks_at_wire(step) || takes_any_response || self.has_hidden_failure(step);
         needs_raw_request || needs_raw_response
     }
 
-    /// Whether boto3 would hide the failure of this step. It hides unknown fields, nulls, wrong types and the HTTP status of an error.
+    /// Whether boto3 would hide the failure of this step. It hides unknown fields, nulls, wrong types and the HTTP
+    /// status of an error.
     fn has_hidden_failure(&self, step: &Step) -> bool {
         let Some(finding) = self.finding_of(step) else {
             return false;
@@ -96,20 +94,14 @@ impl TestWriter<'_> {
         self.assign_variables(step, "reply.body");
     }
 
-    /// Writes a loop that polls until the response matches `until`, and asserts that each earlier response matches `always`. `limit` is
-    /// the Python expression for the timeout.
-    pub(super) fn write_checked_poll(
-        &mut self,
-        step: &Step,
-        always: &Expectation,
-        until: &Expectation,
-        limit: &str,
-    ) {
+    /// Writes a loop that polls until the response matches `until`, and asserts that each earlier response matches
+    /// `always`. `limit` is the Python expression for the timeout.
+    pub(super) fn write_checked_poll(&mut self, step: &Step, always: &Expectation, until: &Expectation, limit: &str) {
         self.line(&format!("for _ in polls({limit}):"));
         self.indented(|writer| {
             writer.write_send(step);
-            // An early response may lack a field that `until` mentions. The condition then has to be false, and must not raise an
-            // exception.
+            // An early response may lack a field that `until` mentions. The condition then has to be false, and must
+            // not raise an exception.
             let has_ended = writer.wire().of_reply(until, IfAbsent::IsFalse);
             writer.line(&format!("if {}:", conditions::all_of(&has_ended)));
             writer.line("    break");
@@ -122,11 +114,7 @@ impl TestWriter<'_> {
     /// Writes the call of `send`, and assigns its result to `reply` unless the result is unused.
     fn write_send(&mut self, step: &Step) {
         let python = self.wire();
-        let mut arguments = vec![
-            self.client(step),
-            quoted(&step.label()),
-            python.value(&step.wire_body()),
-        ];
+        let mut arguments = vec![self.client(step), quoted(&step.label()), python.value(&step.wire_body())];
         let mut raw = step.raw().cloned().unwrap_or_default();
         if let Some(target) = raw.target {
             raw.headers.insert("X-Amz-Target".to_owned(), target);

@@ -1,8 +1,8 @@
-//! The [`TestWriter`], which accumulates the body of a generated test, and the statements that all kinds of step share. The other modules of
-//! `pytest` add methods to it.
+//! The [`TestWriter`], which accumulates the body of a generated test, and the statements that all kinds of step share.
+//! The other modules of `pytest` add methods to it.
 //!
-//! A test is meant to fail at one step, the *final check*, which has the mark `is_check`. The writer knows how that step has failed, and
-//! writes it so that the failure shows clearly and soon.
+//! A test is meant to fail at one step, the *final check*, which has the mark `is_check`. The writer knows how that
+//! step has failed, and writes it so that the failure shows clearly and soon.
 
 use std::collections::BTreeSet;
 
@@ -117,19 +117,15 @@ impl<'s> TestWriter<'s> {
         self.level -= 1;
     }
 
-    /// Wraps what `write` adds in a loop that retries until its assertions pass or `within_s` expires. Adds no loop if that is `None`.
-    pub fn in_polling_loop(
-        &mut self,
-        step: &Step,
-        within_s: Option<f64>,
-        write: impl FnOnce(&mut Self),
-    ) {
+    /// Wraps what `write` adds in a loop that retries until its assertions pass or `within_s` expires. Adds no loop if
+    /// that is `None`.
+    pub fn in_polling_loop(&mut self, step: &Step, within_s: Option<f64>, write: impl FnOnce(&mut Self)) {
         let Some(within_s) = within_s else {
             write(self);
             return;
         };
-        // The helper `patience` cuts a timeout to `PATIENCE_S` unless the test runs with full waits. Only the final check is expected to time
-        // out, so only it needs that.
+        // The helper `patience` cuts a timeout to `PATIENCE_S` unless the test runs with full waits. Only the final
+        // check is expected to time out, so only it needs that.
         if step.marks.is_check && within_s > PATIENCE_S {
             self.line(&format!("for attempt in attempts(patience({within_s})):"));
         } else {
@@ -147,8 +143,8 @@ impl<'s> TestWriter<'s> {
         }
     }
 
-    /// Asserts the conditions. A step with an [excuse](Step::excuse) demands something that is not promised, so unless it polls, a
-    /// mismatch skips the test instead.
+    /// Asserts the conditions. A step with an [excuse](Step::excuse) demands something that is not promised, so unless
+    /// it polls, a mismatch skips the test instead.
     pub fn assert_or_skip(&mut self, step: &Step, conditions: &[String]) {
         match step.excuse() {
             Some(reason) if !step.polls() && !conditions.is_empty() => {
@@ -162,9 +158,7 @@ impl<'s> TestWriter<'s> {
     /// The variables that a step takes from its response and that the test uses, as pairs of a name and a JSON pointer.
     pub fn used_bindings<'v>(&self, step: &'v Step) -> Vec<(&'v String, &'v String)> {
         let bindings = step.bound();
-        bindings
-            .filter(|(name, _)| self.used_variables.contains(*name))
-            .collect()
+        bindings.filter(|(name, _)| self.used_variables.contains(*name)).collect()
     }
 
     /// Assigns the variables of a step. `response` is the Python expression for its response.

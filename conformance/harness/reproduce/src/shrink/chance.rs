@@ -1,15 +1,16 @@
-//! Measures how often a case fails. From that rate the [`Shrinker`] derives how often to run each edited case (a *candidate*), and how
-//! often the generated test repeats itself.
+//! Measures how often a case fails. From that rate the [`Shrinker`] derives how often to run each edited case (a
+//! *candidate*), and how often the generated test repeats itself.
 //!
-//! For example, a case fails in 2 of 10 runs. Each candidate then gets up to 20 runs, in which 4 failures are expected. The test gets 50
-//! runs: even at half the rate, all of them pass with a probability of 0.9^50, or 0.5%.
+//! For example, a case fails in 2 of 10 runs. Each candidate then gets up to 20 runs, in which 4 failures are expected.
+//! The test gets 50 runs: even at half the rate, all of them pass with a probability of 0.9^50, or 0.5%.
 
 use super::service::Likeness;
 use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker};
 use crate::sequence::Sequence;
 use crate::symptom::TrackedFailure;
 
-/// How many failures a measurement waits for before shrinking. If no run passes meanwhile, the failure counts as reliable.
+/// How many failures a measurement waits for before shrinking. If no run passes meanwhile, the failure counts as
+/// reliable.
 pub const FAILURES_BEFORE_SHRINKING: u32 = 2;
 /// The same after shrinking, when runs are cheaper and the result decides how often the test repeats.
 pub const FAILURES_AFTER_SHRINKING: u32 = 6;
@@ -35,10 +36,7 @@ pub struct Rate {
 
 impl Rate {
     /// The rate of a failure that was not measured. It counts as reliable.
-    pub const UNMEASURED: Self = Self {
-        runs: 0,
-        failures: 0,
-    };
+    pub const UNMEASURED: Self = Self { runs: 0, failures: 0 };
 
     /// Whether any run has passed.
     pub fn is_flaky(self) -> bool {
@@ -55,8 +53,8 @@ impl Rate {
         repeats.min(REPEATS_MAX)
     }
 
-    /// How many runs the test needs to miss the bug at most 1% of the time, even at half the measured failure rate. The count is capped
-    /// at the last of `TEST_RUNS`. `None` if the failure is not flaky.
+    /// How many runs the test needs to miss the bug at most 1% of the time, even at half the measured failure rate. The
+    /// count is capped at the last of `TEST_RUNS`. `None` if the failure is not flaky.
     pub fn runs_of_test(self) -> Option<u16> {
         if !self.is_flaky() {
             return None;
@@ -70,14 +68,10 @@ impl Rate {
 }
 
 impl<S: ServiceUnderTest> Shrinker<'_, S> {
-    /// Whether a candidate that has failed once may replace the smallest failing case so far. An edit can make a race between concurrent
-    /// steps rare, and one lucky run would then trade a case that always fails for one that seldom does. So such a candidate runs again,
-    /// and has to show the failure `wanted` each time.
-    pub(super) async fn is_as_reliable(
-        &self,
-        candidate: &Sequence,
-        wanted: &TrackedFailure,
-    ) -> bool {
+    /// Whether a candidate that has failed once may replace the smallest failing case so far. An edit can make a race
+    /// between concurrent steps rare, and one lucky run would then trade a case that always fails for one that seldom
+    /// does. So such a candidate runs again, and has to show the failure `wanted` each time.
+    pub(super) async fn is_as_reliable(&self, candidate: &Sequence, wanted: &TrackedFailure) -> bool {
         let is_already_flaky = self.runs_per_candidate > 1;
         if is_already_flaky || !candidate.is_race() {
             // A failure that is already flaky has no reliability to lose, and only a case with a race can become flaky.
@@ -91,13 +85,9 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         true
     }
 
-    /// Runs a case until it has failed `failure_count` times, or for [`RUNS_MAX`] runs. It is an error if the case never fails, unless
-    /// shrinking was stopped meanwhile.
-    pub(super) async fn measure(
-        &self,
-        failing: &Failing,
-        failure_count: u32,
-    ) -> Result<Rate, NotReproduced> {
+    /// Runs a case until it has failed `failure_count` times, or for [`RUNS_MAX`] runs. It is an error if the case
+    /// never fails, unless shrinking was stopped meanwhile.
+    pub(super) async fn measure(&self, failing: &Failing, failure_count: u32) -> Result<Rate, NotReproduced> {
         let concurrency = self.concurrency(&failing.sequence);
         let run = |_| self.run_once(&failing.sequence, &failing.failure, Likeness::Same);
         let mut rate = Rate::default();
@@ -105,7 +95,8 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
             let runs = Vec::from_iter((0..concurrency).map(run));
             for seen in futures::future::join_all(runs).await {
                 rate.runs += 1;
-                // Only the failure that is being shrunk counts. A run that fails otherwise, or cannot be made, counts as passed.
+                // Only the failure that is being shrunk counts. A run that fails otherwise, or cannot be made, counts
+                // as passed.
                 if seen.is_some_and(|it| it.matching.is_some()) {
                     rate.failures += 1;
                 }

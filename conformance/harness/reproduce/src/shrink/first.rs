@@ -1,5 +1,6 @@
-//! Finds the first [`Sequence`] that shows a failure, from which the [`Shrinker`] starts. It has to fail on the *service* under test, and
-//! to pass on the reference *model*. Throughout, `whole` is the original case, spelled out as a flat list of steps.
+//! Finds the first [`Sequence`] that shows a failure, from which the [`Shrinker`] starts. It has to fail on the
+//! *service* under test, and to pass on the reference *model*. Throughout, `whole` is the original case, spelled out as
+//! a flat list of steps.
 //!
 //! The search has three nested loops, and ends at the first success:
 //!
@@ -7,11 +8,11 @@
 //! 2. It tries each [`FinalCheck`]: a step that may show the failure (the *final check*), and its position.
 //! 3. It tries each *guess*: a part of the steps before that check which may be enough, the smallest first.
 //!
-//! For example, a restored table lacks one of 200 items. The ending is the Scan of that table. The first guess writes only the missing
-//! item and one other, and the last guess is the whole case.
+//! For example, a restored table lacks one of 200 items. The ending is the Scan of that table. The first guess writes
+//! only the missing item and one other, and the last guess is the whole case.
 //!
-//! If nothing is found, each level reports how far its attempts got: [`NotReproduced::ByService`] if any of them passed on the model but
-//! did not show the failure on the service, and otherwise [`NotReproduced::ByModel`].
+//! If nothing is found, each level reports how far its attempts got: [`NotReproduced::ByService`] if any of them passed
+//! on the model but did not show the failure on the service, and otherwise [`NotReproduced::ByModel`].
 
 use std::collections::BTreeSet;
 
@@ -31,8 +32,8 @@ use crate::{edit, field, tidy};
 const RERUNS_MAX: usize = 12;
 /// A guess with more steps than this is long.
 const SHORT_STEPS_MAX: usize = 40;
-/// How often a long guess runs at most for a flaky failure. That is less often than a short guess, because a long one is slow, and its many
-/// calls already give a race more chances.
+/// How often a long guess runs at most for a flaky failure. That is less often than a short guess, because a long one
+/// is slow, and its many calls already give a race more chances.
 const LONG_GUESS_RUNS: u32 = chance::REPEATS_MAX / 4;
 
 /// What a search assumes about a failure.
@@ -45,23 +46,21 @@ enum Assumed {
 
 /// The index of the last step of the case that the failure needs. `None` if any later step may be needed.
 pub fn last_needed_step(failure: &TrackedFailure) -> Option<usize> {
-    // A backup, a restore or an export has changed the table that it should only read. The failure names the step that has started that
-    // job, but only a later step can notice the change.
+    // A backup, a restore or an export has changed the table that it should only read. The failure names the step that
+    // has started that job, but only a later step can notice the change.
     if failure.is_changed_source() {
         return None;
     }
     failure.position()
 }
 
-/// The endings to try, and the sequence to which they apply. `suspects` are the positions of the steps that may have failed.
-fn with_endings(
-    whole: &Sequence,
-    suspects: &[usize],
-    failure: &TrackedFailure,
-) -> (Sequence, Vec<FinalCheck>) {
+/// The endings to try, and the sequence to which they apply. `suspects` are the positions of the steps that may have
+/// failed.
+fn with_endings(whole: &Sequence, suspects: &[usize], failure: &TrackedFailure) -> (Sequence, Vec<FinalCheck>) {
     let finding = failure.finding();
-    // If a field of a response is wrong, `assertion` says what a step has to check to show that. Such a failure has exactly one ending.
-    // Its check may need variables that earlier steps store, so `field::ending` also returns `whole` with those added.
+    // If a field of a response is wrong, `assertion` says what a step has to check to show that. Such a failure has
+    // exactly one ending. Its check may need variables that earlier steps store, so `field::ending` also returns
+    // `whole` with those added.
     if let Some(assertion) = &finding.assertion
         && let Some((with_variables, ending)) = field::ending(whole, assertion, finding.operation())
     {
@@ -75,7 +74,8 @@ fn guesses(sequence: Sequence, failure: &TrackedFailure, assumed: Assumed) -> Ve
     let mut parts = edit::guesses(&sequence, failure);
     let mut bases = Vec::new();
     if assumed == Assumed::Reliable {
-        // Such a failure seldom needs concurrency, so all guesses first have their concurrent steps sent one after the other.
+        // Such a failure seldom needs concurrency, so all guesses first have their concurrent steps sent one after the
+        // other.
         parts.push(sequence);
         bases.extend(parts.iter().filter_map(without_concurrency));
         bases.extend(parts);
@@ -96,11 +96,12 @@ fn guesses(sequence: Sequence, failure: &TrackedFailure, assumed: Assumed) -> Ve
     guesses
 }
 
-/// Up to three forms of `base`, in the order in which they are tried: without injected faults, without PartiQL, and as it is.
+/// Up to three forms of `base`, in the order in which they are tried: without injected faults, without PartiQL, and as
+/// it is.
 fn simpler_forms_first(base: Sequence, assumed: Assumed) -> Vec<Sequence> {
     let mut forms = Vec::new();
-    // Try to drop the faults right away. The title of a test names any remaining fault as the trigger of the failure, which would mislead
-    // if shrinking ended before it had removed a needless one.
+    // Try to drop the faults right away. The title of a test names any remaining fault as the trigger of the failure,
+    // which would mislead if shrinking ended before it had removed a needless one.
     if assumed == Assumed::Reliable && base.any(|step| step.fault().is_some()) {
         forms.extend(edit::applied(&base, &edit::without_faults(&base)));
     }
@@ -112,7 +113,8 @@ fn simpler_forms_first(base: Sequence, assumed: Assumed) -> Vec<Sequence> {
     forms
 }
 
-/// The steps of `whole` up to the last suspect. Only the suspects keep their assertions, and every step keeps its position.
+/// The steps of `whole` up to the last suspect. Only the suspects keep their assertions, and every step keeps its
+/// position.
 fn with_only_suspects_asserting(whole: &Sequence, suspects: &[usize]) -> Option<Sequence> {
     let last_suspect = *suspects.last()?;
     let mut steps = Vec::new();
@@ -151,17 +153,14 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         let mut why = NotReproduced::ByModel;
         for assumed in [Assumed::Reliable, Assumed::Flaky] {
             for ending in &endings {
-                match self
-                    .first_failing_guess(ending, &whole, &failure, assumed)
-                    .await
-                {
+                match self.first_failing_guess(ending, &whole, &failure, assumed).await {
                     Err(NotReproduced::ByModel) => {}
                     Err(NotReproduced::ByService) => why = NotReproduced::ByService,
                     found_or_stopped => return found_or_stopped,
                 }
             }
-            // Assuming flakiness means many runs of each guess. They can help only if the service is what has failed to show the failure,
-            // and they take too long if each has to sleep through the case's waits in real time.
+            // Assuming flakiness means many runs of each guess. They can help only if the service is what has failed to
+            // show the failure, and they take too long if each has to sleep through the case's waits in real time.
             let sleeps_in_full = !self.limits.has_movable_clock && !self.shortens_waits;
             let is_slow = sleeps_in_full && whole.waits_s() > 0.0;
             if why == NotReproduced::ByModel || is_slow {
@@ -171,14 +170,10 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         Err(why)
     }
 
-    /// The positions of the steps of `whole` from which the failure may come, and the failure as they show it. One step of a case, such as a
-    /// loop, may have become many steps of `whole`. If so, this runs them on the service to find the one that fails. If that does not
-    /// succeed, all of them remain suspects.
-    async fn suspects(
-        &self,
-        whole: &Sequence,
-        failure: &TrackedFailure,
-    ) -> (Vec<usize>, TrackedFailure) {
+    /// The positions of the steps of `whole` from which the failure may come, and the failure as they show it. One step
+    /// of a case, such as a loop, may have become many steps of `whole`. If so, this runs them on the service to find
+    /// the one that fails. If that does not succeed, all of them remain suspects.
+    async fn suspects(&self, whole: &Sequence, failure: &TrackedFailure) -> (Vec<usize>, TrackedFailure) {
         let positions = start::suspect_positions(whole, failure.finding());
         let is_of_preparation = failure.finding().step.kind == StepKind::Preparation;
         let can_be_located = last_needed_step(failure).is_some() || is_of_preparation;
@@ -199,9 +194,7 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         wanted: &TrackedFailure,
     ) -> Option<TrackedFailure> {
         let mut sequence = with_only_suspects_asserting(whole, positions)?;
-        let is_of_suspect = |failure: &&TrackedFailure| {
-            failure.position().is_some_and(|at| positions.contains(&at))
-        };
+        let is_of_suspect = |failure: &&TrackedFailure| failure.position().is_some_and(|at| positions.contains(&at));
         for _ in 0..RERUNS_MAX {
             let program = sequence.program(self.clause)?;
             let result = self.service.run(program).await?;
@@ -220,8 +213,9 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         None
     }
 
-    /// The first guess that shows the failure with this ending. Sets `runs_per_candidate` and `variants` to the values with which that
-    /// guess was confirmed, so that shrinking goes on with them. After an error, they may hold the values of a discarded guess.
+    /// The first guess that shows the failure with this ending. Sets `runs_per_candidate` and `variants` to the values
+    /// with which that guess was confirmed, so that shrinking goes on with them. After an error, they may hold the
+    /// values of a discarded guess.
     async fn first_failing_guess(
         &mut self,
         ending: &FinalCheck,
@@ -236,12 +230,9 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
             // A flaky failure may affect a different item in each run, so track none.
             Assumed::Flaky => None,
         };
-        // A check other than the step that has originally failed cannot fail in quite the same way, so a rough match is enough for it.
-        let likeness = if ending.is_original {
-            Likeness::Same
-        } else {
-            Likeness::Similar
-        };
+        // A check other than the step that has originally failed cannot fail in quite the same way, so a rough match is
+        // enough for it.
+        let likeness = if ending.is_original { Likeness::Same } else { Likeness::Similar };
         let intended = self.intended_rejections(&sequence).await;
         let mut why = NotReproduced::ByModel;
         let mut guesses = guesses(sequence, failure, assumed).into_iter().peekable();
@@ -275,15 +266,14 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         Err(why)
     }
 
-    /// If the sequence may be about an error, what the model rejects in it: the message with which its final check fails, and whether an
-    /// import fails. A guess must get the same message and no newly failed import, or it would test another error than the case did. `None`
-    /// for any other sequence, or if the model cannot run it.
+    /// If the sequence may be about an error, what the model rejects in it: the message with which its final check
+    /// fails, and whether an import fails. A guess must get the same message and no newly failed import, or it would
+    /// test another error than the case did. `None` for any other sequence, or if the model cannot run it.
     async fn intended_rejections(&self, sequence: &Sequence) -> Option<Rejections> {
         // A case that expects an import or an export to fail has the status `FAILED` somewhere in its steps.
         let expects_failed_job = sequence.mentions("FAILED");
         // A handwritten case tests one rule of DynamoDB, and that rule may be about an error.
-        let may_test_error =
-            sequence.check().wants_error() || sequence.is_handwritten || expects_failed_job;
+        let may_test_error = sequence.check().wants_error() || sequence.is_handwritten || expects_failed_job;
         if !may_test_error {
             return None;
         }
@@ -301,9 +291,9 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         }
     }
 
-    /// Lets the model fill in what a guess expects, and runs it on the service. If the service also gets steps before the final check
-    /// wrong, the guess runs again without them, so that the test shows only one defect. Returns the last form that has shown the `wanted`
-    /// failure.
+    /// Lets the model fill in what a guess expects, and runs it on the service. If the service also gets steps before
+    /// the final check wrong, the guess runs again without them, so that the test shows only one defect. Returns the
+    /// last form that has shown the `wanted` failure.
     async fn run_guess(
         &self,
         guess: Sequence,
@@ -317,20 +307,11 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
             let Some(completed) = self.with_expectations(next).await else {
                 break;
             };
-            let Completed {
-                sequence,
-                rejections,
-            } = completed;
+            let Completed { sequence, rejections } = completed;
             let seen = self.run_until_failing(&sequence, wanted, likeness).await;
-            let wrong_steps =
-                BTreeSet::from_iter(seen.earlier.iter().filter_map(TrackedFailure::position));
+            let wrong_steps = BTreeSet::from_iter(seen.earlier.iter().filter_map(TrackedFailure::position));
             if let Some(failure) = seen.matching {
-                last_failing = Some(Failing {
-                    sequence: sequence.clone(),
-                    failure,
-                    rejections,
-                    earlier: seen.earlier,
-                });
+                last_failing = Some(Failing { sequence: sequence.clone(), failure, rejections, earlier: seen.earlier });
             } else {
                 why = NotReproduced::ByService;
             }
@@ -342,13 +323,9 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         last_failing.ok_or(why)
     }
 
-    /// A sequence that avoids the steps at these positions: by transactions in place of PartiQL, or else by leaving the steps out. `None`
-    /// if there is nothing to avoid, or shrinking was stopped.
-    fn without_wrong_steps(
-        &self,
-        sequence: Sequence,
-        wrong_steps: &BTreeSet<usize>,
-    ) -> Option<Sequence> {
+    /// A sequence that avoids the steps at these positions: by transactions in place of PartiQL, or else by leaving the
+    /// steps out. `None` if there is nothing to avoid, or shrinking was stopped.
+    fn without_wrong_steps(&self, sequence: Sequence, wrong_steps: &BTreeSet<usize>) -> Option<Sequence> {
         let mut wrong = wrong_steps.iter().filter_map(|it| sequence.steps.get(*it));
         if wrong.any(Step::is_statement)
             && let Some(plain) = edit::without_statements(&sequence)
@@ -362,11 +339,12 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         tidy::without(sequence, wrong_steps)
     }
 
-    /// The [variants](oracle::VARIANTS) of the model that pass a sequence. Each variant is another legal way to decide what DynamoDB leaves
-    /// open. Returns `None` if too few pass.
+    /// The [variants](oracle::VARIANTS) of the model that pass a sequence. Each variant is another legal way to decide
+    /// what DynamoDB leaves open. Returns `None` if too few pass.
     ///
-    /// A partial guess must pass on all of them, so that removing steps cannot add an assumption that a correct service may break. The
-    /// whole case (`is_whole`) need only pass on the exact variant, because any assumption that it makes was in the original too.
+    /// A partial guess must pass on all of them, so that removing steps cannot add an assumption that a correct service
+    /// may break. The whole case (`is_whole`) need only pass on the exact variant, because any assumption that it makes
+    /// was in the original too.
     async fn agreeing_variants(&self, sequence: &Sequence, is_whole: bool) -> Option<Vec<u64>> {
         let program = sequence.program(self.clause)?;
         let mut variants = Vec::new();

@@ -1,8 +1,8 @@
-//! Delta debugging: edits the *best* case, the smallest so far that fails, while the service still fails in the same way. Called by
-//! `Shrinker::shrink`.
+//! Delta debugging: edits the *best* case, the smallest so far that fails, while the service still fails in the same
+//! way. Called by `Shrinker::shrink`.
 //!
-//! Each [`Pass`] lists the edits of one kind, and they are tried in ever smaller chunks. For example, a case has the writes 1 to 4, and
-//! its failure needs only write 2:
+//! Each [`Pass`] lists the edits of one kind, and they are tried in ever smaller chunks. For example, a case has the
+//! writes 1 to 4, and its failure needs only write 2:
 //!
 //! | size of chunks | writes removed | result |
 //! | --- | --- | --- |
@@ -12,7 +12,8 @@
 //! | 1 | 2 | passes |
 //! | 1 | 1 | fails, and only write 2 is left |
 //!
-//! After each edit, the [`oracle`] runs the case on the reference model to compute what the final check has to expect now.
+//! After each edit, the [`oracle`] runs the case on the reference model to compute what the final check has to expect
+//! now.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -24,7 +25,8 @@ use crate::sequence::Sequence;
 use crate::symptom::TrackedFailure;
 use crate::{margins, oracle};
 
-/// With more edits than this, the search gives up on a size of chunks early, because the bug probably needs a large amount of data.
+/// With more edits than this, the search gives up on a size of chunks early, because the bug probably needs a large
+/// amount of data.
 const MANY_EDITS: usize = 40;
 /// It gives up after this many *misses* in a row: attempts that ran on the service, and did not improve the best case.
 const MISSES_MAX: usize = 5;
@@ -65,15 +67,13 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         ShrinkEnding::OutOfTries
     }
 
-    /// Whether shrinking may stop tracking the [subject](crate::subject::TrackedItem), the item that has to stay wrong. While it is tracked,
-    /// a correct item, the *companion*, is kept beside it, so that "loses one item" does not turn into "loses everything". Once no edit
-    /// helps any more, forgetting the subject lets shrinking remove the companion too.
+    /// Whether shrinking may stop tracking the [subject](crate::subject::TrackedItem), the item that has to stay wrong.
+    /// While it is tracked, a correct item, the *companion*, is kept beside it, so that "loses one item" does not turn
+    /// into "loses everything". Once no edit helps any more, forgetting the subject lets shrinking remove the companion
+    /// too.
     fn may_forget_subject(&self, best: &Failing) -> bool {
         // If an edit has made another item wrong, shrinking could drift to that second defect.
-        let has_other_wrong_item = self
-            .other_defects
-            .iter()
-            .any(|it| it.failure.key().is_some());
+        let has_other_wrong_item = self.other_defects.iter().any(|it| it.failure.key().is_some());
         // A filtered export keeps its companion. Without it, a filter that selects nothing would pass the test.
         best.sequence.subject.is_some() && !has_other_wrong_item && !best.sequence.has_filter()
     }
@@ -88,8 +88,7 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         let mut chunk_size = pass.first_chunk_size(edits.len());
         let chunk_size_min = pass.chunk_size_min(edits.len());
         while chunk_size >= chunk_size_min {
-            self.sweep(pass, best, &mut edits, chunk_size, concurrency)
-                .await;
+            self.sweep(pass, best, &mut edits, chunk_size, concurrency).await;
             if chunk_size <= 1 || edits.is_empty() {
                 return;
             }
@@ -97,10 +96,11 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         }
     }
 
-    /// Goes through `edits` once, with `concurrency` chunks at a time. Whenever `best` improves, `edits` is generated anew for it.
+    /// Goes through `edits` once, with `concurrency` chunks at a time. Whenever `best` improves, `edits` is generated
+    /// anew for it.
     ///
-    /// The sweep starts at the end, so that a series of numbered items keeps its lowest numbers. When the list is generated anew, the
-    /// edits that were rejected are thus still its last ones, and `rejected_count` skips them.
+    /// The sweep starts at the end, so that a series of numbered items keeps its lowest numbers. When the list is
+    /// generated anew, the edits that were rejected are thus still its last ones, and `rejected_count` skips them.
     async fn sweep(
         &mut self,
         pass: Pass,
@@ -109,7 +109,8 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         chunk_size: usize,
         concurrency: usize,
     ) {
-        // Alternatives are different ways to simplify the case, so the failure of some says nothing about the rest. All are tried.
+        // Alternatives are different ways to simplify the case, so the failure of some says nothing about the rest. All
+        // are tried.
         let are_alternatives = matches!(pass, Pass::Each(_));
         let mut rejected_count = 0;
         let mut misses = 0;
@@ -148,8 +149,8 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         let results = futures::future::join_all(trials).await;
         let mut better = None;
         for (hash, outcome) in hashes.into_iter().zip(results) {
-            // A candidate that fails, but is not taken now, may come up again as an edit of a later best case. It is removed from `tried`,
-            // so that it gets another run then.
+            // A candidate that fails, but is not taken now, may come up again as an edit of a later best case. It is
+            // removed from `tried`, so that it gets another run then.
             match outcome {
                 CandidateOutcome::Better(failing) if better.is_none() => better = Some(*failing),
                 CandidateOutcome::Better(_) => {
@@ -165,24 +166,23 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         let Some(better) = better else {
             return false;
         };
-        // Discard the other defects: they were seen before the case was minimal, so they may be the same defect in another item.
+        // Discard the other defects: they were seen before the case was minimal, so they may be the same defect in
+        // another item.
         self.other_defects.clear();
         *best = better;
         true
     }
 
     fn note_other_defect(&mut self, other: Failing) {
-        let is_known = self
-            .other_defects
-            .iter()
-            .any(|it| it.failure.is_like(&other.failure));
+        let is_known = self.other_defects.iter().any(|it| it.failure.is_like(&other.failure));
         if !is_known && self.other_defects.len() < OTHER_DEFECTS_MAX {
             self.other_defects.push(other);
         }
     }
 
-    /// Applies edits to a copy of `best`, and returns the result with the hash under which it is now recorded as tried. `None` if it is
-    /// invalid, unchanged or already tried, or if it shortens a wait that DynamoDB's tolerances require.
+    /// Applies edits to a copy of `best`, and returns the result with the hash under which it is now recorded as tried.
+    /// `None` if it is invalid, unchanged or already tried, or if it shortens a wait that DynamoDB's tolerances
+    /// require.
     fn new_candidate(&mut self, best: &Sequence, edits: &[Edit]) -> Option<(Sequence, u64)> {
         let candidate = edit::applied(best, edits)?;
         if candidate.steps == best.steps || !margins::are_kept(&candidate) {
@@ -198,11 +198,9 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         let Some(completed) = self.with_expectations(candidate).await else {
             return CandidateOutcome::Rejected;
         };
-        let oracle::Completed {
-            sequence,
-            rejections,
-        } = completed;
-        // The case would test something else if the model now gave the final check another error, or if a job that succeeded now failed.
+        let oracle::Completed { sequence, rejections } = completed;
+        // The case would test something else if the model now gave the final check another error, or if a job that
+        // succeeded now failed.
         if !rejections.are_no_worse_than(&best.rejections) {
             return CandidateOutcome::Rejected;
         }
@@ -210,25 +208,15 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         if sequence == best.sequence || !margins::are_kept(&sequence) {
             return CandidateOutcome::Rejected;
         }
-        let seen = self
-            .run_until_failing(&sequence, &best.failure, Likeness::Same)
-            .await;
-        // `earlier` are the failures before the final check. A generated test would stop at the first of them, so an edit must not add any.
+        let seen = self.run_until_failing(&sequence, &best.failure, Likeness::Same).await;
+        // `earlier` are the failures before the final check. A generated test would stop at the first of them, so an
+        // edit must not add any.
         if seen.earlier.len() > best.earlier.len() {
             return CandidateOutcome::Rejected;
         }
-        let failing = |sequence, failure| {
-            Box::new(Failing {
-                sequence,
-                failure,
-                rejections,
-                earlier: seen.earlier,
-            })
-        };
+        let failing = |sequence, failure| Box::new(Failing { sequence, failure, rejections, earlier: seen.earlier });
         if let Some(same) = seen.matching {
-            if self.expects_only_guarantees(&sequence).await
-                && self.is_as_reliable(&sequence, &same).await
-            {
+            if self.expects_only_guarantees(&sequence).await && self.is_as_reliable(&sequence, &same).await {
                 return CandidateOutcome::Better(failing(sequence, same));
             }
             return CandidateOutcome::Rejected;
@@ -250,8 +238,8 @@ fn hash_of(sequence: &Sequence) -> Option<u64> {
     Some(hasher.finish())
 }
 
-/// Whether `failure`, which an edit of `best` has produced, is certainly a second defect. If it could be the defect of `best` in another
-/// form, the result is false.
+/// Whether `failure`, which an edit of `best` has produced, is certainly a second defect. If it could be the defect of
+/// `best` in another form, the result is false.
 fn is_other_defect(failure: &TrackedFailure, edited: &Sequence, best: &Failing) -> bool {
     if let Some(subject) = &edited.subject
         && let Some(subject_before) = &best.sequence.subject

@@ -1,5 +1,6 @@
-//! Runs an edited case on the service for the [`Shrinker`], and sorts the failures of that run by whether they are the *wanted* one: the
-//! failure that shrinking has to preserve. That is always a failure of the last step, the *final check*.
+//! Runs an edited case on the service for the [`Shrinker`], and sorts the failures of that run by whether they are the
+//! *wanted* one: the failure that shrinking has to preserve. That is always a failure of the last step, the *final
+//! check*.
 //!
 //! To save time, most runs have shortened waits and timeouts. The final result is confirmed with full ones.
 
@@ -15,10 +16,11 @@ use crate::sequence::Sequence;
 use crate::step::{self, Access, Step};
 use crate::symptom::TrackedFailure;
 
-/// The length of a shortened wait on a real clock. It is over a second, so that timestamps before and after it still differ.
+/// The length of a shortened wait on a real clock. It is over a second, so that timestamps before and after it still
+/// differ.
 const SHORT_WAIT_S: f64 = 1.5;
-/// The shortened polling timeout of a check if the service's clock can be advanced. A wait before the final check then lets the full
-/// timeout pass on the service, in no real time.
+/// The shortened polling timeout of a check if the service's clock can be advanced. A wait before the final check then
+/// lets the full timeout pass on the service, in no real time.
 const SHORT_VIRTUAL_TIMEOUT_S: f64 = 0.1;
 /// The shortened polling timeout of a check on a real clock.
 const SHORT_REAL_TIMEOUT_S: f64 = 1.0;
@@ -40,13 +42,14 @@ impl<S: Fn(Program) -> F, F: Future<Output = Option<CaseResult>>> ServiceUnderTe
 pub(super) enum Likeness {
     /// It must show the same defect in the same kind of step.
     Same,
-    /// A rough match is enough. This is for a check that is another step than the one which saw the original failure, and so cannot fail in
-    /// quite the same way.
+    /// A rough match is enough. This is for a check that is another step than the one which saw the original failure,
+    /// and so cannot fail in quite the same way.
     Similar,
 }
 
 impl Likeness {
-    /// The first failure that is the same as `wanted`. If there is none and `self` is `Similar`, the first that is similar to it.
+    /// The first failure that is the same as `wanted`. If there is none and `self` is `Similar`, the first that is
+    /// similar to it.
     pub(super) fn best_match<'f>(
         self,
         failures: &[&'f TrackedFailure],
@@ -72,32 +75,24 @@ pub(super) struct RunFailures {
 }
 
 impl RunFailures {
-    fn of(
-        result: &CaseResult,
-        sequence: &Sequence,
-        wanted: &TrackedFailure,
-        likeness: Likeness,
-    ) -> Self {
+    fn of(result: &CaseResult, sequence: &Sequence, wanted: &TrackedFailure, likeness: Likeness) -> Self {
         // If the wanted failure is a missing response, any lost connection counts, at whichever step.
         if matches!(wanted.finding().got, Got::NoResponse { .. }) && result.lost_its_connection() {
-            return Self {
-                matching: Some(wanted.clone()),
-                ..Self::default()
-            };
+            return Self { matching: Some(wanted.clone()), ..Self::default() };
         }
         let mut of_check = Vec::new();
         let mut earlier = Vec::new();
         for failure in result.failure.iter().flat_map(TrackedFailure::all_of) {
-            // Ignore that a backup, a restore or an export has changed the table which it should only read. Only the case runner detects
-            // that, so it would not stop a generated test.
+            // Ignore that a backup, a restore or an export has changed the table which it should only read. Only the
+            // case runner detects that, so it would not stop a generated test.
             if failure.is_changed_source() {
                 continue;
             }
             if failure.position() == Some(sequence.check_position()) {
                 of_check.push(failure);
             } else if failure.position().is_some() && failure.finding().got != Got::OtherFormat {
-                // `OtherFormat`, an export that wrote JSON instead of Ion, is left out: a generated test asserts the format only if that is
-                // the failure under test.
+                // `OtherFormat`, an export that wrote JSON instead of Ion, is left out: a generated test asserts the
+                // format only if that is the failure under test.
                 earlier.push(failure);
             }
         }
@@ -110,30 +105,22 @@ impl RunFailures {
             eligible.retain(|failure| subject.is_shown_by(failure));
         }
         let matching = likeness.best_match(&eligible, wanted).cloned();
-        let unmatched = if matching.is_some() {
-            Vec::new()
-        } else {
-            of_check
-        };
-        Self {
-            matching,
-            unmatched,
-            earlier,
-        }
+        let unmatched = if matching.is_some() { Vec::new() } else { of_check };
+        Self { matching, unmatched, earlier }
     }
 }
 
-/// Whether a check reads items or a listing again and again, and so runs until its timeout if it fails. Besides a poll, that is a scan of
-/// an index, which is repeated until the index has caught up with its table.
+/// Whether a check reads items or a listing again and again, and so runs until its timeout if it fails. Besides a poll,
+/// that is a scan of an index, which is repeated until the index has caught up with its table.
 fn rereads_until_timeout(check: &Step) -> bool {
     let is_repeated = check.polls() || check.index().is_some();
     let reads_items_or_listing = check.reads_items() || check.access() == Some(Access::Listing);
     is_repeated && reads_items_or_listing
 }
 
-/// The steps of a sequence with the timeout of its final check cut. On a movable clock, waits take no real time, so a new wait before the
-/// final check lets the same time pass at once. On a real clock, the waits are cut too. Most of those allow for DynamoDB's tolerances, such
-/// as the minute around a backup, which few emulators need.
+/// The steps of a sequence with the timeout of its final check cut. On a movable clock, waits take no real time, so a
+/// new wait before the final check lets the same time pass at once. On a real clock, the waits are cut too. Most of
+/// those allow for DynamoDB's tolerances, such as the minute around a backup, which few emulators need.
 fn shortened(sequence: &Sequence, has_movable_clock: bool) -> Vec<Step> {
     let mut steps = sequence.setup().to_vec();
     for step in &mut steps {
@@ -155,8 +142,8 @@ fn shortened(sequence: &Sequence, has_movable_clock: bool) -> Vec<Step> {
 }
 
 impl<S: ServiceUnderTest> Shrinker<'_, S> {
-    /// Runs a sequence up to `runs_per_candidate` times, until its final check shows the `wanted` failure. Returns the result of the last
-    /// run.
+    /// Runs a sequence up to `runs_per_candidate` times, until its final check shows the `wanted` failure. Returns the
+    /// result of the last run.
     pub(super) async fn run_until_failing(
         &self,
         sequence: &Sequence,
@@ -178,14 +165,12 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
 
     /// Whether the final check of a sequence shows the same failure as `wanted`, and not only a similar one.
     pub(super) async fn fails_with(&self, sequence: &Sequence, wanted: &TrackedFailure) -> bool {
-        let seen = self
-            .run_until_failing(sequence, wanted, Likeness::Same)
-            .await;
+        let seen = self.run_until_failing(sequence, wanted, Likeness::Same).await;
         seen.matching.is_some()
     }
 
-    /// Runs a sequence once, with shortened waits if `shortens_waits` is set, and counts that as a try. `None` if the sequence is invalid,
-    /// or the service cannot run it.
+    /// Runs a sequence once, with shortened waits if `shortens_waits` is set, and counts that as a try. `None` if the
+    /// sequence is invalid, or the service cannot run it.
     pub(super) async fn run_once(
         &self,
         sequence: &Sequence,
@@ -203,26 +188,20 @@ impl<S: ServiceUnderTest> Shrinker<'_, S> {
         Some(RunFailures::of(&result, sequence, wanted, likeness))
     }
 
-    /// Charges one run of `sequence` to the budget of shrinking, and reports the progress. Waits cost nothing on a movable clock.
+    /// Charges one run of `sequence` to the budget of shrinking, and reports the progress. Waits cost nothing on a
+    /// movable clock.
     fn count_try(&self, sequence: &Sequence) {
         let spent = &self.spent;
         let tries = spent.tries.fetch_add(1, Ordering::Relaxed);
         (self.limits.progress)(tries, sequence.steps.len());
-        spent
-            .restarts
-            .fetch_add(sequence.restart_count(), Ordering::Relaxed);
+        spent.restarts.fetch_add(sequence.restart_count(), Ordering::Relaxed);
         if !self.limits.has_movable_clock {
-            spent
-                .waited_s
-                .fetch_add(sequence.waits_s() as u32, Ordering::Relaxed);
+            spent.waited_s.fetch_add(sequence.waits_s() as u32, Ordering::Relaxed);
         }
     }
 
     /// Switches to full waits. If the best case ran with shortened waits, verifies that it still fails.
-    pub(super) async fn confirm_with_full_waits(
-        &mut self,
-        best: &Failing,
-    ) -> Result<(), NotReproduced> {
+    pub(super) async fn confirm_with_full_waits(&mut self, best: &Failing) -> Result<(), NotReproduced> {
         // Ask before the switch, because `with_short_waits` always returns `None` after it.
         let was_shortened = self.with_short_waits(&best.sequence).is_some();
         self.shortens_waits = false;

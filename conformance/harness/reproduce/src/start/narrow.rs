@@ -1,8 +1,10 @@
-//! Removes assertions from steps, so that a shrunk case can fail for only one reason. The modules `start` and `shrink::first` call it. The
-//! step that has failed goes through [`asserting_only`], and the steps before it through [`without_assertions`].
+//! Removes assertions from steps, so that a shrunk case can fail for only one reason. The modules `start` and
+//! `shrink::first` call it. The step that has failed goes through [`asserting_only`], and the steps before it through
+//! [`without_assertions`].
 //!
-//! A [`Finding`] is one difference between what the failed step has expected and what it has got. For example, if a step expects the status
-//! and the item count of a table, and the finding is about the count, the step will expect only the count.
+//! A [`Finding`] is one difference between what the failed step has expected and what it has got. For example, if a
+//! step expects the status and the item count of a table, and the finding is about the count, the step will expect only
+//! the count.
 
 use lookback_cases::case::Expectation;
 use lookback_cases::finding::{Finding, Harm, Insight, Kind, Place, Wanted};
@@ -18,8 +20,8 @@ pub fn asserting_only(mut step: Step, finding: &Finding) -> Step {
     if step.is_export() {
         narrow_export(&mut step, finding);
     }
-    // If the service has rejected a valid change, success is all that the step needs to demand. A step that repeats its request while it
-    // gets certain errors is left as it is, because `remove_checks` would remove that repetition too.
+    // If the service has rejected a valid change, success is all that the step needs to demand. A step that repeats its
+    // request while it gets certain errors is left as it is, because `remove_checks` would remove that repetition too.
     let is_change_sent_once = !step.is_read() && step.retried_errors().is_none();
     if finding.is_wrong_rejection() && is_change_sent_once {
         step.remove_checks();
@@ -32,8 +34,8 @@ pub fn asserting_only(mut step: Step, finding: &Finding) -> Step {
     step
 }
 
-/// A restart step lists requests, such as a DescribeTable, whose responses must be the same before and after it. Keeps only the request
-/// whose response has changed, or none if the finding is about something else.
+/// A restart step lists requests, such as a DescribeTable, whose responses must be the same before and after it. Keeps
+/// only the request whose response has changed, or none if the finding is about something else.
 fn narrow_restart(step: &mut Step, finding: &Finding) {
     let Action::Restart(restart) = &mut step.action else {
         return;
@@ -47,8 +49,8 @@ fn narrow_restart(step: &mut Step, finding: &Finding) {
     }
 }
 
-/// An `export` step has lists of expected items, and a pattern for the export's manifests. If the finding is a difference from the pattern,
-/// only the pattern stays. Otherwise only the lists do.
+/// An `export` step has lists of expected items, and a pattern for the export's manifests. If the finding is a
+/// difference from the pattern, only the pattern stays. Otherwise only the lists do.
 fn narrow_export(step: &mut Step, finding: &Finding) {
     // Every `export` step demands that the export completes and that its files can be read, also without a pattern.
     let is_always_checked = matches!(finding.wanted, Wanted::ReadableFiles | Wanted::Status(_));
@@ -62,8 +64,8 @@ fn narrow_export(step: &mut Step, finding: &Finding) {
 
 /// Whether the expectation of the step must not be narrowed to the part that the finding points to.
 fn needs_whole_expectation(step: &Step, finding: &Finding) -> bool {
-    // If an export or an import has failed, later runs can recognise that only by the status FAILED. Narrowing to any other field would
-    // remove the assertion of the status.
+    // If an export or an import has failed, later runs can recognise that only by the status FAILED. Narrowing to any
+    // other field would remove the assertion of the status.
     let job_has_failed = matches!(finding.insight, Some(Insight::Failure { .. }));
     let points_to_failed_status = finding.got.string().is_some_and(|got| got == "FAILED");
     // If a step has several expectations, the finding does not say which of them it is about.
@@ -71,7 +73,8 @@ fn needs_whole_expectation(step: &Step, finding: &Finding) -> bool {
     (job_has_failed && !points_to_failed_status) || has_several_expectations
 }
 
-/// Keeps only the part of an expectation that the finding points to: the message, one absent field, or one path through the body.
+/// Keeps only the part of an expectation that the finding points to: the message, one absent field, or one path through
+/// the body.
 fn narrow_expectation(expectation: &mut Expectation, finding: &Finding) {
     if finding.place != Place::Message {
         expectation.message = None;
@@ -93,8 +96,8 @@ fn narrow_expectation(expectation: &mut Expectation, finding: &Finding) {
     }
 }
 
-/// Removes the other fields along a path. With the path `a`, `b`, the pattern `{"a": {"b": 1, "c": 2}, "d": 3}` becomes `{"a": {"b": 1}}`.
-/// It stops at an operator, such as `$contains`.
+/// Removes the other fields along a path. With the path `a`, `b`, the pattern `{"a": {"b": 1, "c": 2}, "d": 3}` becomes
+/// `{"a": {"b": 1}}`. It stops at an operator, such as `$contains`.
 fn keep_only_path(pattern: &mut Value, path: &[String]) {
     if operator(pattern).is_none()
         && let Some((name, rest)) = path.split_first()
@@ -106,8 +109,8 @@ fn keep_only_path(pattern: &mut Value, path: &[String]) {
     }
 }
 
-/// A step with the same requests, which fails only if later steps cannot work. `None` for a read that the case did not ask for, such as a
-/// GetItem with which the runner follows up a Scan.
+/// A step with the same requests, which fails only if later steps cannot work. `None` for a read that the case did not
+/// ask for, such as a GetItem with which the runner follows up a Scan.
 pub fn without_assertions(step: &Step) -> Option<Step> {
     if step.marks.read.is_some() {
         return None;
@@ -120,8 +123,8 @@ pub fn without_assertions(step: &Step) -> Option<Step> {
             loose.remove_lists();
             loose.remove_checks();
         }
-        // A step with an excuse ends the case as inconclusive if its expectation is not met. Keep that expectation: without it, the case
-        // would continue from a state in which the right behaviour is unknown.
+        // A step with an excuse ends the case as inconclusive if its expectation is not met. Keep that expectation:
+        // without it, the case would continue from a state in which the right behaviour is unknown.
         _ if step.excuse().is_some() => {}
         _ => {
             if let Some(expectation) = step.expected_once() {
@@ -144,8 +147,7 @@ fn outcome_only(expectation: &Expectation) -> Option<Expectation> {
         && expectation.status.is_none()
     {
         // The runner retries throttling and limit errors unless the step expects them by name, so keep the names.
-        let is_retried_by_runner =
-            |error: &str| error.contains("Exceeded") || error.contains("Throttling");
+        let is_retried_by_runner = |error: &str| error.contains("Exceeded") || error.contains("Throttling");
         if errors.texts().any(is_retried_by_runner) {
             return Some(build::error(errors.clone()));
         }

@@ -1,8 +1,8 @@
 //! Reads and changes what a step expects of its response, for the shrinker and the test writer.
 //!
-//! An [`Expectation`] describes a response: its status, its error, and a *pattern* that its body must match. An ordinary call has one in
-//! `expect`. A step that *polls* instead repeats its request until the response matches `until`, and each earlier response must match
-//! `always`.
+//! An [`Expectation`] describes a response: its status, its error, and a *pattern* that its body must match. An
+//! ordinary call has one in `expect`. A step that *polls* instead repeats its request until the response matches
+//! `until`, and each earlier response must match `always`.
 
 use lookback_cases::case::{Expectation, OneOrMany, Quantity};
 use lookback_cases::program::build::{body, status};
@@ -13,17 +13,13 @@ use super::{Action, Step};
 use crate::json::any_string;
 
 impl Step {
-    /// The field that holds the expectation for the step's last response. The outer `None` means that this kind of step has no such field,
-    /// and the inner one that the field is not set.
+    /// The field that holds the expectation for the step's last response. The outer `None` means that this kind of step
+    /// has no such field, and the inner one that the field is not set.
     pub fn expectation_mut(&mut self) -> Option<&mut Option<Expectation>> {
         match &mut self.action {
             Action::Call(call) => {
                 let polls = call.until.is_some();
-                let field = if polls {
-                    &mut call.until
-                } else {
-                    &mut call.expect
-                };
+                let field = if polls { &mut call.until } else { &mut call.expect };
                 Some(field)
             }
             Action::Pages(it) => Some(&mut it.expect),
@@ -85,19 +81,17 @@ impl Step {
     /// The step's *excuse*: the reason why an unexpected response makes the case inconclusive instead of failed.
     pub fn excuse(&self) -> Option<&String> {
         let call = self.call()?;
-        call.else_unspecified
-            .as_ref()
-            .or(call.not_promised.as_ref())
+        call.else_unspecified.as_ref().or(call.not_promised.as_ref())
     }
 
     /// Whether any successful response will do.
     pub fn wants_only_success(&self) -> bool {
-        let is_only_success =
-            |it: &Expectation| *it == Expectation::default() || *it == status(200);
+        let is_only_success = |it: &Expectation| *it == Expectation::default() || *it == status(200);
         self.expectation().is_none_or(is_only_success)
     }
 
-    /// Whether it has to succeed, and nothing more. A step that accepts even an error has no expectation either, and does not count.
+    /// Whether it has to succeed, and nothing more. A step that accepts even an error has no expectation either, and
+    /// does not count.
     pub fn has_only_to_succeed(&self) -> bool {
         self.wants_only_success() && !self.accepts_any_response()
     }
@@ -119,7 +113,8 @@ impl Step {
         }
     }
 
-    /// Removes the step's expectations and its polling, so that it demands only that one request succeeds. Its [lists](Step::lists) stay.
+    /// Removes the step's expectations and its polling, so that it demands only that one request succeeds. Its
+    /// [lists](Step::lists) stay.
     pub fn remove_checks(&mut self) {
         self.change_call(|call| {
             call.until = None;

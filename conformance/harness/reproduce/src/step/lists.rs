@@ -1,14 +1,15 @@
-//! Reads and changes the items and records that an `items` or `export` step expects, for the shrinker and the test writer.
+//! Reads and changes the items and records that an `items` or `export` step expects, for the shrinker and the test
+//! writer.
 //!
-//! An `items` step reads a whole table, and an `export` step reads the files of an export. A list is *literal* if it is written out in the
-//! step. An `export` step may have a variable such as `${expected}` in its place.
+//! An `items` step reads a whole table, and an `export` step reads the files of an export. A list is *literal* if it is
+//! written out in the step. An `export` step may have a variable such as `${expected}` in its place.
 
 use serde_json::Value;
 
 use super::{Action, Step};
 
-/// The fields of a step that list items or records, under their names in a case file. `List` is a slice for reading them, and a `Vec` for
-/// changing them.
+/// The fields of a step that list items or records, under their names in a case file. `List` is a slice for reading
+/// them, and a `Vec` for changing them.
 #[derive(Default)]
 pub struct ItemLists<List> {
     /// Exactly the items that have to be there.
@@ -71,12 +72,9 @@ impl Step {
     /// Removes its literal lists, and returns them.
     pub fn take_lists(&mut self) -> ItemLists<Vec<Value>> {
         match &mut self.action {
-            Action::Items(step) => ItemLists {
-                are: step.are.take(),
-                contain: step.contain.take(),
-                lack: step.lack.take(),
-                changes: None,
-            },
+            Action::Items(step) => {
+                ItemLists { are: step.are.take(), contain: step.contain.take(), lack: step.lack.take(), changes: None }
+            }
             Action::Export(step) => ItemLists {
                 are: take_list(&mut step.are),
                 contain: take_list(&mut step.contain),

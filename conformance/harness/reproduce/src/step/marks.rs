@@ -1,5 +1,5 @@
-//! [`Marks`]: the notes that the shrinker and the test writer attach to a step. They survive every edit, and are not part of a case file.
-//! Most marks apply to one kind of step only, and have their default on all others.
+//! [`Marks`]: the notes that the shrinker and the test writer attach to a step. They survive every edit, and are not
+//! part of a case file. Most marks apply to one kind of step only, and have their default on all others.
 //!
 //! A mark that says "In a test" is set only for the steps of a generated pytest file.
 
@@ -14,12 +14,14 @@ pub struct Marks {
     /// The seconds that the original case had waited before this step.
     pub at_s: Option<f64>,
 
-    /// On a write that races with others: the variable in which a later read stores the value of the write that has won.
+    /// On a write that races with others: the variable in which a later read stores the value of the write that has
+    /// won.
     pub winner: Option<String>,
     /// The runner follows a Scan with other reads of the same items, such as GetItem. On such a read: which one it is.
     pub read: Option<Read>,
-    /// On an upload to S3 whose lines have been decoded into items, so that the shrinker can edit them: the InputFormat in which to
-    /// encode them again. With `DYNAMODB_JSON`, the lines have only ASCII characters, unlike those of an upload without this mark.
+    /// On an upload to S3 whose lines have been decoded into items, so that the shrinker can edit them: the InputFormat
+    /// in which to encode them again. With `DYNAMODB_JSON`, the lines have only ASCII characters, unlike those of an
+    /// upload without this mark.
     pub format: Option<String>,
     /// On an upload of CSV: the order of the columns.
     pub columns: Vec<String>,
@@ -47,7 +49,8 @@ pub struct FieldCheck {
     pub pattern: Value,
 }
 
-/// A resource that a step would change, and whose name lacks the test's prefix. The test first verifies that it is not someone else's.
+/// A resource that a step would change, and whose name lacks the test's prefix. The test first verifies that it is not
+/// someone else's.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Guard {
     /// A table that the step uses, by name.
@@ -62,18 +65,18 @@ pub enum Guard {
     Request(Value),
 }
 
-/// How a generated test waits. Its full waits allow for DynamoDB's delays, and on an emulator it shortens them by default.
-/// [`crate::timing::mark`] fills this in.
+/// How a generated test waits. Its full waits allow for DynamoDB's delays, and on an emulator it shortens them by
+/// default. [`crate::timing::mark`] fills this in.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Timing {
     /// On a wait: its length in seconds when waits are shortened.
     pub short_s: Option<f64>,
-    /// The service's LatestRestorableDateTime is not known to advance, so a test must not poll for it. A restore or an export with this
-    /// mark gets a fixed wait before it instead.
+    /// The service's LatestRestorableDateTime is not known to advance, so a test must not poll for it. A restore or an
+    /// export with this mark gets a fixed wait before it instead.
     pub is_stuck: bool,
     /// On a wait: the tables whose latest restorable time it waits for.
     pub awaited: Vec<String>,
-    /// On an incremental export: when waits are shortened, its period is shorter than DynamoDB allows, but the service under test accepts
-    /// that.
+    /// On an incremental export: when waits are shortened, its period is shorter than DynamoDB allows, but the service
+    /// under test accepts that.
     pub has_short_period: bool,
 }

@@ -1,5 +1,5 @@
-//! Reads and changes the tables and items that a step sends, for the shrinker and the test writer. JSON pointers are relative to the
-//! request body, or to the lines of an uploaded S3 object.
+//! Reads and changes the tables and items that a step sends, for the shrinker and the test writer. JSON pointers are
+//! relative to the request body, or to the lines of an uploaded S3 object.
 
 use lookback_cases::case::Raw;
 use lookback_cases::case::step::OtherCaller;
@@ -58,7 +58,8 @@ impl Step {
         }
     }
 
-    /// The parts of the HTTP request that the step spells out itself, for example to send a malformed body. `None` for an ordinary call.
+    /// The parts of the HTTP request that the step spells out itself, for example to send a malformed body. `None` for
+    /// an ordinary call.
     pub fn raw(&self) -> Option<&Raw> {
         self.call()?.raw.as_ref()
     }
@@ -92,7 +93,8 @@ impl Step {
         self.input_mut(self.definition_pointer()?)
     }
 
-    /// The table that it creates, restores or imports. `None` if the step expects an error, because no table is made then.
+    /// The table that it creates, restores or imports. `None` if the step expects an error, because no table is made
+    /// then.
     pub fn created_table(&self) -> Option<&str> {
         if self.wants_error() {
             return None;
@@ -105,22 +107,17 @@ impl Step {
         self.created_table().filter(|_| !self.calls(CreateTable))
     }
 
-    /// The writes, statements, keys or lines that it sends, which the shrinker can remove one by one. A batch or a transaction has an entry
-    /// for each element of its lists. A single write or statement is its own only entry.
+    /// The writes, statements, keys or lines that it sends, which the shrinker can remove one by one. A batch or a
+    /// transaction has an entry for each element of its lists. A single write or statement is its own only entry.
     pub fn entries(&self) -> Vec<RequestEntry<'_>> {
         if self.is_upload() {
             return entries_of_list("", self.sent());
         }
         if self.is_single_statement() || self.calls_any(&[PutItem, UpdateItem, DeleteItem]) {
-            return vec![RequestEntry {
-                pointer: String::new(),
-                value: self.input(),
-            }];
+            return vec![RequestEntry { pointer: String::new(), value: self.input() }];
         }
         let lists = body::entry_lists(self.input()).into_iter();
-        lists
-            .flat_map(|list| entries_of_list(&list.pointer, list.entries))
-            .collect()
+        lists.flat_map(|list| entries_of_list(&list.pointer, list.entries)).collect()
     }
 
     /// The `Item` or the `Key` of its request, as in a PutItem or a GetItem.
@@ -136,10 +133,10 @@ impl Step {
 }
 
 fn entries_of_list<'s>(list_pointer: &str, list: &'s [Value]) -> Vec<RequestEntry<'s>> {
-    let entries = list.iter().enumerate().map(|(index, value)| RequestEntry {
-        pointer: format!("{list_pointer}/{index}"),
-        value,
-    });
+    let entries = list
+        .iter()
+        .enumerate()
+        .map(|(index, value)| RequestEntry { pointer: format!("{list_pointer}/{index}"), value });
     entries.collect()
 }
 

@@ -1,11 +1,11 @@
-//! Measures how a service's latest restorable time advances, and finds the steps that depend on it. Used by `timing` and the test
-//! writer.
+//! Measures how a service's latest restorable time advances, and finds the steps that depend on it. Used by `timing`
+//! and the test writer.
 //!
-//! That time is the end of the *window* in which point-in-time recovery can restore. On DynamoDB it lags about five minutes behind the
-//! clock. An emulator may have no lag, or never advance it at all.
+//! That time is the end of the *window* in which point-in-time recovery can restore. On DynamoDB it lags about five
+//! minutes behind the clock. An emulator may have no lag, or never advance it at all.
 //!
-//! A case waits for that time with a *window wait*: any wait whose length is in [`WINDOW_WAITS_S`], from 6 to 30 minutes. The runner
-//! extends such a wait until the latest restorable time has passed the start of the wait.
+//! A case waits for that time with a *window wait*: any wait whose length is in [`WINDOW_WAITS_S`], from 6 to 30
+//! minutes. The runner extends such a wait until the latest restorable time has passed the start of the wait.
 
 use std::collections::BTreeSet;
 
@@ -37,7 +37,8 @@ pub enum RestorableLag {
 
 /// The waits of the probes, each with what the service is known to do if that is the first probe which it passes.
 const PROBES_ON_MOVABLE_CLOCK: &[(u32, RestorableLag)] = &[
-    // A description may be stale for 10 s after a change, so the runner retries a wrong one for that long. This wait outlasts that time.
+    // A description may be stale for 10 s after a change, so the runner retries a wrong one for that long. This wait
+    // outlasts that time.
     (11, RestorableLag::Follows),
     // This wait is above `WINDOW_WAITS_S`, so the runner does not extend it.
     (1900, RestorableLag::Lags),
@@ -46,14 +47,11 @@ const PROBES_ON_MOVABLE_CLOCK: &[(u32, RestorableLag)] = &[
 const PROBES_ON_REAL_CLOCK: &[(u32, RestorableLag)] = &[(3, RestorableLag::Follows)];
 
 impl RestorableLag {
-    /// Classifies the service by running probes with increasing waits. The first probe that passes decides. The result is `Stuck` if none
-    /// passes, which includes a service that lags on a real clock, and a run that is stopped before the probes.
+    /// Classifies the service by running probes with increasing waits. The first probe that passes decides. The result
+    /// is `Stuck` if none passes, which includes a service that lags on a real clock, and a run that is stopped before
+    /// the probes.
     pub async fn of(service: &impl ServiceUnderTest, limits: Limits<'_>) -> Self {
-        let probes = if limits.has_movable_clock {
-            PROBES_ON_MOVABLE_CLOCK
-        } else {
-            PROBES_ON_REAL_CLOCK
-        };
+        let probes = if limits.has_movable_clock { PROBES_ON_MOVABLE_CLOCK } else { PROBES_ON_REAL_CLOCK };
         for &(wait_s, lag) in probes {
             if let Some(case) = case_of_probe(wait_s)
                 && !(limits.stops)()
@@ -67,7 +65,8 @@ impl RestorableLag {
     }
 }
 
-/// A case that passes if, after `wait_s` seconds, the latest restorable time is at least a second past the start of the wait.
+/// A case that passes if, after `wait_s` seconds, the latest restorable time is at least a second past the start of the
+/// wait.
 fn case_of_probe(wait_s: u32) -> Option<Case> {
     let enabled = json!({ "PointInTimeRecoveryEnabled": true });
     let has_moved = json!({ "LatestRestorableDateTime": { "$at_least": "${goal}" } });
@@ -102,15 +101,13 @@ fn is_window_wait(step: &Step) -> bool {
     WINDOW_WAITS_S.contains(&step.wait_length_s())
 }
 
-/// The tables whose latest restorable time the step at `position` waits for. Empty unless that step is the last window wait before a
-/// restore to a point in time or an export.
+/// The tables whose latest restorable time the step at `position` waits for. Empty unless that step is the last window
+/// wait before a restore to a point in time or an export.
 pub fn awaited_tables(sequence: &Sequence, position: usize) -> BTreeSet<&str> {
     let (before, [wait, after @ ..]) = sequence.steps.split_at(position) else {
         return BTreeSet::new();
     };
-    let next = after
-        .iter()
-        .find(|it| is_window_wait(it) || reads_point_in_time(it));
+    let next = after.iter().find(|it| is_window_wait(it) || reads_point_in_time(it));
     if !is_window_wait(wait) || !next.is_some_and(reads_point_in_time) {
         return BTreeSet::new();
     }
@@ -137,8 +134,8 @@ fn tables_with_recovery(steps: &[Step]) -> BTreeSet<&str> {
     tables
 }
 
-/// Whether the step at `position` restores or exports a time that may not be restorable yet, in a sequence that checks items. The
-/// resulting items are then unspecified (PITR-RESTORE-004).
+/// Whether the step at `position` restores or exports a time that may not be restorable yet, in a sequence that checks
+/// items. The resulting items are then unspecified (PITR-RESTORE-004).
 pub fn may_be_too_early(sequence: &Sequence, position: usize) -> bool {
     let (before, [request, ..]) = sequence.steps.split_at(position) else {
         return false;
@@ -151,8 +148,8 @@ pub fn may_be_too_early(sequence: &Sequence, position: usize) -> bool {
     age_of_named_time_s(request, before) < *WINDOW_WAITS_S.start()
 }
 
-/// How old the time is that `request` restores or exports, in seconds. An earlier step has stored that time in a variable, so this adds up
-/// the waits since that step. If no step in `before` has stored it, all their waits count.
+/// How old the time is that `request` restores or exports, in seconds. An earlier step has stored that time in a
+/// variable, so this adds up the waits since that step. If no step in `before` has stored it, all their waits count.
 fn age_of_named_time_s(request: &Step, before: &[Step]) -> f64 {
     let variables = step::variables(request.input());
     let mut age_s = 0.0;

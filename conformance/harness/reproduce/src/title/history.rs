@@ -1,16 +1,17 @@
-//! Names what the history of a shrunk recovery has beyond the simplest one, which creates a table, puts an item and recovers it.
+//! Names what the history of a shrunk recovery has beyond the simplest one, which creates a table, puts an item and
+//! recovers it.
 //!
-//! The cell of a broken promise has this, as in "with 2 backups and after DeleteBackup, the restore of a backup returns an extra item".
-//! Shrinking has tried to remove each of these circumstances, so the failure needs those that are left.
+//! The cell of a broken promise has this, as in "with 2 backups and after DeleteBackup, the restore of a backup returns
+//! an extra item". Shrinking has tried to remove each of these circumstances, so the failure needs those that are left.
 
 use std::collections::BTreeSet;
 
 use lookback_cases::margins::DAY_S;
 use lookback_command::counted;
 use lookback_protocol::wire::Operation::{
-    self, BatchWriteItem, CreateBackup, DeleteBackup, DeleteItem, DeleteTable,
-    ExportTableToPointInTime, RestoreTableFromBackup, RestoreTableToPointInTime, TagResource,
-    TransactWriteItems, UpdateContinuousBackups, UpdateItem, UpdateTable, UpdateTimeToLive,
+    self, BatchWriteItem, CreateBackup, DeleteBackup, DeleteItem, DeleteTable, ExportTableToPointInTime,
+    RestoreTableFromBackup, RestoreTableToPointInTime, TagResource, TransactWriteItems, UpdateContinuousBackups,
+    UpdateItem, UpdateTable, UpdateTimeToLive,
 };
 
 use super::request::Trigger;
@@ -37,22 +38,12 @@ const SETTINGS: [(&str, &str); 9] = [
     ("ProvisionedThroughput", "provisioned capacity"),
 ];
 /// The calls that no recovery needs.
-const SIDE_CALLS: [Operation; 7] = [
-    DeleteBackup,
-    UpdateTimeToLive,
-    TagResource,
-    TransactWriteItems,
-    BatchWriteItem,
-    UpdateItem,
-    DeleteItem,
-];
+const SIDE_CALLS: [Operation; 7] =
+    [DeleteBackup, UpdateTimeToLive, TagResource, TransactWriteItems, BatchWriteItem, UpdateItem, DeleteItem];
 /// The calls of which the simplest history has one at most, with the noun for what each makes.
 const JOBS: [(&[Operation], &str); 3] = [
     (&[CreateBackup], "backup"),
-    (
-        &[RestoreTableFromBackup, RestoreTableToPointInTime],
-        "restore",
-    ),
+    (&[RestoreTableFromBackup, RestoreTableToPointInTime], "restore"),
     (&[ExportTableToPointInTime], "export"),
 ];
 
@@ -78,10 +69,7 @@ impl Reproduction {
 
     /// Whether a table is deleted when some backup already exists.
     pub fn deletes_table_after_backup(&self) -> bool {
-        let mut from_backup = self
-            .sequence
-            .iter()
-            .skip_while(|it| !it.calls(CreateBackup));
+        let mut from_backup = self.sequence.iter().skip_while(|it| !it.calls(CreateBackup));
         from_backup.any(|it| it.calls(DeleteTable))
     }
 
@@ -96,9 +84,7 @@ impl Reproduction {
         all.extend(self.changes_of_recovery().map(str::to_owned));
         all.extend(self.settings());
         all.extend(self.numbers_of_jobs());
-        let side_calls = SIDE_CALLS
-            .into_iter()
-            .filter(|it| self.count_of(&[*it]) > 0);
+        let side_calls = SIDE_CALLS.into_iter().filter(|it| self.count_of(&[*it]) > 0);
         // A batch is the only way to write many items in a few calls.
         let amount = self.amount_of_data();
         let side_calls = side_calls.filter(|it| *it != BatchWriteItem || amount.is_none());
@@ -108,10 +94,7 @@ impl Reproduction {
         all.extend(self.unusual_value());
         all.extend(self.needed_option());
         all.extend(self.needs("ION").then(|| "as Ion".to_owned()));
-        all.extend(
-            self.names_table_by_arn()
-                .then(|| "with an ARN as TableName".to_owned()),
-        );
+        all.extend(self.names_table_by_arn().then(|| "with an ARN as TableName".to_owned()));
         all.extend(self.elapsed_time());
         all
     }
@@ -147,9 +130,7 @@ impl Reproduction {
             let mut tables = step::tables(step).into_iter();
             step.is_change() && tables.any(|it| copies.contains(&*it) && Some(&*it) != own)
         };
-        let deletes_copy = steps
-            .iter()
-            .any(|it| it.calls(DeleteTable) && acts_on_copy(it));
+        let deletes_copy = steps.iter().any(|it| it.calls(DeleteTable) && acts_on_copy(it));
         let source_count = created.len() - steps.iter().filter_map(Step::created_copy).count();
         let words = if BTreeSet::from_iter(&created).len() < created.len() {
             "after a table's name is used again"
@@ -169,19 +150,12 @@ impl Reproduction {
 
     fn changes_of_recovery(&self) -> Option<&'static str> {
         let calls = self.calls_of(&[UpdateContinuousBackups]);
-        let requests =
-            Vec::from_iter(calls.map(|it| it.input().at("PointInTimeRecoverySpecification")));
-        let is_turned_off = requests
-            .iter()
-            .any(|it| it.at("PointInTimeRecoveryEnabled") == false);
+        let requests = Vec::from_iter(calls.map(|it| it.input().at("PointInTimeRecoverySpecification")));
+        let is_turned_off = requests.iter().any(|it| it.at("PointInTimeRecoveryEnabled") == false);
         let has_period = requests.iter().any(|it| it.has("RecoveryPeriodInDays"));
-        let tables = self
-            .calls_of(&[UpdateContinuousBackups])
-            .flat_map(step::tables);
+        let tables = self.calls_of(&[UpdateContinuousBackups]).flat_map(step::tables);
         let is_repeated = BTreeSet::from_iter(tables).len() < requests.len();
-        let ends_on = requests
-            .last()
-            .is_some_and(|it| it.at("PointInTimeRecoveryEnabled") == true);
+        let ends_on = requests.last().is_some_and(|it| it.at("PointInTimeRecoveryEnabled") == true);
         match (is_turned_off, has_period, is_repeated) {
             (true, _, _) if ends_on => Some("after recovery is turned off and on again"),
             (true, _, _) => Some("after recovery is turned off"),
@@ -195,14 +169,8 @@ impl Reproduction {
     fn settings(&self) -> Vec<String> {
         let mut all = Vec::new();
         for (field, words) in SETTINGS {
-            if self
-                .calls_of(&[UpdateTable])
-                .any(|it| it.input().has(field))
-            {
-                all.push(format!(
-                    "after a change of {}",
-                    words.trim_start_matches("a ")
-                ));
+            if self.calls_of(&[UpdateTable]).any(|it| it.input().has(field)) {
+                all.push(format!("after a change of {}", words.trim_start_matches("a ")));
             } else if self.sequence.definitions().any(|it| it.has(field)) {
                 all.push(format!("with {words}"));
             }
@@ -217,11 +185,7 @@ impl Reproduction {
         let mut all = Vec::new();
         for (operations, noun) in JOBS {
             if let count @ 2.. = self.count_of(operations) {
-                let overlap = if self.starts_before_awaiting(operations) {
-                    " at once"
-                } else {
-                    ""
-                };
+                let overlap = if self.starts_before_awaiting(operations) { " at once" } else { "" };
                 all.push(format!("with {}{overlap}", counted(count, noun)));
             }
         }
@@ -245,20 +209,14 @@ impl Reproduction {
         changes.any(|it| Trigger::all_of(it.input()).contains(&Trigger::Arn))
     }
 
-    /// The time that it needs to pass. Waits are shrunk last, and short ones may only serve the tolerances of its recoveries.
+    /// The time that it needs to pass. Waits are shrunk last, and short ones may only serve the tolerances of its
+    /// recoveries.
     fn elapsed_time(&self) -> Option<String> {
         if !self.is_minimal || !self.has_long_wait() {
             return None;
         }
         let waits_s = self.sequence.waits_s();
-        let (unit_s, unit) = if waits_s >= DAY_S {
-            (DAY_S, "day")
-        } else {
-            (HOUR_S, "hour")
-        };
-        Some(format!(
-            "after {}",
-            counted((waits_s / unit_s) as usize, unit)
-        ))
+        let (unit_s, unit) = if waits_s >= DAY_S { (DAY_S, "day") } else { (HOUR_S, "hour") };
+        Some(format!("after {}", counted((waits_s / unit_s) as usize, unit)))
     }
 }

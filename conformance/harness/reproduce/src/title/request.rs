@@ -1,5 +1,6 @@
-//! Finds the *triggers* in a request: optional features, such as `Limit` or `begins_with`, that a failure may depend on. The title of a
-//! shrunk failure names them, as in "... with Limit and ScanIndexForward", and the module `defect` tells defects apart by them.
+//! Finds the *triggers* in a request: optional features, such as `Limit` or `begins_with`, that a failure may depend
+//! on. The title of a shrunk failure names them, as in "... with Limit and ScanIndexForward", and the module `defect`
+//! tells defects apart by them.
 
 use std::collections::BTreeSet;
 
@@ -21,14 +22,8 @@ const FUNCTIONS: [&str; 10] = [
     "IN",
 ];
 /// The parameters that hold a condition. A defective operator fails in all of them, so `decisive` leaves them out.
-const CONDITIONS: [&str; 6] = [
-    "ConditionExpression",
-    "FilterExpression",
-    "Expected",
-    "KeyConditions",
-    "QueryFilter",
-    "ScanFilter",
-];
+const CONDITIONS: [&str; 6] =
+    ["ConditionExpression", "FilterExpression", "Expected", "KeyConditions", "QueryFilter", "ScanFilter"];
 /// The other optional parameters that count as triggers.
 const PARAMETERS: [&str; 13] = [
     "AttributeUpdates",
@@ -50,7 +45,8 @@ const DATA_FIELDS: [&str; 4] = ["Item", "Key", "Keys", "ExpressionAttributeValue
 /// The most triggers that a title names.
 const NAMED_MAX: usize = 3;
 
-/// A feature of a request that a failure may need. The variants are ordered from the most to the least likely explanation.
+/// A feature of a request that a failure may need. The variants are ordered from the most to the least likely
+/// explanation.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Trigger {
     /// The table is given by its ARN.
@@ -72,7 +68,8 @@ impl Trigger {
     /// The triggers in the input of a request, at any depth.
     pub fn all_of(input: &Value) -> BTreeSet<Self> {
         let mut all = BTreeSet::new();
-        // The empty path means `input` itself. The first loop applies if that is a list, and the second if it is an object.
+        // The empty path means `input` itself. The first loop applies if that is a list, and the second if it is an
+        // object.
         for element in input.list("") {
             all.extend(Self::all_of(element));
         }
@@ -93,9 +90,7 @@ impl Trigger {
     fn of_expression(expression: &str) -> Vec<Self> {
         let words = expression.split([' ', '(', ')', ',', '=', '<', '>']);
         let functions = words.filter(|word| FUNCTIONS.contains(word));
-        functions
-            .map(|function| Self::Operator(function.to_owned()))
-            .collect()
+        functions.map(|function| Self::Operator(function.to_owned())).collect()
     }
 
     /// The trigger that a field itself is. `text` is empty unless the value of the field is a string.
@@ -111,13 +106,13 @@ impl Trigger {
         }
     }
 
-    /// The triggers that identify a defect regardless of the operation that shows it. `None` unless there is an operator or an ARN.
+    /// The triggers that identify a defect regardless of the operation that shows it. `None` unless there is an
+    /// operator or an ARN.
     ///
-    /// For example, a defective `begins_with` fails in a `FilterExpression` and in a `ConditionExpression`. Both give only the operator.
+    /// For example, a defective `begins_with` fails in a `FilterExpression` and in a `ConditionExpression`. Both give
+    /// only the operator.
     pub(crate) fn decisive(all: &BTreeSet<Self>) -> Option<Vec<&Self>> {
-        let has_arn_or_operator = all
-            .iter()
-            .any(|it| matches!(it, Self::Arn | Self::Operator(_)));
+        let has_arn_or_operator = all.iter().any(|it| matches!(it, Self::Arn | Self::Operator(_)));
         if !has_arn_or_operator {
             return None;
         }
@@ -132,8 +127,8 @@ impl Trigger {
         }
     }
 
-    /// The words that a title appends, such as ` with Limit and ScanIndexForward`. Empty if there are no triggers, or so many that they
-    /// would not explain the failure.
+    /// The words that a title appends, such as ` with Limit and ScanIndexForward`. Empty if there are no triggers, or
+    /// so many that they would not explain the failure.
     pub fn phrase(all: &BTreeSet<Self>) -> String {
         let named = Self::decisive(all).unwrap_or_else(|| all.iter().collect());
         if named.is_empty() || named.len() > NAMED_MAX {
@@ -150,14 +145,8 @@ mod tests {
 
     #[test]
     fn an_arn_is_a_trigger_however_its_variable_is_named() {
-        let phrase =
-            |name| Trigger::phrase(&Trigger::all_of(&serde_json::json!({ "TableName": name })));
-        for name in [
-            "${t.arn}",
-            "${table_arn}",
-            "${arn}",
-            "arn:aws:dynamodb:::table/t",
-        ] {
+        let phrase = |name| Trigger::phrase(&Trigger::all_of(&serde_json::json!({ "TableName": name })));
+        for name in ["${t.arn}", "${table_arn}", "${arn}", "arn:aws:dynamodb:::table/t"] {
             assert_eq!(phrase(name), " with an ARN as TableName", "{name}");
         }
         assert_eq!(phrase("${case}-barn"), "");

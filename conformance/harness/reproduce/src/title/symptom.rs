@@ -1,9 +1,10 @@
-//! Words the *symptom*, the first part of a title, which says what goes wrong in the last step (the [check](Reproduction::check)).
-//! Called by `Reproduction::title`.
+//! Words the *symptom*, the first part of a title, which says what goes wrong in the last step (the
+//! [check](Reproduction::check)). Called by `Reproduction::title`.
 //!
 //! Each method that returns an `Option` recognises one kind of failure, and returns `None` for the others.
 //!
-//! A *recovery* is a restore, an export or an import. A failure *needs* whatever the shrinker has tried to remove, and could not.
+//! A *recovery* is a restore, an export or an import. A failure *needs* whatever the shrinker has tried to remove, and
+//! could not.
 
 use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
 use lookback_cases::{story, words};
@@ -13,8 +14,9 @@ use crate::json::Json;
 use crate::reproduction::Reproduction;
 
 impl Reproduction {
-    /// The first description that fits the failure. Several may fit, so the order matters: it goes from the cause of a failure to what was
-    /// seen of it. For example, an import that has failed also lacks its items, and the title has to name the failed import.
+    /// The first description that fits the failure. Several may fit, so the order matters: it goes from the cause of a
+    /// failure to what was seen of it. For example, an import that has failed also lacks its items, and the title has
+    /// to name the failed import.
     pub(super) fn symptom(&self) -> String {
         self.worded_by_runner()
             .or_else(|| self.failed_job())
@@ -30,8 +32,8 @@ impl Reproduction {
             .unwrap_or_else(|| self.general_symptom())
     }
 
-    /// A failure that the runner has already put into words: a wrong field of a response, the damage that an injected fault has done, or
-    /// one that only an earlier call explains.
+    /// A failure that the runner has already put into words: a wrong field of a response, the damage that an injected
+    /// fault has done, or one that only an earlier call explains.
     fn worded_by_runner(&self) -> Option<String> {
         if let Some(field) = &self.check().marks.field {
             return Some(field.title.clone());
@@ -45,8 +47,8 @@ impl Reproduction {
     /// The symptom of a failure that no other method recognises.
     fn general_symptom(&self) -> String {
         let finding = self.finding();
-        // For a wrong field or wrong items, the title of the report's story will do. For a wrong status or error, `words::cause` is
-        // better: it names the expected error, which a story's title leaves to the lines below it.
+        // For a wrong field or wrong items, the title of the report's story will do. For a wrong status or error,
+        // `words::cause` is better: it names the expected error, which a story's title leaves to the lines below it.
         if finding.pointer().is_some() || finding.tier() == Some(Tier::Data) {
             return story::title(finding);
         }
@@ -89,8 +91,7 @@ impl Reproduction {
         }
         let check = self.check();
         let mut earlier = self.sequence.setup().iter();
-        let is_repeated = check.input().has("ClientRequestToken")
-            && earlier.any(|step| step.input() == check.input());
+        let is_repeated = check.input().has("ClientRequestToken") && earlier.any(|step| step.input() == check.input());
         let kind = if is_repeated { "repeated" } else { "valid" };
         Some(format!("{} rejects a {kind} request", self.operation()))
     }
@@ -100,11 +101,7 @@ impl Reproduction {
         if !matches!(self.finding().insight, Some(Insight::NoDataFile)) {
             return None;
         }
-        let kind = if self.check().checks_records() {
-            "incremental export"
-        } else {
-            "export"
-        };
+        let kind = if self.check().checks_records() { "incremental export" } else { "export" };
         Some(format!("an {kind} is COMPLETED without a data file"))
     }
 
@@ -128,14 +125,11 @@ impl Reproduction {
             return Some("a retried transaction takes effect twice".to_owned());
         }
         let operation = self.operation();
-        Some(format!(
-            "{operation}{} {}",
-            self.index_suffix(),
-            self.how_items_are_wrong()
-        ))
+        Some(format!("{operation}{} {}", self.index_suffix(), self.how_items_are_wrong()))
     }
 
-    /// Wrong items of a recovery that nothing else explains. A known cause is left to the later methods in [`Self::symptom`].
+    /// Wrong items of a recovery that nothing else explains. A known cause is left to the later methods in
+    /// [`Self::symptom`].
     fn wrong_recovered_items(&self) -> Option<String> {
         let path = self.finding().recovery_path()?;
         // An import that fails on the model too is meant to fail, so its failure does not explain the wrong items.
@@ -151,11 +145,10 @@ impl Reproduction {
         Some(format!("{} {wrong}", self.recovery_as_subject(path)))
     }
 
-    /// A write that the service accepts although the model rejects it as invalid. The case file may expect just any HTTP 400, so this
-    /// looks at the steps of the pytest file (`self.test`), which name the ValidationException.
+    /// A write that the service accepts although the model rejects it as invalid. The case file may expect just any
+    /// HTTP 400, so this looks at the steps of the pytest file (`self.test`), which name the ValidationException.
     fn accepted_write(&self) -> Option<String> {
-        let is_invalid =
-            self.check().writes_items() && self.test.check().expects("ValidationException");
+        let is_invalid = self.check().writes_items() && self.test.check().expects("ValidationException");
         if !is_invalid || !self.finding().is_wrong_acceptance() {
             return None;
         }
@@ -176,11 +169,7 @@ impl Reproduction {
 
     /// The words ` of an index` if the final check reads one, or else none.
     fn index_suffix(&self) -> &'static str {
-        if self.check().reads_index() {
-            " of an index"
-        } else {
-            ""
-        }
+        if self.check().reads_index() { " of an index" } else { "" }
     }
 
     /// The compression or the format that an import needs to fail, as in ` of CSV files`.
@@ -199,9 +188,7 @@ impl Reproduction {
             RecoveryPath::Backup | RecoveryPath::SystemBackup => {
                 format!("the restore of a {}", path.display_name())
             }
-            RecoveryPath::Export if self.needs("ExportTime") => {
-                "an export of an earlier time".to_owned()
-            }
+            RecoveryPath::Export if self.needs("ExportTime") => "an export of an earlier time".to_owned(),
             RecoveryPath::Import => format!("the import{}", self.files_suffix()),
             _ => format!("the {}", path.display_name()),
         }
@@ -212,15 +199,12 @@ impl Reproduction {
         if self.loses_digits() {
             return "returns a wrong number".to_owned();
         }
-        let (article, noun) = if self.check().checks_records() {
-            ("a", "record")
-        } else {
-            ("an", "item")
-        };
+        let (article, noun) = if self.check().checks_records() { ("a", "record") } else { ("an", "item") };
         match self.failure.mismatch() {
             Some(Mismatch::Missing) => format!("lacks {article} {noun}"),
             Some(Mismatch::Extra) => self.how_item_is_extra(noun),
-            // The response to a GetItem can have an extra item too, which its finding reports as a field that should be absent.
+            // The response to a GetItem can have an extra item too, which its finding reports as a field that should be
+            // absent.
             _ if self.gets_absent_item() => self.how_item_is_extra(noun),
             Some(Mismatch::Repeated) => format!("returns {article} {noun} twice"),
             Some(_) => format!("returns {article} {noun} with wrong attributes"),

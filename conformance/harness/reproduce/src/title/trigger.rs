@@ -1,15 +1,14 @@
-//! Names the *trigger* of a failure: what it needs, such as "after a kill" or "with HeaderList". `Reproduction::title` appends it to the
-//! *symptom*, the part of the title that says what is wrong. A *fault* is an injected failure, such as a kill or a lost response.
+//! Names the *trigger* of a failure: what it needs, such as "after a kill" or "with HeaderList". `Reproduction::title`
+//! appends it to the *symptom*, the part of the title that says what is wrong. A *fault* is an injected failure, such
+//! as a kill or a lost response.
 //!
-//! In a [minimal](Reproduction::is_minimal) case, shrinking has removed all that the failure can do without, so every unusual feature
-//! that remains is needed. Apart from faults, triggers are therefore named only for minimal cases.
+//! In a [minimal](Reproduction::is_minimal) case, shrinking has removed all that the failure can do without, so every
+//! unusual feature that remains is needed. Apart from faults, triggers are therefore named only for minimal cases.
 
 use lookback_cases::case::fault::Fault;
 use lookback_cases::finding::Harm;
 use lookback_cases::margins::TRANSACTION_TOKEN_S;
-use lookback_protocol::wire::Operation::{
-    self, BatchWriteItem, CreateBackup, DeleteBackup, PutItem, UpdateTable,
-};
+use lookback_protocol::wire::Operation::{self, BatchWriteItem, CreateBackup, DeleteBackup, PutItem, UpdateTable};
 
 use super::request::Trigger;
 use crate::json::Json;
@@ -31,7 +30,8 @@ const OPTIONS: [&str; 8] = [
 const UNRELATED_CALLS: [Operation; 2] = [UpdateTable, DeleteBackup];
 
 impl Reproduction {
-    /// A phrase that continues the title with the most telling thing that the failure needs. That is the first of these that applies:
+    /// A phrase that continues the title with the most telling thing that the failure needs. That is the first of these
+    /// that applies:
     ///
     /// | the failure needs | example |
     /// | --- | --- |
@@ -50,8 +50,7 @@ impl Reproduction {
             return None;
         }
         let write = self.needed_write();
-        let may_race_or_repeat =
-            self.sequence.is_concurrent() || self.sequence.mentions("ClientRequestToken");
+        let may_race_or_repeat = self.sequence.is_concurrent() || self.sequence.mentions("ClientRequestToken");
         if may_race_or_repeat && write.is_some() {
             return write;
         }
@@ -74,22 +73,19 @@ impl Reproduction {
         if step.is_under_load() {
             return Some(format!("after a {fault} under writes"));
         }
-        // A *harm* is the damage that the fault has done. For these harms, the symptom already says which call the fault has hit.
-        let harm_names_call = matches!(
-            self.finding().harm(),
-            Some(Harm::Crash | Harm::StuckJob { .. } | Harm::SecondJob { .. })
-        );
+        // A *harm* is the damage that the fault has done. For these harms, the symptom already says which call the
+        // fault has hit.
+        let harm_names_call =
+            matches!(self.finding().harm(), Some(Harm::Crash | Harm::StuckJob { .. } | Harm::SecondJob { .. }));
         let symptom_names_call = harm_names_call || self.applies_transaction_twice();
         match step.operation() {
-            Some(operation) if !symptom_names_call => {
-                Some(format!("after a {fault} during {operation}"))
-            }
+            Some(operation) if !symptom_names_call => Some(format!("after a {fault} during {operation}")),
             _ => Some(format!("after a {fault}")),
         }
     }
 
-    /// A phrase for the last write, such as "after UpdateItem", if the table that clients write to has wrong items. A plain put says
-    /// nothing about the trigger, so it gets no phrase unless the case is concurrent.
+    /// A phrase for the last write, such as "after UpdateItem", if the table that clients write to has wrong items. A
+    /// plain put says nothing about the trigger, so it gets no phrase unless the case is concurrent.
     fn needed_write(&self) -> Option<String> {
         if !self.has_wrong_live_items() {
             return None;
@@ -114,8 +110,8 @@ impl Reproduction {
         Some(format!("after {operation}"))
     }
 
-    /// A phrase for the first of the [`OPTIONS`] that the case uses. An option is passed over if the failure is a wrong value of that very
-    /// field.
+    /// A phrase for the first of the [`OPTIONS`] that the case uses. An option is passed over if the failure is a wrong
+    /// value of that very field.
     pub(super) fn needed_option(&self) -> Option<String> {
         if !self.needs_its_options() {
             return None;
@@ -129,11 +125,7 @@ impl Reproduction {
     /// The last of the [`UNRELATED_CALLS`] in the setup, unless the failing step is of the same operation.
     fn needed_unrelated_call(&self) -> Option<String> {
         let failing = self.known_operation();
-        let mut earlier = self
-            .sequence
-            .setup()
-            .iter()
-            .filter_map(Step::known_operation);
+        let mut earlier = self.sequence.setup().iter().filter_map(Step::known_operation);
         let operation = earlier.rfind(|it| UNRELATED_CALLS.contains(it) && Some(*it) != failing)?;
         Some(format!("after {}", operation.name()))
     }
@@ -148,7 +140,8 @@ impl Reproduction {
         is_token_still_valid && setup.iter().any(|step| is_retried_transaction(step, setup))
     }
 
-    /// If the recovered items are wrong, the operation of the first write to the source table after the backup or the recovered time.
+    /// If the recovered items are wrong, the operation of the first write to the source table after the backup or the
+    /// recovered time.
     pub(super) fn later_write(&self) -> Option<&str> {
         let check = self.check();
         let has_wrong_recovered_items = self.finding().recovery_path().is_some()
@@ -160,29 +153,23 @@ impl Reproduction {
             return None;
         }
         let setup = self.sequence.setup();
-        let recovered_position = setup
-            .iter()
-            .rposition(|it| it.stores_time() || it.calls(CreateBackup))?;
+        let recovered_position = setup.iter().rposition(|it| it.stores_time() || it.calls(CreateBackup))?;
         // The final check reads the recovered copy, so a write to any other table is one to the source.
         let checked_tables = step::tables(check);
-        let writes_source =
-            |step: &&Step| step.writes_items() && step::tables(*step).is_disjoint(&checked_tables);
-        setup
-            .iter()
-            .skip(recovered_position)
-            .find(writes_source)?
-            .operation()
+        let writes_source = |step: &&Step| step.writes_items() && step::tables(*step).is_disjoint(&checked_tables);
+        setup.iter().skip(recovered_position).find(writes_source)?.operation()
     }
 }
 
-/// Whether a request with a token reaches the service twice, by a copy or by its fault, and has to succeed each time. `step` is one of
-/// `steps`.
+/// Whether a request with a token reaches the service twice, by a copy or by its fault, and has to succeed each time.
+/// `step` is one of `steps`.
 fn is_retried_transaction(step: &Step, steps: &[Step]) -> bool {
     if !step.input().has("ClientRequestToken") {
         return false;
     }
     let copies = Vec::from_iter(steps.iter().filter(|it| it.input() == step.input()));
-    // With any fault other than `LostRequest`, the request may arrive twice: as the first attempt, and as its retry or duplicate.
+    // With any fault other than `LostRequest`, the request may arrive twice: as the first attempt, and as its retry or
+    // duplicate.
     let is_repeated_by_fault = step.fault().is_some_and(|it| it != Fault::LostRequest);
     // `copies` includes `step` itself.
     let arrives_twice = copies.len() > 1 || is_repeated_by_fault;

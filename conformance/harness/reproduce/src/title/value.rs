@@ -1,8 +1,8 @@
-//! Describes the one unusual attribute value that remains after shrinking, so that the title of a failure can say what triggers it:
-//! "with a comma in a key".
+//! Describes the one unusual attribute value that remains after shrinking, so that the title of a failure can say what
+//! triggers it: "with a comma in a key".
 //!
-//! Shrinking replaces every value that it can by a plain one, such as `a` or `1`. So a value that is still unusual is one that the
-//! failure needs.
+//! Shrinking replaces every value that it can by a plain one, such as `a` or `1`. So a value that is still unusual is
+//! one that the failure needs.
 
 use lookback_cases::bind::Bindings;
 use serde_json::Value;
@@ -73,7 +73,8 @@ fn description(value: &Value) -> Option<Oddity> {
     Some(Oddity::Whole(format!("a {words}")))
 }
 
-/// The characters of a text that are not ASCII letters or digits, without immediate repetitions. `a,b,c d` gives a comma and a space.
+/// The characters of a text that are not ASCII letters or digits, without immediate repetitions. `a,b,c d` gives a
+/// comma and a space.
 fn special_characters(text: &str) -> Vec<char> {
     let mut special = Vec::from_iter(text.chars().filter(|it| !it.is_ascii_alphanumeric()));
     special.dedup();
@@ -108,7 +109,8 @@ fn description_of_number(text: &str) -> Option<String> {
         }
         return Some(format!("the number {text}"));
     }
-    // The zeros at the end of an integer are not significant, so a count of its digits would wrongly suggest a problem of precision.
+    // The zeros at the end of an integer are not significant, so a count of its digits would wrongly suggest a problem
+    // of precision.
     let is_integer = matches!(special_characters(text)[..], [] | ['-']);
     if is_integer && text.ends_with('0') {
         return Some("a large number".to_owned());
@@ -136,12 +138,10 @@ impl Reproduction {
         if key_names.any(|key_name| key_name == name) {
             return Some(format!("with {} in a key", description.without_place()));
         }
-        // Only the attributes of keys have a declared type. This one is not in the key of a table, so it must be in that of an index.
+        // Only the attributes of keys have a declared type. This one is not in the key of a table, so it must be in
+        // that of an index.
         if sequence.key_type(name).is_some() {
-            return Some(format!(
-                "with {} in an index key",
-                description.without_place()
-            ));
+            return Some(format!("with {} in an index key", description.without_place()));
         }
         let words = description.standing_alone();
         if self.is_in_other_item(name, value) {

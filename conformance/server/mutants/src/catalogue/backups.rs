@@ -13,43 +13,34 @@ pub fn mutants() -> Vec<Mutant> {
             .does("CreateBackup makes up a name where none is given.")
             .on("CreateBackup")
             .defaults("BackupName", "unnamed"),
-        mutant(
-            "create-backup-returns-full-description",
-            "BACKUP-CREATE-002",
-        )
-        .does("CreateBackup returns the response of DescribeBackup.")
-        .on("CreateBackup")
-        .edits_response(|model, _, body| {
-            let arn = body["BackupDetails"]["BackupArn"].take();
-            *body = json!({ "BackupDescription": model.describe_backup(arn) });
-        }),
+        mutant("create-backup-returns-full-description", "BACKUP-CREATE-002")
+            .does("CreateBackup returns the response of DescribeBackup.")
+            .on("CreateBackup")
+            .edits_response(|model, _, body| {
+                let arn = body["BackupDetails"]["BackupArn"].take();
+                *body = json!({ "BackupDescription": model.describe_backup(arn) });
+            }),
         mutant("create-backup-returns-available", "BACKUP-CREATE-003")
             .does("CreateBackup answers AVAILABLE.")
             .sets("/BackupDetails/BackupStatus", "AVAILABLE"),
         mutant("created-backups-are-active", "BACKUP-CREATE-003")
             .does("CreateBackup answers ACTIVE.")
             .sets("/BackupDetails/BackupStatus", "ACTIVE"),
-        mutant(
-            "backup-creation-time-is-completion-time",
-            "BACKUP-CREATE-004",
-        )
-        .does("BackupCreationDateTime is when the backup became AVAILABLE, two minutes later.")
-        .edits_response_objects(|object| {
-            if let Some(created_s) = object.number("/BackupCreationDateTime") {
-                object["BackupCreationDateTime"] = json!(created_s + 120.0);
-            }
-        }),
-        mutant(
-            "creation-time-in-whole-seconds-when-described",
-            "BACKUP-CREATE-004",
-        )
-        .does("DescribeBackup rounds the creation time down to the second.")
-        .edits_response(|_, _, body| {
-            let created = "/BackupDescription/BackupDetails/BackupCreationDateTime";
-            if let Some(created_s) = body.number(created) {
-                body.put(created, created_s.floor());
-            }
-        }),
+        mutant("backup-creation-time-is-completion-time", "BACKUP-CREATE-004")
+            .does("BackupCreationDateTime is when the backup became AVAILABLE, two minutes later.")
+            .edits_response_objects(|object| {
+                if let Some(created_s) = object.number("/BackupCreationDateTime") {
+                    object["BackupCreationDateTime"] = json!(created_s + 120.0);
+                }
+            }),
+        mutant("creation-time-in-whole-seconds-when-described", "BACKUP-CREATE-004")
+            .does("DescribeBackup rounds the creation time down to the second.")
+            .edits_response(|_, _, body| {
+                let created = "/BackupDescription/BackupDetails/BackupCreationDateTime";
+                if let Some(created_s) = body.number(created) {
+                    body.put(created, created_s.floor());
+                }
+            }),
         mutant("backup-ids-without-a-time", "BACKUP-CREATE-005")
             .does("A backup's id does not contain its creation time.")
             // An id starts with the creation time in milliseconds, padded to 14 digits, so with `01`.
@@ -90,14 +81,11 @@ pub fn mutants() -> Vec<Mutant> {
             .on("CreateBackup")
             .while_table("TableName", "UPDATING")
             .rejects("TableInUseException"),
-        mutant(
-            "backup-of-deleting-table-reports-in-use",
-            "BACKUP-CREATE-013",
-        )
-        .does("Backing up a table that is DELETING is TableInUseException.")
-        .on("CreateBackup")
-        .while_table("TableName", "DELETING")
-        .rejects("TableInUseException"),
+        mutant("backup-of-deleting-table-reports-in-use", "BACKUP-CREATE-013")
+            .does("Backing up a table that is DELETING is TableInUseException.")
+            .on("CreateBackup")
+            .while_table("TableName", "DELETING")
+            .rejects("TableInUseException"),
         mutant("one-backup-at-a-time", "BACKUP-CREATE-014")
             .does("A backup while another one is made is ResourceInUseException.")
             .on("CreateBackup")
@@ -108,10 +96,7 @@ pub fn mutants() -> Vec<Mutant> {
             .hides("/BackupDescription/SourceTableFeatureDetails/LocalSecondaryIndexes"),
         mutant("the-table-class-is-recorded", "BACKUP-CREATE-016")
             .does("A backup reports the table's class.")
-            .sets(
-                "/BackupDescription/SourceTableFeatureDetails/TableClass",
-                "STANDARD_INFREQUENT_ACCESS",
-            ),
+            .sets("/BackupDescription/SourceTableFeatureDetails/TableClass", "STANDARD_INFREQUENT_ACCESS"),
         mutant("describe-backup-omits-source-table", "BACKUP-DESCRIBE-001")
             .does("DescribeBackup omits SourceTableDetails.")
             .on("DescribeBackup")
@@ -122,26 +107,20 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("backup-omits-on-demand-throughput", "BACKUP-DESCRIBE-002")
             .does("A backup does not report its table's OnDemandThroughput.")
             .hides("/BackupDescription/SourceTableDetails/OnDemandThroughput"),
-        mutant(
-            "on-demand-tables-omit-throughput-in-backups",
-            "BACKUP-DESCRIBE-003",
-        )
-        .does("A backup of an on-demand table has no ProvisionedThroughput.")
-        .edits_response_objects(|object| {
-            if object["BillingMode"] == "PAY_PER_REQUEST" {
-                object.remove_at("/ProvisionedThroughput");
-            }
-        }),
-        mutant(
-            "plain-tables-have-no-feature-details",
-            "BACKUP-DESCRIBE-004",
-        )
-        .does("A backup of a plain table has no SourceTableFeatureDetails.")
-        .edits_response_objects(|object| {
-            if object["SourceTableFeatureDetails"] == json!({}) {
-                object.remove_at("/SourceTableFeatureDetails");
-            }
-        }),
+        mutant("on-demand-tables-omit-throughput-in-backups", "BACKUP-DESCRIBE-003")
+            .does("A backup of an on-demand table has no ProvisionedThroughput.")
+            .edits_response_objects(|object| {
+                if object["BillingMode"] == "PAY_PER_REQUEST" {
+                    object.remove_at("/ProvisionedThroughput");
+                }
+            }),
+        mutant("plain-tables-have-no-feature-details", "BACKUP-DESCRIBE-004")
+            .does("A backup of a plain table has no SourceTableFeatureDetails.")
+            .edits_response_objects(|object| {
+                if object["SourceTableFeatureDetails"] == json!({}) {
+                    object.remove_at("/SourceTableFeatureDetails");
+                }
+            }),
         mutant("backup-lists-disabled-features", "BACKUP-DESCRIBE-004")
             .does("Features that are off are listed too.")
             .sets_if_missing(
@@ -165,9 +144,7 @@ pub fn mutants() -> Vec<Mutant> {
             .edits_response(|model, _, body| {
                 use_current_value(model, body, "ProvisionedThroughput");
                 let decreases = "ProvisionedThroughput/NumberOfDecreasesToday";
-                body.remove_at(&format!(
-                    "/BackupDescription/SourceTableDetails/{decreases}"
-                ));
+                body.remove_at(&format!("/BackupDescription/SourceTableDetails/{decreases}"));
             }),
         mutant("unknown-sizes-are-minus-one", "BACKUP-DESCRIBE-008")
             .does("A size that was never measured is -1.")
@@ -176,17 +153,14 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup reports the id of the table that has the name now.")
             .on("DescribeBackup")
             .edits_response(|model, _, body| use_current_value(model, body, "TableId")),
-        mutant(
-            "describe-backup-fails-after-table-deletion",
-            "BACKUP-DESCRIBE-010",
-        )
-        .does("A backup cannot be described once its table is gone.")
-        .on("DescribeBackup")
-        .when(|model, call| {
-            let backup = model.describe_backup(call.backup_arn());
-            !backup.is_null() && live_source_table(model, &backup).is_null()
-        })
-        .rejects("TableNotFoundException"),
+        mutant("describe-backup-fails-after-table-deletion", "BACKUP-DESCRIBE-010")
+            .does("A backup cannot be described once its table is gone.")
+            .on("DescribeBackup")
+            .when(|model, call| {
+                let backup = model.describe_backup(call.backup_arn());
+                !backup.is_null() && live_source_table(model, &backup).is_null()
+            })
+            .rejects("TableNotFoundException"),
         mutant("backups-visible-in-every-region", "BACKUP-DESCRIBE-011")
             .does("A backup is described in every region.")
             .on("DescribeBackup")

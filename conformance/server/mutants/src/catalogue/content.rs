@@ -1,8 +1,8 @@
-//! Mutants for the contents of a backup (clauses `BACKUP-CREATE-*`, `CONSISTENCY-*` and those of `RESTORED-SETTINGS-*` that
-//! concern items).
+//! Mutants for the contents of a backup (clauses `BACKUP-CREATE-*`, `CONSISTENCY-*` and those of `RESTORED-SETTINGS-*`
+//! that concern items).
 //!
-//! A mutant cannot reach into the model's backups. Instead it edits the live table, takes the backup and reverts the edit,
-//! all at one instant. Or it restores from a different backup than the requested one.
+//! A mutant cannot reach into the model's backups. Instead it edits the live table, takes the backup and reverts the
+//! edit, all at one instant. Or it restores from a different backup than the requested one.
 
 use std::collections::BTreeSet;
 
@@ -26,9 +26,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let before = model.recall(name).list("");
                 let current_items = model.items(name);
                 model.remember(name, current_items);
-                backup_with_edited_items(model, &call, |items| {
-                    items.retain("", |item| !before.contains(item))
-                })
+                backup_with_edited_items(model, &call, |items| items.retain("", |item| !before.contains(item)))
             }),
         mutant("backup-truncated-to-one-megabyte", "BACKUP-CREATE-008")
             .does("A backup holds only the first megabyte of its table.")
@@ -44,15 +42,11 @@ pub fn mutants() -> Vec<Mutant> {
             .handles(|model, call| {
                 let (now_s, write_times) = (model.now_s(), model.memory.clone());
                 let is_old = |item: &Value| {
-                    let written_s = write_times
-                        .get(&item["pk"].to_string())
-                        .and_then(Value::as_f64);
+                    let written_s = write_times.get(&item["pk"].to_string()).and_then(Value::as_f64);
                     written_s.is_none_or(|written_s| now_s - written_s >= 120.0)
                 };
                 let reply = match call.is("CreateBackup") {
-                    true => {
-                        backup_with_edited_items(model, &call, |items| items.retain("", is_old))
-                    }
+                    true => backup_with_edited_items(model, &call, |items| items.retain("", is_old)),
                     false => model.forward(&call),
                 };
                 for key in keys_written(&call) {
@@ -81,24 +75,21 @@ pub fn mutants() -> Vec<Mutant> {
                 }
                 reply
             }),
-        mutant(
-            "backup-captured-when-first-seen-available",
-            "BACKUP-CREATE-020",
-        )
-        .does("A backup captures the table when it is first seen AVAILABLE.")
-        .handles(|model, call| {
-            let arn = call.backup_arn();
-            let reply = forward_with_substitute_backup(model, &call);
-            let status = "/BackupDescription/BackupDetails/BackupStatus";
-            if call.is("DescribeBackup")
-                && reply.body.text(status) == "AVAILABLE"
-                && !model.memory.contains_key(arn)
-                && let Some(substitute_arn) = fresh_backup(model, arn)
-            {
-                model.remember(arn, substitute_arn);
-            }
-            reply
-        }),
+        mutant("backup-captured-when-first-seen-available", "BACKUP-CREATE-020")
+            .does("A backup captures the table when it is first seen AVAILABLE.")
+            .handles(|model, call| {
+                let arn = call.backup_arn();
+                let reply = forward_with_substitute_backup(model, &call);
+                let status = "/BackupDescription/BackupDetails/BackupStatus";
+                if call.is("DescribeBackup")
+                    && reply.body.text(status) == "AVAILABLE"
+                    && !model.memory.contains_key(arn)
+                    && let Some(substitute_arn) = fresh_backup(model, arn)
+                {
+                    model.remember(arn, substitute_arn);
+                }
+                reply
+            }),
         mutant("torn-items", "CONSISTENCY-005")
             .does("A backup mixes an item's last two versions.")
             .on("PutItem UpdateItem CreateBackup")
@@ -153,15 +144,15 @@ pub fn mutants() -> Vec<Mutant> {
                     item.retain("", |value| *value != json!({ "S": "" }));
                 }
             }),
-        mutant("booleans-become-numbers", "ITEM-001")
-            .does("A backup stores booleans as 0 and 1.")
-            .edits_backup_items(|items| {
+        mutant("booleans-become-numbers", "ITEM-001").does("A backup stores booleans as 0 and 1.").edits_backup_items(
+            |items| {
                 items.for_each_object(|object| {
                     if let Some(boolean) = object["BOOL"].as_bool() {
                         *object = json!({ "N": u8::from(boolean).to_string() });
                     }
                 });
-            }),
+            },
+        ),
         mutant("backup-drops-non-string-keys", "ITEM-023")
             .does("A backup drops items whose keys are not strings.")
             .edits_backup_items(|items| items.retain("", |item| item["pk"]["S"].is_string())),
@@ -169,11 +160,7 @@ pub fn mutants() -> Vec<Mutant> {
 }
 
 /// Edits the table's items (`edit` gets them as a JSON array), forwards the CreateBackup call and reverts the edit.
-pub fn backup_with_edited_items(
-    model: &mut Model,
-    call: &Call,
-    edit: impl FnOnce(&mut Value),
-) -> Reply {
+pub fn backup_with_edited_items(model: &mut Model, call: &Call, edit: impl FnOnce(&mut Value)) -> Reply {
     let table = call.table_name();
     let before = model.items(table);
     let mut after = json!(before);
@@ -231,10 +218,7 @@ fn keys_written(call: &Call) -> Vec<String> {
     let mut keys = Vec::new();
     call.body.clone().for_each_object(|object| {
         for member in ["Item", "Key"] {
-            if let Some(key) = object
-                .get(member)
-                .and_then(|attributes| attributes.get("pk"))
-            {
+            if let Some(key) = object.get(member).and_then(|attributes| attributes.get("pk")) {
                 keys.push(key.to_string());
             }
         }
@@ -248,8 +232,8 @@ pub fn source_table_arn(backup: &str) -> &str {
     backup.split("/backup/").next().unwrap_or_default()
 }
 
-/// Takes a new backup of a table, if that still exists, and returns the backup's ARN. The table is given by its name, or by
-/// the ARN of one of its backups.
+/// Takes a new backup of a table, if that still exists, and returns the backup's ARN. The table is given by its name,
+/// or by the ARN of one of its backups.
 pub fn fresh_backup(model: &mut Model, table_or_backup: &str) -> Option<String> {
     let request = json!({ "TableName": source_table_arn(table_or_backup), "BackupName": "fresh" });
     let response = model.call("CreateBackup", request).body;
@@ -271,9 +255,7 @@ pub fn restore_current_state(model: &mut Model, call: Call) -> Reply {
 /// backup is restored instead.
 fn forward_with_substitute_backup(model: &mut Model, call: &Call) -> Reply {
     match model.recall(call.backup_arn()).as_str() {
-        Some(substitute_arn) if call.is(RESTORE_FROM_BACKUP) => {
-            restore_from(model, call, substitute_arn)
-        }
+        Some(substitute_arn) if call.is(RESTORE_FROM_BACKUP) => restore_from(model, call, substitute_arn),
         _ => model.forward(call),
     }
 }

@@ -42,14 +42,10 @@ pub fn mutants() -> Vec<Mutant> {
             })),
         mutant("summary-has-trailing-newline", "EXPORT-FORMAT-012")
             .does("manifest-summary.json ends with a line feed.")
-            .edits_export_files(edit_texts("manifest-summary.json", |text| {
-                format!("{text}\n")
-            })),
+            .edits_export_files(edit_texts("manifest-summary.json", |text| format!("{text}\n"))),
         mutant("summary-omits-null-fields", "EXPORT-FORMAT-014")
             .does("manifest-summary.json omits a null s3Prefix.")
-            .edits_export_files(edit_texts("manifest-summary.json", |text| {
-                text.replace("\"s3Prefix\":null,", "")
-            })),
+            .edits_export_files(edit_texts("manifest-summary.json", |text| text.replace("\"s3Prefix\":null,", ""))),
         mutant("summary-time-lacks-milliseconds", "EXPORT-FORMAT-016")
             .does("startTime in manifest-summary.json has no milliseconds.")
             .edits_export_files(edit_texts("manifest-summary.json", |text| {
@@ -68,21 +64,15 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("missing-item-wrapper", "EXPORT-FORMAT-019")
             .does("Data lines lack the `Item` wrapper.")
             .edits_export_files(edit_data_lines(|line| {
-                let inner = line
-                    .strip_prefix("{\"Item\":")
-                    .and_then(|rest| rest.strip_suffix('}'));
+                let inner = line.strip_prefix("{\"Item\":").and_then(|rest| rest.strip_suffix('}'));
                 vec![inner.unwrap_or(line).to_owned()]
             })),
         mutant("ion-sets-lack-annotation", "EXPORT-FORMAT-024")
             .does("String sets in Ion are written as plain lists, without their annotation.")
-            .edits_export_files(edit_data_lines(|line| {
-                vec![line.replace("$dynamodb_SS::", "")]
-            })),
+            .edits_export_files(edit_data_lines(|line| vec![line.replace("$dynamodb_SS::", "")])),
         mutant("duplicate-incremental-records", "EXPORT-INCR-011")
             .does("Each record of an incremental export is written twice.")
-            .edits_export_files(edit_data_lines(|line| {
-                vec![line.to_owned(), line.to_owned()]
-            })),
+            .edits_export_files(edit_data_lines(|line| vec![line.to_owned(), line.to_owned()])),
         mutant("incremental-export-omits-deletes", "EXPORT-INCR-014")
             .does("A deleted item has no record.")
             .edits_export_files(edit_data_lines(|line| {
@@ -106,9 +96,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A data file is listed in the manifest but does not exist.")
             .edits_export_files(|objects| {
                 // An empty gzip file has 20 bytes, so this finds the last data file that has items.
-                let last = objects
-                    .iter()
-                    .rfind(|(key, object)| key.ends_with(".gz") && object.bytes.len() > 20);
+                let last = objects.iter().rfind(|(key, object)| key.ends_with(".gz") && object.bytes.len() > 20);
                 if let Some(key) = last.map(|(key, _)| key.clone()) {
                     objects.remove(&key);
                 }

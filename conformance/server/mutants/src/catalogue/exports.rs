@@ -40,9 +40,7 @@ pub fn mutants() -> Vec<Mutant> {
                     body["S3Prefix"] = json!("short");
                 }
             }),
-        mutant("s3-prefix-is-ignored", "EXPORT-FORMAT-001")
-            .does("S3Prefix is ignored.")
-            .ignores("S3Prefix"),
+        mutant("s3-prefix-is-ignored", "EXPORT-FORMAT-001").does("S3Prefix is ignored.").ignores("S3Prefix"),
         mutant("export-client-token-is-ignored", "EXPORT-API-002")
             .does("An export's ClientToken is ignored.")
             .on(EXPORT)
@@ -78,12 +76,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("old-images-dropped", "EXPORT-INCR-013")
             .does("An incremental export has new images only.")
-            .edits_request(|body| {
-                body.put(
-                    "/IncrementalExportSpecification/ExportViewType",
-                    "NEW_IMAGE",
-                )
-            }),
+            .edits_request(|body| body.put("/IncrementalExportSpecification/ExportViewType", "NEW_IMAGE")),
         mutant("import-overlooks-bad-items", "IMPORT-016")
             .does("An import with bad lines is COMPLETED.")
             .edits_response_objects(|import| {
@@ -105,9 +98,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("compressed-bytes-are-reported", "IMPORT-015")
             .does("ProcessedSizeBytes reports the compressed size.")
             .edits_response_objects(|import| {
-                if import["InputCompressionType"] == "GZIP"
-                    && import["ProcessedSizeBytes"].is_number()
-                {
+                if import["InputCompressionType"] == "GZIP" && import["ProcessedSizeBytes"].is_number() {
                     import["ProcessedSizeBytes"] = json!(20);
                 }
             }),
@@ -132,10 +123,7 @@ pub fn mutants() -> Vec<Mutant> {
                 "Reusing a ClientToken for another table returns \
                  IdempotentParameterMismatchException.",
             )
-            .remaps_error(
-                "ImportConflictException",
-                "IdempotentParameterMismatchException",
-            ),
+            .remaps_error("ImportConflictException", "IdempotentParameterMismatchException"),
         mutant("csv-cells-keep-their-quotes", "IMPORT-053")
             .does("The quotes around a cell become part of its value.")
             .edits_import_text(|text| text.replace("\n\"a\",", "\n\"\"\"a\"\"\",")),
@@ -153,13 +141,7 @@ pub fn mutants() -> Vec<Mutant> {
             .edits_import_text(|text| text.replace("\"1E126\"", "\"n/a\"")),
         mutant("empty-csv-object-is-skipped", "IMPORT-059")
             .does("An empty object counts as a header without rows.")
-            .edits_import_text(|text| {
-                if text.is_empty() {
-                    "pk\n".to_owned()
-                } else {
-                    text
-                }
-            }),
+            .edits_import_text(|text| if text.is_empty() { "pk\n".to_owned() } else { text }),
         mutant("empty-imports-have-no-size", "IMPORT-044")
             .does("An import that read nothing has no ProcessedSizeBytes.")
             .edits_response_objects(|import| {
@@ -175,20 +157,12 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A short ARN is rejected with the length constraint of the API model.")
             .on("DescribeImport")
             .when(|_, call| call.text("ImportArn") == "x")
-            .rejects_with_message(
-                "ValidationException",
-                "Member must have length greater than or equal to 37",
-            ),
+            .rejects_with_message("ValidationException", "Member must have length greater than or equal to 37"),
         mutant("regions-of-table-arns-are-ignored", "VALIDATION-030")
             .does("A table ARN from another region resolves to the local table of that name.")
             .on_error("Invalid AWS region")
             .edits_request(|body| {
-                let name = body
-                    .text("/TableName")
-                    .rsplit('/')
-                    .next()
-                    .unwrap()
-                    .to_owned();
+                let name = body.text("/TableName").rsplit('/').next().unwrap().to_owned();
                 body.put("/TableName", name);
             }),
         mutant("running-import-reports-counts", "IMPORT-011")

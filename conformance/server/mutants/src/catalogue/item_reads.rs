@@ -9,11 +9,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("placeholder-of-a-reserved-word-rejected", "ITEM-046")
             .does("A filter may not name `status`, even by a placeholder.")
             .with_members("FilterExpression")
-            .when(|_, call| {
-                call.body["ExpressionAttributeNames"]
-                    .to_string()
-                    .contains(r#":"status""#)
-            })
+            .when(|_, call| call.body["ExpressionAttributeNames"].to_string().contains(r#":"status""#))
             .rejects("ValidationException"),
         mutant("line-break-in-a-projection-rejected", "ITEM-048")
             .does("A line break is no white space in a projection.")
@@ -43,12 +39,10 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("sort-conditions-are-ignored", "ITEM-020")
             .does("Query returns the whole partition.")
             .on("Query")
-            .handles(
-                |model, call| match model.forward(&call.edited(keep_partition_condition)) {
-                    reply if reply.is_ok() => reply,
-                    _ => model.forward(&call),
-                },
-            ),
+            .handles(|model, call| match model.forward(&call.edited(keep_partition_condition)) {
+                reply if reply.is_ok() => reply,
+                _ => model.forward(&call),
+            }),
         mutant("scan-ignores-page-size-limit", "ITEM-021")
             .does("Scan returns the whole table in one page, ignoring the 1 MB limit.")
             .on("Scan")
@@ -79,9 +73,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let total = call.body["TotalSegments"].as_u64();
                 let mut reply = model.forward(&call.without("Segment TotalSegments"));
                 let mut index = 0..;
-                reply.body.retain("/Items", |_| {
-                    index.next().map(|index| index % total.unwrap_or(1).max(1)) == segment
-                });
+                reply.body.retain("/Items", |_| index.next().map(|index| index % total.unwrap_or(1).max(1)) == segment);
                 update_count(&mut reply.body);
                 reply
             }),
@@ -134,9 +126,7 @@ pub fn mutants() -> Vec<Mutant> {
             .with_members("IndexName")
             .edits_response(|_, _, body| {
                 let mut items = body.list("/Items");
-                items.sort_by_key(|item| {
-                    [item.text("/r1/S"), item.text("/pk/S")].map(str::to_owned)
-                });
+                items.sort_by_key(|item| [item.text("/r1/S"), item.text("/pk/S")].map(str::to_owned));
                 body.put("/Items", items);
             }),
         mutant("index-scans-filter-by-the-whole-item", "ITEM-042")

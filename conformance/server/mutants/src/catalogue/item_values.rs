@@ -14,15 +14,15 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The name of an attribute may have more than 65,535 bytes.")
             .on_error("Attribute name is too large")
             .returns(json!({})),
-        mutant("empty-key-accepted", "ITEM-002")
-            .does("A key attribute may be an empty string.")
-            .edits_request(|body| {
+        mutant("empty-key-accepted", "ITEM-002").does("A key attribute may be an empty string.").edits_request(
+            |body| {
                 for key in ["/Item/pk", "/Key/pk"] {
                     if body.pointer(key) == Some(&json!({ "S": "" })) {
                         body.put(key, json!({ "S": "empty" }));
                     }
                 }
-            }),
+            },
+        ),
         mutant("oversized-sort-key-accepted", "ITEM-002")
             .does("A sort key may be longer than 1024 bytes.")
             .edits_put_items(|item| {
@@ -36,24 +36,22 @@ pub fn mutants() -> Vec<Mutant> {
             .handles(|model, call| {
                 let new_item = call.body["Item"].clone();
                 let mut items = model.items(call.table_name()).into_iter();
-                let has_same_key =
-                    |item: &Value| item["pk"] == new_item["pk"] && item["sk"] == new_item["sk"];
+                let has_same_key = |item: &Value| item["pk"] == new_item["pk"] && item["sk"] == new_item["sk"];
                 let mut merged = items.find(has_same_key).unwrap_or(json!({}));
                 for (name, value) in new_item.as_object().into_iter().flatten() {
                     merged[name] = value.clone();
                 }
                 model.forward(&call.with("Item", merged))
             }),
-        mutant("wrong-key-type-accepted", "ITEM-004")
-            .does("A string key may be given as a number.")
-            .edits_put_items(|item| {
+        mutant("wrong-key-type-accepted", "ITEM-004").does("A string key may be given as a number.").edits_put_items(
+            |item| {
                 if let Some(number) = item.pointer("/pk/N") {
                     item["pk"] = json!({ "S": number });
                 }
-            }),
-        mutant("extra-key-attributes-are-ignored", "ITEM-005")
-            .does("A Key may hold non-key attributes.")
-            .handles(|model, call| {
+            },
+        ),
+        mutant("extra-key-attributes-are-ignored", "ITEM-005").does("A Key may hold non-key attributes.").handles(
+            |model, call| {
                 let schema = model.describe_table(call.table_name()).list("/KeySchema");
                 let is_key = |name: &str| schema.iter().any(|key| key["AttributeName"] == *name);
                 model.forward(&call.edited(|body| {
@@ -61,7 +59,8 @@ pub fn mutants() -> Vec<Mutant> {
                         key.retain(|name, _| schema.is_empty() || is_key(name));
                     }
                 }))
-            }),
+            },
+        ),
         mutant("oversized-item-accepted", "ITEM-006")
             .does("An item may be larger than 400 KB.")
             .on(ITEM_WRITES)
@@ -93,23 +92,17 @@ pub fn mutants() -> Vec<Mutant> {
                     model.remember(format!("{table} {}", item["pk"]), item);
                 }
                 reply.body.for_each_object(|object| {
-                    let written = object
-                        .get("pk")
-                        .map(|pk| model.recall(&format!("{table} {pk}")));
+                    let written = object.get("pk").map(|pk| model.recall(&format!("{table} {pk}")));
                     if let Some(written @ Value::Object(_)) = written {
                         *object = written;
                     }
                 });
                 reply
             }),
-        mutant("empty-sets", "ITEM-008")
-            .does("Empty sets are accepted and dropped.")
-            .edits_put_items(|item| {
-                let is_empty = |value: &Value, kind| value.get(kind) == Some(&json!([]));
-                item.retain("", |value| {
-                    !SET_TYPES.iter().any(|kind| is_empty(value, kind))
-                });
-            }),
+        mutant("empty-sets", "ITEM-008").does("Empty sets are accepted and dropped.").edits_put_items(|item| {
+            let is_empty = |value: &Value, kind| value.get(kind) == Some(&json!([]));
+            item.retain("", |value| !SET_TYPES.iter().any(|kind| is_empty(value, kind)));
+        }),
         mutant("duplicate-set-members-accepted", "ITEM-008")
             .does("Duplicate set members are dropped instead of rejected.")
             .edits_put_items(|item| {
@@ -131,9 +124,8 @@ pub fn mutants() -> Vec<Mutant> {
             .on("PutItem")
             .when(|_, call| call.body.list("/Item").contains(&json!({ "S": "" })))
             .rejects("ValidationException"),
-        mutant("number-keys-not-normalized", "ITEM-023")
-            .does("1 and 1.0 are treated as different keys.")
-            .handles(|model, call| {
+        mutant("number-keys-not-normalized", "ITEM-023").does("1 and 1.0 are treated as different keys.").handles(
+            |model, call| {
                 let edited = call.edited(|body| {
                     for key in ["/Item/pk/N", "/Key/pk/N"] {
                         if let Some(spelling) = body.pointer(key).and_then(Value::as_str) {
@@ -145,7 +137,8 @@ pub fn mutants() -> Vec<Mutant> {
                     }
                 });
                 model.forward(&edited)
-            }),
+            },
+        ),
         mutant("absent-item-read-consumes-no-capacity", "ITEM-011")
             .does("GetItem of an absent item consumes 0 units.")
             .on("GetItem")
@@ -163,9 +156,7 @@ pub fn mutants() -> Vec<Mutant> {
                 body.put("/ConsumedCapacity", consumed);
             }),
         mutant("transaction-capacity-omits-read-write-units", "ITEM-018")
-            .does(
-                "A transaction's ConsumedCapacity omits ReadCapacityUnits and WriteCapacityUnits.",
-            )
+            .does("A transaction's ConsumedCapacity omits ReadCapacityUnits and WriteCapacityUnits.")
             .on("TransactGetItems TransactWriteItems")
             .edits_response_objects(|object| {
                 object.remove_at("/ReadCapacityUnits");
@@ -183,22 +174,24 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("item-collection-metrics-omitted", "TABLE-008")
             .does("ReturnItemCollectionMetrics is ignored.")
             .ignores("ReturnItemCollectionMetrics"),
-        mutant("updated-new-returns-whole-item", "ITEM-015")
-            .does("UPDATED_NEW reports the whole item.")
-            .treats_as("ReturnValues", "UPDATED_NEW", "ALL_NEW"),
+        mutant("updated-new-returns-whole-item", "ITEM-015").does("UPDATED_NEW reports the whole item.").treats_as(
+            "ReturnValues",
+            "UPDATED_NEW",
+            "ALL_NEW",
+        ),
         mutant("attributes-to-get-accepts-empty-name", "ITEM-001")
             .does("AttributesToGet accepts an empty name.")
             .ignores("AttributesToGet"),
         mutant("spurious-last-decrease-time", "TABLE-006")
             .does("A table whose capacity never changed has a LastDecreaseDateTime.")
             .sets("/Table/ProvisionedThroughput/LastDecreaseDateTime", 0.0),
-        mutant("oversized-placeholder-accepted", "ITEM-015")
-            .does("A placeholder of 256 bytes is accepted.")
-            .handles(|model, call| {
+        mutant("oversized-placeholder-accepted", "ITEM-015").does("A placeholder of 256 bytes is accepted.").handles(
+            |model, call| {
                 model.forward(&call.rewritten(|text| {
                     let text = text.replace(&format!("#{}", "n".repeat(255)), "#n");
                     text.replace(&format!(":{}", "v".repeat(255)), ":v")
                 }))
-            }),
+            },
+        ),
     ]
 }

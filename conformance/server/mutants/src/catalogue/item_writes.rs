@@ -18,10 +18,7 @@ pub fn mutants() -> Vec<Mutant> {
                 // Placeholders that only the condition used are now rejected as unused; retry without them.
                 let unconditional = call.without("ConditionExpression");
                 if !model.forward(&unconditional).is_ok() {
-                    model.forward(
-                        &unconditional
-                            .without("ExpressionAttributeNames ExpressionAttributeValues"),
-                    );
+                    model.forward(&unconditional.without("ExpressionAttributeNames ExpressionAttributeValues"));
                 }
                 reply
             }),
@@ -40,9 +37,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("REMOVE of a nested path is rejected if the item does not exist.")
             .when(|model, call| {
                 let update = call.text("UpdateExpression");
-                update.starts_with("REMOVE ")
-                    && update.contains('.')
-                    && model.items(call.table_name()).is_empty()
+                update.starts_with("REMOVE ") && update.contains('.') && model.items(call.table_name()).is_empty()
             })
             .rejects("ValidationException"),
         mutant("update-of-absent-item-rejected", "ITEM-015")
@@ -50,15 +45,13 @@ pub fn mutants() -> Vec<Mutant> {
             .on("UpdateItem")
             .when(item_is_absent)
             .rejects("ConditionalCheckFailedException"),
-        mutant("add-acts-as-set", "ITEM-015")
-            .does("ADD overwrites the attribute, like SET.")
-            .edits_request(|body| {
-                if let Some(rest) = body.text("/UpdateExpression").strip_prefix("ADD ") {
-                    let sets = rest.split(", ").map(|part| part.replacen(' ', " = ", 1));
-                    let sets: Vec<String> = sets.collect();
-                    body["UpdateExpression"] = json!(format!("SET {}", sets.join(", ")));
-                }
-            }),
+        mutant("add-acts-as-set", "ITEM-015").does("ADD overwrites the attribute, like SET.").edits_request(|body| {
+            if let Some(rest) = body.text("/UpdateExpression").strip_prefix("ADD ") {
+                let sets = rest.split(", ").map(|part| part.replacen(' ', " = ", 1));
+                let sets: Vec<String> = sets.collect();
+                body["UpdateExpression"] = json!(format!("SET {}", sets.join(", ")));
+            }
+        }),
         mutant("two-members-of-one-map-overlap", "ITEM-047")
             .does("SET of two members of one map is rejected if a placeholder names the map.")
             .when(|_, call| call.text("UpdateExpression").matches("#doc.").count() == 2)
@@ -84,12 +77,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("batch-applies-only-first-write", "ITEM-016")
             .does("BatchWriteItem applies only its first write.")
             .on("BatchWriteItem")
-            .when(|_, call| {
-                call.body
-                    .list("/RequestItems")
-                    .iter()
-                    .all(|writes| writes.list("").len() <= 25)
-            })
+            .when(|_, call| call.body.list("/RequestItems").iter().all(|writes| writes.list("").len() <= 25))
             .edits_request(|body| truncate_writes(body, 1)),
         mutant("writes-without-change-are-rejected", "ITEM-025")
             .does("PutItem of an item identical to the stored one is rejected.")
@@ -107,8 +95,7 @@ pub fn mutants() -> Vec<Mutant> {
             )
             .when(|_, call| {
                 let mixes_notations = |table_request: &Value| {
-                    table_request["AttributesToGet"].is_array()
-                        && table_request["ProjectionExpression"].is_string()
+                    table_request["AttributesToGet"].is_array() && table_request["ProjectionExpression"].is_string()
                 };
                 !call.body.list("/RequestItems").iter().any(mixes_notations)
             })

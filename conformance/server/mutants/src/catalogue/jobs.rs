@@ -18,8 +18,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("bucket-owner-is-ignored", "EXPORT-FULL-012")
             .does("Only a table's own account can receive its export.")
             .when(|model, call| {
-                call.text("S3BucketOwner") == "111122223333"
-                    && model.caller().account != "111122223333"
+                call.text("S3BucketOwner") == "111122223333" && model.caller().account != "111122223333"
             })
             .ignores("S3BucketOwner"),
         mutant("exports-stay-in-their-region", "EXPORT-FULL-012")
@@ -39,89 +38,40 @@ pub fn mutants() -> Vec<Mutant> {
             }),
     ];
     for (name, clause, operation, calls_max) in [
-        (
-            "half-the-rate-of-create-backup",
-            "RATE-001",
-            "CreateBackup",
-            25,
-        ),
-        (
-            "half-the-rate-of-delete-backup",
-            "RATE-002",
-            "DeleteBackup",
-            5,
-        ),
-        (
-            "half-the-rate-of-describe-backup",
-            "RATE-003",
-            "DescribeBackup",
-            5,
-        ),
-        (
-            "half-the-rate-of-list-backups",
-            "RATE-004",
-            "ListBackups",
-            3,
-        ),
-        (
-            "half-the-rate-of-restores",
-            "RATE-005",
-            RESTORE_FROM_BACKUP,
-            5,
-        ),
-        (
-            "half-the-rate-of-list-tags",
-            "RATE-015",
-            "ListTagsOfResource",
-            5,
-        ),
+        ("half-the-rate-of-create-backup", "RATE-001", "CreateBackup", 25),
+        ("half-the-rate-of-delete-backup", "RATE-002", "DeleteBackup", 5),
+        ("half-the-rate-of-describe-backup", "RATE-003", "DescribeBackup", 5),
+        ("half-the-rate-of-list-backups", "RATE-004", "ListBackups", 3),
+        ("half-the-rate-of-restores", "RATE-005", RESTORE_FROM_BACKUP, 5),
+        ("half-the-rate-of-list-tags", "RATE-015", "ListTagsOfResource", 5),
     ] {
-        let builder =
-            mutant(name, clause).does("The operation has about half its documented rate.");
-        mutants.push(
-            builder
-                .on(operation)
-                .handles(move |model, call| limit_per_second(model, &call, calls_max)),
-        );
+        let builder = mutant(name, clause).does("The operation has about half its documented rate.");
+        mutants.push(builder.on(operation).handles(move |model, call| limit_per_second(model, &call, calls_max)));
     }
     for (name, clause, job) in [
         ("backup-uses-capacity", "BACKUP-CREATE-009", "CreateBackup"),
         ("restore-uses-capacity", "RESTORE-031", RESTORE_FROM_BACKUP),
         ("export-uses-capacity", "EXPORT-FULL-011", EXPORT),
     ] {
-        let builder = mutant(name, clause)
-            .does("A job over megabytes uses up the capacity of a provisioned table.");
+        let builder = mutant(name, clause).does("A job over megabytes uses up the capacity of a provisioned table.");
         mutants.push(builder.handles(move |model, call| {
             if call.is("PutItem") && call.raw.len() > 100_000 {
                 model.remember("is large", true);
             }
             let table = model.describe_table(call.table_name());
-            let is_exhausted = table["ProvisionedThroughput"]["ReadCapacityUnits"] == 1
-                && model.recall("is large") == true;
+            let is_exhausted =
+                table["ProvisionedThroughput"]["ReadCapacityUnits"] == 1 && model.recall("is large") == true;
             let error = is_exhausted.then_some("ProvisionedThroughputExceededException");
             reject_after_job(model, &call, job, error)
         }));
     }
     for (name, clause, job) in [
-        (
-            "backup-blocks-its-table",
-            "BACKUP-CREATE-009",
-            "CreateBackup",
-        ),
-        (
-            "restore-blocks-its-source",
-            "RESTORE-031",
-            RESTORE_FROM_BACKUP,
-        ),
-        (
-            "restore-to-a-time-blocks-its-source",
-            "RESTORE-031",
-            RESTORE_TO_TIME,
-        ),
+        ("backup-blocks-its-table", "BACKUP-CREATE-009", "CreateBackup"),
+        ("restore-blocks-its-source", "RESTORE-031", RESTORE_FROM_BACKUP),
+        ("restore-to-a-time-blocks-its-source", "RESTORE-031", RESTORE_TO_TIME),
         ("export-blocks-its-table", "EXPORT-FULL-011", EXPORT),
     ] {
-        let builder =
-            mutant(name, clause).does("Writes are throttled while a job reads their table.");
+        let builder = mutant(name, clause).does("Writes are throttled while a job reads their table.");
         mutants.push(builder.handles(move |model, call| {
             let error = call.is("UpdateItem").then_some("ThrottlingException");
             reject_after_job(model, &call, job, error)

@@ -19,9 +19,7 @@ pub fn mutants() -> Vec<Mutant> {
             .replaces_in_request("\"ADD\"", "\"PUT\""),
         mutant("attribute-updates-without-action-do-nothing", "ITEM-015")
             .does("An AttributeUpdates without Action changes nothing.")
-            .edits_request(|body| {
-                body.retain("/AttributeUpdates", |update| update.get("Action").is_some())
-            }),
+            .edits_request(|body| body.retain("/AttributeUpdates", |update| update.get("Action").is_some())),
         mutant("attribute-updates-delete-whole-sets", "ITEM-015")
             .does("The DELETE action of AttributeUpdates ignores Value and removes the attribute.")
             .edits_request(|body| {
@@ -41,11 +39,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("key-conditions-ignore-sort-key", "ITEM-020")
             .does("KeyConditions on the sort key are ignored.")
             .when(|_, call| call.body.list("/KeyConditions").len() > 1)
-            .edits_request(|body| {
-                body.retain("/KeyConditions", |condition| {
-                    condition["ComparisonOperator"] == "EQ"
-                })
-            }),
+            .edits_request(|body| body.retain("/KeyConditions", |condition| condition["ComparisonOperator"] == "EQ")),
         mutant("query-filters-are-ignored", "ITEM-020")
             .does("QueryFilter is ignored.")
             .with_members("QueryFilter")

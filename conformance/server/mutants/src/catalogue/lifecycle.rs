@@ -39,25 +39,16 @@ pub fn mutants() -> Vec<Mutant> {
                 let source = &body["BackupDescription"]["SourceTableDetails"]["TableName"];
                 model.call("DeleteTable", json!({ "TableName": source }));
             }),
-        mutant(
-            "delete-backup-deletes-same-named-backups",
-            "BACKUP-DELETE-007",
-        )
-        .does("Deleting a backup deletes all backups with the same name.")
-        .on("DeleteBackup")
-        .edits_response(|model, _, body| {
-            let name = &body["BackupDescription"]["BackupDetails"]["BackupName"];
-            let backups = model
-                .call("ListBackups", json!({}))
-                .body
-                .list("/BackupSummaries");
-            for backup in backups
-                .iter()
-                .filter(|backup| backup["BackupName"] == *name)
-            {
-                model.call("DeleteBackup", json!({ "BackupArn": backup["BackupArn"] }));
-            }
-        }),
+        mutant("delete-backup-deletes-same-named-backups", "BACKUP-DELETE-007")
+            .does("Deleting a backup deletes all backups with the same name.")
+            .on("DeleteBackup")
+            .edits_response(|model, _, body| {
+                let name = &body["BackupDescription"]["BackupDetails"]["BackupName"];
+                let backups = model.call("ListBackups", json!({})).body.list("/BackupSummaries");
+                for backup in backups.iter().filter(|backup| backup["BackupName"] == *name) {
+                    model.call("DeleteBackup", json!({ "BackupArn": backup["BackupArn"] }));
+                }
+            }),
         mutant("finished-backups-are-active", "LIFECYCLE-001")
             .does("A finished backup is ACTIVE.")
             .replaces_in_response("\"AVAILABLE\"", "\"ACTIVE\""),
@@ -78,9 +69,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("backup-is-creating-during-restore", "LIFECYCLE-005")
             .does("A backup reports CREATING while it is being restored.")
             .on("DescribeBackup")
-            .when(|model, call| {
-                model.has_running_restore(|request, _| request["BackupArn"] == call.backup_arn())
-            })
+            .when(|model, call| model.has_running_restore(|request, _| request["BackupArn"] == call.backup_arn()))
             .sets("/BackupDescription/BackupDetails/BackupStatus", "CREATING"),
         mutant("table-status-is-restoring", "LIFECYCLE-006")
             .does("A table that is being restored reports RESTORING instead of CREATING.")
@@ -148,8 +137,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("DescribeTimeToLive is limited to one call per second.")
             .on("DescribeTimeToLive")
             .handles(|model, call| {
-                limit_per_second(model, &call, 1)
-                    .rewritten(|it| it.replace("Throttling", "LimitExceeded"))
+                limit_per_second(model, &call, 1).rewritten(|it| it.replace("Throttling", "LimitExceeded"))
             }),
     ]
 }

@@ -98,9 +98,7 @@ pub fn mutants() -> Vec<Mutant> {
             .with_members("TimeRangeLowerBound")
             .edits_response(|_, call, body| {
                 let lower = call.body.number("/TimeRangeLowerBound");
-                body.retain("/BackupSummaries", |backup| {
-                    backup.number("/BackupCreationDateTime") > lower
-                });
+                body.retain("/BackupSummaries", |backup| backup.number("/BackupCreationDateTime") > lower);
             }),
         mutant("bounds-in-whole-seconds", "LIST-BACKUPS-009")
             .does("Bounds of the time range are rounded up to the second.")
@@ -133,9 +131,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A backup is not listed until it is AVAILABLE.")
             .on("ListBackups")
             .edits_response(|_, _, body| {
-                body.retain("/BackupSummaries", |backup| {
-                    backup["BackupStatus"] == "AVAILABLE"
-                });
+                body.retain("/BackupSummaries", |backup| backup["BackupStatus"] == "AVAILABLE");
             }),
         mutant("the-limit-is-ignored", "LIST-BACKUPS-012")
             .does("ListBackups ignores Limit.")
@@ -167,11 +163,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("cursor-of-missing-backup-rejected", "LIST-BACKUPS-015")
             .does("A cursor that names no backup is rejected.")
             .with_members("ExclusiveStartBackupArn")
-            .when(|model, call| {
-                model
-                    .describe_backup(call.text("ExclusiveStartBackupArn"))
-                    .is_null()
-            })
+            .when(|model, call| model.describe_backup(call.text("ExclusiveStartBackupArn")).is_null())
             .rejects("BackupNotFoundException"),
         mutant("the-cursor-is-included", "LIST-BACKUPS-015")
             .does("A page begins with the entry that the cursor names.")
@@ -238,9 +230,7 @@ pub fn mutants() -> Vec<Mutant> {
 /// Prepends the entry that the request's cursor names to a page.
 fn prepend_cursor_entry(model: &mut Model, call: &Call, body: &mut Value) {
     let start = call.body["ExclusiveStartBackupArn"].clone();
-    let all = model
-        .call("ListBackups", json!({ "BackupType": "ALL" }))
-        .body;
+    let all = model.call("ListBackups", json!({ "BackupType": "ALL" })).body;
     let mut page = all.list("/BackupSummaries");
     page.retain(|backup| backup["BackupArn"] == start);
     page.extend(body.list("/BackupSummaries"));

@@ -30,17 +30,14 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("continuous-backups-status-mirrors-pitr", "PITR-CFG-002")
             .does("ContinuousBackupsStatus mirrors PointInTimeRecoveryStatus.")
             .edits_response_objects(|object| {
-                let status =
-                    object.pointer("/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus");
+                let status = object.pointer("/PointInTimeRecoveryDescription/PointInTimeRecoveryStatus");
                 if let Some(status) = status {
                     object["ContinuousBackupsStatus"] = status.clone();
                 }
             }),
         mutant("window-kept-after-pitr-re-enabled", "PITR-CFG-008")
             .does("Switching recovery off and on again keeps the window.")
-            .edits_response(|model, call, body| {
-                freeze_value(model, call, body, EARLIEST_TIME_POINTER)
-            }),
+            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST_TIME_POINTER)),
         mutant("recovery-period-defaults-to-seven-days", "PITR-CFG-009")
             .does("The recovery period defaults to seven days instead of 35.")
             .when(|_, call| call.sets_pitr_enabled(true))
@@ -48,19 +45,13 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("period-accepted-when-disabling-pitr", "PITR-CFG-011")
             .does("A period given while recovery is switched off is ignored.")
             .when(|_, call| call.sets_pitr_enabled(false))
-            .edits_request(|body| {
-                body.remove_at("/PointInTimeRecoverySpecification/RecoveryPeriodInDays")
-            }),
+            .edits_request(|body| body.remove_at("/PointInTimeRecoverySpecification/RecoveryPeriodInDays")),
         mutant("latest-restorable-time-never-advances", "PITR-CFG-014")
             .does("LatestRestorableDateTime keeps its first value.")
-            .edits_response(|model, call, body| {
-                freeze_value(model, call, body, LATEST_TIME_POINTER)
-            }),
+            .edits_response(|model, call, body| freeze_value(model, call, body, LATEST_TIME_POINTER)),
         mutant("earliest-restorable-time-never-advances", "PITR-CFG-015")
             .does("EarliestRestorableDateTime keeps its first value.")
-            .edits_response(|model, call, body| {
-                freeze_value(model, call, body, EARLIEST_TIME_POINTER)
-            }),
+            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST_TIME_POINTER)),
         mutant("restore-time-defaults-to-latest", "PITR-RESTORE-002")
             .does("A restore without a time uses the latest restorable time.")
             .on(RESTORE_TO_TIME)
@@ -98,19 +89,13 @@ pub fn mutants() -> Vec<Mutant> {
                     object["SourceBackupArn"] = json!(backup);
                 }
             }),
-        mutant(
-            "missing-source-reports-resource-not-found",
-            "PITR-RESTORE-018",
-        )
-        .does("A missing source is ResourceNotFoundException.")
-        .on(RESTORE_TO_TIME)
-        .remaps_error("TableNotFoundException", "ResourceNotFoundException"),
+        mutant("missing-source-reports-resource-not-found", "PITR-RESTORE-018")
+            .does("A missing source is ResourceNotFoundException.")
+            .on(RESTORE_TO_TIME)
+            .remaps_error("TableNotFoundException", "ResourceNotFoundException"),
         mutant("recovery-off-is-a-validation-error", "ERRORS-008")
             .does("A source whose recovery is off is rejected with ValidationException.")
-            .remaps_error(
-                "PointInTimeRecoveryUnavailableException",
-                "ValidationException",
-            ),
+            .remaps_error("PointInTimeRecoveryUnavailableException", "ValidationException"),
         mutant("invalid-restore-time-omits-bounds", "ERRORS-009")
             .does("InvalidRestoreTimeException does not report the bounds.")
             .on_error("InvalidRestoreTimeException")
@@ -165,14 +150,11 @@ pub fn mutants() -> Vec<Mutant> {
                     index.remove_at("/WarmThroughput");
                 }
             }),
-        mutant(
-            "cross-region-pitr-needs-no-sse-override",
-            "PITR-RESTORE-016",
-        )
-        .does("A restore from another region needs no encryption override.")
-        .on(RESTORE_TO_TIME)
-        .on_error("sseSpecificationOverride")
-        .defaults("SSESpecificationOverride", json!({ "Enabled": false })),
+        mutant("cross-region-pitr-needs-no-sse-override", "PITR-RESTORE-016")
+            .does("A restore from another region needs no encryption override.")
+            .on(RESTORE_TO_TIME)
+            .on_error("sseSpecificationOverride")
+            .defaults("SSESpecificationOverride", json!({ "Enabled": false })),
         mutant("deleting-source-reports-in-use", "PITR-RESTORE-017")
             .does("A source that is DELETING is rejected as in use.")
             .on(RESTORE_TO_TIME)
@@ -187,9 +169,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("While a restore runs its source cannot be restored again.")
             .on(RESTORE_TO_TIME)
             .when(|model, call| {
-                model.has_running_restore(|request, _| {
-                    request["SourceTableName"] == call.text("SourceTableName")
-                })
+                model.has_running_restore(|request, _| request["SourceTableName"] == call.text("SourceTableName"))
             })
             .rejects("LimitExceededException"),
         mutant("restore-time-truncated-to-seconds", "PITR-RESTORE-024")
@@ -199,13 +179,10 @@ pub fn mutants() -> Vec<Mutant> {
                     body["RestoreDateTime"] = json!(time_s.floor());
                 }
             }),
-        mutant(
-            "missing-source-reports-source-table-not-found",
-            "ERRORS-024",
-        )
-        .does("A missing source is SourceTableNotFoundException.")
-        .on(RESTORE_TO_TIME)
-        .remaps_error("TableNotFoundException", "SourceTableNotFoundException"),
+        mutant("missing-source-reports-source-table-not-found", "ERRORS-024")
+            .does("A missing source is SourceTableNotFoundException.")
+            .on(RESTORE_TO_TIME)
+            .remaps_error("TableNotFoundException", "SourceTableNotFoundException"),
         mutant("pitr-restore-of-deleted-table-accepted", "SURVIVAL-007")
             .does("A point-in-time restore of a deleted table is accepted.")
             .on(RESTORE_TO_TIME)
@@ -223,8 +200,7 @@ pub fn freeze_value(model: &mut Model, call: &Call, body: &mut Value, pointer: &
 
 /// The restore request, changed to ask for the latest restorable time.
 pub fn with_latest_time(call: &Call) -> Call {
-    call.without("RestoreDateTime")
-        .with("UseLatestRestorableTime", true)
+    call.without("RestoreDateTime").with("UseLatestRestorableTime", true)
 }
 
 /// Implements a point-in-time restore with a backup of the current state.
@@ -238,9 +214,7 @@ fn restore_from_current_state(model: &mut Model, call: Call) -> Reply {
         .without("SourceTableName SourceTableArn RestoreDateTime UseLatestRestorableTime")
         .with("BackupArn", backup_arn);
     let mut reply = model.call("RestoreTableFromBackup", backup_restore.body);
-    reply
-        .body
-        .remove_at("/TableDescription/RestoreSummary/SourceBackupArn");
+    reply.body.remove_at("/TableDescription/RestoreSummary/SourceBackupArn");
     reply
 }
 

@@ -1,4 +1,5 @@
-//! Mutants for the content of point-in-time restores (clauses `PITR-RESTORE-*`, `CONSISTENCY-*` and `RESTORED-SETTINGS-*`).
+//! Mutants for the content of point-in-time restores (clauses `PITR-RESTORE-*`, `CONSISTENCY-*` and
+//! `RESTORED-SETTINGS-*`).
 
 use super::content::is_expired;
 use super::recovery::{EARLIEST_TIME_POINTER, with_latest_time};
@@ -70,33 +71,26 @@ pub fn mutants() -> Vec<Mutant> {
                 let source = restore_source_name(model, &call);
                 model.forward(&call.with("TableName", source))
             }),
-        mutant(
-            "pitr-restore-uses-historical-capacity",
-            "RESTORED-SETTINGS-005",
-        )
-        .does("A point-in-time restore uses the source's earlier capacity, not its current one.")
-        .on("UpdateTable DescribeTable")
-        .handles(|model, call| {
-            let name = call.table_name();
-            if call.is("UpdateTable") && call.has("ProvisionedThroughput") {
-                let old_capacity = model.describe_table(name)["ProvisionedThroughput"].take();
-                model.remember(name, old_capacity);
-            }
-            let mut reply = model.forward(&call);
-            let old_capacity = model.recall(&restore_source_name(model, &call));
-            if old_capacity.is_object() {
-                reply.body.put("/Table/ProvisionedThroughput", old_capacity);
-            }
-            reply
-        }),
+        mutant("pitr-restore-uses-historical-capacity", "RESTORED-SETTINGS-005")
+            .does("A point-in-time restore uses the source's earlier capacity, not its current one.")
+            .on("UpdateTable DescribeTable")
+            .handles(|model, call| {
+                let name = call.table_name();
+                if call.is("UpdateTable") && call.has("ProvisionedThroughput") {
+                    let old_capacity = model.describe_table(name)["ProvisionedThroughput"].take();
+                    model.remember(name, old_capacity);
+                }
+                let mut reply = model.forward(&call);
+                let old_capacity = model.recall(&restore_source_name(model, &call));
+                if old_capacity.is_object() {
+                    reply.body.put("/Table/ProvisionedThroughput", old_capacity);
+                }
+                reply
+            }),
         mutant("source-rejects-writes-during-restore", "PITR-RESTORE-013")
             .does("The source table rejects writes while a restore runs.")
             .on("PutItem")
-            .when(|model, call| {
-                model.has_running_restore(|request, _| {
-                    request["SourceTableName"] == call.table_name()
-                })
-            })
+            .when(|model, call| model.has_running_restore(|request, _| request["SourceTableName"] == call.table_name()))
             .rejects("ResourceInUseException"),
         mutant("pitr-restore-omits-items-expired-since", "PITR-RESTORE-022")
             .does("A restore omits items that expired after the restore time.")
@@ -108,27 +102,21 @@ pub fn mutants() -> Vec<Mutant> {
                 items.retain(|item| !is_expired(item, "expires", now_s));
                 set_items(body, items);
             }),
-        mutant(
-            "restored-table-inherits-recovery-window",
-            "PITR-RESTORE-023",
-        )
-        .does("A restored table reports its source's EarliestRestorableDateTime.")
-        .edits_response(|model, call, body| {
-            let source = model.recovery_description(restore_source_name(model, call));
-            let start = &source["EarliestRestorableDateTime"];
-            if start.is_number() && body.pointer(EARLIEST_TIME_POINTER).is_some() {
-                body.put(EARLIEST_TIME_POINTER, start.clone());
-            }
-        }),
+        mutant("restored-table-inherits-recovery-window", "PITR-RESTORE-023")
+            .does("A restored table reports its source's EarliestRestorableDateTime.")
+            .edits_response(|model, call, body| {
+                let source = model.recovery_description(restore_source_name(model, call));
+                let start = &source["EarliestRestorableDateTime"];
+                if start.is_number() && body.pointer(EARLIEST_TIME_POINTER).is_some() {
+                    body.put(EARLIEST_TIME_POINTER, start.clone());
+                }
+            }),
     ]
 }
 
 /// Shifts the restore time by `offset_s` seconds, if the result is restorable.
 fn shift_restore_time(model: &mut Model, call: &Call, offset_s: f64) -> Reply {
-    if let (true, Some(time_s)) = (
-        call.is(RESTORE_TO_TIME),
-        call.body.number("/RestoreDateTime"),
-    ) {
+    if let (true, Some(time_s)) = (call.is(RESTORE_TO_TIME), call.body.number("/RestoreDateTime")) {
         let mut reply = model.forward(&call.with("RestoreDateTime", time_s + offset_s));
         if !reply.is_error("InvalidRestoreTimeException") {
             let reported = "/TableDescription/RestoreSummary/RestoreDateTime";
@@ -147,11 +135,7 @@ fn restore_source_name(model: &Model, call: &Call) -> String {
 
 /// The current state of the item that a call is about to write.
 fn item_before_write(model: &mut Model, call: &Call) -> Option<Value> {
-    model
-        .call("GetItem", call.table_and_key())
-        .body
-        .get("Item")
-        .cloned()
+    model.call("GetItem", call.table_and_key()).body.get("Item").cloned()
 }
 
 /// The name under which the first version of an item is remembered.

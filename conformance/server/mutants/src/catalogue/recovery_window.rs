@@ -10,8 +10,7 @@ const UPDATE: &str = "UpdateContinuousBackups";
 /// The JSON pointer to the recovery period in a request.
 const REQUESTED_PERIOD: &str = "/PointInTimeRecoverySpecification/RecoveryPeriodInDays";
 /// The JSON pointer to the recovery period in a response.
-const REPORTED_PERIOD: &str =
-    "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
+const REPORTED_PERIOD: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
@@ -59,9 +58,7 @@ pub fn mutants() -> Vec<Mutant> {
                     return Reply::error("PointInTimeRecoveryUnavailableException", "It is off");
                 }
                 match model.forward(&call) {
-                    reply if call.is(DESCRIBE) && model.recall(name) == "off" => {
-                        report_as_disabled(reply)
-                    }
+                    reply if call.is(DESCRIBE) && model.recall(name) == "off" => report_as_disabled(reply),
                     reply => reply,
                 }
             }),
@@ -106,20 +103,14 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("shorter-period-keeps-old-history", "PITR-CFG-017")
             .does("Shortening the recovery period does not shrink the window.")
-            .handles(|model, call| {
-                with_full_retention(model, &call, |_, earliest_s, _| earliest_s)
-            }),
+            .handles(|model, call| with_full_retention(model, &call, |_, earliest_s, _| earliest_s)),
         mutant("a-longer-period-brings-history-back", "PITR-CFG-018")
             .does("Lengthening the recovery period makes discarded history restorable again.")
             .handles(|model, call| {
-                with_full_retention(model, &call, |now_s, earliest_s, days| {
-                    earliest_s.max(now_s - days * DAY_S)
-                })
+                with_full_retention(model, &call, |now_s, earliest_s, days| earliest_s.max(now_s - days * DAY_S))
             }),
         mutant("the-window-ends-before-it-starts", "PITR-CFG-019")
-            .does(
-                "LatestRestorableDateTime is five minutes ago even just after recovery is enabled.",
-            )
+            .does("LatestRestorableDateTime is five minutes ago even just after recovery is enabled.")
             .edits_response(|model, _, body| set_latest_time_ago(model, body, 300.0)),
         mutant("deleted-table-still-reports-pitr", "PITR-CFG-021")
             .does("DescribeContinuousBackups still succeeds for a deleted table.")
@@ -151,9 +142,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("recreated-table-inherits-recovery-window", "SURVIVAL-008")
             .does("A recreated table inherits the recovery window of its predecessor.")
-            .edits_response(|model, call, body| {
-                freeze_value(model, call, body, EARLIEST_TIME_POINTER)
-            }),
+            .edits_response(|model, call, body| freeze_value(model, call, body, EARLIEST_TIME_POINTER)),
     ]
 }
 
@@ -189,11 +178,7 @@ fn set_latest_time_ago(model: &Model, body: &mut Value, ago_s: f64) {
 
 /// Keeps 35 days of history but reports the requested period. `window_start_s` computes the start of the window from
 /// the current time, the start of the kept history and the period in days.
-fn with_full_retention(
-    model: &mut Model,
-    call: &Call,
-    window_start_s: fn(f64, f64, f64) -> f64,
-) -> Reply {
+fn with_full_retention(model: &mut Model, call: &Call, window_start_s: fn(f64, f64, f64) -> f64) -> Reply {
     let name = call.table_name();
     let enables_recovery = call.sets_pitr_enabled(true);
     if enables_recovery {
@@ -203,9 +188,7 @@ fn with_full_retention(
     if call.is(RESTORE_TO_TIME) {
         let source = call.text("SourceTableName");
         let days = model.recall(source).as_f64();
-        let start = model
-            .recovery_description(source)
-            .number("/EarliestRestorableDateTime");
+        let start = model.recovery_description(source).number("/EarliestRestorableDateTime");
         let requested_s = call.body.number("/RestoreDateTime");
         if let (Some(days), Some(start), Some(requested_s)) = (days, start, requested_s)
             && requested_s < window_start_s(model.now_s(), start, days)
@@ -214,10 +197,7 @@ fn with_full_retention(
         }
     }
     let mut reply = model.forward(&with_period(call, enables_recovery.then_some(35.0)));
-    if let (Some(days), Some(start)) = (
-        model.recall(name).as_f64(),
-        reply.body.number(EARLIEST_TIME_POINTER),
-    ) {
+    if let (Some(days), Some(start)) = (model.recall(name).as_f64(), reply.body.number(EARLIEST_TIME_POINTER)) {
         let start = window_start_s(model.now_s(), start, days);
         reply.body.put(EARLIEST_TIME_POINTER, start);
         reply.body.put(REPORTED_PERIOD, days as i64);

@@ -23,10 +23,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("restore-date-is-now", "RESTORE-003")
             .does("RestoreDateTime is the time of the request instead of the backup's.")
             .edits_response(|model, _, body| {
-                body.put(
-                    "/TableDescription/RestoreSummary/RestoreDateTime",
-                    model.now_s(),
-                );
+                body.put("/TableDescription/RestoreSummary/RestoreDateTime", model.now_s());
             }),
         mutant("no-source-table-in-the-summary", "RESTORE-003")
             .does("RestoreSummary does not name the source table.")
@@ -56,9 +53,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on(RESTORE_FROM_BACKUP)
             .when(|model, call| {
                 let source = source_table_arn(call.backup_arn());
-                model.has_running_restore(|request, _| {
-                    source_table_arn(request.text("/BackupArn")) == source
-                })
+                model.has_running_restore(|request, _| source_table_arn(request.text("/BackupArn")) == source)
             })
             .rejects("BackupInUseException"),
         mutant("unknown-backup-reports-table-not-found", "RESTORE-016")
@@ -99,9 +94,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("concurrent-restores-with-indexes-rejected", "RESTORE-036")
             .does("Only one table with indexes can be restored at a time.")
             .on(RESTORE_FROM_BACKUP)
-            .when(|model, _| {
-                model.has_running_restore(|_, target| target["GlobalSecondaryIndexes"].is_array())
-            })
+            .when(|model, _| model.has_running_restore(|_, target| target["GlobalSecondaryIndexes"].is_array()))
             .rejects("TableInUseException"),
         mutant("restore-overwrites-existing-table", "RESTORE-005")
             .does("A restore replaces a table that exists.")
@@ -117,9 +110,7 @@ pub fn mutants() -> Vec<Mutant> {
             .when(|model, call| model.is_restoring(call))
             .on_error("ResourceNotFoundException")
             .handles(|model, call| match call.operation() {
-                "Query" | "Scan" => {
-                    Reply::ok(json!({ "Items": [], "Count": 0, "ScannedCount": 0 }))
-                }
+                "Query" | "Scan" => Reply::ok(json!({ "Items": [], "Count": 0, "ScannedCount": 0 })),
                 _ if call.is("GetItem") || call.is(ITEM_WRITES) => Reply::ok(json!({})),
                 _ => model.forward(&call),
             }),
@@ -153,14 +144,9 @@ pub fn mutants() -> Vec<Mutant> {
             .on_error("TableInUseException")
             .handles(restore_over_existing_table),
         mutant("restore-reports-decreases", "RESTORE-041")
-            .does(
-                "The response to a restore of an on-demand table counts its decreases of capacity.",
-            )
+            .does("The response to a restore of an on-demand table counts its decreases of capacity.")
             .on(RESTORE_FROM_BACKUP)
-            .sets(
-                "/TableDescription/ProvisionedThroughput/NumberOfDecreasesToday",
-                0,
-            ),
+            .sets("/TableDescription/ProvisionedThroughput/NumberOfDecreasesToday", 0),
         mutant("deleting-target-reports-table-in-use", "RESTORE-013")
             .does("A restore into a name that is DELETING is TableInUseException.")
             .on(RESTORE_FROM_BACKUP)
@@ -170,11 +156,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A restore replaces a target table that is CREATING.")
             .on(RESTORE_FROM_BACKUP)
             .while_table("TargetTableName", "CREATING")
-            .when(|model, call| {
-                model
-                    .restore_request(call.text("TargetTableName"))
-                    .is_null()
-            })
+            .when(|model, call| model.restore_request(call.text("TargetTableName")).is_null())
             .handles(restore_over_existing_table),
     ]
 }

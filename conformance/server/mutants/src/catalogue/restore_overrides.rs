@@ -2,10 +2,7 @@
 
 use crate::prelude::*;
 
-const INDEX_OVERRIDES: [&str; 2] = [
-    "/GlobalSecondaryIndexOverride",
-    "/LocalSecondaryIndexOverride",
-];
+const INDEX_OVERRIDES: [&str; 2] = ["/GlobalSecondaryIndexOverride", "/LocalSecondaryIndexOverride"];
 
 pub fn mutants() -> Vec<Mutant> {
     let five_units = json!({ "ReadCapacityUnits": 5, "WriteCapacityUnits": 5 });
@@ -76,22 +73,18 @@ pub fn mutants() -> Vec<Mutant> {
                 let mut backup = model.describe_backup(call.backup_arn());
                 let backup_indexes = index_names(&mut backup);
                 !backup.is_null()
-                    && index_names(&mut call.body.clone())
-                        .iter()
-                        .any(|name| !backup_indexes.contains(name))
+                    && index_names(&mut call.body.clone()).iter().any(|name| !backup_indexes.contains(name))
             })
             .rejects("ValidationException"),
         mutant("renamed-indexes-keep-their-name", "RESTORE-021")
             .does("An index override's new IndexName is ignored.")
             .handles(|model, call| {
                 let backup = model.describe_backup(call.backup_arn());
-                let backup_indexes =
-                    backup.list("/SourceTableFeatureDetails/GlobalSecondaryIndexes");
+                let backup_indexes = backup.list("/SourceTableFeatureDetails/GlobalSecondaryIndexes");
                 model.forward(&call.edited(|body| {
                     for index in body.children_mut("/GlobalSecondaryIndexOverride") {
-                        let original_index = backup_indexes
-                            .iter()
-                            .find(|backup_index| backup_index["KeySchema"] == index["KeySchema"]);
+                        let original_index =
+                            backup_indexes.iter().find(|backup_index| backup_index["KeySchema"] == index["KeySchema"]);
                         if let Some(original_index) = original_index {
                             index.put("/IndexName", original_index["IndexName"].clone());
                         }
@@ -113,14 +106,11 @@ pub fn mutants() -> Vec<Mutant> {
             .when(|_, call| call.text("BillingModeOverride") == "PROVISIONED")
             .on_error("ValidationException")
             .defaults("ProvisionedThroughputOverride", five_units.clone()),
-        mutant(
-            "provisioned-restore-accepts-on-demand-limits",
-            "RESTORE-024",
-        )
-        .does("OnDemandThroughputOverride in a provisioned restore is ignored, not rejected.")
-        .on(RESTORE_FROM_BACKUP)
-        .on_error("ValidationException")
-        .ignores("OnDemandThroughputOverride"),
+        mutant("provisioned-restore-accepts-on-demand-limits", "RESTORE-024")
+            .does("OnDemandThroughputOverride in a provisioned restore is ignored, not rejected.")
+            .on(RESTORE_FROM_BACKUP)
+            .on_error("ValidationException")
+            .ignores("OnDemandThroughputOverride"),
         mutant("on-demand-throughput-override-is-ignored", "RESTORE-024")
             .does("OnDemandThroughputOverride is accepted but has no effect.")
             .on(RESTORE_FROM_BACKUP)

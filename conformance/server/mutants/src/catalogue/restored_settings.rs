@@ -13,23 +13,16 @@ pub fn mutants() -> Vec<Mutant> {
                     object.retain("/KeySchema", |key| key["KeyType"] == "HASH");
                 }
             }),
-        mutant(
-            "restore-uses-current-source-indexes",
-            "RESTORED-SETTINGS-002",
-        )
-        .does("A restored table gets the indexes that its source has now.")
-        .edits_response(|model, call, body| {
-            report_source_setting(model, call, body, "GlobalSecondaryIndexes")
-        }),
+        mutant("restore-uses-current-source-indexes", "RESTORED-SETTINGS-002")
+            .does("A restored table gets the indexes that its source has now.")
+            .edits_response(|model, call, body| report_source_setting(model, call, body, "GlobalSecondaryIndexes")),
         mutant("restored-tables-are-on-demand", "RESTORED-SETTINGS-003")
             .does("A restored table is on demand unless something else is asked for.")
             .on(RESTORE_FROM_BACKUP)
             .without_members("BillingModeOverride ProvisionedThroughputOverride")
-            .handles(|model, call| {
-                match model.forward(&call.with("BillingModeOverride", "PAY_PER_REQUEST")) {
-                    reply if reply.is_ok() => reply,
-                    _ => model.forward(&call),
-                }
+            .handles(|model, call| match model.forward(&call.with("BillingModeOverride", "PAY_PER_REQUEST")) {
+                reply if reply.is_ok() => reply,
+                _ => model.forward(&call),
             }),
         mutant("the-billing-override-is-ignored", "RESTORED-SETTINGS-003")
             .does("BillingModeOverride is accepted and has no effect.")
@@ -39,14 +32,9 @@ pub fn mutants() -> Vec<Mutant> {
                 "BillingModeOverride ProvisionedThroughputOverride OnDemandThroughputOverride \
                  GlobalSecondaryIndexOverride",
             ),
-        mutant(
-            "restore-uses-current-source-capacity",
-            "RESTORED-SETTINGS-004",
-        )
-        .does("A restored table gets the capacity that its source has now.")
-        .edits_response(|model, call, body| {
-            report_source_setting(model, call, body, "ProvisionedThroughput")
-        }),
+        mutant("restore-uses-current-source-capacity", "RESTORED-SETTINGS-004")
+            .does("A restored table gets the capacity that its source has now.")
+            .edits_response(|model, call, body| report_source_setting(model, call, body, "ProvisionedThroughput")),
         mutant("restore-resets-read-capacity", "RESTORED-SETTINGS-004")
             .does("A restored table has one unit of capacity.")
             .on_restored_tables()
@@ -55,13 +43,10 @@ pub fn mutants() -> Vec<Mutant> {
                     body.put("/Table/ProvisionedThroughput/ReadCapacityUnits", 1);
                 }
             }),
-        mutant(
-            "on-demand-throughput-is-not-restored",
-            "RESTORED-SETTINGS-006",
-        )
-        .does("The backup's OnDemandThroughput is not restored.")
-        .on_restored_tables()
-        .hides("/Table/OnDemandThroughput /TableDescription/OnDemandThroughput"),
+        mutant("on-demand-throughput-is-not-restored", "RESTORED-SETTINGS-006")
+            .does("The backup's OnDemandThroughput is not restored.")
+            .on_restored_tables()
+            .hides("/Table/OnDemandThroughput /TableDescription/OnDemandThroughput"),
         mutant("encryption-is-not-restored", "RESTORED-SETTINGS-007")
             .does("A restored table uses the service's own key.")
             .on_restored_tables()
@@ -86,48 +71,34 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("time-to-live-is-restored", "RESTORED-SETTINGS-010")
             .does("A restored table has the time to live that the backup records.")
             .once_restored(|model, name, restore| {
-                let attribute =
-                    backup_feature(model, restore, "TimeToLiveDescription")["AttributeName"].take();
+                let attribute = backup_feature(model, restore, "TimeToLiveDescription")["AttributeName"].take();
                 let ttl = json!({ "Enabled": true, "AttributeName": attribute });
-                model.call(
-                    "UpdateTimeToLive",
-                    json!({ "TableName": name, "TimeToLiveSpecification": ttl }),
-                );
+                model.call("UpdateTimeToLive", json!({ "TableName": name, "TimeToLiveSpecification": ttl }));
             }),
-        mutant(
-            "point-in-time-recovery-is-restored",
-            "RESTORED-SETTINGS-011",
-        )
-        .does("Point-in-time recovery is on for a restored table.")
-        .once_restored(|model, name, _| {
-            model.update_pitr(name, true);
-        }),
+        mutant("point-in-time-recovery-is-restored", "RESTORED-SETTINGS-011")
+            .does("Point-in-time recovery is on for a restored table.")
+            .once_restored(|model, name, _| {
+                model.update_pitr(name, true);
+            }),
         mutant("tags-are-restored", "RESTORED-SETTINGS-012")
             .does("A restored table has its source's tags.")
             .once_restored(|model, name, restore| {
                 let source = source_table_arn(restore.text("/BackupArn"));
-                let tags = model
-                    .call("ListTagsOfResource", json!({ "ResourceArn": source }))
-                    .body;
+                let tags = model.call("ListTagsOfResource", json!({ "ResourceArn": source })).body;
                 let arn = model.describe_table(name)["TableArn"].take();
-                model.call(
-                    "TagResource",
-                    json!({ "ResourceArn": arn, "Tags": tags["Tags"] }),
-                );
+                model.call("TagResource", json!({ "ResourceArn": arn, "Tags": tags["Tags"] }));
             }),
         mutant("the-table-class-is-restored", "RESTORED-SETTINGS-013")
             .does("A restored table has its source's class.")
             .once_restored(|model, name, restore| {
-                let class =
-                    live_source_table(model, restore)["TableClassSummary"]["TableClass"].take();
+                let class = live_source_table(model, restore)["TableClassSummary"]["TableClass"].take();
                 update_table(model, name, "TableClass", class);
                 model.advance(1.0);
             }),
         mutant("deletion-protection-is-restored", "RESTORED-SETTINGS-014")
             .does("A restored table is protected like its source.")
             .once_restored(|model, name, restore| {
-                let protected =
-                    live_source_table(model, restore)["DeletionProtectionEnabled"].take();
+                let protected = live_source_table(model, restore)["DeletionProtectionEnabled"].take();
                 update_table(model, name, "DeletionProtectionEnabled", protected);
             }),
         mutant("restored-tables-cannot-be-changed", "RESTORED-SETTINGS-018")
@@ -145,9 +116,7 @@ pub fn mutants() -> Vec<Mutant> {
             .once_restored(|model, name, restore| {
                 let ttl = backup_feature(model, restore, "TimeToLiveDescription");
                 let now_s = model.now_s();
-                delete_items(model, name, |item| {
-                    is_expired(item, ttl.text("/AttributeName"), now_s)
-                });
+                delete_items(model, name, |item| is_expired(item, ttl.text("/AttributeName"), now_s));
             }),
     ]
 }
@@ -175,8 +144,8 @@ fn delete_items(model: &mut Model, table: &str, should_delete: impl Fn(&Value) -
     }
 }
 
-/// Makes DescribeTable report, for a restored table, the value of `member` that the source table had when the restore was
-/// requested, instead of the value in the backup.
+/// Makes DescribeTable report, for a restored table, the value of `member` that the source table had when the restore
+/// was requested, instead of the value in the backup.
 fn report_source_setting(model: &mut Model, call: &Call, body: &mut Value, member: &str) {
     if call.is(RESTORE_FROM_BACKUP) {
         let mut value = live_source_table(model, &call.body)[member].take();

@@ -12,12 +12,10 @@ pub fn mutants() -> Vec<Mutant> {
             .returns(Value::Null),
         mutant("streams-have-the-tags-of-their-tables", "TAG-001")
             .does("Tag operations treat a stream's ARN as its table's.")
-            .handles(
-                |model, call| match call.text("ResourceArn").split_once("/stream/") {
-                    Some((table, _)) => model.forward(&call.with("ResourceArn", table)),
-                    None => model.forward(&call),
-                },
-            ),
+            .handles(|model, call| match call.text("ResourceArn").split_once("/stream/") {
+                Some((table, _)) => model.forward(&call.with("ResourceArn", table)),
+                None => model.forward(&call),
+            }),
         mutant("tags-at-creation-are-forgotten", "TAG-001")
             .does("Tags given to CreateTable are ignored.")
             .on("CreateTable")
@@ -72,10 +70,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("time-to-live-is-not-described", "TTL-001")
             .does("DescribeTimeToLive says DISABLED whatever was set.")
             .on("DescribeTimeToLive")
-            .sets(
-                "/TimeToLiveDescription",
-                no_time_to_live["TimeToLiveDescription"].clone(),
-            ),
+            .sets("/TimeToLiveDescription", no_time_to_live["TimeToLiveDescription"].clone()),
         mutant("disabled-time-to-live-has-an-attribute", "TTL-002")
             .does("A disabled time to live still names its attribute.")
             .edits_response(|_, _, body| {
@@ -106,9 +101,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The items of a re-created table expire by the attribute of the deleted one.")
             .handles(|model, call| reap(model, &call, Overlooked::Deletion)),
         mutant("namesake-shares-the-reaper", "TABLE-004")
-            .does(
-                "Time to live also deletes the items of the table of that name in another region.",
-            )
+            .does("Time to live also deletes the items of the table of that name in another region.")
             .handles(|model, call| reap(model, &call, Overlooked::Region)),
         mutant("class-changes-count-for-ever", "TABLE-020")
             .does("A table name can change its class only twice, however much time passes.")
@@ -116,10 +109,7 @@ pub fn mutants() -> Vec<Mutant> {
             .with_members("TableClass")
             .handles(|model, call| {
                 if model.recall(call.table_name()).list("").len() >= 2 {
-                    return Reply::error(
-                        "LimitExceededException",
-                        "Only 2 updates of the TableClass",
-                    );
+                    return Reply::error("LimitExceededException", "Only 2 updates of the TableClass");
                 }
                 let reply = model.forward(&call);
                 if reply.is_ok() {
@@ -146,8 +136,7 @@ pub fn mutants() -> Vec<Mutant> {
             .on("CreateBackup")
             .edits_response(|model, call, _| {
                 let disabled = json!({ "StreamEnabled": false });
-                let request =
-                    json!({ "TableName": call.table_name(), "StreamSpecification": disabled });
+                let request = json!({ "TableName": call.table_name(), "StreamSpecification": disabled });
                 model.call("UpdateTable", request);
             }),
     ]
@@ -170,45 +159,25 @@ fn reap(model: &mut Model, call: &Call, overlooked: Overlooked) -> Reply {
         Overlooked::Region => table.to_owned(),
         _ => format!("{} {table}", model.caller().region),
     };
-    let (first_name, ttl) = (
-        format!("first {name}"),
-        &call.body["TimeToLiveSpecification"],
-    );
+    let (first_name, ttl) = (format!("first {name}"), &call.body["TimeToLiveSpecification"]);
     if ttl["Enabled"] == true {
         let first = model.remember_first(&first_name, ttl["AttributeName"].clone());
         let keeps_first = overlooked == Overlooked::Change;
-        model.remember(
-            &name,
-            if keeps_first {
-                first
-            } else {
-                ttl["AttributeName"].clone()
-            },
-        );
+        model.remember(&name, if keeps_first { first } else { ttl["AttributeName"].clone() });
     } else if ttl["Enabled"] == false && overlooked != Overlooked::Disabling
         || call.is("DeleteTable") && overlooked != Overlooked::Deletion
     {
         model.memory.remove(&name);
     }
     let attribute = model.recall(&name);
-    if let Some(attribute) = attribute
-        .as_str()
-        .filter(|_| call.is("Scan GetItem UpdateItem"))
-    {
+    if let Some(attribute) = attribute.as_str().filter(|_| call.is("Scan GetItem UpdateItem")) {
         for item in model.items(table) {
             let first = model.remember_first(format!("{name} {}", item["pk"]), item.clone());
-            let seen = if overlooked == Overlooked::Renewal {
-                &first
-            } else {
-                &item
-            };
+            let seen = if overlooked == Overlooked::Renewal { &first } else { &item };
             // Only what the model would have deleted too: two days late at most, and nothing ancient.
             let is_due = |days: f64| is_expired(seen, attribute, model.now_s() - days * 86_400.0);
             if is_due(2.0) && !is_due(1_800.0) {
-                model.call(
-                    "DeleteItem",
-                    json!({ "TableName": table, "Key": { "pk": item["pk"] } }),
-                );
+                model.call("DeleteItem", json!({ "TableName": table, "Key": { "pk": item["pk"] } }));
             }
         }
     }
@@ -226,10 +195,7 @@ pub fn keep_first_value(model: &mut Model, body: &mut Value, member: &str) {
         let pointer = format!("{table}/{member}");
         let name = body.text(&format!("{table}/TableName")).to_owned();
         if let Some(reported) = body.pointer(&pointer).cloned() {
-            body.put(
-                &pointer,
-                model.remember_first(format!("{name} {member}"), reported),
-            );
+            body.put(&pointer, model.remember_first(format!("{name} {member}"), reported));
         }
     }
 }

@@ -1,7 +1,8 @@
-//! Mutants for the slips of an author who adds history, backups, exports and imports to a service. The stories catch them.
+//! Mutants for the slips of an author who adds history, backups, exports and imports to a service. The stories catch
+//! them.
 //!
-//! A mutant cannot reach into the model's history. So it sends each call to a second table as well, which stands for the history,
-//! and takes restores and exports from there. The slip is in what that table is told.
+//! A mutant cannot reach into the model's history. So it sends each call to a second table as well, which stands for
+//! the history, and takes restores and exports from there. The slip is in what that table is told.
 
 use lookback_traffic::story::without_statements;
 
@@ -69,9 +70,8 @@ fn history_mutants() -> Vec<Mutant> {
                 }
                 Some(call)
             }),
-        mutant("history-keeps-256-writes", "PITR-RESTORE-011")
-            .does("Only the last 256 writes can be undone.")
-            .handles(|model, call| {
+        mutant("history-keeps-256-writes", "PITR-RESTORE-011").does("Only the last 256 writes can be undone.").handles(
+            |model, call| {
                 if call.is(WRITES) {
                     model.append_remembered("writes", model.now_s().into());
                 }
@@ -84,7 +84,8 @@ fn history_mutants() -> Vec<Mutant> {
                     Some(oldest_s) => model.forward(&call.with("RestoreDateTime", oldest_s + 1.0)),
                     None => model.forward(&call),
                 }
-            }),
+            },
+        ),
     ]
 }
 
@@ -154,8 +155,7 @@ pub fn empty_histories(model: &mut Model) {
 impl MutantBuilder {
     /// Keeps a faithful history of everything but statements.
     fn tells_history_and_offers_partiql(self) -> Mutant {
-        let Layer::Model(faithful) = mutant("", "").tells_history(|_, call| Some(call)).layer
-        else {
+        let Layer::Model(faithful) = mutant("", "").tells_history(|_, call| Some(call)).layer else {
             panic!("not a mutant of the model");
         };
         self.handles(move |model, call| match without_statements(&call.body) {
@@ -165,10 +165,7 @@ impl MutantBuilder {
     }
 
     /// Keeps a second table beside each one, which gets what `slip` makes of a call, if anything.
-    pub fn tells_history(
-        self,
-        slip: impl Fn(&mut Model, Call) -> Option<Call> + ThreadSafe,
-    ) -> Mutant {
+    pub fn tells_history(self, slip: impl Fn(&mut Model, Call) -> Option<Call> + ThreadSafe) -> Mutant {
         self.handles(move |model, call| {
             if call.is("CreateTable") && !tables(model).iter().any(|it| it == call.table_name()) {
                 model.append_remembered("tables", call.table_name().into());
@@ -186,8 +183,8 @@ impl MutantBuilder {
                 let target = call.text("TargetTableName");
                 return model.forward(&for_history.with("TargetTableName", target));
             }
-            let is_told = call.is(WRITES)
-                || call.is("CreateTable DeleteTable UpdateContinuousBackups UpdateTimeToLive");
+            let is_told =
+                call.is(WRITES) || call.is("CreateTable DeleteTable UpdateContinuousBackups UpdateTimeToLive");
             if is_told
                 && for_history.raw != call.raw
                 && let Some(mut told) = slip(model, for_history)

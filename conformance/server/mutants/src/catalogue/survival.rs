@@ -13,9 +13,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Backups whose table is gone are not listed.")
             .on("ListBackups")
             .edits_response(|model, _, body| {
-                body.retain("/BackupSummaries", |it| {
-                    !model.describe_table(it.text("/TableName")).is_null()
-                });
+                body.retain("/BackupSummaries", |it| !model.describe_table(it.text("/TableName")).is_null());
             }),
         mutant("a-restore-needs-its-source", "SURVIVAL-001")
             .does("A backup whose table is gone cannot be restored.")
@@ -26,13 +24,9 @@ pub fn mutants() -> Vec<Mutant> {
             })
             .rejects("TableNotFoundException"),
         mutant("restore-to-original-name-rejected", "SURVIVAL-002")
-            .does(
-                "A backup cannot be restored under its source's name, even after that is deleted.",
-            )
+            .does("A backup cannot be restored under its source's name, even after that is deleted.")
             .on(RESTORE_FROM_BACKUP)
-            .when(|model, call| {
-                backup_source_details(model, call)["TableName"] == call.text("TargetTableName")
-            })
+            .when(|model, call| backup_source_details(model, call)["TableName"] == call.text("TargetTableName"))
             .rejects("TableAlreadyExistsException"),
         mutant("recreating-table-deletes-old-backups", "SURVIVAL-003")
             .does("Creating a table under an old name deletes the old one's backups.")
@@ -78,19 +72,16 @@ pub fn mutants() -> Vec<Mutant> {
             .on(RESTORE_FROM_BACKUP)
             .when(|model, call| model.restored_from(call.backup_arn()).is_some())
             .rejects("BackupNotFoundException"),
-        mutant(
-            "a-second-restore-sees-the-first-ones-writes",
-            "SURVIVAL-006",
-        )
-        .does("A second restore of a backup includes writes made to the first restored table.")
-        .on(RESTORE_FROM_BACKUP)
-        .handles(|model, call| {
-            let first_restored_table = model.restored_from(call.backup_arn());
-            match first_restored_table.and_then(|table| fresh_backup(model, &table)) {
-                Some(fresh_arn) => restore_from(model, &call, &fresh_arn),
-                None => model.forward(&call),
-            }
-        }),
+        mutant("a-second-restore-sees-the-first-ones-writes", "SURVIVAL-006")
+            .does("A second restore of a backup includes writes made to the first restored table.")
+            .on(RESTORE_FROM_BACKUP)
+            .handles(|model, call| {
+                let first_restored_table = model.restored_from(call.backup_arn());
+                match first_restored_table.and_then(|table| fresh_backup(model, &table)) {
+                    Some(fresh_arn) => restore_from(model, &call, &fresh_arn),
+                    None => model.forward(&call),
+                }
+            }),
     ]
 }
 

@@ -14,9 +14,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Deleting a table with recovery enabled leaves no SYSTEM backup.")
             .on("ListBackups")
             .edits_response(|_, _, body| {
-                body.retain("/BackupSummaries", |backup| {
-                    backup["BackupType"] != "SYSTEM"
-                });
+                body.retain("/BackupSummaries", |backup| backup["BackupType"] != "SYSTEM");
             }),
         mutant("system-backup-name-lacks-suffix", "SYSTEM-BACKUP-002")
             .does("A SYSTEM backup's name lacks the $DeletedTableBackup suffix.")
@@ -28,10 +26,9 @@ pub fn mutants() -> Vec<Mutant> {
             .does("A SYSTEM backup expires after seven days.")
             .on("ListBackups")
             .edits_response_objects(|backup| {
-                if let (true, Some(created_s)) = (
-                    backup["BackupType"] == "SYSTEM",
-                    backup.number("/BackupCreationDateTime"),
-                ) {
+                if let (true, Some(created_s)) =
+                    (backup["BackupType"] == "SYSTEM", backup.number("/BackupCreationDateTime"))
+                {
                     backup["BackupExpiryDateTime"] = json!(created_s + 7.0 * DAY_S);
                 }
             }),
@@ -46,18 +43,15 @@ pub fn mutants() -> Vec<Mutant> {
                     });
                 }
             }),
-        mutant(
-            "system-backups-end-before-their-expiry",
-            "SYSTEM-BACKUP-005",
-        )
-        .does("A SYSTEM backup reports 35 days, and is gone after a recovery period of two.")
-        .when(|model, call| {
-            let created_s = created_s(call.backup_arn());
-            has_had_two_day_period(model, call)
-                && names_system_backup(model, call)
-                && created_s.is_some_and(|it| model.now_s() > it + 2.0 * DAY_S)
-        })
-        .rejects("BackupNotFoundException"),
+        mutant("system-backups-end-before-their-expiry", "SYSTEM-BACKUP-005")
+            .does("A SYSTEM backup reports 35 days, and is gone after a recovery period of two.")
+            .when(|model, call| {
+                let created_s = created_s(call.backup_arn());
+                has_had_two_day_period(model, call)
+                    && names_system_backup(model, call)
+                    && created_s.is_some_and(|it| model.now_s() > it + 2.0 * DAY_S)
+            })
+            .rejects("BackupNotFoundException"),
         mutant("system-backup-without-recovery", "SYSTEM-BACKUP-009")
             .does("Deleting any table leaves a SYSTEM backup.")
             .on("DeleteTable")
@@ -74,10 +68,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("The error for deleting a SYSTEM backup omits its expiry.")
             .on("DeleteBackup")
             .on_error("ValidationException")
-            .rejects_with_message(
-                "ValidationException",
-                "User is not allowed to delete the system backup",
-            ),
+            .rejects_with_message("ValidationException", "User is not allowed to delete the system backup"),
         mutant("recreated-table-inherits-pitr", "SYSTEM-BACKUP-012")
             .does("A recreated table inherits point-in-time recovery.")
             .on("UpdateContinuousBackups DeleteTable DescribeContinuousBackups")

@@ -26,9 +26,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("DescribeTable fails for a table in its first five minutes.")
             .on("DescribeTable")
             .when(|model, call| {
-                let created_s = model
-                    .describe_table(call.table_name())
-                    .number("/CreationDateTime");
+                let created_s = model.describe_table(call.table_name()).number("/CreationDateTime");
                 created_s.is_some_and(|created_s| model.now_s() - created_s < 300.0)
             })
             .rejects("ResourceNotFoundException"),
@@ -70,14 +68,10 @@ pub fn mutants() -> Vec<Mutant> {
             .edits_request(|body| {
                 let indexes = body.list("/LocalSecondaryIndexes");
                 let (kept, dropped) = indexes.split_at(indexes.len().min(5));
-                let dropped_sort_keys: Vec<_> = dropped
-                    .iter()
-                    .map(|it| it.text("/KeySchema/1/AttributeName"))
-                    .collect();
+                let dropped_sort_keys: Vec<_> =
+                    dropped.iter().map(|it| it.text("/KeySchema/1/AttributeName")).collect();
                 body.retain("/LocalSecondaryIndexes", |it| kept.contains(it));
-                body.retain("/AttributeDefinitions", |it| {
-                    !dropped_sort_keys.contains(&it.text("/AttributeName"))
-                });
+                body.retain("/AttributeDefinitions", |it| !dropped_sort_keys.contains(&it.text("/AttributeName")));
             }),
         mutant("local-indexes-without-a-sort-key", "TABLE-008")
             .does("A table without a sort key may have local indexes.")
@@ -184,13 +178,13 @@ pub fn mutants() -> Vec<Mutant> {
                 reply.body.remove_at("/LastEvaluatedTableName");
                 reply
             }),
-        mutant("table-ids-in-capitals", "TABLE-018")
-            .does("A TableId is an upper-case UUID.")
-            .edits_response_objects(|object| {
+        mutant("table-ids-in-capitals", "TABLE-018").does("A TableId is an upper-case UUID.").edits_response_objects(
+            |object| {
                 if let Some(id) = object["TableId"].as_str() {
                     object["TableId"] = json!(id.to_uppercase());
                 }
-            }),
+            },
+        ),
         mutant("unknown-counts-are-minus-one", "TABLE-019")
             .does("A table that was never counted has -1 items.")
             .edits_response_objects(|object| {
@@ -202,10 +196,7 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("standard-class-is-reported", "TABLE-020")
             .does("A table with the default class reports a TableClassSummary.")
-            .sets_if_missing(
-                "/Table/TableClassSummary",
-                json!({ "TableClass": "STANDARD" }),
-            ),
+            .sets_if_missing("/Table/TableClassSummary", json!({ "TableClass": "STANDARD" })),
         mutant("table-class-is-ignored", "TABLE-020")
             .does("The infrequent-access class is accepted and forgotten.")
             .ignores("TableClass"),
@@ -220,10 +211,7 @@ pub fn mutants() -> Vec<Mutant> {
             .handles(|model, call| model.table_description(&call)),
         mutant("encryption-is-always-described", "TABLE-025")
             .does("Every table has an SSEDescription.")
-            .sets_if_missing(
-                "/Table/SSEDescription",
-                json!({ "Status": "ENABLED", "SSEType": "AES256" }),
-            ),
+            .sets_if_missing("/Table/SSEDescription", json!({ "Status": "ENABLED", "SSEType": "AES256" })),
         mutant("item-calls-accepted-while-creating", "TABLE-026")
             .does("A table that is CREATING accepts item operations.")
             .on("PutItem GetItem Scan Query")

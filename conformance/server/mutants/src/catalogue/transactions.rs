@@ -36,26 +36,22 @@ pub fn mutants() -> Vec<Mutant> {
             .on("TransactGetItems")
             .on_error("multiple operations")
             .returns(json!({ "Responses": [{}, {}] })),
-        mutant(
-            "transaction-checks-tables-before-validation",
-            "VALIDATION-029",
-        )
-        .does("A transaction reports a missing table before any other error.")
-        .when(|model, call| {
-            let members = call.body.list("/TransactItems").into_iter();
-            let mut actions = members.flat_map(|member| member.list(""));
-            actions.any(|action| {
-                let table = json!({ "TableName": action["TableName"] });
-                let description = model.call("DescribeTable", table);
-                description.is_error("ResourceNotFoundException")
+        mutant("transaction-checks-tables-before-validation", "VALIDATION-029")
+            .does("A transaction reports a missing table before any other error.")
+            .when(|model, call| {
+                let members = call.body.list("/TransactItems").into_iter();
+                let mut actions = members.flat_map(|member| member.list(""));
+                actions.any(|action| {
+                    let table = json!({ "TableName": action["TableName"] });
+                    let description = model.call("DescribeTable", table);
+                    description.is_error("ResourceNotFoundException")
+                })
             })
-        })
-        .rejects("ResourceNotFoundException"),
+            .rejects("ResourceNotFoundException"),
         mutant("conditions-evaluated-despite-invalid-key", "ITEM-018")
             .does("Conditions are evaluated although another action has an invalid key.")
             .edits_errors(|error| {
-                let is_key_error =
-                    |it: &Value| it.text("/Message").contains("does not match the schema");
+                let is_key_error = |it: &Value| it.text("/Message").contains("does not match the schema");
                 let mut reasons = error.body.children_mut("/CancellationReasons");
                 if reasons.iter().any(|it| is_key_error(it)) {
                     reasons.retain(|it| !is_key_error(it));
@@ -77,9 +73,7 @@ pub fn mutants() -> Vec<Mutant> {
                 let reply = model.forward(&call);
                 if reply.is_error("TransactionCanceledException") {
                     model.remember(token, true);
-                } else if reply.is_error("IdempotentParameterMismatchException")
-                    && model.memory.contains_key(token)
-                {
+                } else if reply.is_error("IdempotentParameterMismatchException") && model.memory.contains_key(token) {
                     return model.forward(&call.without("ClientRequestToken"));
                 }
                 reply
@@ -106,21 +100,16 @@ pub fn mutants() -> Vec<Mutant> {
                     model.remember(name, true);
                 } else if model.memory.contains_key(name) {
                     let five_years_ago_s = model.now_s() - 5.0 * YEAR_S;
-                    body.retain("/Items", |item| {
-                        !is_expired(item, "expires", five_years_ago_s)
-                    });
+                    body.retain("/Items", |item| !is_expired(item, "expires", five_years_ago_s));
                 }
             }),
-        mutant(
-            "multiple-validation-errors-reported-as-one",
-            "VALIDATION-002",
-        )
-        .does("Only the first of several validation errors is reported.")
-        .edits_error_message(|message| {
-            let (count, rest) = message.split_once(" validation errors")?;
-            let first = rest.split("; ").next()?;
-            count.parse::<u32>().ok()?;
-            Some(format!("1 validation error{first}"))
-        }),
+        mutant("multiple-validation-errors-reported-as-one", "VALIDATION-002")
+            .does("Only the first of several validation errors is reported.")
+            .edits_error_message(|message| {
+                let (count, rest) = message.split_once(" validation errors")?;
+                let first = rest.split("; ").next()?;
+                count.parse::<u32>().ok()?;
+                Some(format!("1 validation error{first}"))
+            }),
     ]
 }

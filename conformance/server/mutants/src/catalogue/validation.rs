@@ -7,8 +7,7 @@ use crate::prelude::*;
 /// Matches the id in the model's backup ARNs. The mutant `backup-ids-are-uuids` rearranges the groups into a UUID.
 const MODEL_BACKUP_ID_REGEX: &str = r"/backup/([0-9]{8})([0-9]{4})([0-9]{2})-([0-9a-f]{8})";
 /// Matches that UUID, with the same groups, so that the mutant can convert it back.
-const UUID_BACKUP_ID_REGEX: &str =
-    r"/backup/([0-9]{8})-([0-9]{4})-4([0-9]{2})0-8000-0000([0-9a-f]{8})";
+const UUID_BACKUP_ID_REGEX: &str = r"/backup/([0-9]{8})-([0-9]{4})-4([0-9]{2})0-8000-0000([0-9a-f]{8})";
 /// Matches an ARN through its account id, and captures what precedes the account id.
 const ARN_ACCOUNT_REGEX: &str = r"(arn:aws:dynamodb:[a-z0-9-]*:)[0-9]*:";
 /// Matches an ARN through its region, and captures what precedes the region.
@@ -16,14 +15,11 @@ const ARN_REGION_REGEX: &str = r"(arn:aws:dynamodb:)[a-z0-9-]*:";
 
 pub fn mutants() -> Vec<Mutant> {
     vec![
-        mutant(
-            "form-of-a-backup-arn-comes-before-its-account",
-            "VALIDATION-032",
-        )
-        .does("Another account's ARN that names no backup is ValidationException.")
-        .on("DescribeBackup")
-        .when(|_, call| !call.text("BackupArn").contains("/backup/"))
-        .rejects_with_message("ValidationException", "Invalid Backup ARN"),
+        mutant("form-of-a-backup-arn-comes-before-its-account", "VALIDATION-032")
+            .does("Another account's ARN that names no backup is ValidationException.")
+            .on("DescribeBackup")
+            .when(|_, call| !call.text("BackupArn").contains("/backup/"))
+            .rejects_with_message("ValidationException", "Invalid Backup ARN"),
         mutant("first-violation-only", "VALIDATION-001")
             .does("Of several violations only the first is reported.")
             .edits_error_message(|message| {
@@ -72,37 +68,31 @@ pub fn mutants() -> Vec<Mutant> {
             .on("CreateBackup")
             .when(|_, call| call.text("BackupName").contains('.'))
             .rejects("ValidationException"),
-        mutant("backup-ids-are-uuids", "VALIDATION-006")
-            .does("The last part of a backup's ARN is a UUID.")
-            .handles(|model, call| {
-                let model_call = call.rewritten(|text| {
-                    regex_replace(UUID_BACKUP_ID_REGEX, text, "/backup/$1$2$3-$4")
-                });
+        mutant("backup-ids-are-uuids", "VALIDATION-006").does("The last part of a backup's ARN is a UUID.").handles(
+            |model, call| {
+                let model_call = call.rewritten(|text| regex_replace(UUID_BACKUP_ID_REGEX, text, "/backup/$1$2$3-$4"));
                 let uuid = "/backup/$1-$2-4${3}0-8000-0000$4";
-                model
-                    .forward(&model_call)
-                    .rewritten(|text| regex_replace(MODEL_BACKUP_ID_REGEX, text, uuid))
-            }),
+                model.forward(&model_call).rewritten(|text| regex_replace(MODEL_BACKUP_ID_REGEX, text, uuid))
+            },
+        ),
         mutant("malformed-backup-arn-reports-not-found", "VALIDATION-006")
             .does("A malformed backup ARN is reported as not found.")
             .on("DescribeBackup DeleteBackup RestoreTableFromBackup")
             .handles(|model, call| {
                 let reply = model.forward(&call);
-                let is_malformed = reply.is_error("ValidationException")
-                    && reply.message().to_lowercase().contains("arn");
+                let is_malformed =
+                    reply.is_error("ValidationException") && reply.message().to_lowercase().contains("arn");
                 match is_malformed {
                     true => backup_not_found(&call),
                     false => reply,
                 }
             }),
-        mutant("arn-account-not-checked", "VALIDATION-009")
-            .does("The account in an ARN is not checked.")
-            .handles(|model, call| {
+        mutant("arn-account-not-checked", "VALIDATION-009").does("The account in an ARN is not checked.").handles(
+            |model, call| {
                 let account = format!("${{1}}{}:", model.caller().account);
-                model.forward(
-                    &call.rewritten(|text| regex_replace(ARN_ACCOUNT_REGEX, text, &account)),
-                )
-            }),
+                model.forward(&call.rewritten(|text| regex_replace(ARN_ACCOUNT_REGEX, text, &account)))
+            },
+        ),
         mutant("backup-arn-of-other-region-not-found", "VALIDATION-010")
             .does("A backup ARN with a different region is reported as not found.")
             .on("DescribeBackup DeleteBackup")
@@ -118,8 +108,7 @@ pub fn mutants() -> Vec<Mutant> {
             .does("Any string is accepted as the region of an ARN.")
             .handles(|model, call| {
                 let region = format!("${{1}}{}:", model.caller().region);
-                model
-                    .forward(&call.rewritten(|text| regex_replace(ARN_REGION_REGEX, text, &region)))
+                model.forward(&call.rewritten(|text| regex_replace(ARN_REGION_REGEX, text, &region)))
             }),
         mutant("existence-checked-before-validation", "VALIDATION-029")
             .does("Existence is checked before the request is validated.")
@@ -129,8 +118,7 @@ pub fn mutants() -> Vec<Mutant> {
                     let response = model.call(operation, json!({ member: call.text(call_member) }));
                     response.code().ends_with("NotFoundException")
                 };
-                if call.is("CreateBackup") && is_missing("DescribeTable", "TableName", "TableName")
-                {
+                if call.is("CreateBackup") && is_missing("DescribeTable", "TableName", "TableName") {
                     return Reply::error("TableNotFoundException", "Table not found");
                 }
                 if is_missing("DescribeBackup", "BackupArn", "BackupArn") {

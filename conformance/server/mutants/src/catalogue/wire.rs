@@ -19,10 +19,7 @@ pub fn mutants() -> Vec<Mutant> {
                     return reply;
                 }
                 let fault = Reply::error("InternalServerError", "Internal server error");
-                Reply {
-                    status: 500,
-                    ..fault
-                }
+                Reply { status: 500, ..fault }
             }),
         mutant("string-timestamps-accepted", "WIRE-003")
             .does("A timestamp in a request may be a string.")
@@ -40,15 +37,15 @@ pub fn mutants() -> Vec<Mutant> {
                     answer.status = 400;
                 }
             }),
-        mutant("headers-of-any-length", "WIRE-015")
-            .does("A header block may be longer than 16 KB.")
-            .edits_http(|request_headers, answer| {
+        mutant("headers-of-any-length", "WIRE-015").does("A header block may be longer than 16 KB.").edits_http(
+            |request_headers, answer| {
                 let mut header_values = request_headers.iter().flat_map(|(_, text)| text);
                 if header_values.any(|text| text.len() > 16_384) {
                     answer.status = 200;
                     answer.body = b"{}".to_vec();
                 }
-            }),
+            },
+        ),
         mutant("any-service-name-in-the-target", "WIRE-001")
             .does("Only the last part of X-Amz-Target is looked at.")
             .handles(|model, call| {
@@ -66,14 +63,10 @@ pub fn mutants() -> Vec<Mutant> {
             }),
         mutant("timestamps-in-milliseconds", "WIRE-003")
             .does("Times are reported in milliseconds.")
-            .handles(|model, call| {
-                convert_times(model.forward(&call), |s| json!((s * 1000.0).round() as i64))
-            }),
+            .handles(|model, call| convert_times(model.forward(&call), |s| json!((s * 1000.0).round() as i64))),
         mutant("timestamps-as-text", "WIRE-003")
             .does("Times are reported as ISO 8601 text.")
-            .handles(|model, call| {
-                convert_times(model.forward(&call), |_| json!("2026-01-01T00:00:00Z"))
-            }),
+            .handles(|model, call| convert_times(model.forward(&call), |_| json!("2026-01-01T00:00:00Z"))),
         mutant("base64-needs-no-padding", "WIRE-004")
             .does("Binary values are taken without their padding.")
             .edits_request_objects(|object| {
@@ -109,33 +102,25 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("error-message-key-always-capitalized", "WIRE-007")
             .does("Every error uses the key `Message` instead of `message`.")
             .replaces_in_response("\"message\":", "\"Message\":"),
-        mutant("errors-omit-message", "WIRE-007")
-            .does("Errors carry no message.")
-            .edits_errors(|error| {
-                error.body.remove_at("/message");
-                error.body.remove_at("/Message");
-            }),
-        mutant("not-found-is-http-404", "WIRE-008")
-            .does("A missing resource returns HTTP 404.")
-            .edits_errors(|error| {
+        mutant("errors-omit-message", "WIRE-007").does("Errors carry no message.").edits_errors(|error| {
+            error.body.remove_at("/message");
+            error.body.remove_at("/Message");
+        }),
+        mutant("not-found-is-http-404", "WIRE-008").does("A missing resource returns HTTP 404.").edits_errors(
+            |error| {
                 if error.code().ends_with("NotFoundException") {
                     error.status = 404;
                 }
-            }),
-        mutant("conflicts-are-http-500", "WIRE-008")
-            .does("A conflict returns HTTP 500.")
-            .edits_errors(|error| {
-                if error.code().contains("InUse") || error.code().contains("AlreadyExists") {
-                    error.status = 500;
-                }
-            }),
+            },
+        ),
+        mutant("conflicts-are-http-500", "WIRE-008").does("A conflict returns HTTP 500.").edits_errors(|error| {
+            if error.code().contains("InUse") || error.code().contains("AlreadyExists") {
+                error.status = 500;
+            }
+        }),
         mutant("no-request-id", "WIRE-009")
             .does("Answers carry no x-amzn-requestid.")
-            .edits_http(|_, answer| {
-                answer
-                    .headers
-                    .retain(|(name, _)| name != "x-amzn-requestid")
-            }),
+            .edits_http(|_, answer| answer.headers.retain(|(name, _)| name != "x-amzn-requestid")),
         mutant("wrong-crc32-header", "WIRE-010")
             .does("x-amz-crc32 is that of an empty body.")
             .edits_http(|_, answer| set_header(answer, "x-amz-crc32", "0")),
@@ -145,14 +130,13 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("plain-json-content-type", "WIRE-002")
             .does("Responses have the content type application/json.")
             .edits_http(|_, answer| set_header(answer, "content-type", "application/json")),
-        mutant("signed-requests-are-rejected", "WIRE-011")
-            .does("A signature is never accepted.")
-            .edits_http(|_, answer| {
-                let rejection =
-                    Reply::error("InvalidSignatureException", "The signature does not match");
+        mutant("signed-requests-are-rejected", "WIRE-011").does("A signature is never accepted.").edits_http(
+            |_, answer| {
+                let rejection = Reply::error("InvalidSignatureException", "The signature does not match");
                 answer.status = rejection.status;
                 answer.body = rejection.body.to_string().into_bytes();
-            }),
+            },
+        ),
         mutant("unknown-members-are-rejected", "WIRE-012")
             .does("A member that the model of the operation does not know is rejected.")
             .when(|_, call| {
@@ -179,9 +163,7 @@ pub fn mutants() -> Vec<Mutant> {
         mutant("bodies-of-any-length", "WIRE-015")
             .does("A body may be longer than 16 MB.")
             .when(|_, call| call.raw.len() > 16 * 1024 * 1024)
-            .handles(|model, _| {
-                model.call("PutItem", json!({ "TableName": "nothing", "Item": {} }))
-            }),
+            .handles(|model, _| model.call("PutItem", json!({ "TableName": "nothing", "Item": {} }))),
         mutant("no-endpoints", "WIRE-016")
             .does("DescribeEndpoints answers with an empty list.")
             .on("DescribeEndpoints")

@@ -15,19 +15,11 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
             "numbers",
             Items(|items, _| {
                 edit_scalars(items, "N", |number| {
-                    if number.len() < 20 {
-                        number.parse::<f64>().unwrap().to_string()
-                    } else {
-                        number.to_owned()
-                    }
+                    if number.len() < 20 { number.parse::<f64>().unwrap().to_string() } else { number.to_owned() }
                 });
             }),
         ),
-        (
-            "text-is-trimmed",
-            "text",
-            Items(|items, _| edit_scalars(items, "S", |text| text.trim_end().to_owned())),
-        ),
+        ("text-is-trimmed", "text", Items(|items, _| edit_scalars(items, "S", |text| text.trim_end().to_owned()))),
         (
             "text-is-normalised",
             "text",
@@ -78,18 +70,14 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
             Items(|items, _| {
                 items.retain(|item| {
                     // Just below the item size limit of 409,600 bytes.
-                    item["value"]["S"]
-                        .as_str()
-                        .is_none_or(|text| text.len() < 409_000)
+                    item["value"]["S"].as_str().is_none_or(|text| text.len() < 409_000)
                 });
             }),
         ),
         (
             "the-copy-ends-at-10000",
             "many",
-            Items(|items, preceding_count| {
-                items.truncate(10_000_usize.saturating_sub(preceding_count))
-            }),
+            Items(|items, preceding_count| items.truncate(10_000_usize.saturating_sub(preceding_count))),
         ),
         (
             "sort-keys-are-ordered-as-text",
@@ -127,35 +115,23 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
         (
             "transactions-are-lost",
             "numbers",
-            Write(|operation, request| {
-                (operation == "TransactWriteItems" && !is_conditional(request)).then_some(None)
-            }),
+            Write(|operation, request| (operation == "TransactWriteItems" && !is_conditional(request)).then_some(None)),
         ),
         (
             "deletes-are-lost",
             "numbers",
-            Write(|operation, request| {
-                (operation == "DeleteItem" && !is_conditional(request)).then_some(None)
-            }),
+            Write(|operation, request| (operation == "DeleteItem" && !is_conditional(request)).then_some(None)),
         ),
         (
             "removals-are-lost",
             "numbers",
-            Write(|_, request| {
-                request["UpdateExpression"]
-                    .as_str()?
-                    .starts_with("REMOVE")
-                    .then_some(None)
-            }),
+            Write(|_, request| request["UpdateExpression"].as_str()?.starts_with("REMOVE").then_some(None)),
         ),
         (
             "late-versions-are-lost",
             "history",
             Write(|_, request| {
-                let version: u32 = request["ExpressionAttributeValues"][":v"]["N"]
-                    .as_str()?
-                    .parse()
-                    .ok()?;
+                let version: u32 = request["ExpressionAttributeValues"][":v"]["N"].as_str()?.parse().ok()?;
                 (version > 32).then_some(None)
             }),
         ),
@@ -165,10 +141,7 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
             Write(|_, request| {
                 let mut request = request.clone();
                 let condition = request.as_object_mut()?.remove("ConditionExpression")?;
-                condition
-                    .as_str()?
-                    .contains("absent")
-                    .then_some(Some(request))
+                condition.as_str()?.contains("absent").then_some(Some(request))
             }),
         ),
     ]
@@ -178,8 +151,7 @@ pub fn all() -> Vec<(&'static str, &'static str, Defect)> {
 pub const LOSES_LAST_ITEM: Defect = Items(|items, _| drop(items.pop()));
 
 /// Drops the items that have a time-to-live attribute.
-pub const LOSES_ITEMS_WITH_TTL: Defect =
-    Items(|items, _| items.retain(|item| item.get("expires_s").is_none()));
+pub const LOSES_ITEMS_WITH_TTL: Defect = Items(|items, _| items.retain(|item| item.get("expires_s").is_none()));
 
 /// Not a defect: items and set elements come in a different order, and numbers in a different
 /// notation.

@@ -6,13 +6,9 @@ use super::Defect;
 use crate::model::{Behaviour, with_state};
 use crate::prelude::*;
 
-/// The behaviour with one defect in one of the [mechanisms](super::MECHANISMS). With `source_origin`, it affects only source tables
-/// that were created in that way.
-pub fn damaging(
-    mechanism: &'static str,
-    source_origin: Option<&'static str>,
-    defect: Defect,
-) -> Behaviour {
+/// The behaviour with one defect in one of the [mechanisms](super::MECHANISMS). With `source_origin`, it affects only
+/// source tables that were created in that way.
+pub fn damaging(mechanism: &'static str, source_origin: Option<&'static str>, defect: Defect) -> Behaviour {
     with_state(move |tables: &mut Tables, model, call| {
         if call.operation().starts_with("Batch") {
             return model.forward(&call);
@@ -30,11 +26,7 @@ pub fn damaging(
     })
 }
 
-fn write_wrongly(
-    model: &mut Model,
-    call: &Call,
-    intercept: fn(&str, &Value) -> Option<Option<Value>>,
-) -> Reply {
+fn write_wrongly(model: &mut Model, call: &Call, intercept: fn(&str, &Value) -> Option<Option<Value>>) -> Reply {
     match intercept(call.operation(), &call.body) {
         None => model.forward(call),
         Some(None) => Reply::ok(json!({})),
@@ -61,9 +53,7 @@ impl Tables {
             return;
         };
         // A request has only one of these members. In an ARN, the table name follows the first slash.
-        let source = ["BackupArn", "TableArn", "SourceTableName"]
-            .map(|member| call.text(member))
-            .concat();
+        let source = ["BackupArn", "TableArn", "SourceTableName"].map(|member| call.text(member)).concat();
         let source_name = source.split('/').nth(1).unwrap_or(&source);
         let origin_of_source = self.origins.get(source_name).map(String::as_str);
         let has_right_source = source_origin.is_none() || source_origin == origin_of_source;
@@ -84,15 +74,10 @@ impl Tables {
         Some(match call.operation() {
             "CreateTable" if self.origins.contains_key(table) => ("re-creation".to_owned(), table),
             "CreateTable" => ("creation".to_owned(), table),
-            RESTORE_FROM_BACKUP if call.names_system_backup() => {
-                ("system-backup".to_owned(), target)
-            }
+            RESTORE_FROM_BACKUP if call.names_system_backup() => ("system-backup".to_owned(), target),
             RESTORE_FROM_BACKUP => ("backup".to_owned(), target),
             RESTORE_TO_TIME => ("pitr".to_owned(), target),
-            "ImportTable" => (
-                in_format("import", "InputFormat"),
-                call.body.text("/TableCreationParameters/TableName"),
-            ),
+            "ImportTable" => (in_format("import", "InputFormat"), call.body.text("/TableCreationParameters/TableName")),
             EXPORT if call.text("ExportType") == "INCREMENTAL_EXPORT" => {
                 (in_format("incremental", "ExportFormat"), export_arn)
             }
@@ -110,11 +95,7 @@ impl Tables {
                 let Some(Value::Array(items)) = body.get_mut("Items") else {
                     return;
                 };
-                let preceding_count = if call.has("ExclusiveStartKey") {
-                    *items_read
-                } else {
-                    0
-                };
+                let preceding_count = if call.has("ExclusiveStartKey") { *items_read } else { 0 };
                 *items_read = preceding_count + items.len();
                 change(items, preceding_count);
             }

@@ -10,7 +10,8 @@ use crate::prelude::*;
 /// How much too early or too late a SYSTEM backup expires.
 const EXPIRY_ERROR_S: f64 = 10.0;
 /// The operations by which [`Backups`] follows the backups, and those that name one.
-const BACKUP_CALLS: &str = "CreateBackup ListBackups DescribeBackup RestoreTableFromBackup DeleteTable UpdateContinuousBackups";
+const BACKUP_CALLS: &str =
+    "CreateBackup ListBackups DescribeBackup RestoreTableFromBackup DeleteTable UpdateContinuousBackups";
 /// The least time between two snapshots of a table, so that a bulk load does not copy it for each write.
 const SNAPSHOT_GAP_S: f64 = 0.1;
 
@@ -27,9 +28,7 @@ pub fn mutants() -> Vec<Mutant> {
             .restores_another_time(|backup| backup.expires_s.is_some().then_some(-2.0)),
         mutant("restores-of-one-backup-differ", "BACKUP-CREATE-017")
             .does("The second restore of a backup holds the items of 30 seconds before its request.")
-            .restores_another_time(|backup| {
-                (backup.is_of_user() && backup.restore_count == 2).then_some(-30.0)
-            }),
+            .restores_another_time(|backup| (backup.is_of_user() && backup.restore_count == 2).then_some(-30.0)),
         mutant("backups-emptied-with-the-table", "CONSISTENCY-001")
             .does("After a table is deleted, its USER backups restore as empty tables.")
             .restores_nothing(|backup| backup.is_of_user() && backup.is_table_deleted),
@@ -198,7 +197,8 @@ struct WrongRestores {
 }
 
 impl WrongRestores {
-    /// Forwards a call. If that restores a backup, `wrong_items` gets its ARN, and may say what the new table holds instead.
+    /// Forwards a call. If that restores a backup, `wrong_items` gets its ARN, and may say what the new table holds
+    /// instead.
     fn forward(
         &mut self,
         model: &mut Model,
@@ -274,46 +274,43 @@ impl MutantBuilder {
 
     /// The restores of the selected backups are empty.
     fn restores_nothing(self, is_selected: fn(&Backup) -> bool) -> Mutant {
-        self.on("CreateBackup DeleteTable RestoreTableFromBackup Scan")
-            .handles_with_state(move |state: &mut WrongRestores, model, call| {
-                state.forward(model, &call, |state, arn| {
-                    is_selected(state.backups.by_arn.get(arn)?).then(Vec::new)
-                })
-            })
+        self.on("CreateBackup DeleteTable RestoreTableFromBackup Scan").handles_with_state(
+            move |state: &mut WrongRestores, model, call| {
+                state.forward(model, &call, |state, arn| is_selected(state.backups.by_arn.get(arn)?).then(Vec::new))
+            },
+        )
     }
 
     /// A backup is not found while `is_hidden` holds for it and the present time.
     fn hides_backups(self, is_hidden: fn(&Backup, f64) -> bool) -> Mutant {
-        self.on(BACKUP_CALLS)
-            .handles_with_state(move |backups: &mut Backups, model, call| {
-                let now_s = model.now_s();
-                let hides = |backups: &Backups, arn: &str| {
-                    let backup = backups.by_arn.get(arn);
-                    backup.is_some_and(|backup| is_hidden(backup, now_s))
-                };
-                if hides(backups, call.backup_arn()) {
-                    return Reply::error("BackupNotFoundException", "Backup not found");
-                }
-                let mut reply = backups.forward(model, &call);
-                let is_shown = |summary: &Value| !hides(backups, summary.text("/BackupArn"));
-                reply.body.retain("/BackupSummaries", is_shown);
-                reply
-            })
+        self.on(BACKUP_CALLS).handles_with_state(move |backups: &mut Backups, model, call| {
+            let now_s = model.now_s();
+            let hides = |backups: &Backups, arn: &str| {
+                let backup = backups.by_arn.get(arn);
+                backup.is_some_and(|backup| is_hidden(backup, now_s))
+            };
+            if hides(backups, call.backup_arn()) {
+                return Reply::error("BackupNotFoundException", "Backup not found");
+            }
+            let mut reply = backups.forward(model, &call);
+            let is_shown = |summary: &Value| !hides(backups, summary.text("/BackupArn"));
+            reply.body.retain("/BackupSummaries", is_shown);
+            reply
+        })
     }
 
     /// ListBackups shows what `reported_s` makes of the expiry time of a SYSTEM backup.
     fn lists_expiry(self, reported_s: fn(&Backup, f64) -> f64) -> Mutant {
-        self.on(BACKUP_CALLS)
-            .handles_with_state(move |backups: &mut Backups, model, call| {
-                let mut reply = backups.forward(model, &call);
-                for summary in reply.body.children_mut("/BackupSummaries") {
-                    if let Some(expires_s) = summary.number("/BackupExpiryDateTime")
-                        && let Some(backup) = backups.by_arn.get(summary.text("/BackupArn"))
-                    {
-                        summary.put("/BackupExpiryDateTime", reported_s(backup, expires_s));
-                    }
+        self.on(BACKUP_CALLS).handles_with_state(move |backups: &mut Backups, model, call| {
+            let mut reply = backups.forward(model, &call);
+            for summary in reply.body.children_mut("/BackupSummaries") {
+                if let Some(expires_s) = summary.number("/BackupExpiryDateTime")
+                    && let Some(backup) = backups.by_arn.get(summary.text("/BackupArn"))
+                {
+                    summary.put("/BackupExpiryDateTime", reported_s(backup, expires_s));
                 }
-                reply
-            })
+            }
+            reply
+        })
     }
 }

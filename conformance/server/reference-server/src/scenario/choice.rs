@@ -18,11 +18,8 @@ pub struct Choice {
 /// The name of the choice that tests a client's patience.
 pub(super) const LONG_WAITS: &str = "long_waits";
 pub(super) const BACKUPS_ENABLING: &str = "backups_enabling";
-pub(super) const TIME_ZONE: Choice = Choice {
-    kind: None,
-    name: "time_zone",
-    description: "the command's time zone was not UTC",
-};
+pub(super) const TIME_ZONE: Choice =
+    Choice { kind: None, name: "time_zone", description: "the command's time zone was not UTC" };
 
 pub(super) const SYSTEM_BACKUP_35_DAYS: Choice = Choice {
     kind: None,
@@ -71,11 +68,7 @@ const AWS_BACKUP_CHOICES: [(Kind, &str, &str); 4] = [
 impl Choice {
     /// In the order of their drawing.
     fn all() -> impl Iterator<Item = Self> {
-        let choice = |(kind, name, description)| Self {
-            kind: Some(kind),
-            name,
-            description,
-        };
+        let choice = |(kind, name, description)| Self { kind: Some(kind), name, description };
         let of_kinds = CHOICES.into_iter().chain(AWS_BACKUP_CHOICES).map(choice);
         of_kinds.chain([TIME_ZONE, SYSTEM_BACKUP_35_DAYS])
     }
@@ -94,8 +87,8 @@ impl Choice {
         Vec::from_iter(Self::all().map(|it| it.name)).join(", ")
     }
 
-    /// Picks at random the choices that a seed enables. Some are left out, because one long delay can hide the effect of
-    /// another choice.
+    /// Picks at random the choices that a seed enables. Some are left out, because one long delay can hide the effect
+    /// of another choice.
     pub(super) fn random_subset(seed: u64) -> Vec<Self> {
         let mut rng = Rand64::new(seed.into());
         // `Visibility` is picked rarely, because an SDK waiter that does not find its table sleeps for 20 real seconds.
@@ -105,9 +98,7 @@ impl Choice {
             _ if *choice == SYSTEM_BACKUP_35_DAYS => 0.25,
             _ => 0.75,
         };
-        Self::all()
-            .filter(|choice| rng.rand_float() < probability(choice))
-            .collect()
+        Self::all().filter(|choice| rng.rand_float() < probability(choice)).collect()
     }
 }
 
@@ -133,14 +124,10 @@ impl Serialize for Choice {
 }
 
 /// Reads the list of choices in a scenario's file.
-pub(super) fn read_list<'de, D: Deserializer<'de>>(
-    deserializer: D,
-) -> Result<Vec<Choice>, D::Error> {
+pub(super) fn read_list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Choice>, D::Error> {
     let names = Vec::<String>::deserialize(deserializer)?;
     let names = names.iter().filter(|name| *name != STORED_DEFAULT);
-    names
-        .map(|name| name.parse().map_err(serde::de::Error::custom))
-        .collect()
+    names.map(|name| name.parse().map_err(serde::de::Error::custom)).collect()
 }
 
 #[cfg(test)]
@@ -153,10 +140,7 @@ mod tests {
         for choice in Choice::all() {
             let seeds = (1..=200).filter(|seed| Choice::random_subset(*seed).contains(&choice));
             assert!((3..=189).contains(&seeds.count()), "{choice}");
-            assert!(
-                page.contains(&format!("| `{}` | {} |", choice.name, choice.description)),
-                "{choice}"
-            );
+            assert!(page.contains(&format!("| `{}` | {} |", choice.name, choice.description)), "{choice}");
         }
     }
 }

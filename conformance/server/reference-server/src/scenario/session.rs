@@ -1,8 +1,8 @@
 //! Runs a scenario on one server: selects and records the faults.
 //!
-//! Depending on the seed, 3 % to 40 % of the calls get a fault, and fewer after an operation's fourth call. Identical requests
-//! get at most two, so an SDK's three attempts are enough. The response to CompleteMultipartUpload is never lost, and only the
-//! first export, import or job of a kind fails.
+//! Depending on the seed, 3 % to 40 % of the calls get a fault, and fewer after an operation's fourth call. Identical
+//! requests get at most two, so an SDK's three attempts are enough. The response to CompleteMultipartUpload is never
+//! lost, and only the first export, import or job of a kind fails.
 
 mod jobs;
 mod test_servers;
@@ -26,8 +26,8 @@ use test_servers::TestServer;
 use time::Time;
 pub(crate) use time::skip_to_awaited_event;
 
-/// The maximum number of random faults for one request and its retries. SDKs make three attempts by default, and a correct
-/// program must not run out of attempts.
+/// The maximum number of random faults for one request and its retries. SDKs make three attempts by default, and a
+/// correct program must not run out of attempts.
 const FAULTS_PER_REQUEST_MAX: u8 = 2;
 /// The maximum number of read requests that are remembered. A repeated read counts as a poll.
 const REMEMBERED_READS_MAX: usize = 10_000;
@@ -114,10 +114,7 @@ impl Session {
     pub fn random(seed: u64, exclusions: &[Exclusion]) -> Arc<Self> {
         let mut choices = Choice::random_subset(seed);
         choices.retain(|choice| exclusions.iter().all(|it| it.name() != choice.name));
-        let scenario = Scenario {
-            choices,
-            ..Scenario::empty(seed)
-        };
+        let scenario = Scenario { choices, ..Scenario::empty(seed) };
         let exclusions = exclusions.to_vec();
         Self::new(&scenario, FaultSource::Random { exclusions })
     }
@@ -125,15 +122,9 @@ impl Session {
     /// The faults come from `source` alone.
     fn new(scenario: &Scenario, source: FaultSource) -> Arc<Self> {
         let patience = Arc::new(Patience::new(!scenario.is_of_version_1));
-        let scenario = Scenario {
-            faults: Vec::new(),
-            ..scenario.clone()
-        };
+        let scenario = Scenario { faults: Vec::new(), ..scenario.clone() };
         let state = Mutex::new(State {
-            activity: Activity {
-                scenario,
-                ..Activity::default()
-            },
+            activity: Activity { scenario, ..Activity::default() },
             calls_by_operation: BTreeMap::new(),
             set_ups: SetUps::default(),
             expected_marks: BTreeMap::new(),
@@ -146,11 +137,7 @@ impl Session {
             repeated: (0, 0),
             time: Time::new(),
         });
-        Arc::new(Self {
-            source,
-            state,
-            patience,
-        })
+        Arc::new(Self { source, state, patience })
     }
 
     /// Starts an empty server for this session on a free loopback port.
@@ -163,15 +150,8 @@ impl Session {
     }
 
     /// `accounts` are those of a fixture.
-    async fn start_server(
-        self: &Arc<Self>,
-        clock: ClockKind,
-        accounts: Option<Accounts>,
-    ) -> Result<Running, Error> {
-        let mut config = Config {
-            clock,
-            ..Config::default()
-        };
+    async fn start_server(self: &Arc<Self>, clock: ClockKind, accounts: Option<Accounts>) -> Result<Running, Error> {
+        let mut config = Config { clock, ..Config::default() };
         self.configure(&mut config);
         config.accounts = accounts.unwrap_or(config.accounts);
         let service = Box::new(new_service(config.settings.clone()));
@@ -188,9 +168,7 @@ impl Session {
             config.accounts.is_default = true;
         }
         if config.clock != ClockKind::Real {
-            config
-                .start_us
-                .get_or_insert_with(|| self.state().time.start_us);
+            config.start_us.get_or_insert_with(|| self.state().time.start_us);
         }
     }
 
@@ -211,10 +189,7 @@ impl Session {
         }
         // Without such a call these choices have done nothing, so they are neither shrunk nor saved.
         if !activity.has_called_aws_backup {
-            activity
-                .scenario
-                .choices
-                .retain(|it| !it.is_of_aws_backup());
+            activity.scenario.choices.retain(|it| !it.is_of_aws_backup());
         } else if state.calls_by_operation.contains_key("ListBackups") {
             let remark = "ListBackups of DynamoDB never lists the recovery points of AWS Backup";
             activity.remarks.push(remark.to_owned());
@@ -236,20 +211,14 @@ impl Session {
         let scenario = &self.state().activity.scenario;
         let injected = &scenario.faults;
         // A fixture's server has the environment of its test, and cannot change it.
-        let zone = scenario
-            .time_zone()
-            .filter(|zone| std::env::var("TZ").as_deref() != Ok(*zone));
-        let untested_zone =
-            zone.map(|zone| format!("time_zone, which needs a test that runs with TZ={zone}"));
+        let zone = scenario.time_zone().filter(|zone| std::env::var("TZ").as_deref() != Ok(*zone));
+        let untested_zone = zone.map(|zone| format!("time_zone, which needs a test that runs with TZ={zone}"));
         let unreached = faults.iter().filter(|fault| !injected.contains(fault));
-        let untested_wait = self.patience.is_cut_short().then(|| {
-            "long_waits, which needs sleeps that move the server's clock (sync_clock)".to_owned()
-        });
-        unreached
-            .map(ToString::to_string)
-            .chain(untested_wait)
-            .chain(untested_zone)
-            .collect()
+        let untested_wait = self
+            .patience
+            .is_cut_short()
+            .then(|| "long_waits, which needs sleeps that move the server's clock (sync_clock)".to_owned());
+        unreached.map(ToString::to_string).chain(untested_wait).chain(untested_zone).collect()
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -280,11 +249,7 @@ impl Session {
     /// Whether the clock has to stay where DescribeTable finds a table ACTIVE, so that it cannot be backed up yet.
     pub(crate) fn stops_at_active(&self) -> bool {
         let scenario = &self.state().activity.scenario;
-        !scenario.is_of_version_1
-            && scenario
-                .choices
-                .iter()
-                .any(|it| it.name == BACKUPS_ENABLING)
+        !scenario.is_of_version_1 && scenario.choices.iter().any(|it| it.name == BACKUPS_ENABLING)
     }
 
     /// Notes the response to a call: the body of its `rejection`, unless it was accepted or had a fault.
@@ -300,33 +265,21 @@ impl Session {
 
     pub(crate) fn record_remarks(&self, model: &mut Model) {
         if let Some(service) = model.backend.files() {
-            service
-                .aws_backup_remarks()
-                .clone_into(&mut self.state().activity.remarks);
+            service.aws_backup_remarks().clone_into(&mut self.state().activity.remarks);
         }
     }
 
     /// Counts a call or a job, and returns the replay's fault for it, or a random one that `may_draw` accepts.
-    fn next_fault(
-        &self,
-        state: &mut State,
-        operation: &str,
-        may_draw: impl Fn(&Fault) -> bool,
-    ) -> Option<PlacedFault> {
-        let nth = state
-            .calls_by_operation
-            .entry(operation.to_owned())
-            .or_default();
+    fn next_fault(&self, state: &mut State, operation: &str, may_draw: impl Fn(&Fault) -> bool) -> Option<PlacedFault> {
+        let nth = state.calls_by_operation.entry(operation.to_owned()).or_default();
         *nth += 1;
         let nth_in_span = state.set_ups.count(operation);
         // `lookback serve` has one server, which stands for that of any test.
         let is_own = |it: &&PlacedFault| it.test.is_none() || state.rehearsal_clock.is_none();
         match &self.source {
-            FaultSource::Fixed(faults) => faults
-                .iter()
-                .filter(is_own)
-                .find(|it| it.nth == *nth && it.operation == operation)
-                .cloned(),
+            FaultSource::Fixed(faults) => {
+                faults.iter().filter(is_own).find(|it| it.nth == *nth && it.operation == operation).cloned()
+            }
             FaultSource::Random { exclusions } => nth_in_span
                 .and_then(|nth| PlacedFault::draw(state.activity.scenario.seed, operation, nth))
                 .filter(|drawn| may_draw(&drawn.fault))
@@ -341,20 +294,12 @@ impl Session {
         let state = &mut *self.state();
         state.activity.calls += 1;
         let (last, count) = state.repeated;
-        state.repeated = (
-            request,
-            if last == request {
-                count.saturating_add(1)
-            } else {
-                1
-            },
-        );
+        state.repeated = (request, if last == request { count.saturating_add(1) } else { 1 });
         state.activity.has_created_table |= matches!(operation, "CreateTable" | "ImportTable");
         state.activity.has_called_aws_backup |= aws_backup::is_operation(operation);
         let earlier_faults = state.faults_by_request.remove(&request).unwrap_or(0);
         let planned_fault = self.next_fault(state, operation, |fault| {
-            earlier_faults < FAULTS_PER_REQUEST_MAX
-                && (*fault != Fault::StaleRead || may_be_stale(content))
+            earlier_faults < FAULTS_PER_REQUEST_MAX && (*fault != Fault::StaleRead || may_be_stale(content))
         });
         // The count is never reset, because identical requests of several threads cannot be told apart.
         let faults = earlier_faults.saturating_add(planned_fault.is_some().into());
@@ -367,10 +312,7 @@ impl Session {
         }
         let is_poll = is_read && planned_fault.is_none() && !state.reads.insert(request);
         state.activity.scenario.faults.extend(planned_fault.clone());
-        (
-            planned_fault.map(|planned_fault| planned_fault.fault),
-            is_poll,
-        )
+        (planned_fault.map(|planned_fault| planned_fault.fault), is_poll)
     }
 }
 
@@ -388,9 +330,7 @@ mod tests {
     fn one_request_gets_at_most_two_random_faults() {
         let faults = |seed| {
             let session = Session::random(seed, &[]);
-            (0..10)
-                .filter_map(|_| session.record("PutItem", b"{}").0)
-                .count()
+            (0..10).filter_map(|_| session.record("PutItem", b"{}").0).count()
         };
         assert_eq!((0..200).map(faults).max(), Some(2));
     }
@@ -425,9 +365,7 @@ mod tests {
             text.extend(session.activity().scenario.describe());
         }
         assert!(text.contains("Query") && text.contains("backup_time"));
-        assert!(
-            !text.contains("Scan") && !text.contains("the answer") && !text.contains("backup_cut")
-        );
+        assert!(!text.contains("Scan") && !text.contains("the answer") && !text.contains("backup_cut"));
     }
 
     #[test]
@@ -438,21 +376,14 @@ mod tests {
             let choices = session.activity().scenario.choices;
             choices.iter().any(Choice::is_of_aws_backup)
         };
-        assert_eq!(
-            ["CreateBackup", "StartBackupJob"].map(has_them),
-            [false, true]
-        );
+        assert_eq!(["CreateBackup", "StartBackupJob"].map(has_them), [false, true]);
     }
 
     #[test]
     fn a_retry_or_a_read_after_a_write_is_not_a_poll() {
         let faults = vec![PlacedFault::new("Scan", 1, Fault::LoseAnswer)];
-        let session = Session::replay(&Scenario {
-            faults,
-            ..Scenario::empty(1)
-        });
-        let polls = ["Scan", "Scan", "Scan", "PutItem", "PutItem", "Scan"]
-            .map(|name| session.record(name, b"").1);
+        let session = Session::replay(&Scenario { faults, ..Scenario::empty(1) });
+        let polls = ["Scan", "Scan", "Scan", "PutItem", "PutItem", "Scan"].map(|name| session.record(name, b"").1);
         assert_eq!(polls, [false, false, true, false, false, false]);
     }
 }

@@ -1,7 +1,7 @@
 //! Keeps random faults out of a client's set-ups and clean-ups.
 //!
-//! The client's marks divide its calls into spans. A span is a set-up if it ends with [`Mark::Start`]. That is known only afterwards,
-//! so the marks of the first run, which has no faults, are given to all later ones.
+//! The client's marks divide its calls into spans. A span is a set-up if it ends with [`Mark::Start`]. That is known
+//! only afterwards, so the marks of the first run, which has no faults, are given to all later ones.
 
 use std::collections::BTreeMap;
 
@@ -35,8 +35,8 @@ impl SetUps {
     pub fn count(&mut self, operation: &str) -> Option<u64> {
         let nth = self.calls.entry(operation.to_owned()).or_default();
         *nth += 1;
-        let is_spared = self.seen.last() == Some(&Mark::Stop)
-            || self.expected.get(self.seen.len()) == Some(&Mark::Start);
+        let is_spared =
+            self.seen.last() == Some(&Mark::Stop) || self.expected.get(self.seen.len()) == Some(&Mark::Start);
         (!is_spared).then_some(*nth)
     }
 
@@ -61,10 +61,7 @@ mod tests {
             (vec![Start, Test, Test], "-xxx"),
             (vec![Test, Start, Stop, Test], "x-x-x"),
         ] {
-            let mut set_ups = SetUps {
-                expected: marks.clone(),
-                ..SetUps::default()
-            };
+            let mut set_ups = SetUps { expected: marks.clone(), ..SetUps::default() };
             let mut counts = vec![set_ups.count("Scan")];
             for mark in marks {
                 set_ups.mark(mark);

@@ -1,7 +1,8 @@
 //! The server's side of skipped sleeps. The clock library skips them inside the user's command (`sleeps.rs` of
 //! `lookback-clock-preload`), and the two share a file.
 //!
-//! The first sleep after each call is skipped, if the main thread makes it and it lasts a second or more. Long ones may follow.
+//! The first sleep after each call is skipped, if the main thread makes it and it lasts a second or more. Long ones may
+//! follow.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};

@@ -1,7 +1,7 @@
 //! Maps access keys to accounts.
 //!
-//! A key of twelve digits is the number of its account. In pytest, moto's keys and roles, and clients that were created before
-//! the test, belong to the fixture's account.
+//! A key of twelve digits is the number of its account. In pytest, moto's keys and roles, and clients that were created
+//! before the test, belong to the fixture's account.
 
 use axum::http::request::Parts;
 use lookback_reference::Caller;
@@ -30,9 +30,7 @@ pub struct Accounts {
 /// Parses an account number, which has twelve digits.
 pub(super) fn account_number(text: &str) -> Result<String, &'static str> {
     let account = Caller::account_of(text);
-    (account == text)
-        .then_some(account)
-        .ok_or("give twelve digits, such as 111122223333")
+    (account == text).then_some(account).ok_or("give twelve digits, such as 111122223333")
 }
 
 impl Accounts {
@@ -44,12 +42,11 @@ impl Accounts {
 
     /// The account in which every assumed role acts, if there is one.
     pub(super) fn of_roles(&self) -> Option<&str> {
-        self.shared()
-            .filter(|_| self.single_account || !self.is_default)
+        self.shared().filter(|_| self.single_account || !self.is_default)
     }
 
-    /// Records the shared account as the request's [`Signer`], if the request's access key belongs to that account. A key that
-    /// is itself an account number does so only with `--single-account`.
+    /// Records the shared account as the request's [`Signer`], if the request's access key belongs to that account. A
+    /// key that is itself an account number does so only with `--single-account`.
     pub(super) fn assign(&self, parts: &mut Parts) {
         if let Some(account) = self.shared()
             && let Some(key) = access_key(parts)

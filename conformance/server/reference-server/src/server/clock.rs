@@ -51,20 +51,10 @@ impl Clock {
         Self::with_system_time(kind, start_us, machine_us)
     }
 
-    pub(super) fn with_system_time(
-        kind: ClockKind,
-        start_us: Option<i64>,
-        machine_us: fn() -> i64,
-    ) -> Self {
+    pub(super) fn with_system_time(kind: ClockKind, start_us: Option<i64>, machine_us: fn() -> i64) -> Self {
         let machine_now_us = machine_us();
         let latest_us = start_us.unwrap_or(machine_now_us).clamp(0, END_US);
-        Self {
-            kind,
-            latest_us,
-            offset_us: latest_us - machine_now_us,
-            last_call_us: latest_us - 1,
-            machine_us,
-        }
+        Self { kind, latest_us, offset_us: latest_us - machine_now_us, last_call_us: latest_us - 1, machine_us }
     }
 
     /// The clock's mode.
@@ -84,9 +74,7 @@ impl Clock {
     /// Advances the clock by `by_us` microseconds and returns the new time.
     pub fn advance(&mut self, by_us: u64) -> Result<i64, ClockError> {
         let now_us = self.now_us();
-        let to_us = i64::try_from(by_us)
-            .ok()
-            .and_then(|by_us| now_us.checked_add(by_us));
+        let to_us = i64::try_from(by_us).ok().and_then(|by_us| now_us.checked_add(by_us));
         self.move_to(now_us, to_us.ok_or(ClockError::End)?)
     }
 
@@ -101,8 +89,8 @@ impl Clock {
         self.last_call_us = self.last_call_us.max(now_us);
     }
 
-    /// Returns a whole second that is after all earlier calls and before all later ones. Some SDKs send timestamps without
-    /// fractions of a second.
+    /// Returns a whole second that is after all earlier calls and before all later ones. Some SDKs send timestamps
+    /// without fractions of a second.
     pub(super) fn separating_second(&mut self) -> Result<i64, ClockError> {
         let now_us = self.now_us();
         self.separating_instant(now_us, now_us, SECOND_US)
@@ -111,23 +99,15 @@ impl Clock {
     /// Like [`Self::separating_second`], with a whole millisecond, the resolution of restores.
     pub(super) fn separating_millisecond(&mut self) -> Result<i64, ClockError> {
         let now_us = self.now_us();
-        // This method leaves the clock a millisecond past its result. Starting a millisecond back makes a repetition return the
-        // same result without moving the clock again.
+        // This method leaves the clock a millisecond past its result. Starting a millisecond back makes a repetition
+        // return the same result without moving the clock again.
         self.separating_instant(now_us, now_us - MILLISECOND_US, MILLISECOND_US)
     }
 
-    /// Returns `wanted_us` rounded down to a multiple of `unit_us`, or the first multiple after the last call if that is later.
-    /// Moves the clock to at least a millisecond past the result.
-    fn separating_instant(
-        &mut self,
-        now_us: i64,
-        wanted_us: i64,
-        unit_us: i64,
-    ) -> Result<i64, ClockError> {
-        let instant_us = wanted_us
-            .max(self.last_call_us + unit_us)
-            .div_euclid(unit_us)
-            * unit_us;
+    /// Returns `wanted_us` rounded down to a multiple of `unit_us`, or the first multiple after the last call if that
+    /// is later. Moves the clock to at least a millisecond past the result.
+    fn separating_instant(&mut self, now_us: i64, wanted_us: i64, unit_us: i64) -> Result<i64, ClockError> {
+        let instant_us = wanted_us.max(self.last_call_us + unit_us).div_euclid(unit_us) * unit_us;
         self.move_to(now_us, now_us.max(instant_us + MILLISECOND_US))?;
         Ok(instant_us)
     }
@@ -135,9 +115,7 @@ impl Clock {
     /// Takes `now_us` as an argument, because a second reading of a real clock could already be past `to_us`.
     fn move_to(&mut self, now_us: i64, to_us: i64) -> Result<i64, ClockError> {
         if to_us < now_us {
-            return Err(ClockError::Backwards {
-                now_s: seconds_text(now_us),
-            });
+            return Err(ClockError::Backwards { now_s: seconds_text(now_us) });
         }
         if to_us > END_US {
             return Err(ClockError::End);
@@ -150,22 +128,14 @@ impl Clock {
 
 /// Epoch seconds with up to six decimals, exactly.
 pub(crate) fn seconds_text(us: i64) -> String {
-    let text = format!(
-        "{}.{:06}",
-        us.div_euclid(1_000_000),
-        us.rem_euclid(1_000_000)
-    );
+    let text = format!("{}.{:06}", us.div_euclid(1_000_000), us.rem_euclid(1_000_000));
     text.trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
 /// The system time, in microseconds since the Unix epoch.
 pub(crate) fn machine_us() -> i64 {
     // A system time before 1970 is treated as 0.
-    SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .ok()
-        .and_then(|time| i64::try_from(time.as_micros()).ok())
-        .unwrap_or(0)
+    SystemTime::now().duration_since(UNIX_EPOCH).ok().and_then(|time| i64::try_from(time.as_micros()).ok()).unwrap_or(0)
 }
 
 #[cfg(test)]
@@ -242,12 +212,7 @@ mod tests {
     #[test]
     fn a_clock_cannot_be_moved_backwards_or_past_its_maximum() {
         let mut clock = clock(ClockKind::Manual, 2_500_000);
-        assert_eq!(
-            clock.set(2_499_999),
-            Err(ClockError::Backwards {
-                now_s: "2.5".into()
-            })
-        );
+        assert_eq!(clock.set(2_499_999), Err(ClockError::Backwards { now_s: "2.5".into() }));
         assert_eq!(clock.set(2_500_000), Ok(2_500_000));
         assert_eq!(clock.set(END_US + 1), Err(ClockError::End));
         assert_eq!(clock.advance(u64::MAX), Err(ClockError::End));
@@ -258,15 +223,12 @@ mod tests {
     #[test]
     fn a_separating_instant_lies_strictly_between_calls_and_is_idempotent() {
         type SeparatingInstant = fn(&mut Clock) -> Result<i64, ClockError>;
-        let variants: [(SeparatingInstant, i64); 2] = [
-            (Clock::separating_second, SECOND_US),
-            (Clock::separating_millisecond, MILLISECOND_US),
-        ];
+        let variants: [(SeparatingInstant, i64); 2] =
+            [(Clock::separating_second, SECOND_US), (Clock::separating_millisecond, MILLISECOND_US)];
         let durations_us = [0, 1, 499, 500, 1_000, 999_999, 1_000_000, 3_600_000_000];
         for (separating_instant, unit_us) in variants {
-            for (call_us, idle_us) in durations_us
-                .into_iter()
-                .flat_map(|call_us| durations_us.map(|idle_us| (call_us, idle_us)))
+            for (call_us, idle_us) in
+                durations_us.into_iter().flat_map(|call_us| durations_us.map(|idle_us| (call_us, idle_us)))
             {
                 let mut clock = clock(ClockKind::Auto, 0);
                 clock.record_call(call_us);
@@ -274,10 +236,7 @@ mod tests {
                 let instant_us = separating_instant(&mut clock).unwrap();
                 assert!(call_us < instant_us && instant_us + MILLISECOND_US <= clock.now_us());
                 assert!((instant_us - call_us - idle_us).abs() <= unit_us + MILLISECOND_US);
-                assert_eq!(
-                    (instant_us % unit_us, separating_instant(&mut clock)),
-                    (0, Ok(instant_us))
-                );
+                assert_eq!((instant_us % unit_us, separating_instant(&mut clock)), (0, Ok(instant_us)));
             }
         }
     }

@@ -1,4 +1,5 @@
-//! Decompresses request bodies. Like DynamoDB, the server accepts gzip and deflate (AWS record 10.16 in `corpus/records`).
+//! Decompresses request bodies. Like DynamoDB, the server accepts gzip and deflate (AWS record 10.16 in
+//! `corpus/records`).
 
 use std::io::Read;
 
@@ -10,7 +11,8 @@ use flate2::read::{MultiGzDecoder, ZlibDecoder};
 pub enum DecompressError {
     /// The Content-Encoding is unknown or does not match the body. DynamoDB returns HTTP 500.
     InvalidEncoding,
-    /// The decompressed body exceeds the size limit. DynamoDB was seen to accept more, but this server bounds its memory.
+    /// The decompressed body exceeds the size limit. DynamoDB was seen to accept more, but this server bounds its
+    /// memory.
     TooLarge,
 }
 
@@ -18,13 +20,8 @@ pub enum DecompressError {
 ///
 /// # Errors
 /// The encoding is unknown, the data is corrupt, or the result exceeds `bytes_max`.
-pub fn decompress(
-    encoding: Option<&str>,
-    body: Bytes,
-    bytes_max: usize,
-) -> Result<Bytes, DecompressError> {
-    let Some(encoding) = encoding.filter(|encoding| !encoding.eq_ignore_ascii_case("identity"))
-    else {
+pub fn decompress(encoding: Option<&str>, body: Bytes, bytes_max: usize) -> Result<Bytes, DecompressError> {
+    let Some(encoding) = encoding.filter(|encoding| !encoding.eq_ignore_ascii_case("identity")) else {
         return Ok(body);
     };
     let decoder: Box<dyn Read> = match encoding.to_ascii_lowercase().as_str() {
@@ -34,10 +31,7 @@ pub fn decompress(
     };
     let mut decompressed = Vec::new();
     let read_limit = bytes_max as u64 + 1;
-    decoder
-        .take(read_limit)
-        .read_to_end(&mut decompressed)
-        .map_err(|_| DecompressError::InvalidEncoding)?;
+    decoder.take(read_limit).read_to_end(&mut decompressed).map_err(|_| DecompressError::InvalidEncoding)?;
     if decompressed.len() > bytes_max {
         return Err(DecompressError::TooLarge);
     }
@@ -69,11 +63,7 @@ mod tests {
         encoder.write_all(b"{}").unwrap();
         let body = encoder.finish().unwrap();
         for end in 0..body.len() {
-            assert_eq!(
-                read("deflate", body[..end].to_vec()),
-                Err(DecompressError::InvalidEncoding),
-                "{end}"
-            );
+            assert_eq!(read("deflate", body[..end].to_vec()), Err(DecompressError::InvalidEncoding), "{end}");
         }
         assert_eq!(read("deflate", body).unwrap(), "{}");
     }
@@ -86,19 +76,13 @@ mod tests {
 
     #[test]
     fn gzip_may_have_several_members() {
-        assert_eq!(
-            read("gzip", [gzip(b"{"), gzip(b"}")].concat()).unwrap(),
-            "{}"
-        );
+        assert_eq!(read("gzip", [gzip(b"{"), gzip(b"}")].concat()).unwrap(), "{}");
     }
 
     #[test]
     fn an_uncompressed_body_is_unchanged() {
         assert_eq!(read("identity", b"{}".to_vec()).unwrap(), "{}");
-        assert_eq!(
-            decompress(None, Bytes::from_static(b"{}"), 100).unwrap(),
-            "{}"
-        );
+        assert_eq!(decompress(None, Bytes::from_static(b"{}"), 100).unwrap(), "{}");
     }
 
     #[test]
@@ -120,9 +104,6 @@ mod tests {
     #[test]
     fn the_size_limit_applies_after_decompression() {
         assert_eq!(read("gzip", gzip(&[b' '; 100])).unwrap().len(), 100);
-        assert_eq!(
-            read("gzip", gzip(&[b' '; 101])),
-            Err(DecompressError::TooLarge)
-        );
+        assert_eq!(read("gzip", gzip(&[b' '; 101])), Err(DecompressError::TooLarge));
     }
 }

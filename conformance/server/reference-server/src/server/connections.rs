@@ -74,9 +74,7 @@ async fn serve_connection(stream: TcpStream, state: Arc<State>, watcher: Watcher
         async move { respond(&state, request.map(Body::new)).await }
     });
     // Copying a small response into one buffer costs less than a vectored write.
-    let connection = http1::Builder::new()
-        .writev(false)
-        .serve_connection(TokioIo::new(stream), service);
+    let connection = http1::Builder::new().writev(false).serve_connection(TokioIo::new(stream), service);
     // Client disconnects are not server errors.
     let _ = watcher.watch(connection).await;
 }
@@ -90,13 +88,11 @@ struct SpareDescriptor {
 
 impl SpareDescriptor {
     fn new() -> Self {
-        Self {
-            socket: UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).ok(),
-            warned_at: None,
-        }
+        Self { socket: UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).ok(), warned_at: None }
     }
 
-    /// Handles a failed `accept`: unless only one connection failed, uses the spare descriptor to accept and close the next one.
+    /// Handles a failed `accept`: unless only one connection failed, uses the spare descriptor to accept and close the
+    /// next one.
     async fn reject_next(&mut self, listener: &TcpListener, error: &std::io::Error) {
         use std::io::ErrorKind::{ConnectionAborted, ConnectionRefused, ConnectionReset};
         let connection_errors = [ConnectionAborted, ConnectionRefused, ConnectionReset];
@@ -104,10 +100,7 @@ impl SpareDescriptor {
             // Only this connection failed; descriptors are not exhausted.
             return;
         }
-        if self
-            .warned_at
-            .is_none_or(|warned_at| warned_at.elapsed() > WARNING_INTERVAL)
-        {
+        if self.warned_at.is_none_or(|warned_at| warned_at.elapsed() > WARNING_INTERVAL) {
             self.warned_at = Some(Instant::now());
             tracing::warn!(%error, "a client was turned away; where too many files are open, close connections or raise `ulimit -n`");
         }

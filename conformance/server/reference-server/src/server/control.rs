@@ -11,8 +11,8 @@
 //!
 //! Requests carry no signature. Numbers may have fractions down to a microsecond; finer ones are rounded.
 //!
-//! `Date` headers follow the clock. Once it has moved, responses also have `Age: 0`, because the AWS SDK for JavaScript would
-//! otherwise adjust its own clock and repeat every rejected call.
+//! `Date` headers follow the clock. Once it has moved, responses also have `Age: 0`, because the AWS SDK for JavaScript
+//! would otherwise adjust its own clock and repeat every rejected call.
 
 use serde_json::{Map, Value};
 
@@ -27,8 +27,7 @@ pub const PATH: &str = "/_lookback/clock";
 /// The largest body that is read, in bytes.
 pub const BODY_BYTES_MAX: usize = 4096;
 
-const USAGE: &str =
-    "send {\"advance_s\": <seconds, 0 or more>} or {\"set\": <epoch seconds, not backwards>}";
+const USAGE: &str = "send {\"advance_s\": <seconds, 0 or more>} or {\"set\": <epoch seconds, not backwards>}";
 
 /// A requested clock change.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -55,9 +54,7 @@ pub fn apply(clock: &mut Clock, body: &[u8]) -> Result<String, String> {
         Move::SeparatingSecond => clock.separating_second(),
         Move::SeparatingMillisecond => clock.separating_millisecond(),
     };
-    moved
-        .map(time_body)
-        .map_err(|error| format!("{error}: {USAGE}"))
+    moved.map(time_body).map_err(|error| format!("{error}: {USAGE}"))
 }
 
 /// The time to which a valid request moves the clock, if it names one.
@@ -79,17 +76,12 @@ fn time_body(now_us: i64) -> String {
 }
 
 fn parse(body: &[u8]) -> Result<Move, String> {
-    let value: Value = serde_json::from_slice(body)
-        .map_err(|error| format!("the body is not JSON ({error}): {USAGE}"))?;
-    let object = value
-        .as_object()
-        .ok_or_else(|| format!("the body is not a JSON object: {USAGE}"))?;
+    let value: Value =
+        serde_json::from_slice(body).map_err(|error| format!("the body is not JSON ({error}): {USAGE}"))?;
+    let object = value.as_object().ok_or_else(|| format!("the body is not a JSON object: {USAGE}"))?;
     let mut members = object.iter();
     let (Some((name, value)), None) = (members.next(), members.next()) else {
-        return Err(format!(
-            "the body has {} fields instead of one: {USAGE}",
-            object.len()
-        ));
+        return Err(format!("the body has {} fields instead of one: {USAGE}", object.len()));
     };
     match name.as_str() {
         "advance_s" => Ok(Move::AdvanceUs(micros(name, value)?)),
@@ -109,9 +101,7 @@ fn parse(body: &[u8]) -> Result<Move, String> {
 fn micros(name: &str, value: &Value) -> Result<u64, String> {
     let invalid = |problem: &str| Err(format!("\"{name}\" {problem}: {USAGE}"));
     if let Some(whole) = value.as_u64() {
-        return whole
-            .checked_mul(1_000_000)
-            .map_or_else(|| invalid("is too large"), Ok);
+        return whole.checked_mul(1_000_000).map_or_else(|| invalid("is too large"), Ok);
     }
     let Some(seconds) = value.as_f64() else {
         return invalid("is not a number");
@@ -152,11 +142,7 @@ mod tests {
             (r#"{"set": 1767096000}"#, "1767096000"),
             (r#"{"set": 1767096000.123456}"#, "1767096000.123456"),
         ] {
-            assert_eq!(
-                apply(&mut clock(), body.as_bytes()),
-                Ok(format!("{{\"now\": {now}}}")),
-                "{body}"
-            );
+            assert_eq!(apply(&mut clock(), body.as_bytes()), Ok(format!("{{\"now\": {now}}}")), "{body}");
         }
     }
 
@@ -184,22 +170,14 @@ mod tests {
             r#"{"set": 18446744073709}"#,
         ];
         let mut clock = clock();
-        let answers: Vec<_> = bodies
-            .iter()
-            .map(|body| (body, apply(&mut clock, body.as_bytes()).unwrap_err()))
-            .collect();
+        let answers: Vec<_> =
+            bodies.iter().map(|body| (body, apply(&mut clock, body.as_bytes()).unwrap_err())).collect();
         for (body, answer) in &answers {
             assert!(answer.ends_with(USAGE), "{body}: {answer}");
         }
-        assert_eq!(
-            show(&mut clock),
-            r#"{"now": 1763640000.25}"#,
-            "a rejected request leaves the clock unchanged"
-        );
-        let texts: Vec<_> = answers
-            .iter()
-            .map(|(body, text)| format!("{body:<42} {}", text.trim_end_matches(USAGE)))
-            .collect();
+        assert_eq!(show(&mut clock), r#"{"now": 1763640000.25}"#, "a rejected request leaves the clock unchanged");
+        let texts: Vec<_> =
+            answers.iter().map(|(body, text)| format!("{body:<42} {}", text.trim_end_matches(USAGE))).collect();
         insta::assert_snapshot!(texts.join("\n"));
     }
 
@@ -207,9 +185,6 @@ mod tests {
     fn error_bodies_escape_quoted_input() {
         let error = apply(&mut clock(), br#"{"a\"b": 1}"#).unwrap_err();
         let body: Value = serde_json::from_str(&error_body(&error)).unwrap();
-        assert_eq!(
-            body.get("error").and_then(Value::as_str),
-            Some(error.as_str())
-        );
+        assert_eq!(body.get("error").and_then(Value::as_str), Some(error.as_str()));
     }
 }

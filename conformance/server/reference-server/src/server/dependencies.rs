@@ -1,8 +1,8 @@
 //! Decides which unfinished work a request could observe, and must therefore wait for.
 //!
-//! A request can reach a table's items only by naming the table, directly or in an ARN. So every string in the body is treated
-//! as a possible table name. A false match only costs a wait, whereas a per-operation list of the request members that name
-//! tables could be incomplete and expose a half-restored table.
+//! A request can reach a table's items only by naming the table, directly or in an ARN. So every string in the body is
+//! treated as a possible table name. A false match only costs a wait, whereas a per-operation list of the request
+//! members that name tables could be incomplete and expose a half-restored table.
 
 use std::sync::OnceLock;
 
@@ -19,12 +19,7 @@ pub(super) struct Dependencies<'a> {
 
 impl<'a> Dependencies<'a> {
     pub fn new(caller: &'a Caller, operation: &'a str, body: &'a [u8]) -> Self {
-        Self {
-            caller,
-            operation,
-            body,
-            unescaped_body: OnceLock::new(),
-        }
+        Self { caller, operation, body, unescaped_body: OnceLock::new() }
     }
 
     /// Whether the response could depend on the progress of this export or import.
@@ -41,8 +36,8 @@ impl<'a> Dependencies<'a> {
             }
     }
 
-    /// Copies one batch of items into a restored table or a new index that the request needs. Returns false once all are
-    /// complete.
+    /// Copies one batch of items into a restored table or a new index that the request needs. Returns false once all
+    /// are complete.
     pub fn prepare_tables(&self, service: &mut Service, now_us: i64) -> bool {
         if !service.has_due_restores(now_us) && !self.reads_index() {
             return false;
@@ -51,7 +46,8 @@ impl<'a> Dependencies<'a> {
         service.prepare_tables(now_us, &self.caller.account, &names)
     }
 
-    /// Whether the request appears to read an index. A false negative is harmless: the model then builds the index in one step.
+    /// Whether the request appears to read an index. A false negative is harmless: the model then builds the index in
+    /// one step.
     fn reads_index(&self) -> bool {
         matches!(self.operation, "Query" | "Scan")
             && std::str::from_utf8(self.body).is_ok_and(|body| body.contains("\"IndexName\""))
@@ -59,9 +55,7 @@ impl<'a> Dependencies<'a> {
 
     /// A superset of the table names in the body.
     fn possible_names(&self) -> impl Iterator<Item = &str> {
-        let text = self
-            .unescaped_body
-            .get_or_init(|| unescape_ascii(&String::from_utf8_lossy(self.body)));
+        let text = self.unescaped_body.get_or_init(|| unescape_ascii(&String::from_utf8_lossy(self.body)));
         text.split(['"', '/', '\\'])
     }
 }

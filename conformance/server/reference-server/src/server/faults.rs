@@ -10,8 +10,8 @@
 //!
 //! Requests carry no signature. Each kind is a variant of [`lookback_faults::Fault`].
 //!
-//! If several faults select a call, the first one applies. Under `--replay`, the member `unreached` lists the saved faults that
-//! no call has met.
+//! If several faults select a call, the first one applies. Under `--replay`, the member `unreached` lists the saved
+//! faults that no call has met.
 
 use std::time::Duration;
 
@@ -89,10 +89,10 @@ pub(crate) fn show_with_replay(plan: &Plan, unreached: Option<Vec<String>>) -> S
     .to_string()
 }
 
-/// Responds to `POST`: adds all faults and lists the remaining ones like [`show`], or adds none and returns an error message.
+/// Responds to `POST`: adds all faults and lists the remaining ones like [`show`], or adds none and returns an error
+/// message.
 pub fn add(plan: &mut Plan, body: &[u8]) -> Result<String, String> {
-    let entries: Vec<Entry> =
-        serde_json::from_slice(body).map_err(|error| format!("{error}: {USAGE}"))?;
+    let entries: Vec<Entry> = serde_json::from_slice(body).map_err(|error| format!("{error}: {USAGE}"))?;
     let rules: Result<Vec<Rule>, String> = entries.into_iter().map(rule).collect();
     for rule in rules.map_err(|error| format!("{error}: {USAGE}"))? {
         plan.add(rule);
@@ -121,10 +121,7 @@ pub(crate) fn rule(entry: Entry) -> Result<Rule, String> {
     let when = match (entry.nth, entry.rate, entry.seed) {
         (Some(nth @ 1..), None, None) => When::Nth(nth),
         (Some(_), None, None) => return Err("\"nth\" counts from 1".to_owned()),
-        (None, Some(rate), seed) if (0.0..=1.0).contains(&rate) => When::Rate {
-            rate,
-            seed: seed.unwrap_or(0),
-        },
+        (None, Some(rate), seed) if (0.0..=1.0).contains(&rate) => When::Rate { rate, seed: seed.unwrap_or(0) },
         (None, Some(_), _) => return Err("\"rate\" is from 0 to 1".to_owned()),
         _ => return Err("give either \"nth\" or \"rate\"".to_owned()),
     };
@@ -140,11 +137,7 @@ pub(crate) fn rule(entry: Entry) -> Result<Rule, String> {
     if entry.operation.as_deref().is_some_and(is_scheduled_job) && fault != Fault::FailJob {
         return Err("the job of a plan can only get \"fail_job\"".to_owned());
     }
-    Ok(Rule {
-        operation: entry.operation,
-        when,
-        fault,
-    })
+    Ok(Rule { operation: entry.operation, when, fault })
 }
 
 /// Converts a rule to its JSON form. Returns `None` for a fault that has no JSON form.
@@ -157,15 +150,7 @@ pub(crate) fn entry(rule: Rule) -> Option<Entry> {
         Fault::Slow(delay) => (DELAY, u64::try_from(delay.as_millis()).ok()),
         fault => (KINDS.iter().find(|(_, listed)| *listed == fault)?.0, None),
     };
-    Some(Entry {
-        test: None,
-        operation: rule.operation,
-        nth,
-        rate,
-        seed,
-        kind: kind.to_owned(),
-        delay_ms,
-    })
+    Some(Entry { test: None, operation: rule.operation, nth, rate, seed, kind: kind.to_owned(), delay_ms })
 }
 
 #[cfg(test)]
@@ -179,10 +164,7 @@ mod tests {
         let request = r#"[{"operation":"PutItem","nth":2,"kind":"lose_answer"},{"rate":0.5,"seed":7,"kind":"delay","delay_ms":30}]"#;
         let shown = add(&mut plan, request.as_bytes()).unwrap();
         let value = |text: &str| serde_json::from_str::<serde_json::Value>(text).unwrap();
-        assert_eq!(
-            value(&shown),
-            serde_json::json!({ "faults": value(request) })
-        );
+        assert_eq!(value(&shown), serde_json::json!({ "faults": value(request) }));
         assert_eq!(show(&plan), shown);
     }
 
@@ -196,22 +178,13 @@ mod tests {
             (r#"{"nth":1,"rate":1,"kind":"throttle"}"#, "either"),
             (r#"{"rate":1.5,"kind":"throttle"}"#, "from 0 to 1"),
             (r#"{"nth":1,"kind":"delay"}"#, "delay_ms"),
-            (
-                r#"{"nth":1,"kind":"throttle","delay_ms":1}"#,
-                "only a delay",
-            ),
-            (
-                r#"{"nth":1,"kind":"throttle","operation":"PutItm"}"#,
-                "PutItm",
-            ),
+            (r#"{"nth":1,"kind":"throttle","delay_ms":1}"#, "only a delay"),
+            (r#"{"nth":1,"kind":"throttle","operation":"PutItm"}"#, "PutItm"),
             (r#"{"nth":1,"kind":"throttle","times":3}"#, "times"),
         ] {
             let mut plan = Plan::default();
             let error = add(&mut plan, format!("[{good},{entry}]").as_bytes()).unwrap_err();
-            assert!(
-                error.contains(expected) && error.ends_with(USAGE),
-                "{entry}: {error}"
-            );
+            assert!(error.contains(expected) && error.ends_with(USAGE), "{entry}: {error}");
             assert!(plan.is_empty(), "{entry}");
         }
         assert!(add(&mut Plan::default(), good.as_bytes()).is_err());

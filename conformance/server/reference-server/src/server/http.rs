@@ -72,9 +72,7 @@ impl State {
         if let Some(service) = backend.files() {
             service.set_job_faults(faults.clone());
         }
-        let started_ns = SystemTime::now()
-            .duration_since(UNIX_EPOCH)
-            .map_or(0, |time| time.as_nanos() as u64);
+        let started_ns = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |time| time.as_nanos() as u64);
         Self {
             request_id_seed: started_ns ^ u64::from(std::process::id()).rotate_left(32),
             request_count: AtomicU64::new(0),
@@ -89,19 +87,11 @@ impl State {
         }
     }
 
-    pub(super) fn with_session(
-        self,
-        session: Option<Arc<Session>>,
-        patience: Option<Arc<Patience>>,
-    ) -> Self {
+    pub(super) fn with_session(self, session: Option<Arc<Session>>, patience: Option<Arc<Patience>>) -> Self {
         if let Some(session) = &session {
             self.faults.session.get_or_init(|| Arc::clone(session));
         }
-        Self {
-            session,
-            patience,
-            ..self
-        }
+        Self { session, patience, ..self }
     }
 }
 
@@ -112,13 +102,9 @@ pub fn router(state: Arc<State>) -> Router {
         let state = Arc::clone(&state);
         async move {
             let failing_response = |lost: ConnectionDropped| {
-                Response::new(Body::from_stream(futures::stream::iter([Err::<Bytes, _>(
-                    lost,
-                )])))
+                Response::new(Body::from_stream(futures::stream::iter([Err::<Bytes, _>(lost)])))
             };
-            respond(&state, request)
-                .await
-                .unwrap_or_else(failing_response)
+            respond(&state, request).await.unwrap_or_else(failing_response)
         }
     })
 }
@@ -127,10 +113,7 @@ pub fn router(state: Arc<State>) -> Router {
 ///
 /// # Errors
 /// An injected fault requires closing the connection.
-pub(super) async fn respond(
-    state: &State,
-    request: Request,
-) -> Result<Response, ConnectionDropped> {
+pub(super) async fn respond(state: &State, request: Request) -> Result<Response, ConnectionDropped> {
     if request.uri().path() == health::PATH && request.method() == Method::GET {
         return Ok(health::answer());
     }
@@ -146,11 +129,7 @@ pub(super) async fn respond(
 async fn route(state: &State, request: Request) -> Result<Response, ConnectionDropped> {
     if let Err(text) = origin::check(request.headers()) {
         let body = control::error_body(text);
-        return Ok(state.to_response(json_reply(
-            StatusCode::FORBIDDEN,
-            body,
-            state.now_us().await,
-        )));
+        return Ok(state.to_response(json_reply(StatusCode::FORBIDDEN, body, state.now_us().await)));
     }
     let (mut parts, body) = request.into_parts();
     state.accounts.assign(&mut parts);
@@ -162,12 +141,7 @@ async fn route(state: &State, request: Request) -> Result<Response, ConnectionDr
         }
         state.scheduler.store.set_time(state.now_us().await);
         // Boxed, so that the future of every DynamoDB request does not have to be as large as this one.
-        return Box::pin(s3_faults::answer(
-            s3,
-            Request::from_parts(parts, body),
-            fault,
-        ))
-        .await;
+        return Box::pin(s3_faults::answer(s3, Request::from_parts(parts, body), fault)).await;
     }
     if let Some(caller) = tagging::caller(&parts) {
         return Ok(state.to_response(Box::pin(state.tagging_reply(&caller, body)).await));
@@ -181,9 +155,7 @@ async fn route(state: &State, request: Request) -> Result<Response, ConnectionDr
         };
     }
     let reply = handle(state, &parts, body).await;
-    if (state.session.is_some() || reply.fault.is_some())
-        && !parts.uri.path().starts_with(control::PREFIX)
-    {
+    if (state.session.is_some() || reply.fault.is_some()) && !parts.uri.path().starts_with(control::PREFIX) {
         let target = parts.headers.get(operation::TARGET_HEADER);
         let name = operation::name(target.and_then(|it| it.to_str().ok()));
         state.deliver(name, &reply).await?;
@@ -193,9 +165,7 @@ async fn route(state: &State, request: Request) -> Result<Response, ConnectionDr
 
 async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
     if let Err(text) = check_head(parts) {
-        return state
-            .error_reply(StatusCode::BAD_REQUEST, &ServiceError::validation(text))
-            .await;
+        return state.error_reply(StatusCode::BAD_REQUEST, &ServiceError::validation(text)).await;
     }
     if parts.uri.path().starts_with(faults::PATH) {
         state.settle_jobs().await;
@@ -206,16 +176,12 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
         (_, "/") => state.page_not_found_reply().await,
         (&Method::GET, control::PATH) => {
             state.before_clock_request(&[]).await;
-            state
-                .clock_reply(|model| Ok(control::show(&mut model.clock)))
-                .await
+            state.clock_reply(|model| Ok(control::show(&mut model.clock))).await
         }
         (&Method::POST, control::PATH) => match read(body, control::BODY_BYTES_MAX).await {
             Ok(body) => {
                 state.before_clock_request(&body).await;
-                let reply = state
-                    .clock_reply(|model| state.move_clock(model, &body))
-                    .await;
+                let reply = state.clock_reply(|model| state.move_clock(model, &body)).await;
                 // A client that moves the clock expects the files of all exports that became due.
                 state.scheduler.wait_for_all_transfers().await;
                 reply
@@ -224,13 +190,8 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
         },
         (_, control::PATH) => state.wrong_method_reply("GET, POST").await,
         (&Method::GET, faults::PATH) => {
-            let unreached = state
-                .session
-                .as_ref()
-                .map(|session| session.unreached_faults());
-            state
-                .faults_reply(|plan| Ok(faults::show_with_replay(plan, unreached)))
-                .await
+            let unreached = state.session.as_ref().map(|session| session.unreached_faults());
+            state.faults_reply(|plan| Ok(faults::show_with_replay(plan, unreached))).await
         }
         (&Method::POST, faults::PATH) => match read(body, faults::BODY_BYTES_MAX).await {
             Ok(body) => state.faults_reply(|plan| faults::add(plan, &body)).await,
@@ -244,9 +205,7 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
             state.faults_reply(clear).await
         }
         (_, faults::PATH) => state.wrong_method_reply("GET, POST, DELETE").await,
-        (&Method::GET, scopes::PATH) => {
-            control_reply(Ok(state.scopes.show()), state.now_us().await)
-        }
+        (&Method::GET, scopes::PATH) => control_reply(Ok(state.scopes.show()), state.now_us().await),
         (_, health::PATH | scopes::PATH) => state.wrong_method_reply("GET").await,
         (method, path) => {
             if let Some(reply) = Box::pin(rehearsal::handle(state, method, path, body)).await {
@@ -254,10 +213,7 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
             }
             let text = format!("no such path {path:?}: operations are sent as POST to \"/\"");
             state
-                .error_reply(
-                    StatusCode::NOT_FOUND,
-                    &ServiceError::new(ErrorCode::UnknownOperationException, text),
-                )
+                .error_reply(StatusCode::NOT_FOUND, &ServiceError::new(ErrorCode::UnknownOperationException, text))
                 .await
         }
     }
@@ -266,19 +222,12 @@ async fn handle(state: &State, parts: &Parts, body: Body) -> Reply {
 /// Request line and header block are at most 16 KB each (WIRE-015).
 fn check_head(parts: &Parts) -> Result<(), &'static str> {
     // Only the path and query are counted, not the method and the HTTP version.
-    let request_line_bytes = parts
-        .uri
-        .path_and_query()
-        .map_or(0, |target| target.as_str().len());
+    let request_line_bytes = parts.uri.path_and_query().map_or(0, |target| target.as_str().len());
     if request_line_bytes > HEAD_BYTES_MAX {
         return Err("The request line is longer than 16384 bytes");
     }
     // Each header is sent as "name: value\r\n".
-    let header_bytes: usize = parts
-        .headers
-        .iter()
-        .map(|(name, value)| name.as_str().len() + value.len() + 4)
-        .sum();
+    let header_bytes: usize = parts.headers.iter().map(|(name, value)| name.as_str().len() + value.len() + 4).sum();
     if header_bytes > HEAD_BYTES_MAX {
         return Err("The headers are longer than 16384 bytes");
     }
@@ -320,19 +269,13 @@ impl State {
     }
 
     /// Runs a handler of the clock route. Its error message becomes HTTP 400.
-    async fn clock_reply(
-        &self,
-        handler: impl FnOnce(&mut Model) -> Result<String, String>,
-    ) -> Reply {
+    async fn clock_reply(&self, handler: impl FnOnce(&mut Model) -> Result<String, String>) -> Reply {
         let mut model = self.scheduler.lock().await;
         control_reply(handler(&mut model), model.clock.now_us())
     }
 
     /// Runs a handler of the fault injection route. Its error message becomes HTTP 400.
-    async fn faults_reply(
-        &self,
-        handler: impl FnOnce(&mut Plan) -> Result<String, String>,
-    ) -> Reply {
+    async fn faults_reply(&self, handler: impl FnOnce(&mut Plan) -> Result<String, String>) -> Reply {
         let result = handler(&mut self.faults.plan());
         control_reply(result, self.now_us().await)
     }
@@ -350,14 +293,12 @@ impl State {
         let operation = s3_faults::operation(parts)?;
         let fault = self.faults.plan().next_named_fault(operation);
         let uri = parts.uri.to_string();
-        self.before_call(operation, uri.as_bytes(), fault, None)
-            .await
-            .0
+        self.before_call(operation, uri.as_bytes(), fault, None).await.0
     }
 
-    /// Returns the fault to inject, which is the scenario's or else the `planned` one, and how far the call may move the
-    /// automatic clock. `content` (the body, or the URI of an S3 call) identifies repetitions of a request, and `signed` is its
-    /// X-Amz-Date.
+    /// Returns the fault to inject, which is the scenario's or else the `planned` one, and how far the call may move
+    /// the automatic clock. `content` (the body, or the URI of an S3 call) identifies repetitions of a request, and
+    /// `signed` is its X-Amz-Date.
     async fn before_call(
         &self,
         operation: &str,
@@ -375,9 +316,10 @@ impl State {
             session.record(operation, content)
         });
         let fault = drawn.or(planned);
-        let jump_us_max = self.patience.as_ref().map_or(JUMP_US_MAX, |patience| {
-            patience.jump_us_max(&mut model, operation, content, fault.is_some())
-        });
+        let jump_us_max = self
+            .patience
+            .as_ref()
+            .map_or(JUMP_US_MAX, |patience| patience.jump_us_max(&mut model, operation, content, fault.is_some()));
         if let Some(session) = session {
             if is_poll {
                 skip_to_awaited_event(&mut model, operation, jump_us_max);
@@ -397,11 +339,7 @@ impl State {
     fn move_clock(&self, model: &mut Model, body: &[u8]) -> Result<String, String> {
         let clock = &mut model.clock;
         let before_us = clock.now_us();
-        if let Some((service, to_us)) = model
-            .backend
-            .files()
-            .zip(control::destination_us(before_us, body))
-        {
+        if let Some((service, to_us)) = model.backend.files().zip(control::destination_us(before_us, body)) {
             service.check_step(before_us, to_us)?;
         }
         let moved = control::apply(clock, body);
@@ -426,14 +364,10 @@ impl State {
         let resources = tables.into_iter().chain(buckets).flatten().collect();
         let (status, body) = match tagging::get_resources(&body, &resources) {
             Ok(body) => (StatusCode::OK, body),
-            Err(text) => (
-                StatusCode::BAD_REQUEST,
-                serde_json::json!({"__type": "InvalidParameterException", "Message": text}),
-            ),
+            Err(text) => {
+                (StatusCode::BAD_REQUEST, serde_json::json!({"__type": "InvalidParameterException", "Message": text}))
+            }
         };
-        Reply {
-            content_type: tagging::CONTENT_TYPE,
-            ..json_reply(status, body.to_string(), now_us)
-        }
+        Reply { content_type: tagging::CONTENT_TYPE, ..json_reply(status, body.to_string(), now_us) }
     }
 }

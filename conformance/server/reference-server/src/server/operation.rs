@@ -1,11 +1,11 @@
 //! Executes one operation of DynamoDB or AWS Backup.
 //!
-//! An SDK waiter polls immediately and then sleeps for 20 seconds. To spare it that sleep, a `Describe*` call that finds a
-//! transitional status is repeated: after a short wait on the real clock, or after the automatic clock
+//! An SDK waiter polls immediately and then sleeps for 20 seconds. To spare it that sleep, a `Describe*` call that
+//! finds a transitional status is repeated: after a short wait on the real clock, or after the automatic clock
 //! ([`ClockKind::Auto`]) has jumped to the time at which the status changes.
 //!
-//! The automatic clock also jumps after a rejected call, so that a retry succeeds. With the header `X-Lookback-At-Once`, which
-//! `lookback check` sends, a request gets the current status on every clock.
+//! The automatic clock also jumps after a rejected call, so that a retry succeeds. With the header
+//! `X-Lookback-At-Once`, which `lookback check` sends, a request gets the current status on every clock.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -40,7 +40,8 @@ pub struct OperationRequest {
     pub body: Bytes,
     /// The fault to inject.
     pub fault: Option<Fault>,
-    /// Whether the client sent `X-Lookback-At-Once`, which disables the repetition of `Describe*` calls and clock jumps.
+    /// Whether the client sent `X-Lookback-At-Once`, which disables the repetition of `Describe*` calls and clock
+    /// jumps.
     pub skips_waiting: bool,
     /// How far the automatic clock may jump.
     pub jump_us_max: i64,
@@ -56,7 +57,8 @@ pub struct Attempt {
     pub now_us: i64,
     /// `None`: the request never reached the model.
     pub answer: Option<Answer>,
-    /// The delay after which to try again. Set if a `Describe*` response shows a transitional status and a change is due soon.
+    /// The delay after which to try again. Set if a `Describe*` response shows a transitional status and a change is
+    /// due soon.
     pub retry_after: Option<Duration>,
 }
 
@@ -103,38 +105,27 @@ impl OperationRequest {
         let is_virtual = clock != ClockKind::Real;
         let mut since_us = None;
         loop {
-            // On the real clock, a first attempt may find an export or import still in progress. On a simulated clock, one whose
-            // completion time has passed must appear complete.
+            // On the real clock, a first attempt may find an export or import still in progress. On a simulated clock,
+            // one whose completion time has passed must appear complete.
             let waits_for_transfers = is_virtual || since_us.is_some();
-            let (model, now_us) = scheduler
-                .lock_for_request(&dependencies, waits_for_transfers)
-                .await;
+            let (model, now_us) = scheduler.lock_for_request(&dependencies, waits_for_transfers).await;
             let first_attempt_us = *since_us.get_or_insert(now_us);
             // Tokio's lock is not poisoned by a panic.
-            let run = move |mut model: OwnedMutexGuard<Model>,
-                            request: &Self,
-                            scheduler: &Arc<Scheduler>| {
-                let attempt = catch_unwind(AssertUnwindSafe(|| {
-                    model.answer(request, now_us, first_attempt_us)
-                }))
-                .ok()?;
-                let after_us = if is_virtual {
-                    model.clock.now_us()
-                } else {
-                    now_us
-                };
+            let run = move |mut model: OwnedMutexGuard<Model>, request: &Self, scheduler: &Arc<Scheduler>| {
+                let attempt =
+                    catch_unwind(AssertUnwindSafe(|| model.answer(request, now_us, first_attempt_us))).ok()?;
+                let after_us = if is_virtual { model.clock.now_us() } else { now_us };
                 Some((attempt, scheduler.start_worker(&mut model, after_us)))
             };
             let (attempt, started_worker) = if self.is_quick() {
                 run(model, self, scheduler)?
             } else {
                 let (request, scheduler) = (self.clone(), Arc::clone(scheduler));
-                tokio::task::spawn_blocking(move || run(model, &request, &scheduler))
-                    .await
-                    .ok()??
+                tokio::task::spawn_blocking(move || run(model, &request, &scheduler)).await.ok()??
             };
             if is_virtual && started_worker && self.name() == "ExportTableToPointInTime" {
-                // Programs that read the bucket's folder directly expect the export's `_started` object when the call returns.
+                // Programs that read the bucket's folder directly expect the export's `_started` object when the call
+                // returns.
                 scheduler.wait_for_all_transfers().await;
             }
             match attempt.retry_after {
@@ -153,12 +144,8 @@ impl Model {
         let (caller, body) = (&request.caller, &*request.body);
         // A fault may ask for only part of a batch to be executed, which needs the underlying model (`files()`).
         let mut execute = |extent| match backend.files() {
-            Some(model) if extent == Extent::Part => {
-                model.answer_in_part(now_us, caller, target, body)
-            }
-            Some(model) if request.fault == Some(Fault::StaleRead) => {
-                model.answer_stale(now_us, caller, target, body)
-            }
+            Some(model) if extent == Extent::Part => model.answer_in_part(now_us, caller, target, body),
+            Some(model) if request.fault == Some(Fault::StaleRead) => model.answer_stale(now_us, caller, target, body),
             _ => backend.answer(now_us, caller, target, body),
         };
         let answer = match &request.fault {
@@ -166,21 +153,15 @@ impl Model {
             None => Some(execute(Extent::Whole)),
         };
         // A manual clock never waits or jumps, which is what `skips_waiting` asks for.
-        let kind = if request.skips_waiting {
-            ClockKind::Manual
-        } else {
-            self.clock.kind()
-        };
+        let kind = if request.skips_waiting { ClockKind::Manual } else { self.clock.kind() };
         let should_repeat = kind != ClockKind::Manual
             && request.name().starts_with("Describe")
-            && answer
-                .as_ref()
-                .is_some_and(|answer| match request.name().ends_with("Job") {
-                    true => is_unfinished_job(&answer.body),
-                    false => has_transitional_status(&answer.body),
-                });
-        // A waiter ends at the table's status, and an SDK retries a second index a few times. A jump at either would hide that a
-        // script does not wait for its index.
+            && answer.as_ref().is_some_and(|answer| match request.name().ends_with("Job") {
+                true => is_unfinished_job(&answer.body),
+                false => has_transitional_status(&answer.body),
+            });
+        // A waiter ends at the table's status, and an SDK retries a second index a few times. A jump at either would
+        // hide that a script does not wait for its index.
         let is_shown = request.shows_unready_index
             && answer.as_ref().is_some_and(|it| match request.name() {
                 "DescribeTable" => should_repeat && has_active_table(&it.body),
@@ -200,15 +181,14 @@ impl Model {
                 // A client that polls or is rejected will try again, which helps only if time has passed.
                 let rejected = answer.as_ref().filter(|answer| answer.status == 400);
                 let throttled = rejected.is_some_and(|answer| is_throttled(&answer.body));
-                let to_us =
-                    due_us.or(throttled.then_some(now_us.saturating_add(THROTTLE_ADVANCE_US)));
-                let is_answered =
-                    request.stops_at_active && request.name() == "DescribeTable" && !should_repeat;
+                let to_us = due_us.or(throttled.then_some(now_us.saturating_add(THROTTLE_ADVANCE_US)));
+                let is_answered = request.stops_at_active && request.name() == "DescribeTable" && !should_repeat;
                 let will_retry = rejected.is_some() || (request.is_poll() && !is_answered);
                 if let Some(to_us) = to_us.filter(|_| will_retry) {
                     let _ = self.clock.set(to_us);
                 }
-                // The latest restorable time starts at the instant when recovery is enabled, so later writes need a later time.
+                // The latest restorable time starts at the instant when recovery is enabled, so later writes need a
+                // later time.
                 if rejected.is_none() && request.name() == "UpdateContinuousBackups" {
                     let _ = self.clock.set(now_us.saturating_add(MILLISECOND_US));
                 }
@@ -218,32 +198,17 @@ impl Model {
                 retry_after = due_us.map(wait);
             }
         }
-        Attempt {
-            now_us,
-            answer,
-            retry_after,
-        }
+        Attempt { now_us, answer, retry_after }
     }
 }
 
 /// Whether a description shows a status that will change by itself.
 fn has_transitional_status(body: &[u8]) -> bool {
-    const STATUSES: [&str; 6] = [
-        "CREATING",
-        "UPDATING",
-        "DELETING",
-        "IN_PROGRESS",
-        "ENABLING",
-        "DISABLING",
-    ];
+    const STATUSES: [&str; 6] = ["CREATING", "UPDATING", "DELETING", "IN_PROGRESS", "ENABLING", "DISABLING"];
     let text = std::str::from_utf8(body).unwrap_or_default();
     text.match_indices("Status\":\"").any(|(at, found)| {
         let status = text.get(at + found.len()..).unwrap_or_default();
-        STATUSES.iter().any(|transitional| {
-            status
-                .strip_prefix(transitional)
-                .is_some_and(|rest| rest.starts_with('"'))
-        })
+        STATUSES.iter().any(|transitional| status.strip_prefix(transitional).is_some_and(|rest| rest.starts_with('"')))
     })
 }
 
@@ -258,7 +223,5 @@ fn has_active_table(body: &[u8]) -> bool {
 /// Whether the response is a throttling or limit error.
 fn is_throttled(body: &[u8]) -> bool {
     let text = std::str::from_utf8(body).unwrap_or_default();
-    ["ThrottlingException", "ThroughputExceeded", "LimitExceeded"]
-        .iter()
-        .any(|code| text.contains(code))
+    ["ThrottlingException", "ThroughputExceeded", "LimitExceeded"].iter().any(|code| text.contains(code))
 }

@@ -12,17 +12,13 @@ pub(super) fn check(headers: &HeaderMap) -> Result<(), &'static str> {
     let header_text = |name| Some(headers.get(name)?.to_str().unwrap_or_default());
     // An Origin that equals the Host proves nothing: DNS rebinding makes the two equal as well.
     if header_text(header::ORIGIN).is_some_and(|origin| !is_loopback(origin)) {
-        return Err(
-            "the Origin is a foreign web page; send the request from a program, or from a page on localhost",
-        );
+        return Err("the Origin is a foreign web page; send the request from a program, or from a page on localhost");
     }
     // After DNS rebinding a GET has no Origin. Programs may use any Host: containers and proxies have arbitrary names.
     let is_browser = headers.contains_key(header::REFERER)
         || header_text(header::USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"));
     if is_browser && header_text(header::HOST).is_some_and(|host| !is_private(host)) {
-        return Err(
-            "a browser cannot use this Host; use localhost or the IP address of the server",
-        );
+        return Err("a browser cannot use this Host; use localhost or the IP address of the server");
     }
     Ok(())
 }

@@ -25,9 +25,7 @@ fn header_text(parts: &Parts, name: impl AsHeaderName) -> Option<&str> {
 /// The service that a request is signed for, unless it is DynamoDB or STS.
 pub fn service(parts: &Parts) -> Option<String> {
     let target = header_text(parts, operation::TARGET_HEADER);
-    if target.is_some_and(|target| target.starts_with("DynamoDB"))
-        || parts.uri.path().starts_with(control::PREFIX)
-    {
+    if target.is_some_and(|target| target.starts_with("DynamoDB")) || parts.uri.path().starts_with(control::PREFIX) {
         return None;
     }
     let credential = credential(parts)?;
@@ -55,53 +53,27 @@ pub async fn reject(service: &str, parts: &Parts, body: Body) -> Response {
     let action = action(&read(body, BODY_BYTES_MAX).await.unwrap_or_default());
     if service == "s3" {
         let text = "This server does not serve S3, because --s3 names another endpoint: send S3 requests there";
-        return xml::response(
-            StatusCode::NOT_IMPLEMENTED,
-            xml::error("NotImplemented", text),
-        );
+        return xml::response(StatusCode::NOT_IMPLEMENTED, xml::error("NotImplemented", text));
     }
     let path = parts.uri.path();
     let target = header_text(parts, operation::TARGET_HEADER);
     let status = StatusCode::BAD_REQUEST;
     if let Some(protocol @ "rpc-v2-cbor") = header_text(parts, "smithy-protocol") {
         let text = message(service, path.rsplit('/').next().unwrap_or_default());
-        let headers = [
-            ("content-type", "application/cbor"),
-            ("smithy-protocol", protocol),
-        ];
+        let headers = [("content-type", "application/cbor"), ("smithy-protocol", protocol)];
         return (status, headers, cbor_error(&text)).into_response();
     }
-    let uses_xml =
-        (target.is_none() && action.is_some()) || matches!(service, "route53" | "cloudfront");
+    let uses_xml = (target.is_none() && action.is_some()) || matches!(service, "route53" | "cloudfront");
     // A REST request has no name other than its method and path.
-    let name = target
-        .map(|_| operation::name(target).to_owned())
-        .or(action);
-    let text = message(
-        service,
-        &name.unwrap_or_else(|| format!("{} {path}", parts.method)),
-    );
+    let name = target.map(|_| operation::name(target).to_owned()).or(action);
+    let text = message(service, &name.unwrap_or_else(|| format!("{} {path}", parts.method)));
     if service == "ec2" {
-        xml::response(
-            status,
-            format!(
-                "<Response><Errors>{}</Errors></Response>",
-                xml::error(ERROR_CODE, &text)
-            ),
-        )
+        xml::response(status, format!("<Response><Errors>{}</Errors></Response>", xml::error(ERROR_CODE, &text)))
     } else if uses_xml {
         xml::response(status, xml::error_response(ERROR_CODE, &text))
     } else {
         let body = serde_json::json!({"__type": ERROR_CODE, "message": text}).to_string();
-        (
-            status,
-            [
-                ("content-type", "application/json"),
-                ("x-amzn-errortype", ERROR_CODE),
-            ],
-            body,
-        )
-            .into_response()
+        (status, [("content-type", "application/json"), ("x-amzn-errortype", ERROR_CODE)], body).into_response()
     }
 }
 

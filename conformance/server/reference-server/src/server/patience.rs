@@ -1,22 +1,22 @@
 //! Decides how far a call may move the automatic clock.
 //!
-//! A poll normally jumps to the end of what it waits for, so a waiter that gives up too early is never found. With *long waits*,
-//! whatever takes minutes has to be waited out by sleeps that move the clock. A client whose sleeps do not move it gets the
-//! jumps back, because it would otherwise wait for an hour of real time.
+//! A poll normally jumps to the end of what it waits for, so a waiter that gives up too early is never found. With
+//! *long waits*, whatever takes minutes has to be waited out by sleeps that move the clock. A client whose sleeps do
+//! not move it gets the jumps back, because it would otherwise wait for an hour of real time.
 //!
 //! The report says `not tried` where it is not known whether the command would wait long enough:
 //!
-//! - The command sleeps in a way that is not skipped, as in Java, Go, asyncio, other threads and some sleeps of Node.js; or it
-//!   has slept more than 250 times in one wait, which has taken more than 30 real seconds. The next poll moves the clock to the
-//!   end of the wait, and later seeds leave out `long_waits`.
-//! - The command sends the same request ten times without a sleep. The tenth request moves the clock to the end of the wait,
-//!   because the command is evidently not going to sleep.
-//! - The command runs under `timeout`, `alarm` or `setitimer`, and its skipped sleeps add up to more than that limit. The limit
-//!   would end the command on AWS. Here it counts real time and does not fire, because it may be a test runner's guard against
-//!   a hang.
+//! - The command sleeps in a way that is not skipped, as in Java, Go, asyncio, other threads and some sleeps of
+//!   Node.js; or it has slept more than 250 times in one wait, which has taken more than 30 real seconds. The next poll
+//!   moves the clock to the end of the wait, and later seeds leave out `long_waits`.
+//! - The command sends the same request ten times without a sleep. The tenth request moves the clock to the end of the
+//!   wait, because the command is evidently not going to sleep.
+//! - The command runs under `timeout`, `alarm` or `setitimer`, and its skipped sleeps add up to more than that limit.
+//!   The limit would end the command on AWS. Here it counts real time and does not fire, because it may be a test
+//!   runner's guard against a hang.
 //!
-//! A time limit that a parent process keeps in another way, such as that of Python's `subprocess.run`, also counts real time,
-//! and the report does not mention it.
+//! A time limit that a parent process keeps in another way, such as that of Python's `subprocess.run`, also counts real
+//! time, and the report does not mention it.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -41,8 +41,8 @@ const BUSY_TIME_MAX: Duration = Duration::from_secs(1);
 const SILENCE_MAX: Duration = Duration::from_secs(4);
 /// The real time that one wait may take, apart from its first polls after a sleep.
 const WAIT_MAX: Duration = Duration::from_secs(30);
-/// So many of those polls may take any time, so that a slow machine judges a script as a fast one does. They last for an hour
-/// at one in 15 s.
+/// So many of those polls may take any time, so that a slow machine judges a script as a fast one does. They last for
+/// an hour at one in 15 s.
 const UNTIMED_POLLS: u32 = 250;
 /// How many different requests are counted.
 const REQUESTS_MAX: usize = 10_000;
@@ -99,10 +99,7 @@ struct Call {
 
 impl Patience {
     pub fn new(is_rehearsal: bool) -> Self {
-        Self(Mutex::new(State {
-            is_rehearsal,
-            ..State::default()
-        }))
+        Self(Mutex::new(State { is_rehearsal, ..State::default() }))
     }
 
     pub fn has_skipped_a_wait(&self) -> bool {
@@ -135,13 +132,7 @@ impl Patience {
     }
 
     /// Counts a call, and returns how far it may move the clock.
-    pub fn jump_us_max(
-        &self,
-        model: &mut Model,
-        operation: &str,
-        content: &[u8],
-        has_fault: bool,
-    ) -> i64 {
+    pub fn jump_us_max(&self, model: &mut Model, operation: &str, content: &[u8], has_fault: bool) -> i64 {
         let now_us = model.clock.now_us();
         let due_us = model.backend.next_due(now_us + SHORT_JUMP_US_MAX);
         let call = Call {
@@ -171,13 +162,7 @@ impl State {
 
     fn jump_us_max(&mut self, call: Call, now: Instant) -> i64 {
         self.is_cut_short = self.is_cut_short(now);
-        let new_wait = Wait {
-            began: now,
-            last_call: now,
-            polls: 0,
-            is_after_sleep: false,
-            calls: 0,
-        };
+        let new_wait = Wait { began: now, last_call: now, polls: 0, is_after_sleep: false, calls: 0 };
         if let Some(wait) = self.wait.filter(|it| it.is_untimed()) {
             self.polling_time += now - wait.last_call;
         }
@@ -186,11 +171,7 @@ impl State {
             last_call: now,
             polls: wait.polls.saturating_add(wait.is_after_sleep.into()),
             is_after_sleep: false,
-            calls: if wait.is_after_sleep {
-                1
-            } else {
-                wait.calls.saturating_add(1)
-            },
+            calls: if wait.is_after_sleep { 1 } else { wait.calls.saturating_add(1) },
             ..wait
         });
         let mut is_busy = false;
@@ -212,11 +193,7 @@ impl State {
                 && !self.wait.is_some_and(Wait::is_untimed)
                 && now - *first > BUSY_TIME_MAX * *count / BUSY_CALLS;
         }
-        if is_busy || self.is_cut_short {
-            JUMP_US_MAX
-        } else {
-            SHORT_JUMP_US_MAX
-        }
+        if is_busy || self.is_cut_short { JUMP_US_MAX } else { SHORT_JUMP_US_MAX }
     }
 }
 
@@ -228,16 +205,7 @@ pub(crate) fn request_hash(operation: &str, content: &[u8]) -> u64 {
 }
 
 pub(crate) fn is_read(operation: &str) -> bool {
-    let verbs = [
-        "Describe",
-        "List",
-        "Get",
-        "Head",
-        "Query",
-        "Scan",
-        "BatchGet",
-        "TransactGet",
-    ];
+    let verbs = ["Describe", "List", "Get", "Head", "Query", "Scan", "BatchGet", "TransactGet"];
     verbs.iter().any(|verb| operation.starts_with(verb))
 }
 
@@ -247,11 +215,7 @@ mod tests {
 
     /// Polls ten times during a restore. Returns the first poll that may jump, and whether the wait was cut short.
     fn first_jump(real_pause_ms: u64, moves_clock: bool) -> (Option<u64>, bool) {
-        let poll = Call {
-            request: Some(1),
-            is_read: true,
-            is_long_pending: true,
-        };
+        let poll = Call { request: Some(1), is_read: true, is_long_pending: true };
         let (mut state, start) = (State::default(), Instant::now());
         let first = (0..10).find(|number| {
             let now = start + Duration::from_millis(number * real_pause_ms);
@@ -277,11 +241,7 @@ mod tests {
 
     #[test]
     fn a_rehearsal_takes_a_few_calls_for_a_log_line_and_ten_for_a_loop() {
-        let poll = Call {
-            request: Some(1),
-            is_read: true,
-            is_long_pending: true,
-        };
+        let poll = Call { request: Some(1), is_read: true, is_long_pending: true };
         let (patience, now) = (Patience::new(true), Instant::now());
         let mut state = patience.state();
         let first_jump = (1..=20).find(|_| state.jump_us_max(poll, now) == JUMP_US_MAX);
@@ -293,20 +253,13 @@ mod tests {
     fn a_slow_client_is_spared_the_rest_of_a_wait_after_a_fixed_number_of_polls() {
         for poll_s in [1, 5] {
             let (mut state, start) = (State::default(), Instant::now());
-            let poll = Call {
-                request: Some(1),
-                is_read: true,
-                is_long_pending: true,
-            };
+            let poll = Call { request: Some(1), is_read: true, is_long_pending: true };
             let first = (0..1_000).find(|number| {
                 state.note_sleep();
                 state.jump_us_max(poll, start + Duration::from_secs(number * poll_s)) == JUMP_US_MAX
             });
             let untimed = u64::from(UNTIMED_POLLS) + 1;
-            assert_eq!(
-                (first, state.polling_time.as_secs()),
-                (Some(untimed + 1), untimed * poll_s)
-            );
+            assert_eq!((first, state.polling_time.as_secs()), (Some(untimed + 1), untimed * poll_s));
         }
     }
 }

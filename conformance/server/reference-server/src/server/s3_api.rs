@@ -1,16 +1,16 @@
 //! The subset of the S3 API that exports and imports need, served on the same port as DynamoDB.
 //!
 //! A request is routed here if it has no X-Amz-Target and is signed for `s3`, in a header or in its URL. Buckets are
-//! addressed by path (`/bucket/key`). Signatures are **not verified**. A new bucket belongs to the account of the request's
-//! access key (see [`lookback_reference::Caller::account_of`]), or to the shared account that [`Accounts`](super::Accounts)
-//! assigns to that key.
+//! addressed by path (`/bucket/key`). Signatures are **not verified**. A new bucket belongs to the account of the
+//! request's access key (see [`lookback_reference::Caller::account_of`]), or to the shared account that
+//! [`Accounts`](super::Accounts) assigns to that key.
 //!
-//! Conditions and checksums are checked as S3 does. An operation, parameter or header that `served` does not declare gets
-//! `NotImplemented`, as does a read that needs an earlier version, a replica or a bucket's ACL. A policy's denials, lifecycle
-//! rules, archived objects and customers' keys are enforced. Other settings have no effect:
+//! Conditions and checksums are checked as S3 does. An operation, parameter or header that `served` does not declare
+//! gets `NotImplemented`, as does a read that needs an earlier version, a replica or a bucket's ACL. A policy's
+//! denials, lifecycle rules, archived objects and customers' keys are enforced. Other settings have no effect:
 //!
-//! - An object's ACL is ignored, and listings show its storage class as STANDARD. Its encryption is reported, but the bytes stay
-//!   unencrypted, and an export to another S3 asks for none.
+//! - An object's ACL is ignored, and listings show its storage class as STANDARD. Its encryption is reported, but the
+//!   bytes stay unencrypted, and an export to another S3 asks for none.
 //! - A bucket's other settings are only stored, up to 1 MiB each. `effects` logs those that could decide a recovery.
 //! - Object Lock always reads as off, and every object has the version `null`.
 
@@ -58,10 +58,7 @@ impl S3Api {
     pub fn new(store: Arc<Store>) -> Self {
         let settings = Arc::new(settings::BucketSettings::new(Arc::clone(&store)));
         let operations = operations::Operations::new(store, Arc::clone(&settings));
-        Self {
-            service: S3ServiceBuilder::new(operations).build(),
-            settings,
-        }
+        Self { service: S3ServiceBuilder::new(operations).build(), settings }
     }
 
     pub(super) fn tagged_buckets(&self, caller: &Caller) -> Resources {

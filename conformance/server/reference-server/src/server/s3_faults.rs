@@ -27,20 +27,10 @@ const OPERATIONS: [(&str, &str, Resource, Option<&str>); 20] = [
     ("CreateBucket", "PUT", Resource::Bucket, None),
     ("HeadBucket", "HEAD", Resource::Bucket, None),
     ("DeleteBucket", "DELETE", Resource::Bucket, None),
-    (
-        "GetBucketLocation",
-        "GET",
-        Resource::Bucket,
-        Some("location"),
-    ),
+    ("GetBucketLocation", "GET", Resource::Bucket, Some("location")),
     ("GetBucketTagging", "GET", Resource::Bucket, Some("tagging")),
     ("PutBucketTagging", "PUT", Resource::Bucket, Some("tagging")),
-    (
-        "DeleteBucketTagging",
-        "DELETE",
-        Resource::Bucket,
-        Some("tagging"),
-    ),
+    ("DeleteBucketTagging", "DELETE", Resource::Bucket, Some("tagging")),
     ("ListObjects", "GET", Resource::Bucket, None),
     ("ListObjectsV2", "GET", Resource::Bucket, Some("list-type")),
     ("DeleteObjects", "POST", Resource::Bucket, Some("delete")),
@@ -49,25 +39,10 @@ const OPERATIONS: [(&str, &str, Resource, Option<&str>); 20] = [
     ("PutObject", "PUT", Resource::Object, None),
     ("CopyObject", "PUT", Resource::Copy, None),
     ("DeleteObject", "DELETE", Resource::Object, None),
-    (
-        "CreateMultipartUpload",
-        "POST",
-        Resource::Object,
-        Some("uploads"),
-    ),
+    ("CreateMultipartUpload", "POST", Resource::Object, Some("uploads")),
     ("UploadPart", "PUT", Resource::Object, Some("uploadId")),
-    (
-        "CompleteMultipartUpload",
-        "POST",
-        Resource::Object,
-        Some("uploadId"),
-    ),
-    (
-        "AbortMultipartUpload",
-        "DELETE",
-        Resource::Object,
-        Some("uploadId"),
-    ),
+    ("CompleteMultipartUpload", "POST", Resource::Object, Some("uploadId")),
+    ("AbortMultipartUpload", "DELETE", Resource::Object, Some("uploadId")),
 ];
 
 /// Whether faults can be injected into the S3 operation with this name.
@@ -85,13 +60,7 @@ pub fn operation(parts: &Parts) -> Option<&'static str> {
         _ => Resource::Object,
     };
     // A subresource such as `?acl` is a parameter without a value. These listing parameters can be empty too.
-    let listing_parameters = [
-        "prefix",
-        "delimiter",
-        "marker",
-        "start-after",
-        "continuation-token",
-    ];
+    let listing_parameters = ["prefix", "delimiter", "marker", "start-after", "continuation-token"];
     let query = parts.uri.query().unwrap_or_default();
     let parameter = url::form_urlencoded::parse(query.as_bytes()).find_map(|(name, value)| {
         let is_subresource = value.is_empty() && !listing_parameters.contains(&&*name);
@@ -100,39 +69,21 @@ pub fn operation(parts: &Parts) -> Option<&'static str> {
     let wanted = (parts.method.as_str(), resource, parameter.as_deref());
     OPERATIONS
         .into_iter()
-        .find_map(|(name, method, resource, parameter)| {
-            ((method, resource, parameter) == wanted).then_some(name)
-        })
+        .find_map(|(name, method, resource, parameter)| ((method, resource, parameter) == wanted).then_some(name))
 }
 
 /// Responds to a request, injecting `fault` if there is one.
-pub async fn answer(
-    s3: &S3Api,
-    request: Request,
-    fault: Option<Fault>,
-) -> Result<Response, ConnectionDropped> {
+pub async fn answer(s3: &S3Api, request: Request, fault: Option<Fault>) -> Result<Response, ConnectionDropped> {
     let response = match fault {
         None => return Ok(s3.answer(request).await),
         Some(Fault::LoseRequest) => return Err(ConnectionDropped),
         Some(Fault::ShortPage) => s3.answer(with_page_of_one(request)).await,
         Some(Fault::Throttle) => {
-            reject(
-                request,
-                StatusCode::SERVICE_UNAVAILABLE,
-                "SlowDown",
-                "Please reduce your request rate.",
-            )
-            .await
+            reject(request, StatusCode::SERVICE_UNAVAILABLE, "SlowDown", "Please reduce your request rate.").await
         }
         Some(Fault::ServerError) => {
             let message = "We encountered an internal error. Please try again.";
-            reject(
-                request,
-                StatusCode::INTERNAL_SERVER_ERROR,
-                "InternalError",
-                message,
-            )
-            .await
+            reject(request, StatusCode::INTERNAL_SERVER_ERROR, "InternalError", message).await
         }
         Some(fault) => {
             let response = s3.answer(request).await;
@@ -184,11 +135,7 @@ mod tests {
             ("GET", "/b?versioning", None),
         ] {
             let request = Request::builder().method(method).uri(uri).body(());
-            assert_eq!(
-                operation(&request.unwrap().into_parts().0),
-                expected,
-                "{uri}"
-            );
+            assert_eq!(operation(&request.unwrap().into_parts().0), expected, "{uri}");
         }
     }
 }

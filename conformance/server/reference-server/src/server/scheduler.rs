@@ -1,16 +1,16 @@
 //! Shares the model between requests and long-running work.
 //!
 //! Transfers (exports and imports) run one at a time on a worker thread. Restores and index backfills are copied by a
-//! background task, or by a request that needs the table. All this work locks the model for one batch at a time. The lock is
-//! fair, so other requests run between batches.
+//! background task, or by a request that needs the table. All this work locks the model for one batch at a time. The
+//! lock is fair, so other requests run between batches.
 //!
-//! A request that moves the clock waits for all due exports and imports. On the real clock, the only other requests that wait
-//! for them are `Describe*` calls. On the other clocks, an S3 request also waits for those in its bucket. No such wait exceeds
-//! 50 seconds, after which the work continues in the background.
+//! A request that moves the clock waits for all due exports and imports. On the real clock, the only other requests
+//! that wait for them are `Describe*` calls. On the other clocks, an S3 request also waits for those in its bucket. No
+//! such wait exceeds 50 seconds, after which the work continues in the background.
 //!
-//! A few steps are not batched, and delay all requests: enabling time to live, expiring many items at once, the first parallel
-//! Scan of a table, and restoring or exporting items that have since been deleted. With `--clock auto`, reads during an import can
-//! make later timestamps differ between runs, while `--clock manual` repeats exactly.
+//! A few steps are not batched, and delay all requests: enabling time to live, expiring many items at once, the first
+//! parallel Scan of a table, and restoring or exporting items that have since been deleted. With `--clock auto`, reads
+//! during an import can make later timestamps differ between runs, while `--clock manual` repeats exactly.
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -50,12 +50,7 @@ impl Model {
     }
 
     pub fn log_remarks(&mut self) {
-        for remark in self
-            .backend
-            .files()
-            .into_iter()
-            .flat_map(Service::take_new_remarks)
-        {
+        for remark in self.backend.files().into_iter().flat_map(Service::take_new_remarks) {
             tracing::info!("{remark}");
         }
     }
@@ -82,16 +77,8 @@ impl ModelHandle for Scheduler {
 
 impl Scheduler {
     pub fn new(clock: Clock, backend: Box<dyn Backend>, store: Arc<Store>) -> Arc<Self> {
-        let model = Model {
-            clock,
-            backend,
-            is_worker_running: false,
-        };
-        Arc::new(Self {
-            model: Arc::new(Mutex::new(model)),
-            store,
-            progress: Notify::new(),
-        })
+        let model = Model { clock, backend, is_worker_running: false };
+        Arc::new(Self { model: Arc::new(Mutex::new(model)), store, progress: Notify::new() })
     }
 
     /// Locks the model without waiting for unfinished work.
@@ -106,10 +93,11 @@ impl Scheduler {
     }
 
     /// Locks the model once the restores and index backfills that a request depends on are complete. With
-    /// `waits_for_transfers`, first waits (up to [`TRANSFER_WAIT_MAX`]) for the due exports and imports that it could observe.
+    /// `waits_for_transfers`, first waits (up to [`TRANSFER_WAIT_MAX`]) for the due exports and imports that it could
+    /// observe.
     ///
-    /// The request must be served at the returned clock reading (in microseconds): at any later time, another restore may be
-    /// due.
+    /// The request must be served at the returned clock reading (in microseconds): at any later time, another restore
+    /// may be due.
     pub(super) async fn lock_for_request(
         self: &Arc<Self>,
         request: &Dependencies<'_>,
@@ -118,9 +106,8 @@ impl Scheduler {
         loop {
             let (mut model, now_us) = self
                 .lock_after_waiting_while(|service, now_us| {
-                    let blocks_request = |transfer: PendingTransfer<'_>| {
-                        transfer.due_us <= now_us && request.observes(&transfer)
-                    };
+                    let blocks_request =
+                        |transfer: PendingTransfer<'_>| transfer.due_us <= now_us && request.observes(&transfer);
                     waits_for_transfers && service.pending_transfers().any(blocks_request)
                 })
                 .await;
@@ -142,15 +129,13 @@ impl Scheduler {
     pub async fn wait_for_bucket(self: &Arc<Self>, bucket: &str) {
         // An export that is not due yet counts too, because its `_started` marker object may not be written yet.
         self.lock_after_waiting_while(|service, _| {
-            service
-                .pending_transfers()
-                .any(|transfer| transfer.bucket == bucket)
+            service.pending_transfers().any(|transfer| transfer.bucket == bucket)
         })
         .await;
     }
 
-    /// Locks the model and reads the clock, after waiting until the export and import worker is idle or `must_wait` returns
-    /// false, for at most [`TRANSFER_WAIT_MAX`]. Starts the worker if it has work.
+    /// Locks the model and reads the clock, after waiting until the export and import worker is idle or `must_wait`
+    /// returns false, for at most [`TRANSFER_WAIT_MAX`]. Starts the worker if it has work.
     async fn lock_after_waiting_while(
         self: &Arc<Self>,
         must_wait: impl Fn(&Service, i64) -> bool,
@@ -162,10 +147,7 @@ impl Scheduler {
             self.start_worker(&mut model, now_us);
             let should_wait = model.is_worker_running
                 && deadline.is_none_or(|deadline| Instant::now() < deadline)
-                && model
-                    .backend
-                    .files()
-                    .is_some_and(|service| must_wait(service, now_us));
+                && model.backend.files().is_some_and(|service| must_wait(service, now_us));
             if !should_wait {
                 return (model, now_us);
             }
@@ -186,9 +168,7 @@ impl Scheduler {
         model.is_worker_running = true;
         let (scheduler, worker) = (Arc::clone(self), Arc::clone(self));
         tokio::spawn(async move {
-            let work = spawn_blocking(move || {
-                run_due_transfers(&*worker, &worker.store, &Handle::current())
-            });
+            let work = spawn_blocking(move || run_due_transfers(&*worker, &worker.store, &Handle::current()));
             if let Err(error) = work.await
                 && error.is_panic()
             {

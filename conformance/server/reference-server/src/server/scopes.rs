@@ -25,9 +25,7 @@ impl Scopes {
     /// The body of the response.
     pub fn show(&self) -> String {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let scopes = all
-            .iter()
-            .map(|(account, region)| json!({ "account": account, "region": region }));
+        let scopes = all.iter().map(|(account, region)| json!({ "account": account, "region": region }));
         Value::from_iter(scopes).to_string()
     }
 }

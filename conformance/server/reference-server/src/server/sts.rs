@@ -23,10 +23,7 @@ pub fn answer(account: &str, form: &[u8]) -> (StatusCode, String) {
     let action = other_services::action(form).unwrap_or_else(|| "this request".to_owned());
     if action != "GetCallerIdentity" {
         let message = other_services::message("sts", &action);
-        return (
-            StatusCode::BAD_REQUEST,
-            xml::error_response("InvalidAction", &message),
-        );
+        return (StatusCode::BAD_REQUEST, xml::error_response("InvalidAction", &message));
     }
     let identity = format!(
         "<GetCallerIdentityResponse xmlns=\"https://sts.amazonaws.com/doc/2011-06-15/\"><GetCallerIdentityResult>\

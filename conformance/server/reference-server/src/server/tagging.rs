@@ -1,8 +1,8 @@
-//! GetResources of the Resource Groups Tagging API, for this server's tables and buckets. Tools such as Cloud Custodian read all
-//! tags through it, and another emulator would tell them that there are none.
+//! GetResources of the Resource Groups Tagging API, for this server's tables and buckets. Tools such as Cloud Custodian
+//! read all tags through it, and another emulator would tell them that there are none.
 //!
-//! It lists those that have or had tags. A request that names the resources of another service is rejected, so that they do not
-//! look untagged.
+//! It lists those that have or had tags. A request that names the resources of another service is rejected, so that
+//! they do not look untagged.
 
 use std::collections::BTreeMap;
 
@@ -60,16 +60,13 @@ fn service_of(arn: &str) -> &str {
 pub fn get_resources(body: &[u8], resources: &Resources) -> Result<Value, String> {
     let request: Request = serde_json::from_slice(body).map_err(|error| error.to_string())?;
     request.check()?;
-    let mut found = resources
-        .iter()
-        .filter(|(arn, tags)| **arn > request.pagination_token && request.selects(arn, tags));
+    let mut found =
+        resources.iter().filter(|(arn, tags)| **arn > request.pagination_token && request.selects(arn, tags));
     let page_size = request.resources_per_page.unwrap_or(PAGE_MAX);
     let page = Vec::from_iter(found.by_ref().take(page_size));
     let token = found.next().and(page.last()).map_or("", |(arn, _)| arn);
     let mappings = page.iter().map(|(arn, tags)| {
-        let tags = tags
-            .iter()
-            .map(|(key, value)| json!({"Key": key, "Value": value}));
+        let tags = tags.iter().map(|(key, value)| json!({"Key": key, "Value": value}));
         json!({"ResourceARN": arn, "Tags": Vec::from_iter(tags)})
     });
     Ok(json!({"PaginationToken": token, "ResourceTagMappingList": Vec::from_iter(mappings)}))
@@ -82,10 +79,7 @@ impl Request {
         }
         let others = [
             ("TagFilters", !self.tag_filters.is_empty()),
-            (
-                "ResourceTypeFilters",
-                !self.resource_type_filters.is_empty(),
-            ),
+            ("ResourceTypeFilters", !self.resource_type_filters.is_empty()),
             ("ResourcesPerPage", self.resources_per_page.is_some()),
             ("TagsPerPage", self.tags_per_page.is_some()),
             ("PaginationToken", !self.pagination_token.is_empty()),
@@ -93,17 +87,14 @@ impl Request {
         if !self.resource_arn_list.is_empty()
             && let Some((other, _)) = others.iter().find(|it| it.1)
         {
-            return Err(format!(
-                "ResourceARNList cannot be combined with {other}: leave out one of them"
-            ));
+            return Err(format!("ResourceARNList cannot be combined with {other}: leave out one of them"));
         }
         if self.resource_arn_list.len() > PAGE_MAX {
             return Err(format!("ResourceARNList may have at most {PAGE_MAX} ARNs"));
         }
         let types = self.resource_type_filters.iter();
-        let mut services = types
-            .filter_map(|it| it.split(':').next())
-            .chain(self.resource_arn_list.iter().map(|arn| service_of(arn)));
+        let mut services =
+            types.filter_map(|it| it.split(':').next()).chain(self.resource_arn_list.iter().map(|arn| service_of(arn)));
         // An empty list would claim that those resources have no tags.
         match services.find(|service| RESOURCE_TYPES.iter().all(|(ours, _)| ours != service)) {
             Some(service) => Err(format!(

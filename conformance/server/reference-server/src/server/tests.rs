@@ -37,13 +37,10 @@ async fn start(clock: ClockKind) -> Running {
     start_gated(clock).await.0
 }
 
-/// Starts a server with the test double as its backend. Also returns the gate that blocks the double's `Slow` operation.
+/// Starts a server with the test double as its backend. Also returns the gate that blocks the double's `Slow`
+/// operation.
 async fn start_gated(clock: ClockKind) -> (Running, double::Gate) {
-    let config = Config {
-        clock,
-        start_us: Some(START_US),
-        ..Config::default()
-    };
+    let config = Config { clock, start_us: Some(START_US), ..Config::default() };
     let double = double::Double::default();
     let gate = double.gate.clone();
     let server = Server::start_with(config, Box::new(double)).await;

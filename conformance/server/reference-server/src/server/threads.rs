@@ -36,21 +36,14 @@ impl Threads {
             handles.push(runtime.handle().clone());
             let (stop, stopped) = oneshot::channel::<()>();
             stop_senders.push(stop);
-            thread::Builder::new()
-                .name(format!("requests-{index}"))
-                .spawn(move || runtime.block_on(stopped))?;
+            thread::Builder::new().name(format!("requests-{index}")).spawn(move || runtime.block_on(stopped))?;
         }
-        Ok(Self {
-            handles,
-            next: AtomicUsize::new(0),
-            _stop_senders: stop_senders,
-        })
+        Ok(Self { handles, next: AtomicUsize::new(0), _stop_senders: stop_senders })
     }
 
     /// The runtime for the next connection, round-robin.
     pub fn next(&self) -> Option<&Handle> {
         let connection_number = self.next.fetch_add(1, Ordering::Relaxed);
-        self.handles
-            .get(connection_number % self.handles.len().max(1))
+        self.handles.get(connection_number % self.handles.len().max(1))
     }
 }

@@ -6,20 +6,14 @@ use s3s::xml::{DeResult, Deserializer, SerResult, Serializer};
 use s3s::{S3Result, s3_error};
 
 /// Parses a whole document.
-pub fn parse<'a, T>(
-    bytes: &'a [u8],
-    read: impl FnOnce(&mut Deserializer<'a>) -> DeResult<T>,
-) -> S3Result<T> {
+pub fn parse<'a, T>(bytes: &'a [u8], read: impl FnOnce(&mut Deserializer<'a>) -> DeResult<T>) -> S3Result<T> {
     let mut input = Deserializer::new(bytes);
     let parsed = read(&mut input).and_then(|value| input.expect_eof().map(|()| value));
     parsed.map_err(|error| s3_error!(MalformedXML, "The XML does not match the schema: {}", error))
 }
 
 /// Writes an element with this content.
-pub fn element(
-    name: &str,
-    content: impl FnOnce(&mut Serializer<&mut Vec<u8>>) -> SerResult,
-) -> String {
+pub fn element(name: &str, content: impl FnOnce(&mut Serializer<&mut Vec<u8>>) -> SerResult) -> String {
     let mut bytes = Vec::new();
     // Writing to memory cannot fail.
     let _ = Serializer::new(&mut bytes).element(name, content);

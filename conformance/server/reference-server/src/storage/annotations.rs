@@ -17,24 +17,20 @@ use object_store::path::Path;
 pub enum Kind {
     /// The ETag, without quotes. If an object has none, its ETag is the MD5 of its content.
     Etag,
-    /// An MD5 that a read has computed. It is kept apart, so that a read never replaces the ETag of a concurrent upload.
+    /// An MD5 that a read has computed. It is kept apart, so that a read never replaces the ETag of a concurrent
+    /// upload.
     Digest,
     /// Metadata and tags, as the S3 API encodes them.
     Attributes,
     /// The [`Encryption`](super::upload::Encryption) as JSON.
     Encryption,
-    /// LastModified by the service's clock, in microseconds since the Unix epoch. Other objects have the underlying store's.
+    /// LastModified by the service's clock, in microseconds since the Unix epoch. Other objects have the underlying
+    /// store's.
     Time,
 }
 
 impl Kind {
-    const ALL: [Self; 5] = [
-        Self::Etag,
-        Self::Digest,
-        Self::Attributes,
-        Self::Encryption,
-        Self::Time,
-    ];
+    const ALL: [Self; 5] = [Self::Etag, Self::Digest, Self::Attributes, Self::Encryption, Self::Time];
 
     /// Where it is saved. These cannot clash with buckets, because a bucket name cannot start with a dot.
     fn subfolder(self) -> Option<&'static str> {
@@ -67,11 +63,7 @@ pub struct Annotations {
 /// Identifies a version of an object: the underlying store's ETag, the size and the modification time.
 fn version(meta: &ObjectMeta) -> String {
     let modified_us = meta.last_modified.timestamp_micros();
-    format!(
-        "{} {} {modified_us}",
-        meta.e_tag.as_deref().unwrap_or_default(),
-        meta.size
-    )
+    format!("{} {} {modified_us}", meta.e_tag.as_deref().unwrap_or_default(), meta.size)
 }
 
 fn digest(version: &str) -> u64 {
@@ -81,10 +73,7 @@ fn digest(version: &str) -> u64 {
 impl Annotations {
     /// Annotations that can be saved below `root`.
     pub fn saved_in(root: Option<PathBuf>) -> Self {
-        Self {
-            cache: Mutex::default(),
-            root,
-        }
+        Self { cache: Mutex::default(), root }
     }
 
     fn cache(&self) -> MutexGuard<'_, BTreeMap<Path, Vec<Annotation>>> {
@@ -95,16 +84,14 @@ impl Annotations {
         Some(self.root.as_ref()?.join(kind.subfolder()?))
     }
 
-    /// Candidate files for a saved annotation: the object's path, and a digest of it for paths that the file system rejects.
+    /// Candidate files for a saved annotation: the object's path, and a digest of it for paths that the file system
+    /// rejects.
     fn files(&self, kind: Kind, path: &Path) -> Vec<PathBuf> {
         let Some(folder) = self.folder(kind) else {
             return Vec::new();
         };
         let digest = lookback_formats::Md5::of(path.as_ref()).to_hex();
-        vec![
-            folder.join(path.as_ref()),
-            folder.join(format!(".{digest}")),
-        ]
+        vec![folder.join(path.as_ref()), folder.join(format!(".{digest}"))]
     }
 
     /// The annotation of this version, if it is known.
@@ -115,13 +102,11 @@ impl Annotations {
         {
             return (cached.version == digest(&version)).then(|| cached.text.to_string());
         }
-        self.files(kind, &meta.location)
-            .into_iter()
-            .find_map(|file| {
-                let saved = fs::read_to_string(file).ok()?;
-                let (stored_version, text) = saved.split_once('\n')?;
-                (stored_version == version).then(|| text.to_owned())
-            })
+        self.files(kind, &meta.location).into_iter().find_map(|file| {
+            let saved = fs::read_to_string(file).ok()?;
+            let (stored_version, text) = saved.split_once('\n')?;
+            (stored_version == version).then(|| text.to_owned())
+        })
     }
 
     /// Annotates this version. With `persist`, the annotation outlasts a restart.
@@ -143,11 +128,7 @@ impl Annotations {
         all.retain(|it| it.kind != kind);
         // A small object is smaller than spare room here would be.
         all.reserve_exact(1);
-        all.push(Annotation {
-            kind,
-            version: digest(&version),
-            text: text.as_str().into(),
-        });
+        all.push(Annotation { kind, version: digest(&version), text: text.as_str().into() });
     }
 
     /// Removes one annotation of an object.

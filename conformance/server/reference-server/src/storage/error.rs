@@ -31,9 +31,7 @@ impl StoreError {
         use object_store::Error;
         let message = lookback_command::chain(error);
         match error {
-            Error::PermissionDenied { .. } | Error::Unauthenticated { .. } => {
-                Self::Denied(format!("{bucket}/{key}"))
-            }
+            Error::PermissionDenied { .. } | Error::Unauthenticated { .. } => Self::Denied(format!("{bucket}/{key}")),
             _ if message.contains("NoSuchBucket") => Self::NoSuchBucket(bucket.to_owned()),
             Error::NotFound { .. } => Self::NoSuchKey(format!("{bucket}/{key}")),
             _ if message.contains("AccessDenied") => Self::Denied(bucket.to_owned()),
@@ -51,17 +49,15 @@ impl StoreError {
 
     /// Classifies the I/O error of an upload.
     pub fn of_write(bucket: &str, key: &str, error: std::io::Error) -> Self {
-        let inner = error
-            .get_ref()
-            .and_then(|inner| inner.downcast_ref::<object_store::Error>());
+        let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<object_store::Error>());
         match inner {
             Some(inner) => Self::of_bucket(bucket, key, inner),
             None => Self::Broken(format!("{bucket}/{key}: {error}")),
         }
     }
 
-    /// The FailureCode and FailureMessage of an export or import that hits this error. The codes for a missing or denied
-    /// bucket were recorded from AWS; all other errors are `UNKNOWN` (EXPORT-FULL-013, IMPORT-023).
+    /// The FailureCode and FailureMessage of an export or import that hits this error. The codes for a missing or
+    /// denied bucket were recorded from AWS; all other errors are `UNKNOWN` (EXPORT-FULL-013, IMPORT-023).
     pub fn failure(&self) -> Failure {
         match self {
             Self::NoSuchBucket(_) => Failure::new(

@@ -56,14 +56,7 @@ pub(super) struct Written {
 /// # Errors
 /// The export's FailureCode and FailureMessage. No manifest is left behind (EXPORT-FULL-013, EXPORT-FORMAT-026).
 pub fn write(store: &Store, due_export: &DueExport, runtime: &Handle) -> Result<(), Failure> {
-    write_due_stages(
-        store,
-        due_export,
-        &mut Written::default(),
-        i64::MAX,
-        runtime,
-    )
-    .map(drop)
+    write_due_stages(store, due_export, &mut Written::default(), i64::MAX, runtime).map(drop)
 }
 
 /// Writes the objects that are due at `now_us`. Returns the time of the next stage, unless the export has ended.
@@ -106,9 +99,7 @@ pub(super) fn write_due_stages(
     if !due_files.is_empty() || are_manifests_due {
         let entries = check_bucket_owner(store, bucket, writer.account, owner)
             .and_then(|()| writer.write_data_files(&plan, due_export, due_files));
-        written
-            .entries
-            .extend(entries.map_err(|error| error.failure())?);
+        written.entries.extend(entries.map_err(|error| error.failure())?);
     }
     if are_manifests_due {
         let manifests = writer.write_manifests(&plan, &written.entries);
@@ -123,7 +114,8 @@ pub(super) fn account_of_arn(arn: &str) -> &str {
     arn.split(':').nth(4).unwrap_or_default()
 }
 
-/// Checks that the bucket belongs to the owner that the request names, by default the calling account (EXPORT-FULL-012).
+/// Checks that the bucket belongs to the owner that the request names, by default the calling account
+/// (EXPORT-FULL-012).
 ///
 /// # Errors
 /// The bucket does not exist or has another owner.
@@ -135,9 +127,7 @@ pub(super) fn check_bucket_owner(
 ) -> Result<(), StoreError> {
     let owner = store.bucket(bucket)?.owner;
     match owner {
-        Some(owner) if owner != requested_owner.unwrap_or(account) => {
-            Err(StoreError::Denied(bucket.to_owned()))
-        }
+        Some(owner) if owner != requested_owner.unwrap_or(account) => Err(StoreError::Denied(bucket.to_owned())),
         _ => Ok(()),
     }
 }
@@ -155,13 +145,10 @@ struct ExportWriter<'a> {
 }
 
 impl ExportWriter<'_> {
-    /// Fails if the `_started` marker exists. This avoids overwriting an earlier export with the same id that the server did
-    /// not see at start-up, such as one at an S3 endpoint.
+    /// Fails if the `_started` marker exists. This avoids overwriting an earlier export with the same id that the
+    /// server did not see at start-up, such as one at an S3 endpoint.
     fn check_marker_is_absent(&self, marker_key: &str) -> Result<(), StoreError> {
-        match self
-            .runtime
-            .block_on(self.store.head(self.bucket, marker_key))
-        {
+        match self.runtime.block_on(self.store.head(self.bucket, marker_key)) {
             Ok(_) => Err(StoreError::Broken(format!(
                 "{marker_key} belongs to an export of an earlier run; use another S3Prefix or another --start"
             ))),
@@ -176,12 +163,8 @@ impl ExportWriter<'_> {
         key: &str,
         write: impl FnOnce(&mut dyn Write) -> std::io::Result<T>,
     ) -> Result<(T, Md5), StoreError> {
-        self.store
-            .authorize_transfer(self.account, "PutObject", self.bucket, key)?;
-        let mut upload = self
-            .store
-            .upload(self.bucket, key)?
-            .blocking(self.runtime.clone());
+        self.store.authorize_transfer(self.account, "PutObject", self.bucket, key)?;
+        let mut upload = self.store.upload(self.bucket, key)?.blocking(self.runtime.clone());
         upload.upload.modified_us = self.modified_us;
         upload.upload.encryption = self.encryption.cloned();
         match write(&mut upload) {
@@ -192,9 +175,7 @@ impl ExportWriter<'_> {
                     digest = md5;
                     part_etag(md5)
                 };
-                let completion = self
-                    .store
-                    .complete_upload(self.bucket, key, upload.upload, etag);
+                let completion = self.store.complete_upload(self.bucket, key, upload.upload, etag);
                 self.runtime.block_on(completion)?;
                 Ok((written, digest))
             }
@@ -216,14 +197,8 @@ impl ExportWriter<'_> {
         let to_error = |error: FormatError| StoreError::Broken(error.to_string());
         let key = plan.data_files().get(number).map_or("", String::as_str);
         let records = due_export.within(range);
-        let writer = Self {
-            modified_us: Some(
-                due_export
-                    .stages
-                    .data_file_us(number, plan.data_files().len()),
-            ),
-            ..*self
-        };
+        let writer =
+            Self { modified_us: Some(due_export.stages.data_file_us(number, plan.data_files().len())), ..*self };
         let (count, md5) = writer.put(key, |out| plan.write_data_file(records, out))?;
         plan.entry(number, count, md5).map_err(to_error)
     }
@@ -238,10 +213,7 @@ impl ExportWriter<'_> {
         // One range of record indexes for each data file.
         let ranges = plan.parts(due_export);
         let next_file_number = AtomicUsize::new(numbers.start);
-        let thread_count = match numbers
-            .len()
-            .min(due_export.count() / RECORDS_PER_THREAD_MIN)
-        {
+        let thread_count = match numbers.len().min(due_export.count() / RECORDS_PER_THREAD_MIN) {
             0 | 1 => 1,
             useful => useful.min(thread::available_parallelism().map_or(1, NonZero::get)),
         };
@@ -260,11 +232,7 @@ impl ExportWriter<'_> {
             let others = Vec::from_iter((1..thread_count).map(|_| scope.spawn(write_remaining)));
             let own = write_remaining();
             let to_error = || Err(StoreError::Broken("a data file was not written".to_owned()));
-            others
-                .into_iter()
-                .map(|worker| worker.join().unwrap_or_else(|_| to_error()))
-                .chain([own])
-                .collect()
+            others.into_iter().map(|worker| worker.join().unwrap_or_else(|_| to_error())).chain([own]).collect()
         });
         let mut entries = Vec::new();
         for worker_entries in written {

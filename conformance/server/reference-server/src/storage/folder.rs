@@ -18,9 +18,8 @@ use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryFutureExt as _, TryStreamExt as _};
 use object_store::path::Path;
 use object_store::{
-    CopyOptions, Error, GetOptions, GetResult, GetResultPayload, ListResult, MultipartUpload,
-    ObjectMeta, ObjectStore, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
-    UploadPart,
+    CopyOptions, Error, GetOptions, GetResult, GetResultPayload, ListResult, MultipartUpload, ObjectMeta, ObjectStore,
+    PutMultipartOptions, PutOptions, PutPayload, PutResult, Result, UploadPart,
 };
 use tempfile::TempPath;
 use walkdir::WalkDir;
@@ -37,17 +36,9 @@ pub(crate) struct FolderStore(pub PathBuf);
 impl FolderStore {
     /// The ids of the exports in all buckets.
     pub fn export_ids(&self) -> impl Iterator<Item = String> {
-        let entries = WalkDir::new(&self.0)
-            .follow_links(true)
-            .into_iter()
-            .flatten();
+        let entries = WalkDir::new(&self.0).follow_links(true).into_iter().flatten();
         entries
-            .filter(|entry| {
-                entry
-                    .path()
-                    .parent()
-                    .is_some_and(|parent| parent.ends_with("AWSDynamoDB"))
-            })
+            .filter(|entry| entry.path().parent().is_some_and(|parent| parent.ends_with("AWSDynamoDB")))
             .map(|entry| names::to_key_segment(entry.file_name()))
     }
 
@@ -59,17 +50,11 @@ impl FolderStore {
     ) -> Result<T> {
         let (bucket, key) = split_bucket_and_key(location);
         let bucket = BucketFolder(self.0.join(bucket));
-        run_blocking(location.clone(), move || {
-            work(bucket, key.unwrap_or_default())
-        })
-        .await
+        run_blocking(location.clone(), move || work(bucket, key.unwrap_or_default())).await
     }
 
     fn unsupported(&self, operation: &str) -> Error {
-        Error::NotImplemented {
-            operation: operation.to_owned(),
-            implementer: self.to_string(),
-        }
+        Error::NotImplemented { operation: operation.to_owned(), implementer: self.to_string() }
     }
 }
 
@@ -94,14 +79,8 @@ async fn run_blocking<T: Send + 'static>(
 ) -> Result<T> {
     let result = tokio::task::spawn_blocking(work).await?;
     result.map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => Error::NotFound {
-            path: location.into(),
-            source: error.into(),
-        },
-        _ => Error::Generic {
-            store: "folder",
-            source: format!("{location}: {error}").into(),
-        },
+        io::ErrorKind::NotFound => Error::NotFound { path: location.into(), source: error.into() },
+        _ => Error::Generic { store: "folder", source: format!("{location}: {error}").into() },
     })
 }
 
@@ -111,10 +90,7 @@ fn object_meta(location: Path, file: &Metadata) -> io::Result<ObjectMeta> {
     #[cfg(not(unix))]
     let inode = 0;
     let (size, modified) = (file.len(), file.modified()?);
-    let modified_us = modified
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default()
-        .as_micros();
+    let modified_us = modified.duration_since(UNIX_EPOCH).unwrap_or_default().as_micros();
     Ok(ObjectMeta {
         location,
         last_modified: modified.into(),
@@ -127,24 +103,13 @@ fn object_meta(location: Path, file: &Metadata) -> io::Result<ObjectMeta> {
 
 #[async_trait]
 impl ObjectStore for FolderStore {
-    async fn put_opts(
-        &self,
-        location: &Path,
-        payload: PutPayload,
-        _: PutOptions,
-    ) -> Result<PutResult> {
-        let mut upload = self
-            .put_multipart_opts(location, PutMultipartOptions::default())
-            .await?;
+    async fn put_opts(&self, location: &Path, payload: PutPayload, _: PutOptions) -> Result<PutResult> {
+        let mut upload = self.put_multipart_opts(location, PutMultipartOptions::default()).await?;
         upload.put_part(payload).await?;
         upload.complete().await
     }
 
-    async fn put_multipart_opts(
-        &self,
-        location: &Path,
-        _: PutMultipartOptions,
-    ) -> Result<Box<dyn MultipartUpload>> {
+    async fn put_multipart_opts(&self, location: &Path, _: PutMultipartOptions) -> Result<Box<dyn MultipartUpload>> {
         let staged = self.with_key(location, |bucket, _| bucket.stage()).await?;
         Ok(Box::new(FileUpload {
             store: self.clone(),
@@ -163,9 +128,7 @@ impl ObjectStore for FolderStore {
             let range = options.range.map(|range| range.as_range(meta.size));
             Ok(GetResult {
                 payload: GetResultPayload::File(file, path),
-                range: range
-                    .unwrap_or(Ok(0..meta.size))
-                    .map_err(io::Error::other)?,
+                range: range.unwrap_or(Ok(0..meta.size)).map_err(io::Error::other)?,
                 meta,
                 attributes: Default::default(),
                 extensions: Default::default(),
@@ -174,17 +137,12 @@ impl ObjectStore for FolderStore {
         self.with_key(location, open).await
     }
 
-    fn delete_stream(
-        &self,
-        locations: BoxStream<'static, Result<Path>>,
-    ) -> BoxStream<'static, Result<Path>> {
+    fn delete_stream(&self, locations: BoxStream<'static, Result<Path>>) -> BoxStream<'static, Result<Path>> {
         let store = self.clone();
         let delete = move |location: Path| {
             let store = store.clone();
             async move {
-                store
-                    .with_key(&location, |bucket, key| bucket.delete(&key))
-                    .await?;
+                store.with_key(&location, |bucket, key| bucket.delete(&key)).await?;
                 Ok(location)
             }
         };
@@ -242,23 +200,12 @@ impl MultipartUpload for FileUpload {
 
     async fn complete(&mut self) -> Result<PutResult> {
         let staged = Arc::clone(&self.staged);
-        self.store
-            .with_key(&self.location, move |bucket, key| {
-                bucket.publish(&staged, &key)
-            })
-            .await?;
-        Ok(PutResult {
-            e_tag: None,
-            version: None,
-            extensions: Default::default(),
-        })
+        self.store.with_key(&self.location, move |bucket, key| bucket.publish(&staged, &key)).await?;
+        Ok(PutResult { e_tag: None, version: None, extensions: Default::default() })
     }
 
     async fn abort(&mut self) -> Result<()> {
         let staged = Arc::clone(&self.staged);
-        run_blocking(self.location.clone(), move || {
-            std::fs::remove_file(&*staged)
-        })
-        .await
+        run_blocking(self.location.clone(), move || std::fs::remove_file(&*staged)).await
     }
 }

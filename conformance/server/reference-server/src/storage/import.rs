@@ -1,9 +1,9 @@
 //! Reads the source objects of one import into its table in the model, which is the in-memory DynamoDB implementation.
 //!
-//! DynamoDB JSON and Ion items may span several lines, and Ion items may stand in a top-level list, although AWS promises
-//! neither. CSV follows RFC 4180, with any line ending and an optional byte-order mark, and an empty cell gives no attribute.
-//! An item that the table rejects is left out. Malformed text, or a value such as `{"N": "n/a"}`, ends the reading of its
-//! object. An empty object is an error of a CSV import without a `HeaderList`.
+//! DynamoDB JSON and Ion items may span several lines, and Ion items may stand in a top-level list, although AWS
+//! promises neither. CSV follows RFC 4180, with any line ending and an optional byte-order mark, and an empty cell
+//! gives no attribute. An item that the table rejects is left out. Malformed text, or a value such as `{"N": "n/a"}`,
+//! ends the reading of its object. An empty object is an error of a CSV import without a `HeaderList`.
 //!
 //! The total size is limited only by memory, but these limits also end an object:
 //!
@@ -37,7 +37,8 @@ use super::transfers::ModelHandle;
 /// How many rejected items of an import are logged one by one.
 const LOGGED_REJECTIONS_MAX: usize = 20;
 
-/// Batch size, in bytes of items. The model is locked while a batch is inserted, so this limits how long other requests wait.
+/// Batch size, in bytes of items. The model is locked while a batch is inserted, so this limits how long other requests
+/// wait.
 const BATCH_BYTES: usize = 128 * 1024;
 
 /// Reads the objects of an import in key order and reports the outcome to the model.
@@ -71,9 +72,7 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
     let format = ImportSource::of(description);
     let format = format.map_err(|error| StoreError::Broken(error.to_string()))?;
     let source = description.s3_bucket_source.as_ref();
-    let bucket = source
-        .map(|source| source.s3_bucket.clone())
-        .unwrap_or_default();
+    let bucket = source.map(|source| source.s3_bucket.clone()).unwrap_or_default();
     let owner = source.and_then(|source| source.s3_bucket_owner.as_deref());
     let prefix = source.and_then(|source| source.s3_key_prefix.as_deref());
     let arn = description.import_arn.as_deref().unwrap_or_default();
@@ -84,8 +83,8 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
         return Err(StoreError::Broken(why));
     }
     let objects = runtime.block_on(store.list(&bucket, prefix.unwrap_or_default()))?;
-    // An empty object, such as a console's folder marker, contributes nothing even if it should be compressed (IMPORT-021). It
-    // counts only where it lacks a header line (IMPORT-059).
+    // An empty object, such as a console's folder marker, contributes nothing even if it should be compressed
+    // (IMPORT-021). It counts only where it lacks a header line (IMPORT-059).
     let options = description.input_format_options.as_ref();
     let header_list = options.and_then(|it| it.csv.as_ref()?.header_list.as_ref());
     let needs_header = description.input_format.as_deref() == Some("CSV") && header_list.is_none();
@@ -97,19 +96,14 @@ fn list_source(store: &Store, due: &DueImport, runtime: &Handle) -> Result<Sourc
         // An import has no customer's key (IMPORT-050), and restores nothing from an archive.
         let protection = runtime.block_on(Protection::load(store, &bucket, key));
         if protection.is_ok_and(|it| it.is_archived() || it.customer_key_md5.is_some()) {
-            return Err(StoreError::Broken(format!(
-                "{key} is archived, or encrypted with a customer's key"
-            )));
+            return Err(StoreError::Broken(format!("{key} is archived, or encrypted with a customer's key")));
         }
     }
     Ok(Source {
         bucket,
         keys,
         format,
-        compression: description
-            .input_compression_type
-            .clone()
-            .unwrap_or_else(|| "NONE".to_owned()),
+        compression: description.input_compression_type.clone().unwrap_or_else(|| "NONE".to_owned()),
     })
 }
 
@@ -124,7 +118,8 @@ impl Source {
     ) -> Result<u64, Failure> {
         let mut bytes = 0;
         let mut rejected = 0;
-        // For each object that was not imported whole: its key, its likely cause, and whether it has the declared compression.
+        // For each object that was not imported whole: its key, its likely cause, and whether it has the declared
+        // compression.
         let mut unusable = Vec::new();
         let mut is_any_usable = false;
         for key in &self.keys {
@@ -153,11 +148,7 @@ impl Source {
             let mut items_before_batch = 0;
             while let Some(batch) = next_batch(&mut items) {
                 // A storage failure must not be counted as an invalid item.
-                if let Some(error) = stream_error
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner)
-                    .take()
-                {
+                if let Some(error) = stream_error.lock().unwrap_or_else(PoisonError::into_inner).take() {
                     return Err(StoreError::failure(&error));
                 }
                 let count = batch.len();
@@ -176,9 +167,8 @@ impl Source {
                     tracing::info!(%object, after_item = items_before_batch, "an import leaves out the rest of an object");
                 }
                 if let Ok(mut content) = open() {
-                    let is_as_declared = content
-                        .fill_buf()
-                        .is_ok_and(|it| advice::compression_of(it) == self.compression);
+                    let is_as_declared =
+                        content.fill_buf().is_ok_and(|it| advice::compression_of(it) == self.compression);
                     unusable.push((key, self.format.likely_cause(content), is_as_declared));
                 }
             }
@@ -201,9 +191,7 @@ impl Source {
 }
 
 /// Reads about [`BATCH_BYTES`] of items. Returns `None` at the end.
-fn next_batch(
-    items: &mut impl Iterator<Item = Result<Item, ServiceError>>,
-) -> Option<Vec<Result<Item, ServiceError>>> {
+fn next_batch(items: &mut impl Iterator<Item = Result<Item, ServiceError>>) -> Option<Vec<Result<Item, ServiceError>>> {
     let mut batch = Vec::new();
     let mut bytes = 0;
     while bytes < BATCH_BYTES {
@@ -232,10 +220,7 @@ impl Read for ObjectReader {
                 Ok(None) => return Ok(0),
                 Err(error) => {
                     let message = error.to_string();
-                    *self
-                        .stream_error
-                        .lock()
-                        .unwrap_or_else(PoisonError::into_inner) = Some(error);
+                    *self.stream_error.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
                     return Err(std::io::Error::other(message));
                 }
             }

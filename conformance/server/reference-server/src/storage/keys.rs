@@ -34,12 +34,7 @@ pub fn key(folder: Option<&str>, path: &Path) -> Option<String> {
 
 /// Encodes a key for use in a URL.
 pub fn percent_encoded(key: &str) -> String {
-    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
-        .remove(b'-')
-        .remove(b'_')
-        .remove(b'.')
-        .remove(b'~')
-        .remove(b'/');
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~').remove(b'/');
     utf8_percent_encode(key, ESCAPED).to_string()
 }
 
@@ -57,10 +52,7 @@ mod tests {
     #[test]
     fn ordinary_keys_are_unchanged() {
         let path = path(Some("bucket"), "nightly/AWSDynamoDB/01-ab/data/x.json.gz");
-        assert_eq!(
-            path.as_ref(),
-            "bucket/nightly/AWSDynamoDB/01-ab/data/x.json.gz"
-        );
+        assert_eq!(path.as_ref(), "bucket/nightly/AWSDynamoDB/01-ab/data/x.json.gz");
     }
 
     #[test]

@@ -21,15 +21,12 @@ impl FromStr for Location {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let usage = || {
-            "give memory:, file:DIR or the URL of an S3 endpoint, such as http://127.0.0.1:9000"
-                .to_owned()
-        };
+        let usage = || "give memory:, file:DIR or the URL of an S3 endpoint, such as http://127.0.0.1:9000".to_owned();
         match text.split_once(':') {
             Some(("memory", "")) => Ok(Self::Memory),
-            Some(("file", folder)) if !folder.is_empty() => Ok(Self::Folder(PathBuf::from(
-                folder.strip_prefix("//").unwrap_or(folder),
-            ))),
+            Some(("file", folder)) if !folder.is_empty() => {
+                Ok(Self::Folder(PathBuf::from(folder.strip_prefix("//").unwrap_or(folder))))
+            }
             Some(("http" | "https", _)) => {
                 let url = Url::parse(text).map_err(|error| format!("{error}: {}", usage()))?;
                 Ok(Self::Endpoint(url))

@@ -16,9 +16,7 @@ pub struct Protection {
 impl Protection {
     pub async fn load(store: &Store, bucket: &str, key: &str) -> Result<Self, StoreError> {
         let text = store.attributes(bucket, key).await?;
-        Ok(text
-            .and_then(|it| serde_json::from_str(&it).ok())
-            .unwrap_or_default())
+        Ok(text.and_then(|it| serde_json::from_str(&it).ok()).unwrap_or_default())
     }
 
     pub fn is_archived(&self) -> bool {

@@ -95,10 +95,7 @@ impl Store {
 
     /// Buckets in memory.
     pub fn memory() -> Self {
-        Self {
-            keys: Some(KeyIndex::default()),
-            ..Self::within(Arc::new(InMemory::new()))
-        }
+        Self { keys: Some(KeyIndex::default()), ..Self::within(Arc::new(InMemory::new())) }
     }
 
     /// Keeps buckets as top-level folders of `objects`. Only buckets created through this store exist.
@@ -159,10 +156,7 @@ impl Store {
     }
 
     /// The buckets whose names are at least `first`, sorted by name.
-    pub fn buckets_starting_at(
-        &self,
-        first: &str,
-    ) -> impl Iterator<Item = (String, Bucket)> + use<'_> {
+    pub fn buckets_starting_at(&self, first: &str) -> impl Iterator<Item = (String, Bucket)> + use<'_> {
         self.buckets.starting_at(first)
     }
 
@@ -202,10 +196,7 @@ impl Store {
         let modified_us = upload.modified_us.or(self.clock_us());
         let encryption = upload.encryption.take();
         self.note_write(bucket, key).await;
-        let md5 = upload
-            .finish()
-            .await
-            .map_err(|error| StoreError::of_write(bucket, key, error))?;
+        let md5 = upload.finish().await.map_err(|error| StoreError::of_write(bucket, key, error))?;
         if let Some(keys) = &self.keys {
             keys.insert(bucket, key);
         }
@@ -215,25 +206,14 @@ impl Store {
             // The upload has succeeded. If this lookup fails, the ETag is computed on first use.
             if let Ok(meta) = store.head(&path).await {
                 // Persist only multipart ETags, which contain `-`. All others can be recomputed from the content.
-                self.annotations
-                    .set(Kind::Etag, &meta, etag.clone(), etag.contains('-'));
+                self.annotations.set(Kind::Etag, &meta, etag.clone(), etag.contains('-'));
                 if let Some(encryption) = encryption {
-                    self.annotations.set(
-                        Kind::Encryption,
-                        &meta,
-                        serde_json::json!(encryption).to_string(),
-                        true,
-                    );
+                    self.annotations.set(Kind::Encryption, &meta, serde_json::json!(encryption).to_string(), true);
                 }
                 if let Some(modified_us) = modified_us {
                     // The file's own time is close enough after a restart, unless the clock was moved.
                     let skew_us = modified_us.abs_diff(meta.last_modified.timestamp_micros());
-                    self.annotations.set(
-                        Kind::Time,
-                        &meta,
-                        modified_us.to_string(),
-                        skew_us > 1_000_000,
-                    );
+                    self.annotations.set(Kind::Time, &meta, modified_us.to_string(), skew_us > 1_000_000);
                 }
             }
         }
@@ -275,43 +255,21 @@ impl Store {
     }
 
     /// The server-side encryption that was asked for an object.
-    pub async fn encryption(
-        &self,
-        bucket: &str,
-        key: &str,
-    ) -> Result<Option<Encryption>, StoreError> {
-        let text = self
-            .annotations
-            .get(Kind::Encryption, &self.meta(bucket, key).await?);
+    pub async fn encryption(&self, bucket: &str, key: &str) -> Result<Option<Encryption>, StoreError> {
+        let text = self.annotations.get(Kind::Encryption, &self.meta(bucket, key).await?);
         Ok(text.and_then(|text| serde_json::from_str(&text).ok()))
     }
 
     /// The serialised metadata and tags of the object's current version, if it has any.
-    pub(crate) async fn attributes(
-        &self,
-        bucket: &str,
-        key: &str,
-    ) -> Result<Option<String>, StoreError> {
-        Ok(self
-            .annotations
-            .get(Kind::Attributes, &self.meta(bucket, key).await?))
+    pub(crate) async fn attributes(&self, bucket: &str, key: &str) -> Result<Option<String>, StoreError> {
+        Ok(self.annotations.get(Kind::Attributes, &self.meta(bucket, key).await?))
     }
 
     /// Sets or removes the serialised metadata and tags of the object's current version.
-    pub(crate) async fn set_attributes(
-        &self,
-        bucket: &str,
-        key: &str,
-        text: Option<String>,
-    ) -> Result<(), StoreError> {
+    pub(crate) async fn set_attributes(&self, bucket: &str, key: &str, text: Option<String>) -> Result<(), StoreError> {
         match text {
-            Some(text) => {
-                self.annotations
-                    .set(Kind::Attributes, &self.meta(bucket, key).await?, text, true)
-            }
-            None => self
-                .annotations
-                .forget(Kind::Attributes, &self.buckets.locate(bucket, key)?.1),
+            Some(text) => self.annotations.set(Kind::Attributes, &self.meta(bucket, key).await?, text, true),
+            None => self.annotations.forget(Kind::Attributes, &self.buckets.locate(bucket, key)?.1),
         }
         Ok(())
     }
@@ -322,17 +280,8 @@ impl Store {
         meta.map_err(|error| StoreError::of(bucket, key, &error))
     }
 
-    async fn info(
-        &self,
-        bucket: &str,
-        key: String,
-        meta: ObjectMeta,
-    ) -> Result<ObjectInfo, StoreError> {
-        let etag = match self
-            .annotations
-            .get(Kind::Etag, &meta)
-            .or_else(|| self.annotations.get(Kind::Digest, &meta))
-        {
+    async fn info(&self, bucket: &str, key: String, meta: ObjectMeta) -> Result<ObjectInfo, StoreError> {
+        let etag = match self.annotations.get(Kind::Etag, &meta).or_else(|| self.annotations.get(Kind::Digest, &meta)) {
             Some(etag) => etag,
             None if !self.is_local() => {
                 let etag = meta.e_tag.as_deref().unwrap_or_default();
@@ -345,16 +294,12 @@ impl Store {
                     let _ = digest.write_all(&chunk);
                 }
                 let md5 = digest.finish().1.to_hex();
-                self.annotations
-                    .set(Kind::Digest, &meta, md5.clone(), false);
+                self.annotations.set(Kind::Digest, &meta, md5.clone(), false);
                 // The object's upload may have ended meanwhile.
                 self.annotations.get(Kind::Etag, &meta).unwrap_or(md5)
             }
         };
-        let modified_us = self
-            .annotations
-            .get(Kind::Time, &meta)
-            .and_then(|text| text.parse().ok());
+        let modified_us = self.annotations.get(Kind::Time, &meta).and_then(|text| text.parse().ok());
         Ok(ObjectInfo {
             key,
             size: meta.size,
@@ -374,17 +319,12 @@ impl Store {
         range: Option<GetRange>,
     ) -> Result<(std::ops::Range<u64>, Bytestream), StoreError> {
         let (store, path) = self.buckets.locate(bucket, key)?;
-        let options = GetOptions {
-            range,
-            ..GetOptions::default()
-        };
+        let options = GetOptions { range, ..GetOptions::default() };
         let result = store.get_opts(&path, options).await;
         let result = result.map_err(|error| StoreError::of(bucket, key, &error))?;
         let range = result.range.clone();
         let name = (bucket.to_owned(), key.to_owned());
-        let bytes = result
-            .into_stream()
-            .map_err(move |error| StoreError::of(&name.0, &name.1, &error));
+        let bytes = result.into_stream().map_err(move |error| StoreError::of(&name.0, &name.1, &error));
         Ok((range, Box::pin(bytes)))
     }
 

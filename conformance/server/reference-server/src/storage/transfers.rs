@@ -33,12 +33,11 @@ pub trait ModelHandle: Send + Sync {
 
 /// Whether [`run_due_transfers`] has anything to do.
 pub fn has_due_transfers(model: &impl ModelHandle) -> bool {
-    model
-        .enter(|service, now_us| service.files_due(now_us))
-        .unwrap_or(false)
+    model.enter(|service, now_us| service.files_due(now_us)).unwrap_or(false)
 }
 
-/// Writes the `_started` marker objects of new exports and runs all due exports and imports, one at a time. Blocks the thread.
+/// Writes the `_started` marker objects of new exports and runs all due exports and imports, one at a time. Blocks the
+/// thread.
 pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Handle) {
     loop {
         let new_export = model.enter(|service, _| service.next_begun_export());
@@ -63,9 +62,7 @@ pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Hand
             }
             continue;
         }
-        let due = model
-            .enter(|service, now_us| service.next_due_import(now_us))
-            .flatten();
+        let due = model.enter(|service, now_us| service.next_due_import(now_us)).flatten();
         let Some(due) = due else { return };
         let arn = due.description.import_arn.clone().unwrap_or_default();
         let read_result = catch_panic(|| {
@@ -79,23 +76,14 @@ pub fn run_due_transfers(model: &impl ModelHandle, store: &Store, runtime: &Hand
 }
 
 /// Writes the stages of an export that are due, and then pauses or ends it.
-fn advance_export(
-    model: &impl ModelHandle,
-    store: &Store,
-    due: DueExport,
-    mut written: Written,
-    runtime: &Handle,
-) {
+fn advance_export(model: &impl ModelHandle, store: &Store, due: DueExport, mut written: Written, runtime: &Handle) {
     let Some(now_us) = model.enter(|service, now_us| service.latest_us(now_us)) else {
         return;
     };
     let arn = due.description.export_arn.clone().unwrap_or_default();
     match catch_panic(|| export::write_due_stages(store, &due, &mut written, now_us, runtime)) {
         Ok(Some(next_stage_us)) => {
-            store
-                .paused_exports
-                .lock()
-                .insert(arn.clone(), (due, written));
+            store.paused_exports.lock().insert(arn.clone(), (due, written));
             model.enter(|service, _| service.pause_export(&arn, next_stage_us));
         }
         ended => {

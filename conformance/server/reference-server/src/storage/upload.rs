@@ -14,7 +14,8 @@ use tokio::runtime::Handle;
 /// Buffer size. Larger objects are uploaded in parts of this size.
 const PART_BYTES: usize = 8 * 1024 * 1024;
 
-/// The algorithm of a server-side encryption, such as `aws:kms`, and its KMS key. Objects are stored unencrypted all the same.
+/// The algorithm of a server-side encryption, such as `aws:kms`, and its KMS key. Objects are stored unencrypted all
+/// the same.
 pub type Encryption = (String, Option<String>);
 
 /// An object being written.
@@ -67,10 +68,7 @@ impl Upload {
 
     /// Wraps the upload in a blocking [`Write`].
     pub fn blocking(self, runtime: Handle) -> BlockingUpload {
-        BlockingUpload {
-            upload: self,
-            runtime,
-        }
+        BlockingUpload { upload: self, runtime }
     }
 }
 

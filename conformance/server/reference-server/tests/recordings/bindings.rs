@@ -10,8 +10,7 @@ use crate::recording::{Recording, Source, Transform, at};
 
 pub const ACCOUNT: &str = "111122223333";
 
-static PLACEHOLDER: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"\{\{([$a-zA-Z0-9_]+)\}\}").unwrap());
+static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"\{\{([$a-zA-Z0-9_]+)\}\}").unwrap());
 
 pub struct Bindings<'r> {
     recording: &'r Recording,
@@ -21,11 +20,8 @@ pub struct Bindings<'r> {
 
 impl<'r> Bindings<'r> {
     pub fn new(recording: &'r Recording) -> Self {
-        let environment = [
-            ("account", ACCOUNT),
-            ("region", &recording.steps[0].region),
-            ("foreign_region", "eu-west-1"),
-        ];
+        let environment =
+            [("account", ACCOUNT), ("region", &recording.steps[0].region), ("foreign_region", "eu-west-1")];
         let mut bindings = Self {
             recording,
             values: BTreeMap::from(environment.map(|(name, it)| (name.into(), it.into()))),
@@ -35,10 +31,7 @@ impl<'r> Bindings<'r> {
             let value = match &binding.source {
                 Source::Env | Source::Minted { .. } => continue,
                 Source::Generated { prefix: None, .. } => bindings.new_uuid(),
-                Source::Generated {
-                    prefix: Some(prefix),
-                    suffix_length,
-                } => {
+                Source::Generated { prefix: Some(prefix), suffix_length } => {
                     let digits = bindings.new_hex_digits();
                     let suffix = digits.chars().cycle().take(suffix_length.unwrap_or(8));
                     prefix.chars().chain(suffix).collect()

@@ -50,20 +50,12 @@ impl Difference {
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (path, recorded, found) = (&self.path, &self.recorded, &self.found);
-        write!(
-            f,
-            "  {path}\n    recorded {recorded:.2000}\n    found    {found:.2000}"
-        )
+        write!(f, "  {path}\n    recorded {recorded:.2000}\n    found    {found:.2000}")
     }
 }
 
 /// `bodies` has the bodies of the responses so far, including `found`, by the index of their step.
-pub fn responses(
-    recorded: &Output,
-    found: &Output,
-    rules: &Match,
-    bodies: &BTreeMap<usize, Value>,
-) -> Vec<Difference> {
+pub fn responses(recorded: &Output, found: &Output, rules: &Match, bodies: &BTreeMap<usize, Value>) -> Vec<Difference> {
     if recorded.status != found.status {
         let [recorded, found] = [recorded, found].map(|it| json!([it.status, it.body]));
         return vec![Difference::new("status", Some(&recorded), Some(&found))];
@@ -75,11 +67,7 @@ pub fn responses(
     let headers = |output: &Output| json!(output.headers.clone().unwrap_or_default());
     let mut differences = comparison.values("$", &recorded.body, &found.body, false);
     differences.extend(comparison.values("$headers", &headers(recorded), &headers(found), false));
-    for rule in rules
-        .overrides
-        .iter()
-        .filter(|it| it.policy == "expect_absent")
-    {
+    for rule in rules.overrides.iter().filter(|it| it.policy == "expect_absent") {
         let value = at(&found.body, &rule.path).filter(|it| !it.is_null());
         differences.extend(value.map(|it| Difference::new(&rule.path, None, Some(it))));
     }
@@ -101,13 +89,7 @@ impl Comparison<'_> {
     }
 
     /// `is_exact` forbids members that were not recorded, at any depth.
-    fn values(
-        &self,
-        path: &str,
-        recorded: &Value,
-        found: &Value,
-        is_exact: bool,
-    ) -> Vec<Difference> {
+    fn values(&self, path: &str, recorded: &Value, found: &Value, is_exact: bool) -> Vec<Difference> {
         let is_same = match (self.policy(path), recorded, found) {
             (Some("ignore" | "expect_absent"), ..) => true,
             (Some("shape:json-document"), Value::String(recorded), Value::String(found)) => {
@@ -142,13 +124,7 @@ impl Comparison<'_> {
     }
 
     /// Compares two values member by member, or element by element.
-    fn parts(
-        &self,
-        path: &str,
-        recorded: &Value,
-        found: &Value,
-        is_exact: bool,
-    ) -> Vec<Difference> {
+    fn parts(&self, path: &str, recorded: &Value, found: &Value, is_exact: bool) -> Vec<Difference> {
         let mut differences = Vec::new();
         match (recorded, found) {
             (Value::Object(members), Value::Object(_)) => {
@@ -201,9 +177,7 @@ impl Comparison<'_> {
 
 /// Whether a value is of the kind that a policy names. Headers have their numbers as text.
 fn has_shape(policy: &str, value: &Value) -> bool {
-    let text = value
-        .as_str()
-        .map_or_else(|| value.to_string(), str::to_owned);
+    let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let matches = |pattern: &str| Regex::new(pattern).unwrap().is_match(&text);
     match policy.strip_prefix("shape:").unwrap_or(policy) {
         // Nearly every step has this pattern for its length, and compiling it would take most of the time.

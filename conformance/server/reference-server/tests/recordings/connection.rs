@@ -34,10 +34,8 @@ impl Connection {
     }
 
     pub async fn send(&mut self, sent: &Sent) -> Output {
-        let mut request = Request::builder()
-            .method(sent.method.as_str())
-            .uri(&sent.path)
-            .header(header::HOST, "localhost");
+        let mut request =
+            Request::builder().method(sent.method.as_str()).uri(&sent.path).header(header::HOST, "localhost");
         for (name, value) in &sent.headers {
             request = request.header(name, value);
         }

@@ -69,8 +69,7 @@ fn write_results(table: &str) {
     let page = fs::read_to_string(path).unwrap();
     let (before, rest) = page.split_once("<!-- recordings:begin -->").unwrap();
     let (_, after) = rest.split_once("<!-- recordings:end -->").unwrap();
-    let page =
-        format!("{before}<!-- recordings:begin -->\n{table}\n<!-- recordings:end -->{after}");
+    let page = format!("{before}<!-- recordings:begin -->\n{table}\n<!-- recordings:end -->{after}");
     fs::write(path, page).unwrap();
 }
 

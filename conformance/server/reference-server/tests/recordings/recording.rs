@@ -160,9 +160,7 @@ impl Poll {
         let value = self.path.as_ref().and_then(|it| at(&response.body, it));
         let is_awaited = |value: &Value| {
             let count = value.as_array().map(Vec::len);
-            self.until_present
-                || self.until.contains(value)
-                || count.is_some() && count == self.until_count
+            self.until_present || self.until.contains(value) || count.is_some() && count == self.until_count
         };
         self.until_status.contains(&response.status)
             || self.until_error.iter().any(|it| it == error)

@@ -37,19 +37,13 @@ impl fmt::Display for DifferingStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (index, operation) = (self.index, &self.operation);
         write!(f, "step {index}: {operation} {:.2000}", self.request)?;
-        self.differences
-            .iter()
-            .try_for_each(|it| write!(f, "\n{it}"))
+        self.differences.iter().try_for_each(|it| write!(f, "\n{it}"))
     }
 }
 
 /// Replays a recording on the default server, with a clock that only the replay moves.
 pub async fn on_the_model(recording: &Recording) -> Vec<DifferingStep> {
-    let config = Config {
-        clock: ClockKind::Manual,
-        start_us: Some(START_US),
-        ..Config::default()
-    };
+    let config = Config { clock: ClockKind::Manual, start_us: Some(START_US), ..Config::default() };
     let server = Server::start(config).await.unwrap();
     let mut replay = Replay {
         connection: Connection::open(server.addr()).await,
@@ -108,9 +102,8 @@ impl Replay<'_> {
         let mut headers = step.input.headers.clone();
         if step.input.auth.as_deref() != Some("unsigned") {
             let scope = format!("{ACCOUNT}/20261012/{}/{}", step.region, step.service);
-            let signature = format!(
-                "AWS4-HMAC-SHA256 Credential={scope}/aws4_request, SignedHeaders=host, Signature=0"
-            );
+            let signature =
+                format!("AWS4-HMAC-SHA256 Credential={scope}/aws4_request, SignedHeaders=host, Signature=0");
             headers.insert("Authorization".to_owned(), signature);
         }
         let json = step.input.body.as_ref().map_or("", |body| body.get());

@@ -31,25 +31,12 @@ fn scan_recording(table: &str, output: Value, overrides: Value) -> Recording {
     let golden = json!({"mode": "golden", "overrides": overrides});
     let name = json!({"TableName": "{{table}}"});
     let mut steps = [
-        step(
-            1,
-            "CreateTable",
-            definition,
-            accepted.clone(),
-            by_status.clone(),
-        ),
-        step(
-            2,
-            "DescribeTable",
-            name,
-            accepted.clone(),
-            by_status.clone(),
-        ),
+        step(1, "CreateTable", definition, accepted.clone(), by_status.clone()),
+        step(2, "DescribeTable", name, accepted.clone(), by_status.clone()),
         step(3, "PutItem", put, accepted, by_status),
         step(4, "Scan", json!({"TableName": table}), output, golden),
     ];
-    steps[1]["poll"] =
-        json!({"path": "$.Table.TableStatus", "until": ["ACTIVE"], "max_attempts": 2, "delay": 60});
+    steps[1]["poll"] = json!({"path": "$.Table.TableStatus", "until": ["ACTIVE"], "max_attempts": 2, "delay": 60});
     let bindings = json!([
         {"name": "table", "kind": "generated", "prefix": "music-", "suffix_length": 8},
         {"name": "arn", "kind": "minted", "origin": {"step": 1, "path": "$.TableDescription.TableArn"}},
@@ -85,24 +72,14 @@ async fn each_policy_passes_what_it_allows_and_nothing_else() {
         (set(&["y", "x"]), "$.None", "ignore", false),
         (set(&["y"]), members, "shape:array-unordered", true),
         (set(&["y", "y"]), members, "shape:array-unordered", false),
-        (
-            set(&["y", "x"]),
-            members,
-            "shape:array-unordered-exact",
-            true,
-        ),
+        (set(&["y", "x"]), members, "shape:array-unordered-exact", true),
         (set(&["y"]), members, "shape:array-unordered-exact", false),
         (whole_item.clone(), item, "shape:map-exact", true),
         (set(&["x", "y"]), item, "shape:map-exact", false),
         (whole_item.clone(), "$.Items", "shape:json-document", true),
         (set(&["x", "y"]), "$.Items", "shape:json-document", false),
         (whole_item, "$.Items", "shape:pages-exact:4", true),
-        (
-            json!({"Items": []}),
-            "$.Items",
-            "shape:pages-exact:4",
-            false,
-        ),
+        (json!({"Items": []}), "$.Items", "shape:pages-exact:4", false),
     ];
     for (body, path, policy, passes) in rows {
         let differing = scan(body.clone(), path, policy).await;
@@ -117,23 +94,11 @@ async fn outcomes_and_words_are_told_apart() {
     let not_found = "com.amazonaws.dynamodb.v20120810#ResourceNotFoundException";
     for (status, body, expected) in [
         (400, json!({"__type": not_found}), None),
-        (
-            400,
-            json!({"__type": not_found, "message": "other"}),
-            Some(Kind::Words),
-        ),
-        (
-            400,
-            json!({"__type": "#ValidationException"}),
-            Some(Kind::Outcome),
-        ),
+        (400, json!({"__type": not_found, "message": "other"}), Some(Kind::Words)),
+        (400, json!({"__type": "#ValidationException"}), Some(Kind::Outcome)),
         (200, json!({}), Some(Kind::Outcome)),
     ] {
-        let recording = scan_recording(
-            "missing",
-            json!({"status": status, "body": body}),
-            json!([]),
-        );
+        let recording = scan_recording("missing", json!({"status": status, "body": body}), json!([]));
         let differing = replay::on_the_model(&recording).await;
         assert_eq!(differing.first().map(DifferingStep::kind), expected);
     }

@@ -1,6 +1,7 @@
 //! Decides whether a clock shows more time than has passed and than the run has added.
 //!
-//! A clock may run or stand still, and several requests may be under way. So only an upper bound is known, which each reading tightens.
+//! A clock may run or stand still, and several requests may be under way. So only an upper bound is known, which each
+//! reading tightens.
 
 use std::time::{Instant, SystemTime};
 
@@ -55,13 +56,11 @@ impl Bound {
     /// Notes a request that moves the clock by `move_s`, or only reads it.
     pub fn send(&mut self, move_s: f64) -> Sent {
         self.requested_s += move_s;
-        Sent {
-            passed_s: self.real_s() + self.answered_s,
-            move_s,
-        }
+        Sent { passed_s: self.real_s() + self.answered_s, move_s }
     }
 
-    /// Takes the time that a request has returned. Returns by how many seconds someone else has moved the clock, if it is over `allowed_s`.
+    /// Takes the time that a request has returned. Returns by how many seconds someone else has moved the clock, if it
+    /// is over `allowed_s`.
     pub fn read(&mut self, sent: Sent, now_s: f64, allowed_s: f64) -> Option<f64> {
         self.answered_s += sent.move_s;
         let excess_s = self.max_s().map_or(0.0, |max_s| now_s - max_s);
@@ -76,8 +75,7 @@ impl Bound {
 
     /// Whether a Date header, which has whole seconds, shows the time that the clock should have.
     pub fn allows_date(&self, date_s: f64) -> bool {
-        self.max_s()
-            .is_some_and(|max_s| (self.latest_s.floor()..=max_s).contains(&date_s))
+        self.max_s().is_some_and(|max_s| (self.latest_s.floor()..=max_s).contains(&date_s))
     }
 
     /// Forgets the readings, because a service that was down may come back with another time.

@@ -45,10 +45,7 @@ pub(super) struct Search<'a> {
 }
 
 fn text<'v>(value: &'v Value, member: &str) -> &'v str {
-    value
-        .get(member)
-        .and_then(Value::as_str)
-        .unwrap_or_default()
+    value.get(member).and_then(Value::as_str).unwrap_or_default()
 }
 
 impl Search<'_> {
@@ -64,16 +61,11 @@ impl Search<'_> {
                 found.extend(self.of_table(table).await?);
             }
         }
-        let backups = match self
-            .list(Listing::BACKUPS, json!({ "BackupType": "ALL" }))
-            .await
-        {
+        let backups = match self.list(Listing::BACKUPS, json!({ "BackupType": "ALL" })).await {
             Err(ListError::Unsupported(_)) => Vec::new(),
             backups => backups?,
         };
-        let backups = backups
-            .iter()
-            .filter(|it| (self.is_foreign)(text(it, "TableName")));
+        let backups = backups.iter().filter(|it| (self.is_foreign)(text(it, "TableName")));
         found.extend(backups.filter_map(|backup| {
             let expiry_s = backup.get("BackupExpiryDateTime").and_then(Value::as_f64);
             let is_system = text(backup, "BackupType") == "SYSTEM";
@@ -92,19 +84,11 @@ impl Search<'_> {
             let request = json!({ "BackupVaultName": text(&vault, "BackupVaultName") });
             points.extend(self.list(POINTS, request).await.unwrap_or_default());
         }
-        let table = |point| {
-            text(point, "ResourceArn")
-                .rsplit('/')
-                .next()
-                .unwrap_or_default()
-        };
+        let table = |point| text(point, "ResourceArn").rsplit('/').next().unwrap_or_default();
         let points = points.iter().filter(|it| (self.is_foreign)(table(it)));
         Vec::from_iter(points.filter_map(|point| {
             Some(Expiring {
-                what: format!(
-                    "a recovery point in the vault {}",
-                    text(point, "BackupVaultName")
-                ),
+                what: format!("a recovery point in the vault {}", text(point, "BackupVaultName")),
                 at_s: point.pointer("/CalculatedLifecycle/DeleteAt")?.as_f64()?,
             })
         }))
@@ -118,8 +102,7 @@ impl Search<'_> {
             return Ok(Some(Expiring { what, at_s: 0.0 }));
         }
         let backups = self.describe("DescribeContinuousBackups", table).await?;
-        let recovery =
-            backups.pointer("/ContinuousBackupsDescription/PointInTimeRecoveryDescription");
+        let recovery = backups.pointer("/ContinuousBackupsDescription/PointInTimeRecoveryDescription");
         let recovery = recovery.filter(|it| text(it, "PointInTimeRecoveryStatus") == "ENABLED");
         Ok(recovery.map(|recovery| {
             let number = |member| recovery.get(member).and_then(Value::as_f64);
@@ -133,18 +116,14 @@ impl Search<'_> {
 
     async fn list(&self, listing: Listing, request: Value) -> Result<Vec<Value>, ListError> {
         let backoff = Backoff::default();
-        listing
-            .read(self.target, Caller::Own, request, &backoff)
-            .await
+        listing.read(self.target, Caller::Own, request, &backoff).await
     }
 
     /// `null` if the service lacks the feature, or the table is not there.
     async fn describe(&self, operation: &'static str, table: &str) -> Result<Value, ListError> {
         let request = Request::of(operation, &json!({ "TableName": table }));
         let answer = retry::call(self.target, &request).await?;
-        let is_absent = answer
-            .error()
-            .is_some_and(|it| it.ends_with("NotFoundException"));
+        let is_absent = answer.error().is_some_and(|it| it.ends_with("NotFoundException"));
         match answer.is_ok() {
             true => Ok(answer.json.unwrap_or_default()),
             false if is_absent || answer.not_implemented().is_some() => Ok(Value::Null),

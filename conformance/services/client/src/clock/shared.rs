@@ -1,10 +1,11 @@
 //! Guards the clock of a service that Lookback has not started, and that others may use too.
 //!
-//! - The clock is moved only if nothing of theirs could [expire](super::expiring). That is checked before the first move, and again
-//!   before each further hour.
+//! - The clock is moved only if nothing of theirs could [expire](super::expiring). That is checked before the first
+//!   move, and again before each further hour.
 //! - Each response is followed by a look at the clock, so nothing is judged after someone else has moved it.
 //!
-//! If either fails during a run, the clock is *stopped*: every request fails, except those of a [clean-up](cleaning_up).
+//! If either fails during a run, the clock is *stopped*: every request fails, except those of a
+//! [clean-up](cleaning_up).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -75,11 +76,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// Runs a clean-up in the service at `url`. It judges nothing, and so goes on after the clock was stopped.
 pub async fn cleaning_up<T>(url: Option<&str>, work: impl Future<Output = T>) -> T {
     let clock = of_service(url);
-    let set = |is_on| {
-        clock
-            .iter()
-            .for_each(|it| lock(&it.state).is_cleaning_up = is_on)
-    };
+    let set = |is_on| clock.iter().for_each(|it| lock(&it.state).is_cleaning_up = is_on);
     set(true);
     let result = Box::pin(work).await;
     set(false);
@@ -127,12 +124,7 @@ impl SharedClock {
             created: BTreeSet::new(),
             is_cleaning_up: false,
         };
-        let shared = Arc::new(Self {
-            service,
-            rules,
-            state: Mutex::new(state),
-            why_stopped: SetOnce::new(),
-        });
+        let shared = Arc::new(Self { service, rules, state: Mutex::new(state), why_stopped: SetOnce::new() });
         let now_s = shared.request(clock, None).await?;
         let obstacle = match shared.search().await {
             Ok(()) => shared.at_risk(now_s + WAITS_S_MAX),
@@ -167,23 +159,16 @@ impl SharedClock {
             ClockUse::Test => {
                 "give the run a service of its own, as --start-cmd does, or add --lacks movable-clock to wait in real time"
             }
-            ClockUse::Wait | ClockUse::Measure => {
-                "run the command again, and it waits in real time"
-            }
+            ClockUse::Wait | ClockUse::Measure => "run the command again, and it waits in real time",
         };
-        format!(
-            "moving the clock of {} could expire {what}; {remedy}",
-            self.url()
-        )
+        format!("moving the clock of {} could expire {what}; {remedy}", self.url())
     }
 
     /// What forbids a move to this time.
     fn at_risk(&self, to_s: f64) -> Option<String> {
         let needs_all_time = self.rules.usage == ClockUse::Test && !self.is_cleaning_up();
         let first = lock(&self.state).first_expiring.clone();
-        first
-            .filter(|it| needs_all_time || it.at_s <= to_s)
-            .map(|it| it.what)
+        first.filter(|it| needs_all_time || it.at_s <= to_s).map(|it| it.what)
     }
 
     async fn search(&self) -> Result<(), ListError> {
@@ -194,10 +179,7 @@ impl SharedClock {
         let mut found = Vec::new();
         let scopes = listed.unwrap_or_else(|| self.service.usual_scopes());
         for (index, target) in scopes.iter().enumerate() {
-            let search = Search {
-                target,
-                is_foreign: &is_foreign,
-            };
+            let search = Search { target, is_foreign: &is_foreign };
             let of_scope = match search.of_dynamodb().await {
                 // A service need not have another account or region.
                 Err(_) if index > 0 && !is_reference => continue,
@@ -210,10 +192,7 @@ impl SharedClock {
             let identities = &target.describe().identities;
             found.extend(of_scope.into_iter().chain(points).map(|it| Expiring {
                 what: match is_reference {
-                    true => format!(
-                        "{} (account {}, {})",
-                        it.what, identities.access_key, identities.region
-                    ),
+                    true => format!("{} (account {}, {})", it.what, identities.access_key, identities.region),
                     false => format!("{} ({})", it.what, identities.region),
                 },
                 ..it
@@ -235,11 +214,7 @@ impl SharedClock {
     }
 
     /// Moves the clock by `move_s`, or only reads it, and returns its time.
-    pub async fn request(
-        &self,
-        clock: &MovableClock,
-        move_s: Option<f64>,
-    ) -> Result<f64, Unreachable> {
+    pub async fn request(&self, clock: &MovableClock, move_s: Option<f64>) -> Result<f64, Unreachable> {
         self.ensure_running().await?;
         let sent = lock(&self.state).bound.send(move_s.unwrap_or_default());
         let now_s = clock.send(move_s).await;
@@ -264,8 +239,7 @@ impl SharedClock {
         let is_search_due = {
             let mut state = lock(&self.state);
             state.moved_since_search_s += left_s;
-            let is_due =
-                state.moved_since_search_s >= SEARCH_INTERVAL_S && left_s > BEFORE_SEARCH_S;
+            let is_due = state.moved_since_search_s >= SEARCH_INTERVAL_S && left_s > BEFORE_SEARCH_S;
             if is_due {
                 state.moved_since_search_s = 0.0;
             }
@@ -280,11 +254,7 @@ impl SharedClock {
         self.move_unless_at_risk(clock, left_s).await
     }
 
-    async fn move_unless_at_risk(
-        &self,
-        clock: &MovableClock,
-        move_s: f64,
-    ) -> Result<f64, Unreachable> {
+    async fn move_unless_at_risk(&self, clock: &MovableClock, move_s: f64) -> Result<f64, Unreachable> {
         let to_s = lock(&self.state).bound.latest_s() + move_s;
         let Some(what) = self.at_risk(to_s) else {
             return self.request(clock, Some(move_s)).await;
@@ -308,20 +278,13 @@ impl SharedClock {
         request: &Request,
         answer: &RawAnswer,
     ) -> Result<(), Unreachable> {
-        if let Some(table) =
-            created_table(request, answer).filter(|it| !(self.rules.is_of_a_run)(it))
-        {
+        if let Some(table) = created_table(request, answer).filter(|it| !(self.rules.is_of_a_run)(it)) {
             lock(&self.state).created.insert(table);
         }
         // A Date header that follows the clock saves the request.
         let date = answer.headers.iter().find(|it| it.0 == "date");
-        let date = date.and_then(|it| {
-            jiff::fmt::rfc2822::DateTimeParser::new()
-                .parse_timestamp(&it.1)
-                .ok()
-        });
-        let is_confirmed =
-            date.is_some_and(|it| lock(&self.state).bound.allows_date(it.as_second() as f64));
+        let date = date.and_then(|it| jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(&it.1).ok());
+        let is_confirmed = date.is_some_and(|it| lock(&self.state).bound.allows_date(it.as_second() as f64));
         if !is_confirmed && !self.is_cleaning_up() {
             // If the clock does not respond, the next call shows whether the service does.
             let _ = Box::pin(self.request(clock, None)).await;

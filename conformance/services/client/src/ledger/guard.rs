@@ -19,7 +19,8 @@ use crate::{Answer, Caller, RawAnswer, Request, Target, Unreachable, retry};
 /// Keeps the listing short that only asks whether a bucket exists.
 const UNUSED_KEY_PREFIX: &str = "lookback-guard/";
 
-/// A target that enters what it creates into a [`Ledger`], and sends no request that could change or delete something foreign.
+/// A target that enters what it creates into a [`Ledger`], and sends no request that could change or delete something
+/// foreign.
 pub struct GuardedTarget {
     inner: Arc<dyn Target>,
     ledger: Arc<Mutex<Ledger>>,
@@ -29,11 +30,7 @@ pub struct GuardedTarget {
 impl GuardedTarget {
     /// Wraps a target.
     pub fn new(inner: Arc<dyn Target>, ledger: Ledger) -> Self {
-        Self {
-            inner,
-            ledger: Arc::new(Mutex::new(ledger)),
-            in_flight: InFlight::default(),
-        }
+        Self { inner, ledger: Arc::new(Mutex::new(ledger)), in_flight: InFlight::default() }
     }
 
     /// The ledger. To clean up, take a copy: deletions that are sent through this target also reach the original.
@@ -46,8 +43,8 @@ impl GuardedTarget {
         self.in_flight.wait_until_idle(limit).await;
     }
 
-    /// Fails if the request is not understood, or would harm an existing resource that is not the run's. One that does not
-    /// exist cannot be harmed, and cases ask for such on purpose.
+    /// Fails if the request is not understood, or would harm an existing resource that is not the run's. One that does
+    /// not exist cannot be harmed, and cases ask for such on purpose.
     async fn check(&self, request: &Request) -> Result<(), Unreachable> {
         let (operation, caller) = (&request.operation, request.caller);
         let reached = reach::of(request).map_err(|why| {
@@ -57,10 +54,9 @@ impl GuardedTarget {
         })?;
         for reached in reached {
             let (resource, is_foreign) = match reached {
-                Reached::Table(name) => (
-                    Resource::Table(caller, table_name(&name).to_owned()),
-                    self.is_foreign_table(caller, &name).await?,
-                ),
+                Reached::Table(name) => {
+                    (Resource::Table(caller, table_name(&name).to_owned()), self.is_foreign_table(caller, &name).await?)
+                }
                 Reached::AnyTable(words) => match self.foreign_table_among(caller, &words).await {
                     Ok(None) => continue,
                     Ok(Some(table)) => (table, true),
@@ -91,10 +87,7 @@ impl GuardedTarget {
         if self.ledger().owns(&Resource::Table(caller, name.into())) {
             return Ok(false);
         }
-        let describe = |name: &str| Request {
-            caller,
-            ..Request::of("DescribeTable", &json!({ "TableName": name }))
-        };
+        let describe = |name: &str| Request { caller, ..Request::of("DescribeTable", &json!({ "TableName": name })) };
         // Cases send illegal names on purpose. Only an emulator that shows such a table has one.
         if !is_legal_name(name) {
             let answer = self.inner.call(&describe(name)).await;
@@ -120,13 +113,8 @@ impl GuardedTarget {
         words: &BTreeSet<String>,
     ) -> Result<Option<Resource>, ListError> {
         let backoff = Backoff::default();
-        let listed = Listing::TABLES
-            .read(self.inner.as_ref(), caller, json!({}), &backoff)
-            .await?;
-        let names = listed
-            .iter()
-            .filter_map(Value::as_str)
-            .filter(|it| !it.is_empty() && words.contains(*it));
+        let listed = Listing::TABLES.read(self.inner.as_ref(), caller, json!({}), &backoff).await?;
+        let names = listed.iter().filter_map(Value::as_str).filter(|it| !it.is_empty() && words.contains(*it));
         let mut tables = names.map(|name| Resource::Table(caller, name.to_owned()));
         Ok(tables.find(|table| !self.ledger().owns(table)))
     }
@@ -135,20 +123,14 @@ impl GuardedTarget {
         if self.ledger().owns(&Resource::Backup(caller, arn.into())) {
             return Ok(false);
         }
-        let describe = Request {
-            caller,
-            ..Request::of("DescribeBackup", &json!({ "BackupArn": arn }))
-        };
+        let describe = Request { caller, ..Request::of("DescribeBackup", &json!({ "BackupArn": arn })) };
         let answer = retry::call(self.inner.as_ref(), &describe).await?;
         let names = ["SourceTableDetails/TableName", "BackupDetails/BackupName"]
             .map(|it| answer.at(&format!("/BackupDescription/{it}"))?.as_str());
         let mut names = names.into_iter().flatten();
         Ok(match existence(&answer) {
             Some(exists) => exists && !names.any(|name| self.ledger().is_own_name(name)),
-            None => {
-                self.may_list(Listing::BACKUPS, caller, "/BackupArn", arn)
-                    .await
-            }
+            None => self.may_list(Listing::BACKUPS, caller, "/BackupArn", arn).await,
         })
     }
 
@@ -174,11 +156,7 @@ impl GuardedTarget {
         if !is_legal_name(name) {
             return false;
         }
-        let listing = S3Request {
-            action: S3Action::List,
-            bucket: name,
-            key: UNUSED_KEY_PREFIX,
-        };
+        let listing = S3Request { action: S3Action::List, bucket: name, key: UNUSED_KEY_PREFIX };
         match listing.send(self.inner.as_ref()).await {
             Ok(_) => true,
             Err(S3Error::Missing(_)) => false,
@@ -227,22 +205,19 @@ impl GuardedTarget {
     }
 }
 
-/// Whether the resource may exist that a Describe operation has asked for. `None` if the response does not say: an emulator may
-/// crash on a name that it does not know.
+/// Whether the resource may exist that a Describe operation has asked for. `None` if the response does not say: an
+/// emulator may crash on a name that it does not know.
 fn existence(answer: &Answer) -> Option<bool> {
     let error = answer.error().unwrap_or_default();
     if is_not_found(answer) || error == "ValidationException" {
         return Some(false);
     }
-    let is_withheld =
-        answer.is_throttle() || error == "InternalServerError" || error.starts_with("AccessDenied");
+    let is_withheld = answer.is_throttle() || error == "InternalServerError" || error.starts_with("AccessDenied");
     (answer.is_ok() || is_withheld).then_some(true)
 }
 
 fn refusal(operation: &str, resource: &Resource) -> Unreachable {
-    Unreachable::NotSent(format!(
-        "{NOT_SENT}: {operation} would change {resource}, which this run has not created"
-    ))
+    Unreachable::NotSent(format!("{NOT_SENT}: {operation} would change {resource}, which this run has not created"))
 }
 
 impl crate::wrapper::Wrapper for GuardedTarget {
@@ -260,7 +235,8 @@ impl crate::wrapper::Wrapper for GuardedTarget {
             if !request.is_read() && !self.owns_files(request.bucket, request.key) {
                 return Err(refusal("the request", &bucket).into());
             }
-            // S3 also accepts the creation of a bucket that the account already has, so only the prefix shows whose it is.
+            // S3 also accepts the creation of a bucket that the account already has, so only the prefix shows whose it
+            // is.
             let creates = matches!(request.action, S3Action::Create);
             let removes = matches!(request.action, S3Action::Remove);
             if creates {

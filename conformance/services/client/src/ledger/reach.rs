@@ -1,7 +1,8 @@
 //! Reads from a request what it may change, on any service that could receive it.
 //!
-//! Parsers differ: one takes the first of two members with the same name and another the last, and some ignore the case of a
-//! name. So every reading counts. A request whose readings cannot be listed is an error, and the guard does not send it.
+//! Parsers differ: one takes the first of two members with the same name and another the last, and some ignore the case
+//! of a name. So every reading counts. A request whose readings cannot be listed is an error, and the guard does not
+//! send it.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -13,15 +14,7 @@ use super::statement;
 use crate::{Request, aws_backup};
 
 const SERVICE: &str = "DynamoDB_20120810.";
-const READING_VERBS: [&str; 7] = [
-    "Describe",
-    "List",
-    "Get",
-    "BatchGet",
-    "TransactGet",
-    "Query",
-    "Scan",
-];
+const READING_VERBS: [&str; 7] = ["Describe", "List", "Get", "BatchGet", "TransactGet", "Query", "Scan"];
 
 /// Something that a request would create, change or delete, under the name or ARN that the request gives.
 #[derive(Debug, PartialEq, Eq)]
@@ -98,29 +91,20 @@ pub fn of(request: &Request) -> Result<Vec<Reached>, String> {
         | "EnableKinesisStreamingDestination"
         | "UpdateKinesisStreamingDestination"
         | "DisableKinesisStreamingDestination" => tables("TableName"),
-        "TagResource" | "UntagResource" | "PutResourcePolicy" | "DeleteResourcePolicy" => {
-            tables("ResourceArn")
-        }
-        "CreateGlobalTable" | "UpdateGlobalTable" | "UpdateGlobalTableSettings" => {
-            tables("GlobalTableName")
-        }
+        "TagResource" | "UntagResource" | "PutResourcePolicy" | "DeleteResourcePolicy" => tables("ResourceArn"),
+        "CreateGlobalTable" | "UpdateGlobalTable" | "UpdateGlobalTableSettings" => tables("GlobalTableName"),
         "RestoreTableFromBackup" | "RestoreTableToPointInTime" => tables("TargetTableName"),
         "ImportTable" => tables("TableCreationParameters/TableName"),
         "TransactWriteItems" => tables("TransactItems/[]/*/TableName"),
         "BatchWriteItem" => tables_or_words(body.clone().and_then(batch_tables)),
-        "DeleteBackup" => Ok(Vec::from_iter(
-            texts("BackupArn")?.into_iter().map(Reached::Backup),
-        )),
+        "DeleteBackup" => Ok(Vec::from_iter(texts("BackupArn")?.into_iter().map(Reached::Backup))),
         "ExportTableToPointInTime" => {
             // With several prefixes, the whole bucket is taken to be reached.
             let prefix = match texts("S3Prefix")?.as_slice() {
                 [prefix] if body.clone()?.get().contains("\"S3Prefix\"") => format!("{prefix}/"),
                 _ => String::new(),
             };
-            let files = |bucket| Reached::Files {
-                bucket,
-                prefix: prefix.clone(),
-            };
+            let files = |bucket| Reached::Files { bucket, prefix: prefix.clone() };
             Ok(texts("S3Bucket")?.into_iter().map(files).collect())
         }
         "ExecuteStatement" => statements("Statement"),
@@ -146,17 +130,12 @@ fn of_aws_backup(operation: &str, body: &[u8]) -> Result<Vec<Reached>, String> {
 
 /// Beside DynamoDB, an emulator serves S3 and its own controls, which it tells apart by host and path.
 fn check_address(request: &Request) -> Result<(), String> {
-    let (method, path) = (
-        request.method.as_deref().unwrap_or("POST"),
-        request.path.as_deref().unwrap_or("/"),
-    );
+    let (method, path) = (request.method.as_deref().unwrap_or("POST"), request.path.as_deref().unwrap_or("/"));
     let mut headers = request.headers.iter();
     let is_elsewhere = path != "/" || headers.any(|it| it.0.eq_ignore_ascii_case("host"));
     let is_safe = matches!(method, "GET" | "HEAD" | "OPTIONS") && !path.contains('?');
     match is_elsewhere && !is_safe {
-        true => Err(format!(
-            "{method} with a path or host of its own may reach another service"
-        )),
+        true => Err(format!("{method} with a path or host of its own may reach another service")),
         false => Ok(()),
     }
 }
@@ -169,7 +148,8 @@ fn batch_tables(body: &RawValue) -> Result<Vec<String>, String> {
     Ok(tables)
 }
 
-/// Every run of the letters of table names in a body, with and without its `\u` escapes resolved. `None` unless it is text.
+/// Every run of the letters of table names in a body, with and without its `\u` escapes resolved. `None` unless it is
+/// text.
 fn words(body: &[u8]) -> Option<BTreeSet<String>> {
     let text = str::from_utf8(body).ok().filter(|it| !it.contains('\0'))?;
     let mut pieces = text.split("\\u");
@@ -203,8 +183,8 @@ fn members(object: &RawValue) -> Result<Vec<(String, &RawValue)>, String> {
     members.map_err(|_| "its body has something else where an object belongs".to_owned())
 }
 
-/// The values other than null at a path of member names. `[]` stands for the elements of a list, and `*` for the actions of a
-/// transaction that write.
+/// The values other than null at a path of member names. `[]` stands for the elements of a list, and `*` for the
+/// actions of a transaction that write.
 fn select<'j>(body: &'j RawValue, path: &str) -> Result<Vec<&'j RawValue>, String> {
     let mut values = vec![body];
     for step in path.split('/') {
@@ -215,9 +195,7 @@ fn select<'j>(body: &'j RawValue, path: &str) -> Result<Vec<&'j RawValue>, Strin
         for value in std::mem::take(&mut values) {
             if step == "[]" {
                 let elements = serde_json::from_str::<Vec<&RawValue>>(value.get());
-                values.extend(
-                    elements.map_err(|_| "its body has something else where a list belongs")?,
-                );
+                values.extend(elements.map_err(|_| "its body has something else where a list belongs")?);
             } else {
                 let selected = members(value)?.into_iter().filter(|it| is_selected(&it.0));
                 values.extend(selected.map(|it| it.1));
@@ -230,8 +208,6 @@ fn select<'j>(body: &'j RawValue, path: &str) -> Result<Vec<&'j RawValue>, Strin
 
 fn texts(body: &RawValue, path: &str) -> Result<Vec<String>, String> {
     let name = path.rsplit('/').next().unwrap_or(path);
-    let text = |value: &RawValue| {
-        serde_json::from_str(value.get()).map_err(|_| format!("its {name} is not a string"))
-    };
+    let text = |value: &RawValue| serde_json::from_str(value.get()).map_err(|_| format!("its {name} is not a string"));
     select(body, path)?.into_iter().map(text).collect()
 }

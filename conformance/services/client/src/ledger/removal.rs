@@ -43,10 +43,7 @@ impl From<&Answer> for Outcome {
         let error = answer.error().unwrap_or_default();
         if answer.is_ok() || is_not_found(answer) {
             Self::Deleted
-        } else if answer.is_throttle()
-            || error.contains("InUse")
-            || error == "LimitExceededException"
-        {
+        } else if answer.is_throttle() || error.contains("InUse") || error == "LimitExceededException" {
             Self::Busy(answer.outline())
         } else if answer.is_server_error() {
             Self::Failing(answer.outline())
@@ -71,17 +68,15 @@ pub struct Cleanup {
 impl Cleanup {
     /// A line for each resource that may remain.
     pub fn leftovers(&self) -> Vec<String> {
-        let lines = self
-            .left
-            .iter()
-            .map(|(resource, why)| format!("{resource}: {why}"));
+        let lines = self.left.iter().map(|(resource, why)| format!("{resource}: {why}"));
         lines.collect()
     }
 }
 
 impl Ledger {
-    /// Deletes everything that remains. `wait` bounds the time for resources that are busy, and `backoff` that for a service
-    /// that fails. `on_progress` gets a line for each deletion, and for each resource that has to be waited for.
+    /// Deletes everything that remains. `wait` bounds the time for resources that are busy, and `backoff` that for a
+    /// service that fails. `on_progress` gets a line for each deletion, and for each resource that has to be waited
+    /// for.
     pub async fn clean_up(
         &mut self,
         target: &dyn Target,
@@ -95,8 +90,7 @@ impl Ledger {
         while !pending.is_empty() {
             let mut busy: Vec<(Resource, String)> = Vec::new();
             for resource in pending {
-                let is_export =
-                    |(other, _): &(Resource, String)| matches!(other, Resource::RunningExport(_));
+                let is_export = |(other, _): &(Resource, String)| matches!(other, Resource::RunningExport(_));
                 let holds_files = matches!(resource, Resource::Bucket(_) | Resource::Folder { .. });
                 let outcome = match &outage {
                     // A service that is down is waited for once, not for each resource.
@@ -107,11 +101,7 @@ impl Ledger {
                     None => self.remove(target, &resource, &backoff).await,
                 };
                 match outcome {
-                    Outcome::Deleted
-                        if matches!(
-                            resource,
-                            Resource::BackupsOf(..) | Resource::RunningExport(_)
-                        ) => {}
+                    Outcome::Deleted if matches!(resource, Resource::BackupsOf(..) | Resource::RunningExport(_)) => {}
                     Outcome::Deleted => {
                         on_progress(&format!("deleting {resource}"));
                         cleanup.deleted.push(resource);
@@ -138,9 +128,7 @@ impl Ledger {
                 && outage.is_none()
                 && let Err(timed_out) = wait.pause(target).await
             {
-                let still_busy = busy
-                    .drain(..)
-                    .map(|(it, why)| (it, format!("{why}, {timed_out}")));
+                let still_busy = busy.drain(..).map(|(it, why)| (it, format!("{why}, {timed_out}")));
                 cleanup.left.extend(still_busy);
             }
             pending = busy.into_iter().map(|(resource, _)| resource).collect();
@@ -150,20 +138,11 @@ impl Ledger {
     }
 
     /// Tries once to delete a resource that the run owns, and turns its deletion protection off if need be.
-    pub async fn remove(
-        &mut self,
-        target: &dyn Target,
-        resource: &Resource,
-        backoff: &Backoff,
-    ) -> Outcome {
+    pub async fn remove(&mut self, target: &dyn Target, resource: &Resource, backoff: &Backoff) -> Outcome {
         if !self.owns(resource) {
             return Outcome::Refused(format!("{NOT_SENT}, because this run has not created it"));
         }
-        let sender = |caller| Sender {
-            target,
-            caller,
-            backoff,
-        };
+        let sender = |caller| Sender { target, caller, backoff };
         let outcome = match resource {
             Resource::BackupsOf(caller, table) => self.remove_backups(sender(*caller), table).await,
             Resource::Backup(caller, arn) => sender(*caller).remove_backup(arn).await,
@@ -174,9 +153,7 @@ impl Ledger {
             Resource::NamelessTable(caller) => sender(*caller).remove_table(None, None).await,
             Resource::RunningExport(arn) => sender(Caller::Own).await_export(arn).await,
             Resource::Bucket(name) => Ok(remove_files(target, name, None, backoff).await),
-            Resource::Folder { bucket, prefix } => {
-                Ok(remove_files(target, bucket, Some(prefix), backoff).await)
-            }
+            Resource::Folder { bucket, prefix } => Ok(remove_files(target, bucket, Some(prefix), backoff).await),
         };
         let outcome = outcome.unwrap_or_else(Outcome::from);
         if outcome == Outcome::Deleted {
@@ -185,8 +162,8 @@ impl Ledger {
         outcome
     }
 
-    /// The run's USER backups that ListBackups shows for a table: all of them if the table is the run's, and otherwise those
-    /// whose own name has its prefix.
+    /// The run's USER backups that ListBackups shows for a table: all of them if the table is the run's, and otherwise
+    /// those whose own name has its prefix.
     ///
     /// # Errors
     /// The listing cannot be read.
@@ -201,22 +178,18 @@ impl Ledger {
         let listed = Listing::BACKUPS.read(target, caller, body, backoff).await?;
         let own_backup = |backup: &Value| {
             let text = |member: &str| backup.get(member).and_then(Value::as_str);
-            // The service may ignore the filter. A table without the prefix may have had a namesake, whose backups survive it.
+            // The service may ignore the filter. A table without the prefix may have had a namesake, whose backups
+            // survive it.
             let is_own = text("TableName") == Some(table)
                 && text("BackupType") != Some("SYSTEM")
-                && (self.is_own_name(table)
-                    || text("BackupName").is_some_and(|name| self.is_own_name(name)));
+                && (self.is_own_name(table) || text("BackupName").is_some_and(|name| self.is_own_name(name)));
             let arn = text("BackupArn").filter(|_| is_own)?;
             Some(Resource::Backup(caller, arn.to_owned()))
         };
         Ok(listed.iter().filter_map(own_backup).collect())
     }
 
-    async fn remove_backups(
-        &mut self,
-        sender: Sender<'_>,
-        table: &str,
-    ) -> Result<Outcome, Unreachable> {
+    async fn remove_backups(&mut self, sender: Sender<'_>, table: &str) -> Result<Outcome, Unreachable> {
         let (target, caller, backoff) = (sender.target, sender.caller, sender.backoff);
         let unknown = Resource::BackupsOf(caller, table.to_owned());
         if self.unrecognisable.contains(&unknown) {
@@ -267,11 +240,7 @@ impl Sender<'_> {
         Ok(Outcome::from(&self.send("DeleteBackup", input).await?))
     }
 
-    async fn remove_table(
-        &self,
-        name: Option<&str>,
-        import_arn: Option<&String>,
-    ) -> Result<Outcome, Unreachable> {
+    async fn remove_table(&self, name: Option<&str>, import_arn: Option<&String>) -> Result<Outcome, Unreachable> {
         let delete = || self.send("DeleteTable", json!({ "TableName": name }));
         let is_invalid = |answer: &Answer| answer.error() == Some("ValidationException");
         let mut answer = delete().await?;
@@ -288,7 +257,8 @@ impl Sender<'_> {
         if !is_invalid(&answer) {
             return Ok(Outcome::from(&answer));
         }
-        // Cases try to create tables with illegal names. A service that rejects such a name here has no table of that name.
+        // Cases try to create tables with illegal names. A service that rejects such a name here has no table of that
+        // name.
         if name.is_some_and(|name| !is_legal_name(name)) {
             return Ok(Outcome::Deleted);
         }
@@ -301,10 +271,8 @@ impl Sender<'_> {
         }
         let answer = delete().await?;
         // The change takes effect after some seconds.
-        let is_protected = is_invalid(&answer)
-            && answer
-                .message()
-                .is_some_and(|it| it.to_lowercase().contains("protect"));
+        let is_protected =
+            is_invalid(&answer) && answer.message().is_some_and(|it| it.to_lowercase().contains("protect"));
         Ok(match is_protected {
             true => Outcome::Busy("deletion protection was on".to_owned()),
             false => Outcome::from(&answer),
@@ -322,12 +290,7 @@ impl Sender<'_> {
 }
 
 /// Deletes the objects below `prefix`, or without one the whole bucket.
-async fn remove_files(
-    target: &dyn Target,
-    bucket: &str,
-    prefix: Option<&str>,
-    backoff: &Backoff,
-) -> Outcome {
+async fn remove_files(target: &dyn Target, bucket: &str, prefix: Option<&str>, backoff: &Backoff) -> Outcome {
     let Some(buckets) = target.buckets() else {
         return Outcome::Refused("the service's S3 is not known; give --s3-endpoint".to_owned());
     };
@@ -352,14 +315,7 @@ async fn remove_files(
 async fn remove_objects(buckets: &dyn Buckets, bucket: &str, prefix: &str) -> Result<(), S3Error> {
     let objects = buckets.list(bucket, prefix).await?;
     // The service may ignore the prefix.
-    let own = objects
-        .iter()
-        .filter(|object| object.key.starts_with(prefix));
-    let deletions: Vec<_> = own
-        .map(|object| buckets.delete(bucket, &object.key))
-        .collect();
-    stream::iter(deletions)
-        .buffer_unordered(PARALLEL_OBJECT_DELETIONS)
-        .try_collect()
-        .await
+    let own = objects.iter().filter(|object| object.key.starts_with(prefix));
+    let deletions: Vec<_> = own.map(|object| buckets.delete(bucket, &object.key)).collect();
+    stream::iter(deletions).buffer_unordered(PARALLEL_OBJECT_DELETIONS).try_collect().await
 }

@@ -8,11 +8,7 @@ pub fn written_table(statement: &str) -> Result<Option<String>, String> {
     let table = match words.as_slice() {
         [verb, ..] if is(verb, "SELECT") => return Ok(None),
         [verb, "(", inner, ..] if is(verb, "EXISTS") && is(inner, "SELECT") => return Ok(None),
-        [verb, table, next, ..]
-            if is(verb, "UPDATE") && (is(next, "SET") || is(next, "REMOVE")) =>
-        {
-            table
-        }
+        [verb, table, next, ..] if is(verb, "UPDATE") && (is(next, "SET") || is(next, "REMOVE")) => table,
         [verb, to, table, next, ..]
             if (is(verb, "INSERT") && is(to, "INTO") && is(next, "VALUE"))
                 || (is(verb, "DELETE") && is(to, "FROM") && is(next, "WHERE")) =>
@@ -28,8 +24,8 @@ pub fn written_table(statement: &str) -> Result<Option<String>, String> {
     }
 }
 
-/// Splits a statement into words, quoted texts and single signs. `None` if a comment, an escape or a second statement could
-/// make a service split it differently.
+/// Splits a statement into words, quoted texts and single signs. `None` if a comment, an escape or a second statement
+/// could make a service split it differently.
 fn words(statement: &str) -> Option<Vec<&str>> {
     let (mut words, mut rest) = (Vec::new(), statement.trim().trim_end_matches(';'));
     while let Some(first) = rest.chars().next() {

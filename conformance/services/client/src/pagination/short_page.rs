@@ -1,5 +1,5 @@
-//! Fills up a short page of a listing, a Query or a Scan. A service may end a page at any entry, so no verdict may depend on where it
-//! did. Callers do the I/O.
+//! Fills up a short page of a listing, a Query or a Scan. A service may end a page at any entry, so no verdict may
+//! depend on where it did. Callers do the I/O.
 
 use serde_json::{Map, Value, json};
 
@@ -32,7 +32,8 @@ impl Paging {
         Some(Self { entries, cursor, start, limit, default_limit })
     }
 
-    /// How much of its limit a page has used. The limit of a read counts items before its filter. `None` if the page does not say.
+    /// How much of its limit a page has used. The limit of a read counts items before its filter. `None` if the page
+    /// does not say.
     fn used(&self, page: &Map<String, Value>) -> Option<u64> {
         if self.entries == "Items" {
             return page.get("ScannedCount")?.as_u64();
@@ -88,10 +89,7 @@ impl ShortPage {
         if let Some(limit) = self.input.get_mut(self.paging.limit) {
             *limit = (self.limit - used).into();
         }
-        Some(Request {
-            body: json!(self.input).to_string().into_bytes(),
-            ..self.request.clone()
-        })
+        Some(Request { body: json!(self.input).to_string().into_bytes(), ..self.request.clone() })
     }
 
     /// Appends the response to [`Self::next_request`].
@@ -102,11 +100,7 @@ impl ShortPage {
         };
     }
 
-    fn join(
-        &self,
-        mut earlier: Map<String, Value>,
-        mut later: Map<String, Value>,
-    ) -> Map<String, Value> {
+    fn join(&self, mut earlier: Map<String, Value>, mut later: Map<String, Value>) -> Map<String, Value> {
         let name = self.paging.entries;
         if let Some(Value::Array(mut entries)) = earlier.remove(name) {
             if let Some(Value::Array(further)) = later.remove(name) {
@@ -144,11 +138,7 @@ mod tests {
     fn page(items: Value, last_key: &str) -> Answer {
         let count = items.as_array().unwrap().len();
         let body = json!({ "Items": items, "Count": count, "ScannedCount": 1, "LastEvaluatedKey": last_key });
-        Answer::new(RawAnswer {
-            status: 200,
-            body: body.to_string().into_bytes(),
-            ..RawAnswer::default()
-        })
+        Answer::new(RawAnswer { status: 200, body: body.to_string().into_bytes(), ..RawAnswer::default() })
     }
 
     fn query(limit: u64) -> Request {
@@ -164,8 +154,7 @@ mod tests {
         assert_eq!(input, json!({ "Limit": 1, "ExclusiveStartKey": "a" }));
         short.add(page(json!(["b"]), "b"));
         assert!(short.next_request().is_none());
-        let full =
-            json!({ "Items": ["b"], "Count": 1, "ScannedCount": 2, "LastEvaluatedKey": "b" });
+        let full = json!({ "Items": ["b"], "Count": 1, "ScannedCount": 2, "LastEvaluatedKey": "b" });
         assert_eq!(short.filled().unwrap().json, Some(full));
     }
 

@@ -50,11 +50,7 @@ impl Target for SlowTarget {
             let throttled = number < self.calls_to_throttle;
             Ok(RawAnswer {
                 status: if throttled { 400 } else { 200 },
-                body: if throttled {
-                    body.to_string().into_bytes()
-                } else {
-                    b"{}".to_vec()
-                },
+                body: if throttled { body.to_string().into_bytes() } else { b"{}".to_vec() },
                 ..RawAnswer::default()
             })
         })
@@ -77,14 +73,8 @@ async fn a_throttled_call_is_tried_again_after_a_pause() {
     let slow = slow_target(2, 0);
     let target = RateLimitedTarget::new(slow.clone());
     let started = Instant::now();
-    let answer = target
-        .call(&Request::of("ListBackups", &json!({})))
-        .await
-        .unwrap();
-    assert_eq!(
-        (answer.status, slow.started_calls.load(Ordering::SeqCst)),
-        (200, 3)
-    );
+    let answer = target.call(&Request::of("ListBackups", &json!({}))).await.unwrap();
+    assert_eq!((answer.status, slow.started_calls.load(Ordering::SeqCst)), (200, 3));
     assert!(started.elapsed() >= Duration::from_millis(1_200));
 }
 
@@ -115,10 +105,7 @@ async fn calls_are_delayed_to_stay_within_the_rate_limit() {
 #[tokio::test(start_paused = true)]
 async fn a_call_that_tests_a_rate_is_neither_delayed_nor_repeated() {
     let target = RateLimitedTarget::new(slow_target(1, 0));
-    let request = Request {
-        keeps_own_pace: true,
-        ..Request::of("ListBackups", &json!({}))
-    };
+    let request = Request { keeps_own_pace: true, ..Request::of("ListBackups", &json!({})) };
     let started = Instant::now();
     let calls = futures::future::join_all((0..6).map(|_| target.call(&request))).await;
     let statuses = Vec::from_iter(calls.into_iter().map(|it| it.unwrap().status));
@@ -151,28 +138,17 @@ async fn a_patient_target_outlasts_a_short_outage_and_sends_no_write_twice() {
 
 #[tokio::test(start_paused = true)]
 async fn no_call_is_sent_once_the_credentials_have_expired() {
-    let service = Arc::new(Scripted::new(|_, _| {
-        error(400, "ExpiredTokenException", "")
-    }));
+    let service = Arc::new(Scripted::new(|_, _| error(400, "ExpiredTokenException", "")));
     let target = RateLimitedTarget::new(service.clone());
     for operation in ["ListTables", "PutItem", "DeleteTable"] {
-        assert!(
-            target
-                .call(&Request::of(operation, &json!({})))
-                .await
-                .is_err()
-        );
+        assert!(target.call(&Request::of(operation, &json!({}))).await.is_err());
     }
     assert_eq!(service.operations(), ["ListTables"]);
 }
 
 fn error_response(error: &str, message: &str) -> RawAnswer {
     let body = json!({ "__type": format!("x#{error}"), "message": message });
-    RawAnswer {
-        status: 400,
-        body: body.to_string().into_bytes(),
-        ..RawAnswer::default()
-    }
+    RawAnswer { status: 400, body: body.to_string().into_bytes(), ..RawAnswer::default() }
 }
 
 #[test]
@@ -185,33 +161,20 @@ fn policy_denials_and_expired_tokens_are_authorization_problems() {
     for (error, message) in [
         ("AccessDeniedException", denied),
         ("AccessDeniedException", denied_by_organisation),
-        (
-            "ExpiredTokenException",
-            "The security token included in the request is expired",
-        ),
+        ("ExpiredTokenException", "The security token included in the request is expired"),
     ] {
-        assert!(
-            authorization_problem(&error_response(error, message)).is_some(),
-            "{error}"
-        );
+        assert!(authorization_problem(&error_response(error, message)).is_some(), "{error}");
     }
 }
 
 #[test]
 fn other_errors_are_not_authorization_problems() {
     for (error, message) in [
-        (
-            "AccessDeniedException",
-            "User: x is not authorized to access this resource",
-        ),
+        ("AccessDeniedException", "User: x is not authorized to access this resource"),
         ("ValidationException", "no identity-based policy allows"),
         ("ResourceNotFoundException", "Requested resource not found"),
     ] {
-        assert_eq!(
-            authorization_problem(&error_response(error, message)),
-            None,
-            "{error}"
-        );
+        assert_eq!(authorization_problem(&error_response(error, message)), None, "{error}");
     }
 }
 
@@ -220,20 +183,10 @@ fn account_throttles_differ_from_table_throttles() {
     for (message, is_account_throttle) in [
         ("Rate exceeded", true),
         ("Rate of requests exceeds the allowed throughput.", true),
-        (
-            "The rate of control plane requests made by this account is too high",
-            true,
-        ),
-        (
-            "Throughput exceeds the current capacity of your table or index.",
-            false,
-        ),
+        ("The rate of control plane requests made by this account is too high", true),
+        ("Throughput exceeds the current capacity of your table or index.", false),
     ] {
         let throttle = error_response("ThrottlingException", message);
-        assert_eq!(
-            is_rate_exceeded(&throttle),
-            is_account_throttle,
-            "{message}"
-        );
+        assert_eq!(is_rate_exceeded(&throttle), is_account_throttle, "{message}");
     }
 }

@@ -60,12 +60,7 @@ pub trait Buckets: Send + Sync {
     /// Deletes a bucket and its objects. A missing bucket is not an error.
     fn remove<'a>(&'a self, bucket: &'a str) -> BoxFuture<'a, Result<(), S3Error>>;
     /// Puts an object.
-    fn put<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-        bytes: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>>;
+    fn put<'a>(&'a self, bucket: &'a str, key: &'a str, bytes: Vec<u8>) -> BoxFuture<'a, Result<(), S3Error>>;
     /// Puts an object with the encryption that an export asks for: by this KMS key, or else by S3's own.
     fn put_encrypted<'a>(
         &'a self,
@@ -77,41 +72,21 @@ pub trait Buckets: Send + Sync {
         self.put(bucket, key, bytes)
     }
     /// Deletes an object, and returns whether the bucket keeps it as an old version.
-    fn delete_versioned<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<bool, S3Error>> {
+    fn delete_versioned<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<bool, S3Error>> {
         Box::pin(async { self.delete(bucket, key).await.map(|()| false) })
     }
     /// The server-side encryption that S3 reports for an object, such as `aws:kms`.
-    fn encryption<'a>(
-        &'a self,
-        _bucket: &'a str,
-        _key: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
+    fn encryption<'a>(&'a self, _bucket: &'a str, _key: &'a str) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
         Box::pin(async { Ok(None) })
     }
     /// Sets the policy of a bucket.
-    fn put_policy<'a>(
-        &'a self,
-        _bucket: &'a str,
-        _policy: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
+    fn put_policy<'a>(&'a self, _bucket: &'a str, _policy: Vec<u8>) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async { Err(S3Error::Refused("this S3 has no policies".to_owned())) })
     }
     /// Reads an object.
-    fn get<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>>;
+    fn get<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<FetchedObject, S3Error>>;
     /// Deletes an object.
     fn delete<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<(), S3Error>>;
     /// Lists the objects whose keys start with `prefix`, in key order.
-    fn list<'a>(
-        &'a self,
-        bucket: &'a str,
-        prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>>;
+    fn list<'a>(&'a self, bucket: &'a str, prefix: &'a str) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>>;
 }

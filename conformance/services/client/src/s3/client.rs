@@ -32,9 +32,7 @@ pub struct S3Client {
 
 impl fmt::Debug for S3Client {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("S3Client")
-            .field("url", &self.url.as_str())
-            .finish_non_exhaustive()
+        f.debug_struct("S3Client").field("url", &self.url.as_str()).finish_non_exhaustive()
     }
 }
 
@@ -53,10 +51,7 @@ impl S3Client {
             aws_credentials: None,
             url: parsed,
         };
-        client
-            .bucket("probe")
-            .map(|_| client)
-            .map_err(|error| error.to_string())
+        client.bucket("probe").map(|_| client).map_err(|error| error.to_string())
     }
 
     pub(crate) fn with_http(self, http: HttpClient) -> Self {
@@ -64,15 +59,8 @@ impl S3Client {
     }
 
     /// Amazon S3 in a region, with credentials that are renewed.
-    pub(crate) fn aws(
-        url: &str,
-        region: &str,
-        credentials: Arc<CredentialCache>,
-    ) -> Result<Self, String> {
-        Ok(Self {
-            aws_credentials: Some(credentials),
-            ..Self::new(url, &Identities::new("", "", region))?
-        })
+    pub(crate) fn aws(url: &str, region: &str, credentials: Arc<CredentialCache>) -> Result<Self, String> {
+        Ok(Self { aws_credentials: Some(credentials), ..Self::new(url, &Identities::new("", "", region))? })
     }
 
     fn bucket(&self, name: &str) -> Result<Bucket, S3Error> {
@@ -106,22 +94,17 @@ impl S3Client {
         body: Option<Vec<u8>>,
     ) -> Result<HttpResponse, Unreachable> {
         let Some(cache) = &self.aws_credentials else {
-            return self
-                .request_as(&self.credentials, method, url, headers, body)
-                .await;
+            return self.request_as(&self.credentials, method, url, headers, body).await;
         };
         let credentials = cache.get().await?;
-        let answer = self
-            .request_as(&credentials, method, url, headers, body.clone())
-            .await?;
+        let answer = self.request_as(&credentials, method, url, headers, body.clone()).await?;
         if answer.status < 400 || !String::from_utf8_lossy(&answer.body).contains("ExpiredToken") {
             return Ok(answer);
         }
         // The body of this error repeats the token, so it is not passed on.
         let renewed = cache.renew(&credentials).await;
-        let renewed = renewed.ok_or_else(|| NoCredentials {
-            why: "S3 rejects the credentials as expired".to_owned(),
-        })?;
+        let renewed =
+            renewed.ok_or_else(|| NoCredentials { why: "S3 rejects the credentials as expired".to_owned() })?;
         self.request_as(&renewed, method, url, headers, body).await
     }
 
@@ -133,40 +116,20 @@ impl S3Client {
         headers: &[(String, String)],
         body: Option<Vec<u8>>,
     ) -> Result<HttpResponse, Unreachable> {
-        let signer = Signer {
-            service: "s3",
-            region: &self.region,
-            credentials,
-        };
+        let signer = Signer { service: "s3", region: &self.region, credentials };
         let payload = body.as_deref().unwrap_or_default();
-        let signature = signer.headers_at(
-            self.http.signing_time(),
-            method,
-            url.as_str(),
-            headers,
-            payload,
-        )?;
+        let signature = signer.headers_at(self.http.signing_time(), method, url.as_str(), headers, payload)?;
         let headers = [headers.to_vec(), signature].concat();
-        self.http
-            .request_retried(method, url.as_str(), headers, body)
-            .await
+        self.http.request_retried(method, url.as_str(), headers, body).await
     }
 
     /// Turns an error response into an error. `resource` names the bucket or object in messages.
     fn check_status(&self, answer: HttpResponse, resource: &str) -> Result<FetchedObject, S3Error> {
-        let text = || {
-            String::from_utf8_lossy(&answer.body)
-                .chars()
-                .take(300)
-                .collect::<String>()
-        };
+        let text = || String::from_utf8_lossy(&answer.body).chars().take(300).collect::<String>();
         match answer.status {
             200..=299 => {
                 let etag = answer.header("etag").unwrap_or_default();
-                Ok(FetchedObject {
-                    etag: etag.trim_matches('"').to_owned(),
-                    bytes: answer.body,
-                })
+                Ok(FetchedObject { etag: etag.trim_matches('"').to_owned(), bytes: answer.body })
             }
             // Something in front of S3 may fail without XML.
             status @ (500 | 502..=504) if self.aws_credentials.is_some() => {
@@ -176,10 +139,7 @@ impl S3Client {
             _ if !text().contains("<Error") => Err(S3Error::NoS3(self.url.to_string())),
             404 => Err(S3Error::Missing(resource.to_owned())),
             501 => Err(S3Error::NoS3(format!("{}: {}", self.url, text()))),
-            status => Err(S3Error::Refused(format!(
-                "HTTP {status} for {resource}: {}",
-                text()
-            ))),
+            status => Err(S3Error::Refused(format!("HTTP {status} for {resource}: {}", text()))),
         }
     }
 
@@ -197,13 +157,9 @@ impl S3Client {
                 action.with_continuation_token(token);
             }
             let url = action.sign(UNUSED_EXPIRY);
-            let page = self
-                .send("GET", &url, &format!("bucket {bucket}"), None)
-                .await?;
-            let page = ListObjectsV2::parse_response(&with_namespace(&String::from_utf8_lossy(
-                &page.bytes,
-            )))
-            .map_err(|error| S3Error::Refused(format!("a listing that cannot be read: {error}")))?;
+            let page = self.send("GET", &url, &format!("bucket {bucket}"), None).await?;
+            let page = ListObjectsV2::parse_response(&with_namespace(&String::from_utf8_lossy(&page.bytes)))
+                .map_err(|error| S3Error::Refused(format!("a listing that cannot be read: {error}")))?;
             objects.extend(page.contents.into_iter().map(|object| ListedObject {
                 key: object.key,
                 size: object.size.unwrap_or_default(),
@@ -215,9 +171,7 @@ impl S3Client {
                 return Ok(objects);
             };
             let advanced = cursors.advance_within_limits(token, objects.len());
-            advanced.map_err(|reason| {
-                S3Error::Refused(format!("the listing of bucket {bucket} returns {reason}"))
-            })?;
+            advanced.map_err(|reason| S3Error::Refused(format!("the listing of bucket {bucket} returns {reason}")))?;
         }
     }
 }
@@ -239,8 +193,7 @@ impl Buckets for S3Client {
             if String::from_utf8_lossy(&answer.body).contains("BucketAlreadyOwnedByYou") {
                 return Ok(());
             }
-            self.check_status(answer, &format!("bucket {bucket}"))
-                .map(drop)
+            self.check_status(answer, &format!("bucket {bucket}")).map(drop)
         })
     }
 
@@ -249,8 +202,7 @@ impl Buckets for S3Client {
             let mut url = self.url.clone();
             if self.aws_credentials.is_some() {
                 // By default AWS also lists the buckets of other regions, which this client cannot address.
-                url.query_pairs_mut()
-                    .append_pair("bucket-region", &self.region);
+                url.query_pairs_mut().append_pair("bucket-region", &self.region);
             }
             let listed = self.send("GET", &url, "the buckets", None).await?;
             let listing = String::from_utf8_lossy(&listed.bytes);
@@ -272,27 +224,17 @@ impl Buckets for S3Client {
                 self.delete(bucket, &object.key).await?;
             }
             let url = self.bucket(bucket)?.base_url().clone();
-            match self
-                .send("DELETE", &url, &format!("bucket {bucket}"), None)
-                .await
-            {
+            match self.send("DELETE", &url, &format!("bucket {bucket}"), None).await {
                 Ok(_) | Err(S3Error::Missing(_)) => Ok(()),
                 Err(error) => Err(error),
             }
         })
     }
 
-    fn put<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-        bytes: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
+    fn put<'a>(&'a self, bucket: &'a str, key: &'a str, bytes: Vec<u8>) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async move {
             let url = self.bucket(bucket)?.object_url(key);
-            self.send("PUT", &url, &format!("object {key}"), Some(bytes))
-                .await
-                .map(drop)
+            self.send("PUT", &url, &format!("object {key}"), Some(bytes)).await.map(drop)
         })
     }
 
@@ -306,28 +248,17 @@ impl Buckets for S3Client {
         Box::pin(async move {
             // Other implementations of S3 may reject AES256 unless they have a key service.
             let on_aws = self.aws_credentials.as_ref().map(|_| "AES256");
-            let headers = [
-                ("", kms_key.map(|_| "aws:kms").or(on_aws)),
-                ("-aws-kms-key-id", kms_key),
-            ];
+            let headers = [("", kms_key.map(|_| "aws:kms").or(on_aws)), ("-aws-kms-key-id", kms_key)];
             let headers = Vec::from_iter(headers.into_iter().filter_map(|(suffix, value)| {
-                Some((
-                    format!("x-amz-server-side-encryption{suffix}"),
-                    value?.to_owned(),
-                ))
+                Some((format!("x-amz-server-side-encryption{suffix}"), value?.to_owned()))
             }));
             let url = self.bucket(bucket)?.object_url(key);
             let answer = self.request("PUT", &url, &headers, Some(bytes)).await?;
-            self.check_status(answer, &format!("object {key}"))
-                .map(drop)
+            self.check_status(answer, &format!("object {key}")).map(drop)
         })
     }
 
-    fn encryption<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
+    fn encryption<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<Option<String>, S3Error>> {
         Box::pin(async move {
             // The error of a HEAD request has no body, which would look like another server than S3.
             let url = self.bucket(bucket)?.object_url(key);
@@ -339,25 +270,15 @@ impl Buckets for S3Client {
         })
     }
 
-    fn put_policy<'a>(
-        &'a self,
-        bucket: &'a str,
-        policy: Vec<u8>,
-    ) -> BoxFuture<'a, Result<(), S3Error>> {
+    fn put_policy<'a>(&'a self, bucket: &'a str, policy: Vec<u8>) -> BoxFuture<'a, Result<(), S3Error>> {
         Box::pin(async move {
             let mut url = self.bucket(bucket)?.base_url().clone();
             url.set_query(Some("policy"));
-            self.send("PUT", &url, &format!("bucket {bucket}"), Some(policy))
-                .await
-                .map(drop)
+            self.send("PUT", &url, &format!("bucket {bucket}"), Some(policy)).await.map(drop)
         })
     }
 
-    fn get<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
+    fn get<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<FetchedObject, S3Error>> {
         Box::pin(async move {
             let url = self.bucket(bucket)?.object_url(key);
             self.send("GET", &url, &format!("object {key}"), None).await
@@ -368,15 +289,12 @@ impl Buckets for S3Client {
         Box::pin(async { self.delete_versioned(bucket, key).await.map(drop) })
     }
 
-    fn delete_versioned<'a>(
-        &'a self,
-        bucket: &'a str,
-        key: &'a str,
-    ) -> BoxFuture<'a, Result<bool, S3Error>> {
+    fn delete_versioned<'a>(&'a self, bucket: &'a str, key: &'a str) -> BoxFuture<'a, Result<bool, S3Error>> {
         Box::pin(async move {
             let url = self.bucket(bucket)?.object_url(key);
             let answer = self.request("DELETE", &url, &[], None).await?;
-            // S3 deletes a missing object without an error. A clean-up would take an emulator's 404 for a missing bucket, and stop.
+            // S3 deletes a missing object without an error. A clean-up would take an emulator's 404 for a missing
+            // bucket, and stop.
             let body = String::from_utf8_lossy(&answer.body);
             if crate::account::element(&body, "Code").is_some_and(|code| code == "NoSuchKey") {
                 return Ok(false);
@@ -389,11 +307,7 @@ impl Buckets for S3Client {
         })
     }
 
-    fn list<'a>(
-        &'a self,
-        bucket: &'a str,
-        prefix: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
+    fn list<'a>(&'a self, bucket: &'a str, prefix: &'a str) -> BoxFuture<'a, Result<Vec<ListedObject>, S3Error>> {
         Box::pin(self.list_all(bucket, prefix))
     }
 }

@@ -10,8 +10,7 @@ use http_body_util::StreamBody;
 use hyper::body::Frame;
 use object_store::ClientOptions;
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse,
-    HttpResponseBody, HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpResponseBody, HttpService,
 };
 
 use crate::Unreachable;
@@ -31,7 +30,8 @@ impl HttpConnector for Connector {
 
 /// How long an outage is waited out by a [`Retrying`] that is patient. A signature is valid for 15 minutes.
 const PATIENCE: Duration = Duration::from_secs(600);
-/// The unit of the pauses. An endpoint that has never responded may be the wrong one, and is given up after three seconds.
+/// The unit of the pauses. An endpoint that has never responded may be the wrong one, and is given up after three
+/// seconds.
 const PAUSE_UNIT: Duration = Duration::from_millis(2);
 
 /// Like [`Connector`], but repeats failed requests by the shared retry policy, in place of that of `object_store`.
@@ -45,16 +45,11 @@ pub(super) struct Retrying {
 impl Retrying {
     /// For long reads.
     pub fn patient_after_an_answer() -> Self {
-        Self {
-            is_patient: Some(Arc::default()),
-            ..Self::default()
-        }
+        Self { is_patient: Some(Arc::default()), ..Self::default() }
     }
 
     pub fn be_patient(&self) {
-        self.is_patient
-            .iter()
-            .for_each(|it| it.store(true, Ordering::Relaxed));
+        self.is_patient.iter().for_each(|it| it.store(true, Ordering::Relaxed));
     }
 }
 
@@ -118,10 +113,7 @@ impl Transport {
         let chunks = self.chunks(body, object_bytes.unwrap_or(BODY_BYTES_MAX));
         // Fused, because `object_store` polls an empty body again after its end.
         let frames = chunks.map_ok(Frame::data).map_err(http_error).fuse();
-        Ok(HttpResponse::from_parts(
-            head,
-            HttpResponseBody::new(StreamBody::new(frames)),
-        ))
+        Ok(HttpResponse::from_parts(head, HttpResponseBody::new(StreamBody::new(frames))))
     }
 }
 
@@ -158,11 +150,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_endless_answer_is_rejected_for_its_size() {
-        let response_bytes = [
-            b"HTTP/1.1 200 OK\r\n\r\n".to_vec(),
-            vec![0; BODY_BYTES_MAX + 1],
-        ]
-        .concat();
+        let response_bytes = [b"HTTP/1.1 200 OK\r\n\r\n".to_vec(), vec![0; BODY_BYTES_MAX + 1]].concat();
         let error = get(response_bytes.leak(), HANG_LIMIT).await.unwrap_err();
         assert_eq!(error.kind(), HttpErrorKind::Decode, "{error:?}");
     }
@@ -170,14 +158,8 @@ mod tests {
     #[tokio::test]
     async fn a_stalled_endpoint_times_out() {
         for response_bytes in ["", "HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nab"] {
-            let error = get(response_bytes.as_bytes(), Duration::from_millis(100))
-                .await
-                .unwrap_err();
-            assert_eq!(
-                error.kind(),
-                HttpErrorKind::Timeout,
-                "{response_bytes}: {error:?}"
-            );
+            let error = get(response_bytes.as_bytes(), Duration::from_millis(100)).await.unwrap_err();
+            assert_eq!(error.kind(), HttpErrorKind::Timeout, "{response_bytes}: {error:?}");
         }
         let whole = b"HTTP/1.1 200 OK\r\ncontent-length: 4\r\n\r\nabcd";
         assert_eq!(get(whole, HANG_LIMIT).await.unwrap(), b"abcd");

@@ -1,8 +1,8 @@
 //! Streaming reads and writes of arbitrary keys at an S3 endpoint.
 //!
-//! An S3 key may have leading, trailing or doubled slashes; an `object_store` path may not. So everything before the last such
-//! slash is appended to the bucket's address, and only the rest is passed as a path. In listings, `object_store` strips leading
-//! slashes, which this module restores, and rejects keys with doubled slashes.
+//! An S3 key may have leading, trailing or doubled slashes; an `object_store` path may not. So everything before the
+//! last such slash is appended to the bucket's address, and only the rest is passed as a path. In listings,
+//! `object_store` strips leading slashes, which this module restores, and rejects keys with doubled slashes.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,12 +16,7 @@ use url::Url;
 use super::store::{configure, error, list};
 
 /// The characters of a key that are escaped in a URL.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
-    .remove(b'-')
-    .remove(b'_')
-    .remove(b'.')
-    .remove(b'~')
-    .remove(b'/');
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~').remove(b'/');
 
 /// The buckets at an S3 endpoint. Credentials and region come from environment variables.
 #[derive(Debug)]
@@ -34,10 +29,7 @@ pub struct S3Endpoint {
 impl S3Endpoint {
     /// The buckets at this URL.
     pub fn new(url: Url) -> Self {
-        Self {
-            url,
-            clients: Mutex::default(),
-        }
+        Self { url, clients: Mutex::default() }
     }
 
     /// The client for a bucket name, optionally followed by a key prefix.
@@ -49,9 +41,7 @@ impl S3Endpoint {
         let mut builder = AmazonS3Builder::from_env();
         if std::env::var_os("AWS_ACCESS_KEY_ID").is_none() {
             // Without keys, `object_store` would contact the instance metadata service.
-            builder = builder
-                .with_access_key_id("lookback")
-                .with_secret_access_key("lookback");
+            builder = builder.with_access_key_id("lookback").with_secret_access_key("lookback");
         }
         let client = Arc::new(configure(builder, &self.url, address, &Default::default()).build()?);
         clients.insert(address.to_owned(), Arc::clone(&client));
@@ -64,9 +54,7 @@ impl S3Endpoint {
     /// The key has a segment `.` or `..`, which URL normalisation would remove.
     pub fn locate(&self, bucket: &str, key: &str) -> Result<(Arc<dyn ObjectStore>, Path)> {
         let (prefix, path) = split_key(key).ok_or_else(|| {
-            error(format!(
-                "the key {key:?} has a part \".\" or \"..\", and cannot be named at an endpoint"
-            ))
+            error(format!("the key {key:?} has a part \".\" or \"..\", and cannot be named at an endpoint"))
         })?;
         let address = match prefix {
             None => bucket.to_owned(),
@@ -138,19 +126,12 @@ mod tests {
     fn an_explicit_endpoint_overrides_endpoints_from_the_environment() {
         let elsewhere = "http://127.0.0.1:1";
         let keys = [AmazonS3ConfigKey::Endpoint, AmazonS3ConfigKey::S3Endpoint];
-        let environment = keys.iter().fold(AmazonS3Builder::new(), |builder, key| {
-            builder.with_config(*key, elsewhere)
-        });
+        let environment = keys.iter().fold(AmazonS3Builder::new(), |builder, key| builder.with_config(*key, elsewhere));
         for (endpoint, expected) in [
             ("http://127.0.0.1:9000/", "http://127.0.0.1:9000"),
             ("https://s3-fips.example", "https://files.s3-fips.example/"),
         ] {
-            let builder = configure(
-                environment.clone(),
-                &endpoint.parse().unwrap(),
-                "files/",
-                &Default::default(),
-            );
+            let builder = configure(environment.clone(), &endpoint.parse().unwrap(), "files/", &Default::default());
             for key in &keys {
                 let url = builder.get_config_value(key);
                 assert_eq!(url.as_deref(), Some(expected), "{key:?}");
@@ -176,9 +157,7 @@ mod tests {
             ("/.", None),
         ] {
             let parts = split_key(key);
-            let parts = parts
-                .as_ref()
-                .map(|(prefix, path)| (*prefix, path.as_ref()));
+            let parts = parts.as_ref().map(|(prefix, path)| (*prefix, path.as_ref()));
             assert_eq!(parts, expected, "{key}");
         }
     }

@@ -7,8 +7,8 @@ use futures::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AwsCredentialProvider};
 use object_store::path::Path;
 use object_store::{
-    CopyOptions, Error, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta,
-    ObjectStore, PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
+    CopyOptions, Error, GetOptions, GetResult, ListResult, MultipartUpload, ObjectMeta, ObjectStore,
+    PutMultipartOptions, PutOptions, PutPayload, PutResult, Result,
 };
 use url::Url;
 
@@ -22,7 +22,8 @@ use crate::partition::regional_url;
 pub enum KeyRoot {
     /// The path `a/b` is the key `a/b`.
     Bucket,
-    /// The path `a/b` is the key `/a/b`, as an export with the `S3Prefix` `/a` writes it. A path cannot start with a slash.
+    /// The path `a/b` is the key `/a/b`, as an export with the `S3Prefix` `/a` writes it. A path cannot start with a
+    /// slash.
     LeadingSlash,
 }
 
@@ -72,13 +73,7 @@ impl BucketReader {
         Ok(Self {
             root,
             bucket: configure(builder.clone(), &endpoint, bucket, &http).build()?,
-            objects: configure(
-                builder,
-                &endpoint,
-                &format!("{bucket}{}", root.prefix()),
-                &http,
-            )
-            .build()?,
+            objects: configure(builder, &endpoint, &format!("{bucket}{}", root.prefix()), &http).build()?,
             http,
         })
     }
@@ -97,9 +92,7 @@ impl BucketReader {
 }
 
 fn read_only<T>() -> Result<T> {
-    Err(Error::NotSupported {
-        source: "the bucket is opened read-only".into(),
-    })
+    Err(Error::NotSupported { source: "the bucket is opened read-only".into() })
 }
 
 impl fmt::Display for BucketReader {
@@ -130,18 +123,11 @@ impl ObjectStore for BucketReader {
         read_only()
     }
 
-    async fn put_multipart_opts(
-        &self,
-        _: &Path,
-        _: PutMultipartOptions,
-    ) -> Result<Box<dyn MultipartUpload>> {
+    async fn put_multipart_opts(&self, _: &Path, _: PutMultipartOptions) -> Result<Box<dyn MultipartUpload>> {
         read_only()
     }
 
-    fn delete_stream(
-        &self,
-        paths: BoxStream<'static, Result<Path>>,
-    ) -> BoxStream<'static, Result<Path>> {
+    fn delete_stream(&self, paths: BoxStream<'static, Result<Path>>) -> BoxStream<'static, Result<Path>> {
         paths.map(|_| read_only()).boxed()
     }
 

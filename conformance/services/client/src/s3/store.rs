@@ -13,19 +13,10 @@ use crate::pagination::Cursors;
 /// How often a download that breaks off is continued, however long it has run. [`Retrying`] repeats the requests.
 const CONTINUATIONS_MAX: usize = 10;
 
-/// Adds the shared transport, the retry policy and the location to a builder that has credentials and a region. `address` is a
-/// bucket's name, optionally followed by a key prefix.
-pub(super) fn configure(
-    builder: AmazonS3Builder,
-    endpoint: &Url,
-    address: &str,
-    http: &Retrying,
-) -> AmazonS3Builder {
-    let retry = RetryConfig {
-        max_retries: CONTINUATIONS_MAX,
-        retry_timeout: Duration::MAX,
-        ..RetryConfig::default()
-    };
+/// Adds the shared transport, the retry policy and the location to a builder that has credentials and a region.
+/// `address` is a bucket's name, optionally followed by a key prefix.
+pub(super) fn configure(builder: AmazonS3Builder, endpoint: &Url, address: &str, http: &Retrying) -> AmazonS3Builder {
+    let retry = RetryConfig { max_retries: CONTINUATIONS_MAX, retry_timeout: Duration::MAX, ..RetryConfig::default() };
     let is_in_host = super::needs_bucket_in_host(endpoint);
     let mut url = endpoint.as_str().trim_end_matches('/').to_owned();
     if is_in_host {
@@ -44,11 +35,7 @@ pub(super) fn configure(
 }
 
 /// Reads all pages of a listing. `ObjectStore::list` is no substitute: it follows a repeated token forever.
-pub(super) async fn list(
-    bucket: &AmazonS3,
-    prefix: &str,
-    delimiter: Option<&'static str>,
-) -> Result<ListResult> {
+pub(super) async fn list(bucket: &AmazonS3, prefix: &str, delimiter: Option<&'static str>) -> Result<ListResult> {
     let page = |page_token| {
         let options = PaginatedListOptions {
             page_token,
@@ -64,11 +51,7 @@ pub(super) async fn list(
     while let Some(token) = next_token.filter(|token| !token.is_empty()) {
         cursors
             .advance_within_limits(&token, all.objects.len() + all.common_prefixes.len())
-            .map_err(|endless| {
-                error(format!(
-                    "the listing does not end: ListObjectsV2 returns {endless}"
-                ))
-            })?;
+            .map_err(|endless| error(format!("the listing does not end: ListObjectsV2 returns {endless}")))?;
         let next = page(Some(token)).await?;
         next_token = next.page_token;
         all.objects.extend(next.result.objects);
@@ -82,8 +65,5 @@ pub(super) async fn list(
 
 /// Wraps an error as a generic S3 error of `object_store`.
 pub(super) fn error(source: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> Error {
-    Error::Generic {
-        store: "S3",
-        source: source.into(),
-    }
+    Error::Generic { store: "S3", source: source.into() }
 }

@@ -22,12 +22,11 @@ async fn mock(responses: Vec<(u16, String)>) -> Url {
     url.parse().unwrap()
 }
 
-/// Lists a bucket in every available way, and counts the objects. Each page has one object and the next of these tokens.
+/// Lists a bucket in every available way, and counts the objects. Each page has one object and the next of these
+/// tokens.
 async fn list_in_every_way(tokens: &[&str]) -> Vec<Result<usize, String>> {
     fn count<T>(listed: Result<Vec<T>, impl ToString>) -> Result<usize, String> {
-        listed
-            .map(|objects| objects.len())
-            .map_err(|error| error.to_string())
+        listed.map(|objects| objects.len()).map_err(|error| error.to_string())
     }
     // Some emulators leave out the namespace.
     let page = |token| {
@@ -39,19 +38,12 @@ async fn list_in_every_way(tokens: &[&str]) -> Vec<Result<usize, String>> {
     };
     let url = mock(tokens.iter().map(|token| (200, page(token))).collect()).await;
     let client = S3Client::new(url.as_str(), &Identities::default()).unwrap();
-    let mut results = vec![
-        count(client.list("files", "k").await),
-        count(S3Endpoint::new(url.clone()).list("files", "k").await),
-    ];
+    let mut results =
+        vec![count(client.list("files", "k").await), count(S3Endpoint::new(url.clone()).list("files", "k").await)];
     for root in [KeyRoot::Bucket, KeyRoot::LeadingSlash] {
         let reader = BucketReader::open(Some(&url), "us-east-1", None, "files", root).unwrap();
         results.push(count(reader.list(None).try_collect().await));
-        results.push(count(
-            reader
-                .list_with_delimiter(None)
-                .await
-                .map(|all| all.objects),
-        ));
+        results.push(count(reader.list_with_delimiter(None).await.map(|all| all.objects)));
     }
     results
 }
@@ -61,10 +53,7 @@ async fn a_repeated_continuation_token_ends_every_listing() {
     for tokens in [&["a"][..], &["a", "b", "c"]] {
         for result in list_in_every_way(tokens).await {
             let error = result.unwrap_err();
-            assert!(
-                error.contains(&format!("again on page {}", tokens.len() + 1)),
-                "{error}"
-            );
+            assert!(error.contains(&format!("again on page {}", tokens.len() + 1)), "{error}");
         }
     }
 }
@@ -91,10 +80,7 @@ async fn a_health_check_instead_of_a_bucket_listing_means_that_there_is_no_s3() 
 
 #[tokio::test]
 async fn a_deletion_fails_for_a_missing_bucket_but_not_for_a_missing_object() {
-    for (code, expected) in [
-        ("NoSuchKey", Ok(())),
-        ("NoSuchBucket", Err(S3Error::Missing("object k".to_owned()))),
-    ] {
+    for (code, expected) in [("NoSuchKey", Ok(())), ("NoSuchBucket", Err(S3Error::Missing("object k".to_owned())))] {
         let url = mock(vec![(404, format!("<Error><Code>{code}</Code></Error>"))]).await;
         let client = S3Client::new(url.as_str(), &Identities::default()).unwrap();
         assert_eq!(client.delete("files", "k").await, expected);

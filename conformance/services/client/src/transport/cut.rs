@@ -1,4 +1,5 @@
-//! Sends a request, or half of it, and closes the connection. An HTTP client does not say how much it has written when it is dropped.
+//! Sends a request, or half of it, and closes the connection. An HTTP client does not say how much it has written when
+//! it is dropped.
 
 use bytes::Bytes;
 use hyper::Request;
@@ -14,11 +15,7 @@ use crate::fault::Cut;
 use crate::trust;
 
 impl Transport {
-    pub(crate) async fn cut(
-        &self,
-        request: Request<Bytes>,
-        cut: Cut,
-    ) -> Result<(), TransportError> {
+    pub(crate) async fn cut(&self, request: Request<Bytes>, cut: Cut) -> Result<(), TransportError> {
         let (uri, body) = (request.uri(), request.body());
         let mut connector = match uri.scheme_str() {
             Some("https") if self.is_to_child => with_tls(tcp(), crate::link::tls_config()),
@@ -32,8 +29,7 @@ impl Transport {
         let host = uri.authority().map(|it| ("host", it.as_str().as_bytes()));
         let headers = request.headers().iter();
         let headers = headers.map(|(name, value)| (name.as_str(), value.as_bytes()));
-        for (name, value) in headers.chain(host.filter(|_| !request.headers().contains_key("host")))
-        {
+        for (name, value) in headers.chain(host.filter(|_| !request.headers().contains_key("host"))) {
             bytes.extend([name.as_bytes(), b": ", value, b"\r\n"].concat());
         }
         let sent_bytes = match cut {

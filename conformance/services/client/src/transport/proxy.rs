@@ -22,11 +22,7 @@ impl Proxies {
             let value = env::var(name).or_else(|_| env::var(name.to_uppercase()));
             value.unwrap_or_default()
         };
-        Self {
-            http: variable("http_proxy"),
-            https: variable("https_proxy"),
-            exceptions: variable("no_proxy"),
-        }
+        Self { http: variable("http_proxy"), https: variable("https_proxy"), exceptions: variable("no_proxy") }
     }
 
     /// The proxy for a URL. A proxy on another machine cannot reach this one's loopback addresses, and is not asked to.
@@ -37,7 +33,8 @@ impl Proxies {
         (is_http && (is_loopback(proxy.uri()) || !is_loopback(url))).then_some(proxy)
     }
 
-    /// The proxy of the credential providers. Their requests without TLS go to the machine's own metadata service, directly.
+    /// The proxy of the credential providers. Their requests without TLS go to the machine's own metadata service,
+    /// directly.
     pub fn for_credentials(&self) -> Option<ProxyConfig> {
         let url = match self.https.as_str() {
             "" => return None,

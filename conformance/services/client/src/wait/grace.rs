@@ -1,13 +1,16 @@
-//! Decides how much real time a response gets to change, if nothing says that the service is at work. That time is its *grace*.
+//! Decides how much real time a response gets to change, if nothing says that the service is at work. That time is its
+//! *grace*.
 //!
-//! A service may work in threads and on real timers, which a movable clock does not hurry. But a response that is simply wrong never
-//! changes, and a run meets it again and again. So a run learns, for each [`Awaited`] thing, whether real time helps.
+//! A service may work in threads and on real timers, which a movable clock does not hurry. But a response that is
+//! simply wrong never changes, and a run meets it again and again. So a run learns, for each [`Awaited`] thing, whether
+//! real time helps.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// The grace on a movable clock. The longest recorded delay that no status announces, that of a SYSTEM backup in its listing, is 10 s.
+/// The grace on a movable clock. The longest recorded delay that no status announces, that of a SYSTEM backup in its
+/// listing, is 10 s.
 pub const GRACE: Duration = Duration::from_secs(12);
 /// The grace of what is known not to need one. It lets a thread run that a jump of the clock has woken.
 pub const SHORT_GRACE: Duration = Duration::from_millis(250);
@@ -48,9 +51,7 @@ pub struct Graces(Mutex<BTreeMap<Awaited, Experience>>);
 impl Graces {
     /// Whether a full grace is still worth its time.
     pub fn may_help(&self, awaited: &Awaited) -> bool {
-        self.lock()
-            .get(awaited)
-            .is_none_or(|it| it.has_helped || it.fruitless_count < awaited.fruitless_graces_max())
+        self.lock().get(awaited).is_none_or(|it| it.has_helped || it.fruitless_count < awaited.fruitless_graces_max())
     }
 
     /// Notes that a response has become right in real time.

@@ -25,11 +25,8 @@ fn days_ahead(process: io::Result<Process>) -> Vec<u64> {
     let output = process.output_tail();
     let printed = output.strip_suffix("(exit status 0)").expect(&output);
     let days = printed.split_whitespace().map(|printed_s| {
-        let printed =
-            SystemTime::UNIX_EPOCH + Duration::from_secs(printed_s.parse().expect(&output));
-        let ahead = printed
-            .duration_since(SystemTime::now())
-            .unwrap_or_default();
+        let printed = SystemTime::UNIX_EPOCH + Duration::from_secs(printed_s.parse().expect(&output));
+        let ahead = printed.duration_since(SystemTime::now()).unwrap_or_default();
         (ahead.as_secs() + DAY_S / 2) / DAY_S
     });
     days.collect()
@@ -38,40 +35,24 @@ fn days_ahead(process: io::Result<Process>) -> Vec<u64> {
 fn under_the_library(command: &str) -> Vec<u64> {
     let clock = clock_40_days_ahead();
     let environment = clock.environment();
-    days_ahead(Process::start(
-        &LaunchSpec {
-            environment,
-            ..LaunchSpec::of_shell_command(command)
-        },
-        0,
-    ))
+    days_ahead(Process::start(&LaunchSpec { environment, ..LaunchSpec::of_shell_command(command) }, 0))
 }
 
 #[cfg(target_arch = "x86_64")]
 fn under_the_tracer(command: &str) -> Vec<u64> {
     let clock = clock_40_days_ahead();
-    days_ahead(Process::start_traced(
-        &LaunchSpec::of_shell_command(command),
-        0,
-        clock.offset_path(),
-    ))
+    days_ahead(Process::start_traced(&LaunchSpec::of_shell_command(command), 0, clock.offset_path()))
 }
 
-/// Compiles `deadlines.c`. Without the conversion, each of its waits would last 40 days, until an alarm ends the program.
+/// Compiles `deadlines.c`. Without the conversion, each of its waits would last 40 days, until an alarm ends the
+/// program.
 fn deadlines(options: &[&str]) -> Option<(TempDir, String)> {
     let folder = tempfile::tempdir().unwrap();
     let program: PathBuf = folder.path().join("deadlines");
     let source = concat!(env!("CARGO_MANIFEST_DIR"), "/src/clock/deadlines.c");
     let mut cc = Command::new("cc");
-    let compiled = cc
-        .args(options)
-        .args(["-pthread", source, "-lrt", "-o"])
-        .arg(&program)
-        .status();
-    compiled
-        .unwrap()
-        .success()
-        .then(|| (folder, program.display().to_string()))
+    let compiled = cc.args(options).args(["-pthread", source, "-lrt", "-o"]).arg(&program).status();
+    compiled.unwrap().success().then(|| (folder, program.display().to_string()))
 }
 
 #[test]

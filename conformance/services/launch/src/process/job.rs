@@ -1,5 +1,5 @@
-//! The processes of a service on Windows. They are in a job object, which the system ends when its last handle closes, and so
-//! however this program exits. There is nothing like SIGTERM, so every stop is a kill.
+//! The processes of a service on Windows. They are in a job object, which the system ends when its last handle closes,
+//! and so however this program exits. There is nothing like SIGTERM, so every stop is a kill.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -31,11 +31,7 @@ impl ProcessTree {
         let output = file.reopen()?;
         let writer = file.into_file();
         let mut command = command_of(&spec.command)?;
-        command
-            .envs(&spec.environment)
-            .stdin(Stdio::null())
-            .stdout(writer.try_clone()?)
-            .stderr(writer.try_clone()?);
+        command.envs(&spec.environment).stdin(Stdio::null()).stdout(writer.try_clone()?).stderr(writer.try_clone()?);
         if let Some(folder) = &spec.folder {
             command.current_dir(folder);
         }
@@ -44,18 +40,15 @@ impl ProcessTree {
             .wrap(KillOnDrop)
             .wrap(JobObject)
             .spawn()?;
-        Ok(Self {
-            job,
-            output,
-            writer: Some(writer),
-        })
+        Ok(Self { job, output, writer: Some(writer) })
     }
 
     pub fn id(&self) -> u32 {
         self.job.id()
     }
 
-    /// As on Unix, a service has ended when none of its processes is left, and a failure of the first one ends the others.
+    /// As on Unix, a service has ended when none of its processes is left, and a failure of the first one ends the
+    /// others.
     pub fn has_ended(&mut self) -> bool {
         let Ok(first_status) = self.job.inner_mut().try_wait() else {
             return true;

@@ -9,8 +9,8 @@ use serde::Deserialize;
 /// What only a shell can make sense of, outside of quotes.
 const SHELL_CHARACTERS: [char; 11] = ['|', '&', ';', '<', '>', '(', ')', '$', '`', '*', '\n'];
 
-/// The words before a command line that Windows' own shell is to run. `/D` skips the user's start-up commands, and with `/S`
-/// only the outermost quotes around the line are removed.
+/// The words before a command line that Windows' own shell is to run. `/D` skips the user's start-up commands, and with
+/// `/S` only the outermost quotes around the line are removed.
 pub(super) const CMD: [&str; 4] = ["cmd", "/D", "/S", "/C"];
 
 /// How a service is started; `{port}` stands for the port that it is to listen on.
@@ -29,7 +29,8 @@ pub struct LaunchSpec {
 }
 
 impl LaunchSpec {
-    /// Runs a command line through `sh`, or on a Windows without one through `cmd`. The service is named after its program.
+    /// Runs a command line through `sh`, or on a Windows without one through `cmd`. The service is named after its
+    /// program.
     pub fn of_shell_command(command: &str) -> Self {
         let program = lookback_command::program_of(command);
         let file = program.rsplit(is_separator).next().unwrap_or(&program);
@@ -56,31 +57,19 @@ impl LaunchSpec {
 
     fn without_shell(command: &str) -> Result<Self, String> {
         // Quoted text is every second part.
-        let needs_shell = command
-            .split('\'')
-            .step_by(2)
-            .any(|it| it.contains(SHELL_CHARACTERS));
+        let needs_shell = command.split('\'').step_by(2).any(|it| it.contains(SHELL_CHARACTERS));
         let words = shlex::split(command).filter(|_| !needs_shell);
-        let mut words = words.ok_or(
-            "there is no sh on the PATH, so give only NAME=VALUE, a program and its arguments",
-        )?;
+        let mut words =
+            words.ok_or("there is no sh on the PATH, so give only NAME=VALUE, a program and its arguments")?;
         let is_variable = |word: &&String| {
             let name = word.split_once('=').map(|(name, _)| name);
-            name.is_some_and(|name| {
-                name.chars()
-                    .all(|it| it.is_ascii_alphanumeric() || it == '_')
-            })
+            name.is_some_and(|name| name.chars().all(|it| it.is_ascii_alphanumeric() || it == '_'))
         };
         let command_words = words.split_off(words.iter().take_while(is_variable).count());
         let variables = words.iter().filter_map(|it| it.split_once('='));
         Ok(Self {
-            command: command_words
-                .into_iter()
-                .skip_while(|it| it == "exec")
-                .collect(),
-            environment: variables
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .collect(),
+            command: command_words.into_iter().skip_while(|it| it == "exec").collect(),
+            environment: variables.map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             ..Self::of_shell_command(command)
         })
     }
@@ -94,10 +83,7 @@ impl LaunchSpec {
     }
 
     pub(crate) fn mentions(&self, placeholder: &str) -> bool {
-        self.command
-            .iter()
-            .chain(self.environment.values())
-            .any(|it| it.contains(placeholder))
+        self.command.iter().chain(self.environment.values()).any(|it| it.contains(placeholder))
     }
 }
 

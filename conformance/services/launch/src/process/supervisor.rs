@@ -1,6 +1,6 @@
-//! The parent of a service. When its standard input closes, which happens however this program exits, it sends the service
-//! SIGTERM, and after 5 s SIGKILL. A line on that input stops the service too, and has other seconds, or 0 to kill it at once. The
-//! supervisor exits when the service has ended.
+//! The parent of a service. When its standard input closes, which happens however this program exits, it sends the
+//! service SIGTERM, and after 5 s SIGKILL. A line on that input stops the service too, and has other seconds, or 0 to
+//! kill it at once. The supervisor exits when the service has ended.
 
 use std::fs::File;
 use std::io::{self, Write as _};
@@ -113,8 +113,7 @@ impl Supervisor {
     /// Starts the supervisor, which starts the service.
     pub fn start(mut self, spec: &LaunchSpec) -> io::Result<ProcessTree> {
         // An image may have no temporary folder. In a full one, the service would fail at its first line.
-        let output = empty_file_with_room()
-            .or_else(|error| MemoryFile::new(b"").map(|it| it.file).or(Err(error)))?;
+        let output = empty_file_with_room().or_else(|error| MemoryFile::new(b"").map(|it| it.file).or(Err(error)))?;
         self.command
             .args(&spec.command)
             .envs(&spec.environment)
@@ -126,11 +125,7 @@ impl Supervisor {
             self.command.current_dir(folder);
         }
         ProcessGroup::separate(&mut self.command);
-        Ok(ProcessTree {
-            supervisor: self.command.spawn()?,
-            output,
-            _supervisor_file: self.file,
-        })
+        Ok(ProcessTree { supervisor: self.command.spawn()?, output, _supervisor_file: self.file })
     }
 }
 

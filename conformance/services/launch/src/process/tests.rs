@@ -25,22 +25,13 @@ fn with_each_supervisor(script: &str, test: impl Fn(Process, &Path) + Sync) {
 fn with_supervisor(supervisor: Supervisor, script: &str, test: impl Fn(Process, &Path)) {
     let folder = tempfile::tempdir().unwrap();
     let mut mkfifo = Command::new("mkfifo");
-    assert!(
-        mkfifo
-            .arg(folder.path().join("alive"))
-            .status()
-            .unwrap()
-            .success()
-    );
+    assert!(mkfifo.arg(folder.path().join("alive")).status().unwrap().success());
     let spec = LaunchSpec {
         environment: [("PORT".to_owned(), "{port}".to_owned())].into(),
         folder: Some(folder.path().to_owned()),
         ..LaunchSpec::of_shell_command(script)
     };
-    test(
-        Process::start_by(|spec| supervisor.start(spec), &spec, 7).unwrap(),
-        folder.path(),
-    );
+    test(Process::start_by(|spec| supervisor.start(spec), &spec, 7).unwrap(), folder.path());
 }
 
 fn wait_until(mut holds: impl FnMut() -> bool) {
@@ -57,7 +48,8 @@ fn stop_within(process: &mut Process, grace_s: u64) -> bool {
     process.wait_for_end()
 }
 
-/// Checks that `end` ends every process that has the pipe `alive` open. They would otherwise write to it after `HANG_S`.
+/// Checks that `end` ends every process that has the pipe `alive` open. They would otherwise write to it after
+/// `HANG_S`.
 fn assert_ended_by(end: impl Fn(Process)) -> impl Fn(Process, &Path) {
     move |process, folder| {
         let mut pipe = File::open(folder.join("alive")).unwrap();
@@ -73,13 +65,10 @@ const STUBBORN: &str = "trap \"\" TERM; exec > alive; sleep 600; echo survived";
 
 #[test]
 fn a_service_gets_its_port_and_its_output_is_captured() {
-    with_each_supervisor(
-        "echo on $PORT; echo {port} >&2; exit 3",
-        |mut process, _| {
-            wait_until(|| process.has_ended());
-            assert_eq!(process.output_tail(), "on 7\n7\n(exit status 3)");
-        },
-    );
+    with_each_supervisor("echo on $PORT; echo {port} >&2; exit 3", |mut process, _| {
+        wait_until(|| process.has_ended());
+        assert_eq!(process.output_tail(), "on 7\n7\n(exit status 3)");
+    });
 }
 
 #[test]
@@ -89,10 +78,7 @@ fn dropping_a_process_stops_its_descendants() {
 
 #[test]
 fn a_kill_leaves_no_descendant() {
-    with_each_supervisor(
-        &format!("({STUBBORN}) & wait"),
-        assert_ended_by(|mut process| process.kill()),
-    );
+    with_each_supervisor(&format!("({STUBBORN}) & wait"), assert_ended_by(|mut process| process.kill()));
 }
 
 #[test]
@@ -103,11 +89,7 @@ fn a_daemon_is_part_of_the_service() {
         assert!(!process.has_ended());
     };
     let script = format!("(env -i setsid /bin/sh -c '{STUBBORN}' &)");
-    with_supervisor(
-        Supervisor::new(&["run"]).unwrap(),
-        &script,
-        assert_ended_by(end),
-    );
+    with_supervisor(Supervisor::new(&["run"]).unwrap(), &script, assert_ended_by(end));
 }
 
 #[test]
@@ -132,8 +114,7 @@ fn only_a_fatal_signal_or_its_code_is_an_abort() {
         ("kill -s ABRT $$", true),
         ("kill -s SEGV $$", true),
     ] {
-        let script =
-            format!("ulimit -c 0; trap '{action}' TERM; : > ready; while :; do sleep 0.01; done");
+        let script = format!("ulimit -c 0; trap '{action}' TERM; : > ready; while :; do sleep 0.01; done");
         let test = |mut process: Process, folder: &Path| {
             wait_until(|| folder.join("ready").exists());
             assert!(stop_within(&mut process, HANG_S));
@@ -180,29 +161,21 @@ fn a_service_behind_a_shell_gets_time_to_stop() {
 /// The launcher passes its SIGTERM on as SIGUSR1, so any SIGTERM that the service notes has come from the supervisor.
 #[test]
 fn a_service_behind_a_launcher_gets_only_the_signal_of_that() {
-    let service = r#"trap "echo TERM >> log" TERM; trap "echo USR1 >> log; exit" USR1; : > ready; while :; do sleep 0.01; done"#;
+    let service =
+        r#"trap "echo TERM >> log" TERM; trap "echo USR1 >> log; exit" USR1; : > ready; while :; do sleep 0.01; done"#;
     let launcher = format!(
         "trap 'sleep 0.3; kill -USR1 $child; wait $child; exit' TERM; sh -c '{service}' & child=$!; : > launched; wait"
     );
     with_each_supervisor(&launcher, |mut process, folder| {
         wait_until(|| folder.join("ready").exists() && folder.join("launched").exists());
         assert!(stop_within(&mut process, HANG_S));
-        assert_eq!(
-            std::fs::read_to_string(folder.join("log")).unwrap(),
-            "USR1\n"
-        );
+        assert_eq!(std::fs::read_to_string(folder.join("log")).unwrap(), "USR1\n");
     });
 }
 
 fn signal_supervisor(process: &Process, signal: &str) {
     let line = format!("kill -{signal} {}", process.id());
-    assert!(
-        Command::new("sh")
-            .args(["-c", &line])
-            .status()
-            .unwrap()
-            .success()
-    );
+    assert!(Command::new("sh").args(["-c", &line]).status().unwrap().success());
 }
 
 #[test]
@@ -217,8 +190,7 @@ fn a_signal_to_the_supervisor_stops_the_service() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_killed_supervisor_takes_the_first_process_with_it() {
-    let script =
-        "exec > alive; i=0; while [ $((i += 1)) -lt 6000 ]; do sleep 0.1; done; echo survived";
+    let script = "exec > alive; i=0; while [ $((i += 1)) -lt 6000 ]; do sleep 0.1; done; echo survived";
     with_each_supervisor(script, assert_ended_by(|it| signal_supervisor(&it, "KILL")));
 }
 
@@ -241,8 +213,7 @@ fn only_a_service_with_a_busy_thread_is_computing() {
             let (started, mut count) = (Instant::now(), 0);
             while count < 20 {
                 assert!(started.elapsed().as_secs() < HANG_S, "{script}");
-                let is_as_expected =
-                    process.usage().is_some() && process.is_computing() == is_computing;
+                let is_as_expected = process.usage().is_some() && process.is_computing() == is_computing;
                 count = if is_as_expected { count + 1 } else { 0 };
                 std::thread::sleep(Duration::from_millis(10));
             }
@@ -257,14 +228,10 @@ fn the_cpu_time_of_a_process_stays_after_its_end() {
     let worker = "sh -c 'while set -- $(cat /proc/$$/stat); [ $((${14} + ${15})) -lt 5 ]; do i=0; while [ $((i += 1)) -lt 2000 ]; do :; done; done'";
     for start in [worker.to_owned(), format!("({worker} &) | cat")] {
         let script = format!("{start}; echo done; exec sleep 600");
-        with_supervisor(
-            Supervisor::new(&["run"]).unwrap(),
-            &script,
-            |mut process, _| {
-                wait_until(|| process.output_tail().ends_with("done"));
-                wait_until(|| process.usage().and_then(|it| it.cpu_ms) >= Some(50));
-            },
-        );
+        with_supervisor(Supervisor::new(&["run"]).unwrap(), &script, |mut process, _| {
+            wait_until(|| process.output_tail().ends_with("done"));
+            wait_until(|| process.usage().and_then(|it| it.cpu_ms) >= Some(50));
+        });
     }
 }
 

@@ -29,10 +29,7 @@ impl Process {
         let of_ended = |stat: &Stat| (stat.cutime + stat.cstime).unsigned_abs();
         let (mut ticks, mut resident_bytes) = (of_ended(&supervisor.stat().ok()?), 0);
         let mut is_complete = true;
-        for stat in descendants(&supervisor)
-            .iter()
-            .filter_map(|it| it.stat().ok())
-        {
+        for stat in descendants(&supervisor).iter().filter_map(|it| it.stat().ok()) {
             ticks += stat.utime + stat.stime + of_ended(&stat);
             resident_bytes += stat.rss_bytes().get();
             // Nobody gets the time of the children of a process that ignores their end.

@@ -82,11 +82,7 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Instance {
     fn new(launcher: &Launcher, recipe: Recipe, running: Running, connection: Connection) -> Self {
-        let Connection {
-            endpoint,
-            options,
-            lists_tables,
-        } = connection;
+        let Connection { endpoint, options, lists_tables } = connection;
         let endpoint = endpoint.without(launcher.lacks.iter().copied());
         let mut description = endpoint.describe().clone();
         let has_moved_clock = recipe.clock.is_some() && !description.movable_clock;
@@ -125,25 +121,13 @@ impl Instance {
     ///
     /// # Errors
     /// No DynamoDB responds there.
-    pub async fn connect_through(
-        &self,
-        url: &str,
-        clock_url: Option<String>,
-    ) -> Result<Endpoint, CommandError> {
-        let options = ConnectOptions {
-            clock_url,
-            ..self.options.clone()
-        };
-        Ok(options
-            .connect_over(Some(&self.recipe.link), url, &self.description.name)
-            .await?)
+    pub async fn connect_through(&self, url: &str, clock_url: Option<String>) -> Result<Endpoint, CommandError> {
+        let options = ConnectOptions { clock_url, ..self.options.clone() };
+        Ok(options.connect_over(Some(&self.recipe.link), url, &self.description.name).await?)
     }
 
     fn with_process<T: Default>(&self, read: impl FnOnce(&mut Process) -> T) -> T {
-        lock(&self.running)
-            .as_mut()
-            .map(|it| read(&mut it.process))
-            .unwrap_or_default()
+        lock(&self.running).as_mut().map(|it| read(&mut it.process)).unwrap_or_default()
     }
 
     pub(super) fn process_id(&self) -> Option<u32> {
@@ -220,14 +204,8 @@ impl lookback_client::wrapper::Wrapper for Instance {
             if let (Err(Unreachable::Broken(_)), None) = (&answer, request.cut) {
                 lock(&self.unanswered_operation).get_or_insert_with(|| request.operation.clone());
                 let mut broken = lock(&self.broken_requests);
-                if broken
-                    .iter()
-                    .all(|it| it.request.operation != request.operation)
-                {
-                    broken.push(BrokenRequest {
-                        request: request.clone(),
-                        output_bytes,
-                    });
+                if broken.iter().all(|it| it.request.operation != request.operation) {
+                    broken.push(BrokenRequest { request: request.clone(), output_bytes });
                 }
             }
             answer
@@ -252,10 +230,7 @@ impl lookback_client::wrapper::Wrapper for Instance {
         }
         let care = match self.monotonic() {
             Monotonic::Real => return None,
-            monotonic => Care {
-                moves_monotonic: monotonic == Monotonic::Movable,
-                ..Care::default()
-            },
+            monotonic => Care { moves_monotonic: monotonic == Monotonic::Movable, ..Care::default() },
         };
         Some(Box::pin(self.let_time_pass(time, care)))
     }
@@ -271,11 +246,7 @@ impl lookback_client::wrapper::Wrapper for Instance {
             let Some(now) = self.moved_clock().map(|it| it.now()) else {
                 return self.endpoint.now().await;
             };
-            Ok(now
-                .duration_since(UNIX_EPOCH)
-                .unwrap_or_default()
-                .as_millis() as f64
-                / 1000.0)
+            Ok(now.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as f64 / 1000.0)
         })
     }
 }

@@ -3,8 +3,8 @@
 //! - Work in a thread takes real time. A jump while it runs can end its time-out.
 //! - A service may measure how long a token or a limit lasts by a monotonic clock, which does not jump.
 //!
-//! While the service reports work as CREATING, UPDATING or `IN_PROGRESS`, the clock therefore runs at most 20 times as fast as
-//! real time, for the first real second. It does not jump at all while such a service keeps a processor busy.
+//! While the service reports work as CREATING, UPDATING or `IN_PROGRESS`, the clock therefore runs at most 20 times as
+//! fast as real time, for the first real second. It does not jump at all while such a service keeps a processor busy.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -22,32 +22,13 @@ const RUNNING_STATUSES: [&str; 3] = ["CREATING", "UPDATING", "IN_PROGRESS"];
 /// How many tokens, and how many pieces of work, are remembered.
 const REMEMBERED_MAX: usize = 1_000;
 
-/// For each kind of work: the operation that describes it, the members with its name and its status, and where responses have them.
+/// For each kind of work: the operation that describes it, the members with its name and its status, and where
+/// responses have them.
 const KINDS: [(&str, &str, &str, [&str; 2]); 4] = [
-    (
-        "DescribeTable",
-        "TableName",
-        "TableStatus",
-        ["/Table", "/TableDescription"],
-    ),
-    (
-        "DescribeBackup",
-        "BackupArn",
-        "BackupStatus",
-        ["/BackupDescription/BackupDetails", "/BackupDetails"],
-    ),
-    (
-        "DescribeExport",
-        "ExportArn",
-        "ExportStatus",
-        ["/ExportDescription"; 2],
-    ),
-    (
-        "DescribeImport",
-        "ImportArn",
-        "ImportStatus",
-        ["/ImportTableDescription"; 2],
-    ),
+    ("DescribeTable", "TableName", "TableStatus", ["/Table", "/TableDescription"]),
+    ("DescribeBackup", "BackupArn", "BackupStatus", ["/BackupDescription/BackupDetails", "/BackupDetails"]),
+    ("DescribeExport", "ExportArn", "ExportStatus", ["/ExportDescription"; 2]),
+    ("DescribeImport", "ImportArn", "ImportStatus", ["/ImportTableDescription"; 2]),
 ];
 
 /// How the clock, and not the service, may have caused a failure.
@@ -100,10 +81,7 @@ impl Jumps {
                 self.running.remove(name);
             } else if self.running.len() < REMEMBERED_MAX {
                 self.running.entry(name.to_owned()).or_insert_with(|| Work {
-                    poll: Request {
-                        caller: request.caller,
-                        ..Request::of(describe, &json!({ name_member: name }))
-                    },
+                    poll: Request { caller: request.caller, ..Request::of(describe, &json!({ name_member: name })) },
                     began: Instant::now(),
                     jumped: Duration::ZERO,
                 });
@@ -126,19 +104,13 @@ impl Jumps {
 
     /// The real time that has to pass before the clock advances by `time`.
     pub fn real_time_before(&self, time: Duration) -> Duration {
-        let left = self
-            .running
-            .values()
-            .map(|it| NEW_WORK.saturating_sub(it.began.elapsed()));
+        let left = self.running.values().map(|it| NEW_WORK.saturating_sub(it.began.elapsed()));
         left.max().unwrap_or_default().min(time / SPEED_MAX)
     }
 
     /// The requests that describe the work which has run for less than `limit` of real time.
     pub fn polls(&self, limit: Duration) -> Vec<Request> {
-        let awaited = self
-            .running
-            .values()
-            .filter(|it| it.began.elapsed() < limit);
+        let awaited = self.running.values().filter(|it| it.began.elapsed() < limit);
         awaited.map(|it| it.poll.clone()).collect()
     }
 
@@ -152,17 +124,10 @@ impl Jumps {
 }
 
 fn is_running(description: &Value, status_member: &str) -> bool {
-    let indexes = description
-        .get("GlobalSecondaryIndexes")
-        .and_then(Value::as_array);
-    let statuses = indexes
-        .into_iter()
-        .flatten()
-        .map(|it| it.get("IndexStatus"));
+    let indexes = description.get("GlobalSecondaryIndexes").and_then(Value::as_array);
+    let statuses = indexes.into_iter().flatten().map(|it| it.get("IndexStatus"));
     let statuses = statuses.chain([description.get(status_member)]);
-    statuses
-        .flatten()
-        .any(|it| RUNNING_STATUSES.iter().any(|running| it == running))
+    statuses.flatten().any(|it| RUNNING_STATUSES.iter().any(|running| it == running))
 }
 
 #[cfg(test)]
@@ -173,11 +138,7 @@ mod tests {
 
     fn call(jumps: &mut Jumps, operation: &str, input: &Value, output: &Value) {
         let raw = RawAnswer {
-            status: if output.get("__type").is_some() {
-                400
-            } else {
-                200
-            },
+            status: if output.get("__type").is_some() { 400 } else { 200 },
             body: output.to_string().into_bytes(),
             ..RawAnswer::default()
         };
@@ -195,12 +156,7 @@ mod tests {
             let mut jumps = Jumps::default();
             let started = json!({ "TableDescription": table("CREATING") });
             call(&mut jumps, "RestoreTableFromBackup", &json!({}), &started);
-            call(
-                &mut jumps,
-                "DescribeTable",
-                &json!({ "TableName": "t" }),
-                &described,
-            );
+            call(&mut jumps, "DescribeTable", &json!({ "TableName": "t" }), &described);
             assert_eq!(jumps.polls(Duration::MAX).len(), usize::from(is_running));
             assert!(is_running || jumps.real_time_before(MINUTE).is_zero());
             jumps.note_jump(MINUTE);
@@ -219,19 +175,9 @@ mod tests {
             ("second", &limited, Duration::ZERO, false),
         ] {
             let mut jumps = Jumps::default();
-            call(
-                &mut jumps,
-                "ImportTable",
-                &json!({ "ClientToken": "first" }),
-                &accepted,
-            );
+            call(&mut jumps, "ImportTable", &json!({ "ClientToken": "first" }), &accepted);
             jumps.note_jump(jump);
-            call(
-                &mut jumps,
-                "ImportTable",
-                &json!({ "ClientToken": token }),
-                output,
-            );
+            call(&mut jumps, "ImportTable", &json!({ "ClientToken": token }), output);
             assert_eq!(jumps.doubts.has_jumped_over_interval, is_doubted);
         }
     }

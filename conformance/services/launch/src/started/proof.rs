@@ -1,9 +1,9 @@
 //! Proves by its timestamps that a service follows the clock that Lookback moves for it, and by its tables that it has
 //! them to itself.
 //!
-//! The clock advances by an hour, and a new table's `CreationDateTime` has to follow, or failing that a backup's creation time
-//! or the `Date` header. The proof is repeated after each case that moved the clock by a minute or more, and at the end of
-//! `soak` and `explore`. If it fails then, that case or run is not judged.
+//! The clock advances by an hour, and a new table's `CreationDateTime` has to follow, or failing that a backup's
+//! creation time or the `Date` header. The proof is repeated after each case that moved the clock by a minute or more,
+//! and at the end of `soak` and `explore`. If it fails then, that case or run is not judged.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +19,8 @@ use serde_json::{Value, json};
 use super::{Instance, Launcher};
 use crate::one_clock::{NoTimestamp, TOLERANCE_S, creation_s};
 
-/// Longer than the 15 minutes for which a signature is valid, so that a part of the service that stays behind rejects requests.
+/// Longer than the 15 minutes for which a signature is valid, so that a part of the service that stays behind rejects
+/// requests.
 const ADVANCE_S: f64 = 3600.0;
 /// How long the deletion of a table may take in real time. One that stays does no harm: the service ends with the run.
 const DELETION_S_MAX: f64 = 5.0;
@@ -53,27 +54,15 @@ struct Tables<'a> {
 impl<'a> Tables<'a> {
     fn new(target: &'a dyn Target) -> Self {
         let prefix = format!("{}-0", lookback_account::names::new_prefix());
-        Self {
-            target,
-            ledger: Ledger::new(&prefix),
-            prefix,
-        }
+        Self { target, ledger: Ledger::new(&prefix), prefix }
     }
 
-    /// Creates a table, and returns the first timestamp that the service gives: that of the table, of a backup, or of a response.
-    /// The `Date` header comes last, because it may be that of a web server in front of the service.
+    /// Creates a table, and returns the first timestamp that the service gives: that of the table, of a backup, or of a
+    /// response. The `Date` header comes last, because it may be that of a web server in front of the service.
     async fn stamp(&mut self, name: &str) -> Result<Stamp, NoTimestamp> {
-        let now_s = self
-            .target
-            .now()
-            .await
-            .map_err(|error| NoTimestamp::Unanswered(error.to_string()))?;
+        let now_s = self.target.now().await.map_err(|error| NoTimestamp::Unanswered(error.to_string()))?;
         let name = format!("{}-clock-{name}", self.prefix);
-        let stamp = |source, time_s: f64| Stamp {
-            source,
-            time_s,
-            lag_s: (now_s - time_s).max(0.0),
-        };
+        let stamp = |source, time_s: f64| Stamp { source, time_s, lag_s: (now_s - time_s).max(0.0) };
         match creation_s(self.target, Caller::Own, &name, &mut self.ledger).await {
             Err(NoTimestamp::Missing) => {}
             created => return created.map(|it| stamp("CreationDateTime", it)),
@@ -99,9 +88,7 @@ impl<'a> Tables<'a> {
     async fn described_creation_s(&mut self, table: &str) -> Option<f64> {
         let mut wait = Wait::new(CREATION_MAX).with_virtual_limit(CREATION_MAX);
         loop {
-            let answer = self
-                .call("DescribeTable", &json!({ "TableName": table }))
-                .await?;
+            let answer = self.call("DescribeTable", &json!({ "TableName": table })).await?;
             let description = answer.at("/Table")?;
             let created_s = description.get("CreationDateTime").and_then(Value::as_f64);
             if created_s.is_some() || is_active(description) {
@@ -137,34 +124,24 @@ impl<'a> Tables<'a> {
     }
 
     async fn has(&mut self, table: &str) -> bool {
-        let answer = self
-            .call("DescribeTable", &json!({ "TableName": table }))
-            .await;
-        answer
-            .is_some_and(|it| it.is_ok() && it.at("/Table/TableName").is_some_and(|it| it == table))
+        let answer = self.call("DescribeTable", &json!({ "TableName": table })).await;
+        answer.is_some_and(|it| it.is_ok() && it.at("/Table/TableName").is_some_and(|it| it == table))
     }
 
     async fn delete(mut self) {
         let (mut wait, backoff) = (Wait::of_seconds(DELETION_S_MAX), Backoff::default());
-        let _ = self
-            .ledger
-            .clean_up(self.target, &mut wait, &backoff, |_| {})
-            .await;
+        let _ = self.ledger.clean_up(self.target, &mut wait, &backoff, |_| {}).await;
     }
 }
 
 /// Returns the lag of the timestamps behind the clock, which is no matter while it stays the same.
 pub(super) async fn prove(target: &dyn Target) -> Result<f64, Unproved> {
     let mut tables = Tables::new(target);
-    let before = tables
-        .stamp("before")
-        .await
-        .map_err(|why| Unproved::NoTimestamp(why.to_string()))?;
+    let before = tables.stamp("before").await.map_err(|why| Unproved::NoTimestamp(why.to_string()))?;
     let advanced = target.wait(Duration::from_secs_f64(ADVANCE_S)).await;
     advanced.map_err(|error| Unproved::NotFollowed(error.to_string()))?;
     let after = tables.stamp("after").await;
-    let after = after
-        .map_err(|why| Unproved::NotFollowed(format!("after an advance of {ADVANCE_S} s {why}")))?;
+    let after = after.map_err(|why| Unproved::NotFollowed(format!("after an advance of {ADVANCE_S} s {why}")))?;
     let passed_s = after.time_s - before.time_s;
     if passed_s < ADVANCE_S - TOLERANCE_S {
         return Err(Unproved::NotFollowed(format!(
@@ -176,13 +153,9 @@ pub(super) async fn prove(target: &dyn Target) -> Result<f64, Unproved> {
     Ok(after.lag_s)
 }
 
-/// Like [`prove`], for a clock that was advanced since its lag was `lag_s`. A service that does not answer proves nothing either
-/// way; that is a matter of its health.
-pub(super) async fn prove_again(
-    target: &dyn Target,
-    lag_s: f64,
-    advanced: Duration,
-) -> Result<f64, String> {
+/// Like [`prove`], for a clock that was advanced since its lag was `lag_s`. A service that does not answer proves
+/// nothing either way; that is a matter of its health.
+pub(super) async fn prove_again(target: &dyn Target, lag_s: f64, advanced: Duration) -> Result<f64, String> {
     let mut tables = Tables::new(target);
     match tables.stamp("again").await {
         // A clock that has stopped following misses a whole advance, and less is left to rounding and time zones.
@@ -215,10 +188,7 @@ pub(super) struct NoSecond {
 }
 
 /// Starts another instance beside `first`, and checks that the two have tables of their own.
-pub(super) async fn second_instance(
-    launcher: &Launcher,
-    first: &Instance,
-) -> Result<Arc<Instance>, NoSecond> {
+pub(super) async fn second_instance(launcher: &Launcher, first: &Instance) -> Result<Arc<Instance>, NoSecond> {
     let mut of_first = Tables::new(first);
     // A service may read its files only when it starts.
     let earlier = of_first.create("of-first").await;
@@ -241,9 +211,7 @@ pub(super) async fn second_instance(
     let why = match (&earlier, &of_second.create("of-second").await) {
         (Some(table), _) if of_second.has(table).await => Some("they share their tables"),
         (_, Some(table)) if of_first.has(table).await => Some("they share their tables"),
-        (Some(table), _) if !of_first.has(table).await => {
-            Some("a second one makes the first lose its tables")
-        }
+        (Some(table), _) if !of_first.has(table).await => Some("a second one makes the first lose its tables"),
         (Some(_), None) => Some("a second one creates no table"),
         // A service may write its files only when it stops.
         (Some(earlier), Some(later))
@@ -256,16 +224,11 @@ pub(super) async fn second_instance(
         _ => None,
     };
     let tables = [(of_first, first), (of_second, &second)].into_iter();
-    let deletions = tables
-        .filter(|it| !it.1.has_ended())
-        .map(|it| it.0.delete());
+    let deletions = tables.filter(|it| !it.1.has_ended()).map(|it| it.0.delete());
     futures::future::join_all(deletions).await;
     let Some(why) = why else { return Ok(second) };
     second.stop().await;
-    Err(NoSecond {
-        why: why.to_owned(),
-        may_have_harmed_first: true,
-    })
+    Err(NoSecond { why: why.to_owned(), may_have_harmed_first: true })
 }
 
 /// Stops both before either starts again. Returns whether they are back; if not, a later restart shows that defect.

@@ -1,4 +1,5 @@
-//! Finds out whether instances of a service can run side by side. One that keeps `./emulator.db` shares it with every other.
+//! Finds out whether instances of a service can run side by side. One that keeps `./emulator.db` shares it with every
+//! other.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,28 +13,19 @@ use super::proof::NoSecond;
 use super::{Instance, Launcher, proof};
 
 impl Launcher {
-    /// Starts a second instance before any case runs, since its start may wipe the files of the first. If the two are not
-    /// independent, it says so and returns none: then only one instance may run at a time.
+    /// Starts a second instance before any case runs, since its start may wipe the files of the first. If the two are
+    /// not independent, it says so and returns none: then only one instance may run at a time.
     ///
     /// # Errors
     /// The first instance does not start again.
-    pub async fn start_second(
-        &self,
-        first: &Instance,
-    ) -> Result<Option<Arc<Instance>>, CommandError> {
+    pub async fn start_second(&self, first: &Instance) -> Result<Option<Arc<Instance>>, CommandError> {
         let first_incident = self.incidents().next_position();
-        let NoSecond {
-            why,
-            may_have_harmed_first,
-        } = match proof::second_instance(self, first).await {
+        let NoSecond { why, may_have_harmed_first } = match proof::second_instance(self, first).await {
             Ok(second) => match shared_file(first, &second) {
                 None => return Ok(Some(second)),
                 Some(file) => {
                     second.stop().await;
-                    NoSecond {
-                        why: format!("they share the file {}", file.display()),
-                        may_have_harmed_first: true,
-                    }
+                    NoSecond { why: format!("they share the file {}", file.display()), may_have_harmed_first: true }
                 }
             },
             Err(no_second) => no_second,
@@ -60,10 +52,7 @@ fn shared_file(first: &Instance, second: &Instance) -> Option<PathBuf> {
         BTreeSet::from_iter(processes.into_iter().flat_map(updated_files))
     });
     let inherited = updated_files(std::process::id());
-    first
-        .intersection(&second)
-        .find(|it| !inherited.contains(it))
-        .cloned()
+    first.intersection(&second).find(|it| !inherited.contains(it)).cloned()
 }
 
 fn entries(folder: String) -> impl Iterator<Item = PathBuf> {
@@ -80,7 +69,8 @@ fn family(id: u32) -> Vec<u32> {
     children.flat_map(family).chain([id]).collect()
 }
 
-/// The files that a process has open for both reading and writing, as a database has. A log is only written, and a lock is empty.
+/// The files that a process has open for both reading and writing, as a database has. A log is only written, and a lock
+/// is empty.
 fn updated_files(id: u32) -> Vec<PathBuf> {
     let is_updated = |descriptor: &Path| {
         let number = descriptor.file_name()?.to_str()?;
@@ -91,7 +81,5 @@ fn updated_files(id: u32) -> Vec<PathBuf> {
     };
     let descriptors = entries(format!("/proc/{id}/fd")).filter(|it| is_updated(it) == Some(true));
     let files = descriptors.filter_map(|it| fs::read_link(it).ok());
-    files
-        .filter(|it| it.metadata().is_ok_and(|it| it.is_file() && it.len() > 0))
-        .collect()
+    files.filter(|it| it.metadata().is_ok_and(|it| it.is_file() && it.len() > 0)).collect()
 }

@@ -27,8 +27,8 @@ const AT_PHNUM: u64 = 5;
 /// The size of `struct stat`, which begins with the device and the inode.
 const STAT_BYTES: usize = 144;
 
-/// Points the program's auxiliary vector at our vDSO. If that cannot be mapped, the program gets none, so that the filter sees
-/// every reading, which is slow but right.
+/// Points the program's auxiliary vector at our vDSO. If that cannot be mapped, the program gets none, so that the
+/// filter sees every reading, which is slow but right.
 pub(super) fn substitute_vdso(
     thread: &mut Thread,
     offset_file: &OffsetFile,
@@ -50,9 +50,7 @@ pub(super) fn substitute_vdso(
     let substituted = match entry.zip(kernel_function_at) {
         Some((entry, function_at)) => {
             let image = vdso::image(thread.read(entry + 8)? + function_at, is_go);
-            let address = with_system_calls(thread, &start, |thread| {
-                map(thread, &start, offset_file, &image)
-            });
+            let address = with_system_calls(thread, &start, |thread| map(thread, &start, offset_file, &image));
             address.and_then(|address| thread.write_words(entry + 8, &[address]))
         }
         None => Err(io::Error::other("the kernel has no vDSO")),
@@ -62,18 +60,15 @@ pub(super) fn substitute_vdso(
         (Err(error), _) if is_go => Err(error),
         (Err(error), Some(entry)) => {
             thread.write_words(entry, &[AT_IGNORE])?;
-            note!(
-                "process {} reads the moved clock slowly: {error}",
-                thread.pid
-            );
+            note!("process {} reads the moved clock slowly: {error}", thread.pid);
             Ok(())
         }
         _ => Ok(()),
     }
 }
 
-/// The addresses of the entries of the auxiliary vector, by their keys. A new stack holds the number of arguments, the arguments
-/// and the environment, each ended by 0, and then these pairs.
+/// The addresses of the entries of the auxiliary vector, by their keys. A new stack holds the number of arguments, the
+/// arguments and the environment, each ended by 0, and then these pairs.
 fn auxiliary_entries(thread: &mut Thread, stack: u64) -> io::Result<BTreeMap<u64, u64>> {
     let mut address = stack + 8 * (thread.read(stack)? + 2);
     while thread.read(address)? != 0 {
@@ -105,26 +100,11 @@ fn with_system_calls<T>(
 }
 
 /// Maps the offset file and, on the page behind it, the image. Returns the image's address.
-fn map(
-    thread: &mut Thread,
-    start: &Registers,
-    offset_file: &OffsetFile,
-    image: &[u8],
-) -> io::Result<u64> {
-    let arguments = [
-        0,
-        2 * PAGE_BYTES,
-        READ | EXECUTE,
-        PRIVATE_ANONYMOUS,
-        u64::MAX,
-    ];
+fn map(thread: &mut Thread, start: &Registers, offset_file: &OffsetFile, image: &[u8]) -> io::Result<u64> {
+    let arguments = [0, 2 * PAGE_BYTES, READ | EXECUTE, PRIVATE_ANONYMOUS, u64::MAX];
     let pages = thread.call(start, SYS_MMAP, arguments)?;
     let map_file = |thread: &mut Thread, descriptor| {
-        thread.call(
-            start,
-            SYS_MMAP,
-            [pages, PAGE_BYTES, READ, SHARED_FIXED, descriptor],
-        )
+        thread.call(start, SYS_MMAP, [pages, PAGE_BYTES, READ, SHARED_FIXED, descriptor])
     };
     if is_offset_file(thread, start, OFFSET_DESCRIPTOR as u64, offset_file)? {
         map_file(thread, OFFSET_DESCRIPTOR as u64)?;

@@ -1,5 +1,5 @@
-//! Recognises a Go program by the build information that its linker puts into the data segment. Section headers may have been
-//! stripped, and the program's file may be closed to the tracer, so it is looked for in memory.
+//! Recognises a Go program by the build information that its linker puts into the data segment. Section headers may
+//! have been stripped, and the program's file may be closed to the tracer, so it is looked for in memory.
 
 use std::io;
 

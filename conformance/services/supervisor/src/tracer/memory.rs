@@ -1,8 +1,8 @@
 //! The memory of a traced process.
 //!
-//! Without CAP_SYS_PTRACE, the kernel opens `/proc/PID/mem` only for the process's own user, but a descriptor that is already open
-//! outlasts a change of user. So each address space gets one at its start. A program that starts as another user has none, and is
-//! reached word by word through `ptrace`.
+//! Without CAP_SYS_PTRACE, the kernel opens `/proc/PID/mem` only for the process's own user, but a descriptor that is
+//! already open outlasts a change of user. So each address space gets one at its start. A program that starts as
+//! another user has none, and is reached word by word through `ptrace`.
 
 use std::fs::File;
 use std::io;

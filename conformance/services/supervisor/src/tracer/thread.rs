@@ -30,11 +30,7 @@ pub(super) fn scratch(registers: &Registers, bytes: usize) -> u64 {
 
 impl Thread {
     pub fn new(pid: Pid, memory: Memory) -> Self {
-        Self {
-            pid,
-            memory,
-            end: None,
-        }
+        Self { pid, memory, end: None }
     }
 
     /// The thread's status, if it ended while it was made to run.
@@ -44,12 +40,11 @@ impl Thread {
 
     /// Whether the thread has been killed, which explains any error.
     pub fn is_gone(&self) -> bool {
-        self.end.is_some()
-            || trace::registers(self.pid).is_err_and(|it| it.raw_os_error() == Some(ESRCH))
+        self.end.is_some() || trace::registers(self.pid).is_err_and(|it| it.raw_os_error() == Some(ESRCH))
     }
 
-    /// Whether an error only says that the thread has passed an invalid address, which the kernel will tell it. Its stack can be
-    /// read then.
+    /// Whether an error only says that the thread has passed an invalid address, which the kernel will tell it. Its
+    /// stack can be read then.
     pub fn has_passed_invalid_address(&mut self, error: &io::Error) -> bool {
         (error.raw_os_error() == Some(EIO) || error.kind() == io::ErrorKind::InvalidInput)
             && trace::registers(self.pid).is_ok_and(|it| self.read(it.rsp).is_ok())
@@ -70,10 +65,7 @@ impl Thread {
     }
 
     pub fn write_words(&mut self, address: u64, words: &[u64]) -> io::Result<()> {
-        self.write(
-            address,
-            &Vec::from_iter(words.iter().flat_map(|it| it.to_ne_bytes())),
-        )
+        self.write(address, &Vec::from_iter(words.iter().flat_map(|it| it.to_ne_bytes())))
     }
 
     /// Lets the thread run until it next enters or leaves a system call.
@@ -95,13 +87,7 @@ impl Thread {
     /// Makes a system call. `at` has to point at a `syscall` instruction.
     pub fn call(&mut self, at: &Registers, number: u64, arguments: [u64; 5]) -> io::Result<u64> {
         let mut registers = *at;
-        [
-            registers.rdi,
-            registers.rsi,
-            registers.rdx,
-            registers.r10,
-            registers.r8,
-        ] = arguments;
+        [registers.rdi, registers.rsi, registers.rdx, registers.r10, registers.r8] = arguments;
         (registers.rax, registers.r9) = (number, 0);
         trace::set_registers(self.pid, &registers)?;
         self.run_to_system_call()?;

@@ -1,5 +1,5 @@
-//! Our vDSO: a shared library of one page, whose functions add the offset to the kernel's time. The offset file lies on the
-//! page before it.
+//! Our vDSO: a shared library of one page, whose functions add the offset to the kernel's time. The offset file lies on
+//! the page before it.
 
 use std::fs::File;
 
@@ -30,7 +30,8 @@ const FUNCTION_BYTES: usize = 128;
 const LIBRARY_NAME: &str = "linux-vdso.so.1";
 const VERSION: &str = "LINUX_2.6";
 
-/// The functions are only ever copied, so they must not refer to anything outside the two pages. No compiler promises that.
+/// The functions are only ever copied, so they must not refer to anything outside the two pages. No compiler promises
+/// that.
 #[allow(unsafe_code)]
 mod code {
     use super::*;
@@ -118,36 +119,21 @@ mod code {
 /// Where `clock_gettime` lies in the kernel's vDSO, which is the same for all processes.
 pub(super) fn kernel_function_at() -> Option<u64> {
     let vector = std::fs::read("/proc/self/auxv").ok()?;
-    let words = Vec::from_iter(
-        vector
-            .as_chunks()
-            .0
-            .iter()
-            .map(|it| u64::from_ne_bytes(*it)),
-    );
-    let [_, base] = words
-        .as_chunks()
-        .0
-        .iter()
-        .find(|[key, _]| *key == AT_SYSINFO_EHDR)?;
+    let words = Vec::from_iter(vector.as_chunks().0.iter().map(|it| u64::from_ne_bytes(*it)));
+    let [_, base] = words.as_chunks().0.iter().find(|[key, _]| *key == AT_SYSINFO_EHDR)?;
     Elf::new(&File::open("/proc/self/mem").ok()?, *base).symbol(FUNCTIONS[0])
 }
 
 /// The library for a process in which the kernel's `clock_gettime` has this address.
 ///
-/// Go measures the distance between two times by the monotonic clock, so that one has to move too. Other runtimes give the
-/// kernel deadlines on it, which would then lie days ahead.
+/// Go measures the distance between two times by the monotonic clock, so that one has to move too. Other runtimes give
+/// the kernel deadlines on it, which would then lie days ahead.
 pub(super) fn image(kernel_function: u64, is_go: bool) -> Vec<u8> {
     let mut image = Image(vec![0; PAGE_BYTES as usize]);
     image.write_headers();
     image.write_symbols();
-    let moved_clocks = WALL_CLOCKS
-        .into_iter()
-        .chain(is_go.then_some(CLOCK_MONOTONIC));
-    image.numbers(
-        MOVED_CLOCKS_AT,
-        &[(moved_clocks.map(|clock| 1 << clock).sum(), 4)],
-    );
+    let moved_clocks = WALL_CLOCKS.into_iter().chain(is_go.then_some(CLOCK_MONOTONIC));
+    image.numbers(MOVED_CLOCKS_AT, &[(moved_clocks.map(|clock| 1 << clock).sum(), 4)]);
     image.numbers(KERNEL_FUNCTION_AT, &[(kernel_function, 8)]);
     image.bytes(CODE_AT, &code::LOOKBACK_VDSO_CODE);
     image.0
@@ -178,9 +164,7 @@ impl Image {
 
     /// Writes consecutive fields, each given with its size in bytes.
     fn numbers(&mut self, at: u64, fields: &[(u64, usize)]) {
-        let bytes = fields
-            .iter()
-            .flat_map(|(value, size)| value.to_le_bytes().into_iter().take(*size));
+        let bytes = fields.iter().flat_map(|(value, size)| value.to_le_bytes().into_iter().take(*size));
         self.bytes(at, &Vec::from_iter(bytes));
     }
 

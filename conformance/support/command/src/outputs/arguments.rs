@@ -43,21 +43,14 @@ pub fn paths(command: &Command, matches: &ArgMatches) -> Vec<Named> {
         paths.extend(values.into_iter().flatten().map(|value| {
             Named {
                 // Where `--json` is a flag, its file is the operand `json_file`.
-                option: argument
-                    .get_long()
-                    .unwrap_or(id)
-                    .replace("json_file", "json"),
+                option: argument.get_long().unwrap_or(id).replace("json_file", "json"),
                 path: value.into(),
                 is_folder: value_names.iter().any(|it| it == "DIR"),
             }
         }));
     }
     if has_json_flag && !paths.iter().any(|it| it.is(&["json"])) {
-        paths.push(Named {
-            option: "json".to_owned(),
-            path: "-".into(),
-            is_folder: false,
-        });
+        paths.push(Named { option: "json".to_owned(), path: "-".into(), is_folder: false });
     }
     paths
 }

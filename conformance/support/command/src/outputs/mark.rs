@@ -34,18 +34,11 @@ pub(super) fn is_on_file(path: &Path) -> bool {
 
 fn is_on(text: &str) -> bool {
     if let Some(page) = text.strip_prefix(r#"<!DOCTYPE html><html lang="en">"#) {
-        let title = page
-            .strip_prefix(BEFORE_TITLE)
-            .and_then(|it| it.split_once("</title>"));
+        let title = page.strip_prefix(BEFORE_TITLE).and_then(|it| it.split_once("</title>"));
         return page.starts_with(OF_PAGE) || title.is_some_and(|it| it.0.contains(GENERATOR));
     }
-    if let Some((_, xml)) = text
-        .strip_prefix("<?xml")
-        .and_then(|it| it.split_once("?>"))
-    {
-        return xml
-            .trim_start()
-            .starts_with(r#"<testsuites name="lookback "#);
+    if let Some((_, xml)) = text.strip_prefix("<?xml").and_then(|it| it.split_once("?>")) {
+        return xml.trim_start().starts_with(r#"<testsuites name="lookback "#);
     }
     let has = |member: &Option<Value>, word: &str| member.as_ref().is_some_and(|it| it == word);
     text.starts_with('{')

@@ -24,7 +24,8 @@ fn option_of(text: &str) -> &'static str {
     }
 }
 
-/// Writes a report, and returns whether its file has it now. One that cannot be written stops no other: the run ends with that error.
+/// Writes a report, and returns whether its file has it now. One that cannot be written stops no other: the run ends
+/// with that error.
 ///
 /// # Errors
 /// The file cannot be written, and there is no run that could end with that.
@@ -32,23 +33,18 @@ pub fn write_report(path: &Path, text: &str) -> Result<bool, CommandError> {
     // Several forms may go to one device.
     let of_form = Output::of(path).find(|it| it.named.is(&[option_of(text)]));
     let Some(output) = of_form.or_else(|| Output::of(path).next()) else {
-        let unnamed = Output::new(Named {
-            option: option_of(text).to_owned(),
-            path: path.to_owned(),
-            is_folder: false,
-        });
+        let unnamed =
+            Output::new(Named { option: option_of(text).to_owned(), path: path.to_owned(), is_folder: false });
         return was_written(write(&unnamed, text));
     };
-    let is_accepted = RUN
-        .get()
-        .is_some_and(|it| it.is_accepted.load(Ordering::Relaxed));
+    let is_accepted = RUN.get().is_some_and(|it| it.is_accepted.load(Ordering::Relaxed));
     // A stream takes only one version. An earlier report stays for as long as the options may still be rejected.
     let must_wait = identity(path).is_none() || (!is_accepted && path.exists());
     let written = (!must_wait).then(|| write(output, text));
-    *lock(&output.report) = written.as_ref().is_none_or(Result::is_ok).then(|| Latest {
-        text: text.to_owned(),
-        warning_count: (!must_wait).then(|| warnings().len()),
-    });
+    *lock(&output.report) = written
+        .as_ref()
+        .is_none_or(Result::is_ok)
+        .then(|| Latest { text: text.to_owned(), warning_count: (!must_wait).then(|| warnings().len()) });
     written.map_or(Ok(false), was_written)
 }
 

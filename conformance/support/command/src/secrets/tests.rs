@@ -9,26 +9,10 @@ fn secrets(words: &[&str], environment: &[(&str, &str)]) -> Secrets {
 #[test]
 fn the_secrets_of_a_url_are_masked_in_text_and_become_variables_in_commands() {
     for (word, hidden, quoted) in [
-        (
-            "http://me:pw@h:1",
-            "http://me:***@h:1",
-            r#"http://me:"$URL_PASSWORD"@h:1"#,
-        ),
-        (
-            "http://me:a/b@c@h",
-            "http://me:***@h",
-            r#"http://me:"$URL_PASSWORD"@h"#,
-        ),
-        (
-            "http://h/?a=1&sig=x",
-            "http://h/?***",
-            r#"'http://h/?'"$URL_QUERY""#,
-        ),
-        (
-            "http://host:8000/a@b",
-            "http://host:8000/a@b",
-            "http://host:8000/a@b",
-        ),
+        ("http://me:pw@h:1", "http://me:***@h:1", r#"http://me:"$URL_PASSWORD"@h:1"#),
+        ("http://me:a/b@c@h", "http://me:***@h", r#"http://me:"$URL_PASSWORD"@h"#),
+        ("http://h/?a=1&sig=x", "http://h/?***", r#"'http://h/?'"$URL_QUERY""#),
+        ("http://host:8000/a@b", "http://host:8000/a@b", "http://host:8000/a@b"),
     ] {
         let secrets = secrets(&[word], &[]);
         assert_eq!(hide(word, &secrets.masks), hidden);
@@ -48,31 +32,18 @@ fn a_variable_never_stands_for_two_values() {
 
 #[test]
 fn only_the_terminal_has_a_start_command() {
-    let words = [
-        "--start-cmd",
-        "a=1 one",
-        "--start-cmd=two -k swordfish-fins",
-        "--baseline-cmd",
-        "old",
-    ];
+    let words = ["--start-cmd", "a=1 one", "--start-cmd=two -k swordfish-fins", "--baseline-cmd", "old"];
     let secrets = secrets(&words, &[("MINE", "swordfish-fins")]);
     let line = words.map(|it| secrets.quote(it)).join(" ");
-    assert_eq!(
-        line,
-        r#"--start-cmd "$START_CMD" --start-cmd="$START_CMD_2" --baseline-cmd "$BASELINE_CMD""#
-    );
-    assert_eq!(
-        secrets.for_terminal(&line),
-        r#"--start-cmd 'a=1 one' --start-cmd='two -k '"$MINE" --baseline-cmd old"#
-    );
+    assert_eq!(line, r#"--start-cmd "$START_CMD" --start-cmd="$START_CMD_2" --baseline-cmd "$BASELINE_CMD""#);
+    assert_eq!(secrets.for_terminal(&line), r#"--start-cmd 'a=1 one' --start-cmd='two -k '"$MINE" --baseline-cmd old"#);
     let annotation = format!("::error title=a::{line}");
     assert_eq!(secrets.for_terminal(&annotation), annotation);
 }
 
 #[test]
 fn a_value_is_hidden_where_it_is_repeated_whatever_its_name() {
-    let command =
-        r#"k=first-111 C='{"p":"second-222"}' H='X: third-333' run c2VjcmV0/+1= 'a&b<c-4' $MINE"#;
+    let command = r#"k=first-111 C='{"p":"second-222"}' H='X: third-333' run c2VjcmV0/+1= 'a&b<c-4' $MINE"#;
     let secrets = secrets(&["--start-cmd", command], &[("MINE", "hunter2")]);
     let text = "first-111 second-222 third-333 c2VjcmV0/+1= a&amp;b&lt;c-4 hunter2";
     assert_eq!(hide(text, &secrets.masks), "*** *** *** *** *** ***");
@@ -83,10 +54,7 @@ fn a_value_that_could_be_a_word_is_hidden_only_in_the_log() {
     let command = "PIN=1234 python3 --mode test --denies ValidationException";
     let secrets = secrets(&["--start-cmd", command], &[]);
     assert_eq!(hide(command, &secrets.masks), command);
-    assert_eq!(
-        hide(command, &secrets.masks_of_log),
-        "PIN=*** python3 --mode *** --denies ***"
-    );
+    assert_eq!(hide(command, &secrets.masks_of_log), "PIN=*** python3 --mode *** --denies ***");
 }
 
 #[test]

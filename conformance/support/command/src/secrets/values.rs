@@ -1,7 +1,8 @@
 //! The values of start commands, which a service may repeat in its log or in a response.
 //!
-//! No name says whether a value is a secret. Most are ordinary words, such as `backups` or `ValidationException`, and a recording
-//! without those would be judged differently. So a value is hidden in all text only if it looks like no word, and else only in the log.
+//! No name says whether a value is a secret. Most are ordinary words, such as `backups` or `ValidationException`, and a
+//! recording without those would be judged differently. So a value is hidden in all text only if it looks like no word,
+//! and else only in the log.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -12,10 +13,9 @@ use regex_lite::Regex;
 use super::{Environment, Masks};
 use crate::start_command::{program_of, words};
 
-/// What stands between a name and its value where a log repeats the command, lists its arguments, or prints its environment.
-const SEPARATORS: [&str; 11] = [
-    "=", " ", ": ", "', '", "\", \"", "\",\"", ", ", "': '", "\": \"", "\":\"", ": '",
-];
+/// What stands between a name and its value where a log repeats the command, lists its arguments, or prints its
+/// environment.
+const SEPARATORS: [&str; 11] = ["=", " ", ": ", "', '", "\", \"", "\",\"", ", ", "': '", "\": \"", "\":\"", ": '"];
 
 #[derive(Default)]
 pub(super) struct Values {
@@ -25,7 +25,8 @@ pub(super) struct Values {
     named: BTreeSet<(String, String)>,
 }
 
-/// Whether a value can be recognised anywhere. Emulators are given secrets such as `test`, which reports also have as words and numbers.
+/// Whether a value can be recognised anywhere. Emulators are given secrets such as `test`, which reports also have as
+/// words and numbers.
 pub(super) fn is_distinctive(value: &str) -> bool {
     let letters = value.chars().filter(char::is_ascii_alphabetic).count();
     match letters {
@@ -35,7 +36,8 @@ pub(super) fn is_distinctive(value: &str) -> bool {
     }
 }
 
-/// Whether a value has letters, and digits or symbols, as generated keys and most passwords do. `AES256` is too short for that.
+/// Whether a value has letters, and digits or symbols, as generated keys and most passwords do. `AES256` is too short
+/// for that.
 fn is_unlike_word(value: &str) -> bool {
     let is_rare = |it: char| it.is_ascii_digit() || "!#%&*+?@^~".contains(it);
     value.len() > 6 && is_distinctive(value) && value.contains(is_rare)
@@ -53,10 +55,7 @@ impl Values {
         let (program, mut option) = (program_of(command), None);
         for word in words(command) {
             let before = option.take();
-            let is_name = |name: &str| {
-                name.chars()
-                    .all(|it| it.is_alphanumeric() || "-_.".contains(it))
-            };
+            let is_name = |name: &str| name.chars().all(|it| it.is_alphanumeric() || "-_.".contains(it));
             match word.split_once('=').filter(|it| is_name(it.0)) {
                 // Base64 ends with this sign.
                 Some((name, value)) if !value.trim_matches('=').is_empty() => {
@@ -92,8 +91,7 @@ impl Values {
     }
 
     pub fn remove_those_in(&mut self, texts: &[&str]) {
-        self.all
-            .retain(|value| !texts.iter().any(|it| it.contains(value)));
+        self.all.retain(|value| !texts.iter().any(|it| it.contains(value)));
     }
 
     /// Every value that is no ordinary short word.
@@ -103,19 +101,15 @@ impl Values {
     }
 
     pub fn unlike_words(&self) -> impl Iterator<Item = &str> {
-        self.all
-            .iter()
-            .map(String::as_str)
-            .filter(|it| is_unlike_word(it))
+        self.all.iter().map(String::as_str).filter(|it| is_unlike_word(it))
     }
 
     pub fn masks_of_log(&self, mask: &str) -> Masks {
-        let alone = self
-            .possible_secrets()
-            .map(|it| (it.to_owned(), mask.to_owned()));
-        let named = self.named.iter().flat_map(|(name, value)| {
-            SEPARATORS.map(|it| (format!("{name}{it}{value}"), format!("{name}{it}{mask}")))
-        });
+        let alone = self.possible_secrets().map(|it| (it.to_owned(), mask.to_owned()));
+        let named = self
+            .named
+            .iter()
+            .flat_map(|(name, value)| SEPARATORS.map(|it| (format!("{name}{it}{value}"), format!("{name}{it}{mask}"))));
         alone.chain(named).collect()
     }
 }

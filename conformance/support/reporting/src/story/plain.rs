@@ -1,4 +1,5 @@
-//! Shortens items, requests and times to the *plain* form in which a [story](super) shows them. That is how a person would write them:
+//! Shortens items, requests and times to the *plain* form in which a [story](super) shows them. That is how a person
+//! would write them:
 //!
 //! | raw | plain |
 //! | --- | --- |
@@ -43,15 +44,7 @@ const KEY_FIELDS: [&str; 2] = ["KeySchema", "AttributeDefinitions"];
 const BILLING_FIELDS: [&str; 2] = ["BillingMode", "ProvisionedThroughput"];
 const IMPORT_PARTS: [&str; 2] = ["TableCreationParameters", "S3BucketSource"];
 /// The kinds of entry in a batch or a transaction.
-const ACTIONS: [&str; 7] = [
-    "PutRequest",
-    "DeleteRequest",
-    "Get",
-    "Put",
-    "Update",
-    "Delete",
-    "ConditionCheck",
-];
+const ACTIONS: [&str; 7] = ["PutRequest", "DeleteRequest", "Get", "Put", "Update", "Delete", "ConditionCheck"];
 
 /// Matches what [`names`] shortens: an ARN, the prefix that a run gives its tables, or a variable of a case.
 static LONG_NAME: LazyLock<Option<Regex>> = LazyLock::new(|| {
@@ -63,10 +56,7 @@ static LONG_NAME: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let outer = r"(?<outer>arn:aws:dynamodb:[\w-]*:\d*:table/)?";
     let job = r"(?:/(?<job>backup|export|import)/[\w-]+)?";
     let variable = r"\$\{(?<variable>\w+)(?<arn_suffix>\.arn)?\}";
-    Regex::new(&format!(
-        "{leading_word}{outer}{table}{job}|{run_prefix}|{variable}"
-    ))
-    .ok()
+    Regex::new(&format!("{leading_word}{outer}{table}{job}|{run_prefix}|{variable}")).ok()
 });
 
 /// The text, cut after `chars_max` characters.
@@ -165,16 +155,14 @@ fn job_arns(text: &str) -> Vec<JobArn<'_>> {
             && let Some(whole_match) = found.get(0)
             && let Some((_, id)) = whole_match.as_str().rsplit_once('/')
         {
-            arns.push(JobArn {
-                short_name: short_name(&found),
-                id,
-            });
+            arns.push(JobArn { short_name: short_name(&found), id });
         }
     }
     arns
 }
 
-/// Whether the two texts mention different backups, exports or imports to which [`names`] would give the same short name.
+/// Whether the two texts mention different backups, exports or imports to which [`names`] would give the same short
+/// name.
 pub(super) fn confuses_arns(first_text: &str, second_text: &str) -> bool {
     let second_arns = job_arns(second_text);
     for first in job_arns(first_text) {
@@ -195,11 +183,7 @@ fn quoted(text: &str) -> String {
     if start.len() == text.len() {
         return format!("\"{escaped}\"");
     }
-    format!(
-        "\"{}\" ({} bytes)",
-        cut(&escaped, CUT_STRING_CHARS),
-        grouped(text.len())
-    )
+    format!("\"{}\" ({} bytes)", cut(&escaped, CUT_STRING_CHARS), grouped(text.len()))
 }
 
 /// A number as it is written, or with an exponent if that saves it a long row of zeros.
@@ -251,10 +235,8 @@ fn object(fields: &Map<String, Value>) -> String {
     {
         return shown;
     }
-    let fields: Vec<String> = fields
-        .iter()
-        .map(|(name, content)| format!("{}: {}", field_name(name), value(content)))
-        .collect();
+    let fields: Vec<String> =
+        fields.iter().map(|(name, content)| format!("{}: {}", field_name(name), value(content))).collect();
     format!("{{{}}}", fields.join(", "))
 }
 
@@ -268,8 +250,9 @@ fn field_name(name: &str) -> String {
     }
 }
 
-/// The plain form of `{tag: content}`, where the tag is the type of an attribute value, an operator of a case's pattern, or one of the
-/// [`ACTIONS`]. `None` for any other tag, and for a malformed value, which the reader has to see as it is.
+/// The plain form of `{tag: content}`, where the tag is the type of an attribute value, an operator of a case's
+/// pattern, or one of the [`ACTIONS`]. `None` for any other tag, and for a malformed value, which the reader has to see
+/// as it is.
 fn tagged_value(tag: &str, content: &Value) -> Option<String> {
     let shown = match (tag, content) {
         ("S", Value::String(text)) => quoted(text),
@@ -280,9 +263,7 @@ fn tagged_value(tag: &str, content: &Value) -> Option<String> {
         ("SS", Value::Array(members)) => set("S", members)?,
         ("NS", Value::Array(members)) => set("N", members)?,
         ("BS", Value::Array(members)) => set("B", members)?,
-        ("L", Value::Array(_)) | ("M", Value::Object(_)) | ("$item" | "$unordered", _) => {
-            value(content)
-        }
+        ("L", Value::Array(_)) | ("M", Value::Object(_)) | ("$item" | "$unordered", _) => value(content),
         (MOMENT, Value::Number(since_start_s)) => moment(since_start_s.as_i64()?),
         (operator, _) if operator.starts_with('$') => pattern(operator, content)?,
         (action, Value::Object(_)) if ACTIONS.contains(&action) => {
@@ -333,10 +314,7 @@ fn negation(pattern: &Value) -> String {
     match only_field.and_then(|it| it.iter().next()) {
         Some((operator, _)) if operator == "$any" => "nothing".to_owned(),
         Some((operator, inner)) if operator == "$not" => value(inner),
-        Some((name, inner))
-            if !name.starts_with('$')
-                && ["nothing", "anything"].contains(&value(inner).as_str()) =>
-        {
+        Some((name, inner)) if !name.starts_with('$') && ["nothing", "anything"].contains(&value(inner).as_str()) => {
             format!("{{{}: {}}}", field_name(name), negation(inner))
         }
         _ if value(pattern) == "anything" => "nothing".to_owned(),
@@ -432,13 +410,9 @@ impl FieldKind {
     }
 }
 
-/// The body of a request on one line, such as `music {pk: "a"} ConsistentRead=true`. `seconds_since_start` converts a timestamp of
-/// the service to the time of the story, if it can.
-pub fn request(
-    input: &Value,
-    definition: TableDefinition,
-    seconds_since_start: &dyn Fn(f64) -> Option<i64>,
-) -> String {
+/// The body of a request on one line, such as `music {pk: "a"} ConsistentRead=true`. `seconds_since_start` converts a
+/// timestamp of the service to the time of the story, if it can.
+pub fn request(input: &Value, definition: TableDefinition, seconds_since_start: &dyn Fn(f64) -> Option<i64>) -> String {
     let Some(fields) = input.as_object() else {
         return value(input);
     };
@@ -467,11 +441,8 @@ fn request_field(
     seconds_since_start: &dyn Fn(f64) -> Option<i64>,
 ) -> String {
     let is_batch_or_transaction = name.ends_with("Items");
-    let needs_no_name = is_batch_or_transaction
-        || matches!(
-            FieldKind::of(name),
-            FieldKind::Subject(_) | FieldKind::KeyOrItem
-        );
+    let needs_no_name =
+        is_batch_or_transaction || matches!(FieldKind::of(name), FieldKind::Subject(_) | FieldKind::KeyOrItem);
     match content {
         Value::String(text) if text.len() > FIELD_CHARS_MAX && !name.ends_with("Expression") => {
             format!("{name}={}", quoted(&names(text)))
@@ -493,12 +464,10 @@ fn request_field(
         Value::Object(fields) if name.ends_with("Specification") && !fields.is_empty() => {
             request(content, TableDefinition::Shown, seconds_since_start)
         }
-        Value::Number(timestamp) if name.contains("Time") => {
-            match timestamp.as_f64().and_then(seconds_since_start) {
-                Some(at_s) => format!("{name}={}", moment(at_s)),
-                None => format!("{name}={timestamp}"),
-            }
-        }
+        Value::Number(timestamp) if name.contains("Time") => match timestamp.as_f64().and_then(seconds_since_start) {
+            Some(at_s) => format!("{name}={}", moment(at_s)),
+            None => format!("{name}={timestamp}"),
+        },
         _ => format!("{name}={}", value(content)),
     }
 }

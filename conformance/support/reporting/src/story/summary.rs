@@ -1,7 +1,8 @@
 //! Shortens a long line of a story without losing what the story is about.
 //!
-//! A line is never cut off. Its long lists and items lose whole entries instead, and say how many: `[1, 2, … 23 more]`. The entries
-//! that stay are chosen by the [`Keywords`] of the story, so the attribute that differs and the key of the wrong item survive.
+//! A line is never cut off. Its long lists and items lose whole entries instead, and say how many: `[1, 2, … 23 more]`.
+//! The entries that stay are chosen by the [`Keywords`] of the story, so the attribute that differs and the key of the
+//! wrong item survive.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -40,29 +41,24 @@ impl<'t> Keywords<'t> {
     /// Whether an entry such as `pk: "a"` is a field whose name is a keyword.
     fn name_field(&self, entry: &str) -> bool {
         let Self(keywords) = self;
-        entry
-            .split_once(": ")
-            .is_some_and(|(name, _)| keywords.contains(name.trim_matches('"')))
+        entry.split_once(": ").is_some_and(|(name, _)| keywords.contains(name.trim_matches('"')))
     }
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {
     let is_of_word = |character: char| character.is_alphanumeric() || "_-#.".contains(character);
-    text.split(move |character| !is_of_word(character))
-        .filter(|word| !word.is_empty())
+    text.split(move |character| !is_of_word(character)).filter(|word| !word.is_empty())
 }
 
-/// The text itself if it has at most `chars_max` characters, or else its longest summary that has. A text without lists stays whole.
+/// The text itself if it has at most `chars_max` characters, or else its longest summary that has. A text without lists
+/// stays whole.
 pub fn summarised(text: &str, chars_max: usize, keywords: &Keywords<'_>) -> String {
     let mut summary = text.to_owned();
     for group_chars_max in GROUP_CHARS_MAX {
         if summary.chars().count() <= chars_max {
             break;
         }
-        let summariser = Summariser {
-            group_chars_max,
-            keywords,
-        };
+        let summariser = Summariser { group_chars_max, keywords };
         summary = summariser.text(text, 0);
     }
     summary
@@ -148,8 +144,7 @@ impl Summariser<'_> {
         let mut length = 0;
         for (index, entry) in ranked {
             length += entry.chars().count() + SEPARATOR.len();
-            if kept.is_empty() || length <= self.group_chars_max || self.keywords.name_field(entry)
-            {
+            if kept.is_empty() || length <= self.group_chars_max || self.keywords.name_field(entry) {
                 kept.push((index, entry.as_str()));
             }
         }
@@ -158,15 +153,12 @@ impl Summariser<'_> {
         let omitted_count = entries.len() - shown.len();
         let summary = format!("{}{SEPARATOR}… {omitted_count} more", shown.join(SEPARATOR));
         let unabridged = entries.join(SEPARATOR);
-        if summary.len() + SAVED_CHARS_MIN <= unabridged.len() {
-            summary
-        } else {
-            unabridged
-        }
+        if summary.len() + SAVED_CHARS_MIN <= unabridged.len() { summary } else { unabridged }
     }
 }
 
-/// The offset of the first bracket that opens a list, an item or a set. Other parentheses hold prose, which is not summarised.
+/// The offset of the first bracket that opens a list, an item or a set. Other parentheses hold prose, which is not
+/// summarised.
 fn next_opening_bracket(text: &str) -> Option<usize> {
     let opens_set = |offset| text.get(..offset).is_some_and(|it| it.ends_with("set"));
     let (offset, _) = unquoted(text).find(|&(offset, character)| match character {

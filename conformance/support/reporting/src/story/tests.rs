@@ -4,7 +4,8 @@ use super::*;
 
 #[test]
 fn values_lose_their_types_unless_they_are_malformed() {
-    let item = r#"the item {"a b":{"L":[{"N":"1"},{"S":"1"},{"NULL":true}]},"s":{"SS":["é"]},"x":{"N":"one"},"y":{"SS":[]}}"#;
+    let item =
+        r#"the item {"a b":{"L":[{"N":"1"},{"S":"1"},{"NULL":true}]},"s":{"SS":["é"]},"x":{"N":"one"},"y":{"SS":[]}}"#;
     let plain = r#"the item {"a b": [1, "1", null], s: set("\u{e9}"), x: {N: "one"}, y: {SS: []}}"#;
     assert_eq!(plain::text(item), plain);
     assert_eq!(
@@ -22,10 +23,7 @@ fn a_request_names_its_table_first_and_keeps_an_arn_recognisable() {
     });
     let seconds_since_start = |timestamp| Some(timestamp as i64 - 1_800_000_000);
     let shown = plain::request(&input, plain::TableDefinition::Shown, &seconds_since_start);
-    assert_eq!(
-        shown,
-        r#"<ARN of music> RestoreDateTime=00:01:05 TargetTableName="copy""#
-    );
+    assert_eq!(shown, r#"<ARN of music> RestoreDateTime=00:01:05 TargetTableName="copy""#);
 }
 
 #[test]
@@ -36,15 +34,9 @@ fn two_sides_never_look_the_same() {
     assert!(story.body(None).contains("ax\"}") && story.body(None).contains("ay\"}"));
 
     let arn = |id| format!("arn:aws:dynamodb:us-east-1:1:table/music/export/{id}");
-    let (expected, got) = (
-        json!({ "ExportArn": arn("01-a") }),
-        json!([{ "ExportArn": arn("02-b") }]),
-    );
+    let (expected, got) = (json!({ "ExportArn": arn("01-a") }), json!([{ "ExportArn": arn("02-b") }]));
     let mut story = Story::default();
-    story.sides(
-        &format!("an element {expected}"),
-        &[("got", &got.to_string())],
-    );
+    story.sides(&format!("an element {expected}"), &[("got", &got.to_string())]);
     assert!(story.body(None).contains("01-a") && story.body(None).contains("02-b"));
 }
 
@@ -60,23 +52,14 @@ fn a_story_keeps_all_its_events_and_a_report_has_three_stories() {
     assert!(text.contains("00:00:00  PutItem") && text.contains("00:00:39  PutItem"));
 
     let all = listing(&vec![story; 20], "see more", |it| it.text(None));
-    assert_eq!(
-        (all.matches("repeat").count(), all.matches("title").count()),
-        (3, 13)
-    );
-    assert!(
-        all.contains("and 7 more, some with a rejected valid request; see more"),
-        "{all}"
-    );
+    assert_eq!((all.matches("repeat").count(), all.matches("title").count()), (3, 13));
+    assert!(all.contains("and 7 more, some with a rejected valid request; see more"), "{all}");
 }
 
 #[test]
 fn a_long_binary_value_shows_its_own_size_and_not_that_of_its_base64() {
     let base64 = "AAAA".repeat(129_326) + "AAA=";
-    assert_eq!(
-        plain::value(&json!({ "B": base64 })),
-        "binary(387,980 bytes)"
-    );
+    assert_eq!(plain::value(&json!({ "B": base64 })), "binary(387,980 bytes)");
     assert_eq!(plain::value(&json!({ "B": "AQ==" })), r#"base64("AQ==")"#);
 }
 
@@ -94,35 +77,20 @@ fn wide_item(a77: u32) -> serde_json::Value {
 fn the_summary_of_a_call_keeps_the_key_and_the_attribute_that_is_wrong() {
     let mut story = Story::default();
     let put = format!("music {}", plain::value(&wide_item(5)));
-    story.events = vec![
-        Event::new(0.0, "PutItem", &put),
-        Event::new(0.0, "Scan", "music"),
-    ];
-    story.sides(
-        r#"5 in the attribute "a77" of the item {"pk":{"S":"key"}}"#,
-        &[("got", "6")],
-    );
+    story.events = vec![Event::new(0.0, "PutItem", &put), Event::new(0.0, "Scan", "music")];
+    story.sides(r#"5 in the attribute "a77" of the item {"pk":{"S":"key"}}"#, &[("got", "6")]);
     let body = story.body(None);
     let put = body.lines().next().unwrap();
     assert!(put.len() < 200 && put.ends_with(" more}"), "{put}");
-    assert!(
-        put.contains("a77: 5") && put.contains(r#"pk: "key, with ] and \" in it""#),
-        "{put}"
-    );
+    assert!(put.contains("a77: 5") && put.contains(r#"pk: "key, with ] and \" in it""#), "{put}");
 }
 
 #[test]
 fn the_summaries_of_two_sides_keep_what_differs() {
     let mut story = Story::default();
-    story.sides(
-        &wide_item(5).to_string(),
-        &[("got", &wide_item(6).to_string())],
-    );
+    story.sides(&wide_item(5).to_string(), &[("got", &wide_item(6).to_string())]);
     let body = story.body(None);
-    assert!(
-        body.len() < 700 && body.contains("a77: 5") && body.contains("a77: 6"),
-        "{body}"
-    );
+    assert!(body.len() < 700 && body.contains("a77: 5") && body.contains("a77: 6"), "{body}");
 }
 
 #[test]
@@ -144,17 +112,11 @@ fn a_number_with_a_long_row_of_zeros_gets_an_exponent() {
 #[test]
 fn an_arn_within_another_keeps_the_outer_one() {
     let start = "arn:aws:dynamodb:us-east-1:1:table/";
-    assert_eq!(
-        plain::names(&format!("{start}{start}music/import/7")),
-        format!("{start}<import of music>")
-    );
+    assert_eq!(plain::names(&format!("{start}{start}music/import/7")), format!("{start}<import of music>"));
 }
 
 #[test]
 fn a_long_text_of_a_request_shows_its_size() {
     let request = serde_json::json!({ "S3Prefix": "p".repeat(1025) });
-    assert_eq!(
-        plain::request_text(&request.to_string()),
-        format!("S3Prefix=\"{}…\" (1,025 bytes)", "p".repeat(20))
-    );
+    assert_eq!(plain::request_text(&request.to_string()), format!("S3Prefix=\"{}…\" (1,025 bytes)", "p".repeat(20)));
 }

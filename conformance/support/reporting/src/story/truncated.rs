@@ -1,4 +1,5 @@
-//! Makes the start of a long JSON value readable. Stored reports keep only that start, as in `[{"a":1},{"b... (900 characters)`.
+//! Makes the start of a long JSON value readable. Stored reports keep only that start, as in
+//! `[{"a":1},{"b... (900 characters)`.
 
 use serde_json::Value;
 
@@ -36,9 +37,7 @@ impl<'t> Truncated<'t> {
         }
         let (last_comma, closers) = closed?;
         Some(Self {
-            value: format!("{}{closers}", start.get(..last_comma)?)
-                .parse()
-                .ok()?,
+            value: format!("{}{closers}", start.get(..last_comma)?).parse().ok()?,
             length: format!("{count} characters"),
             rest,
         })

@@ -15,16 +15,8 @@ const SECOND_US: f64 = 1e6;
 /// The members of a request that explain no violation.
 const UNTOLD_MEMBERS: [&str; 4] = ["S3Bucket", "S3Prefix", "ClientToken", "Limit"];
 /// The reads, whose responses show the item or its absence. The report of a SQL store has renamed them.
-const ITEM_READS: [&str; 8] = [
-    "GetItem",
-    "BatchGetItem",
-    "TransactGetItems",
-    "Query",
-    "Scan",
-    "SELECT",
-    "SELECT *",
-    "read transaction",
-];
+const ITEM_READS: [&str; 8] =
+    ["GetItem", "BatchGetItem", "TransactGetItems", "Query", "Scan", "SELECT", "SELECT *", "read transaction"];
 /// The operations that give a table its form and its settings.
 const TABLE_CHANGES: [&str; 8] = [
     "CreateTable",
@@ -69,10 +61,9 @@ impl<'a> Calls<'a> {
                 Entry::Return(returned) => drop(all.returns.insert(returned.id, returned)),
                 Entry::Artefact(artefact) => drop(all.artefacts.insert(artefact.id, artefact)),
                 Entry::Fault(fault) => all.faults.push(fault),
-                // The least offset that fits, so that a time which a client has asked for looks as it does to that client.
-                Entry::Estimate(it) => {
-                    all.offset_us = it.offset_us_min.max(it.offset_us_max.min(0))
-                }
+                // The least offset that fits, so that a time which a client has asked for looks as it does to that
+                // client.
+                Entry::Estimate(it) => all.offset_us = it.offset_us_min.max(it.offset_us_max.min(0)),
                 _ => {}
             }
         }
@@ -90,32 +81,24 @@ impl<'a> Calls<'a> {
             let returned = self.returns.get(&id);
             returned.is_some_and(|it| it.error.is_none() && it.uncertain.is_none())
         };
-        self.calls
-            .values()
-            .copied()
-            .filter(move |it| is_success(it.id))
+        self.calls.values().copied().filter(move |it| is_success(it.id))
     }
 
     fn output(&self, id: u64) -> Value {
         let body = self.returns.get(&id).and_then(|it| it.output.as_ref());
-        body.and_then(|it| it.get().parse().ok())
-            .unwrap_or_default()
+        body.and_then(|it| it.get().parse().ok()).unwrap_or_default()
     }
 
-    /// The changes of the table `subject`, or else the first call whose response has that ARN, with the earlier attempts at it.
+    /// The changes of the table `subject`, or else the first call whose response has that ARN, with the earlier
+    /// attempts at it.
     pub fn about(&self, subject: &str) -> Vec<u64> {
         if subject.starts_with("arn:") {
             let Some(first) = self.first_to_return(subject) else {
                 return Vec::new();
             };
             let has_token = input(first).get("ClientToken").is_some();
-            let is_attempt = |call: &Call| {
-                has_token && call.op == first.op && call.input.get() == first.input.get()
-            };
-            let attempts = self
-                .calls
-                .range(..first.id)
-                .filter(|(_, call)| is_attempt(call));
+            let is_attempt = |call: &Call| has_token && call.op == first.op && call.input.get() == first.input.get();
+            let attempts = self.calls.range(..first.id).filter(|(_, call)| is_attempt(call));
             return attempts.map(|(id, _)| *id).chain([first.id]).collect();
         }
         self.changes_of(subject).map(|call| call.id).collect()
@@ -125,18 +108,12 @@ impl<'a> Calls<'a> {
         let quoted = Value::from(arn).to_string();
         let has_arn = |body: &RawValue| body.get().contains(&quoted);
         let mut returns = self.returns.values();
-        self.get(
-            returns
-                .find(|it| it.output.as_deref().is_some_and(has_arn))?
-                .id,
-        )
+        self.get(returns.find(|it| it.output.as_deref().is_some_and(has_arn))?.id)
     }
 
     /// The calls that have created, changed or deleted a table of this name.
     fn changes_of(&self, table: &str) -> impl DoubleEndedIterator<Item = &'a Call> {
-        let changes = self
-            .successes()
-            .filter(|call| TABLE_CHANGES.contains(&call.op.as_str()));
+        let changes = self.successes().filter(|call| TABLE_CHANGES.contains(&call.op.as_str()));
         changes.filter(move |call| {
             let input = input(call);
             let name = input.get("TargetTableName").or(input.get("TableName"));
@@ -148,10 +125,7 @@ impl<'a> Calls<'a> {
     fn source_of(&self, restore: &Call) -> Option<(String, i64)> {
         let input = input(restore);
         if let Some(arn) = input.get("BackupArn").and_then(Value::as_str) {
-            return Some((
-                table_of_arn(arn)?.to_owned(),
-                self.first_to_return(arn)?.at_us,
-            ));
+            return Some((table_of_arn(arn)?.to_owned(), self.first_to_return(arn)?.at_us));
         }
         let requested_s = input.get("RestoreDateTime").and_then(Value::as_f64);
         let at_us = requested_s.map_or(restore.at_us, |epoch_s| self.on_recorder_us(epoch_s));
@@ -227,10 +201,7 @@ pub struct Scene<'a> {
 
 impl<'a> Scene<'a> {
     pub fn new(calls: &'a Calls<'a>) -> Self {
-        Self {
-            calls,
-            shown: BTreeMap::new(),
-        }
+        Self { calls, shown: BTreeMap::new() }
     }
 
     pub fn operation(&self, id: u64) -> Option<&'a str> {
@@ -265,15 +236,14 @@ impl<'a> Scene<'a> {
         };
         for call in calls.calls.values() {
             if call.id != id && call.op == first.op && token_of(call).as_ref() == Some(&token) {
-                let remark =
-                    "(the same request again, with the same ClientRequestToken)".to_owned();
-                self.shown
-                    .insert((call.at_us, call.id), BTreeSet::from([remark]));
+                let remark = "(the same request again, with the same ClientRequestToken)".to_owned();
+                self.shown.insert((call.at_us, call.id), BTreeSet::from([remark]));
             }
         }
     }
 
-    /// For an item that came with a restored table: adds the restores that it has gone through before `before_us`, and its last write.
+    /// For an item that came with a restored table: adds the restores that it has gone through before `before_us`, and
+    /// its last write.
     pub fn add_ancestry(&mut self, subject: &Subject, mut before_us: i64) {
         let calls = self.calls;
         let mut subject = subject.clone();
@@ -281,9 +251,7 @@ impl<'a> Scene<'a> {
             let restore = calls
                 .changes_of(&subject.table)
                 .rfind(|call| call.at_us < before_us && call.op.starts_with("RestoreTable"));
-            let Some((restore, (source, at_us))) =
-                restore.and_then(|it| Some((it, calls.source_of(it)?)))
-            else {
+            let Some((restore, (source, at_us))) = restore.and_then(|it| Some((it, calls.source_of(it)?))) else {
                 return;
             };
             self.add(restore.id, None);
@@ -301,7 +269,8 @@ impl<'a> Scene<'a> {
         }
     }
 
-    /// If a call is about a backup: adds the call that has first shown it, and the deletion of its table before the call.
+    /// If a call is about a backup: adds the call that has first shown it, and the deletion of its table before the
+    /// call.
     pub fn add_history_of_backup(&mut self, id: u64) {
         let calls = self.calls;
         let request = calls.get(id).map(input).unwrap_or_default();
@@ -336,11 +305,7 @@ impl<'a> Scene<'a> {
         let mut events = Vec::new();
         for (&(at_us, id), all_details) in &self.shown {
             let operation = self.operation(id).unwrap_or_default();
-            let note = if self.calls.is_duplicated(id) {
-                " (the network delivered it twice)"
-            } else {
-                ""
-            };
+            let note = if self.calls.is_duplicated(id) { " (the network delivered it twice)" } else { "" };
             for details in all_details {
                 events.push(event(at_us, operation, &format!("{details}{note}")));
             }
@@ -348,9 +313,7 @@ impl<'a> Scene<'a> {
         if let (Some((first_us, _)), Some((last_us, _))) = (events.first(), events.last()) {
             let period_us = *first_us..*last_us;
             let faults = self.calls.faults.iter();
-            let restarts = Vec::from_iter(
-                faults.filter(|it| it.kind == "restarted" && period_us.contains(&it.at_us)),
-            );
+            let restarts = Vec::from_iter(faults.filter(|it| it.kind == "restarted" && period_us.contains(&it.at_us)));
             if restarts.len() <= RESTARTS_MAX {
                 for restart in restarts {
                     let note = restart.note.as_deref().unwrap_or_default();

@@ -34,11 +34,7 @@ pub fn noun(kind: &str) -> String {
 }
 
 fn with_article(noun: &str) -> String {
-    let article = if noun.starts_with(['a', 'e', 'i', 'o']) {
-        "an"
-    } else {
-        "a"
-    };
+    let article = if noun.starts_with(['a', 'e', 'i', 'o']) { "an" } else { "a" };
     format!("{article} {noun}")
 }
 
@@ -61,10 +57,7 @@ impl<'a> Copies<'a> {
 
     /// Such as `a backup`, if `source` is a copy.
     pub fn indefinite(&self, source: Source) -> Option<String> {
-        let copy = self
-            .all
-            .iter()
-            .find(|it| Source::Artefact(it.id) == source)?;
+        let copy = self.all.iter().find(|it| Source::Artefact(it.id) == source)?;
         Some(with_article(&noun(&copy.reading.kind)))
     }
 
@@ -76,9 +69,7 @@ impl<'a> Copies<'a> {
     /// A text of the checker with a name in place of each label, by which the reader finds the copy among the calls.
     pub fn with_names(&self, text: &str) -> String {
         self.reworded(text, |copy| {
-            let restored = self
-                .restore(copy)
-                .and_then(|call| member(call, "TargetTableName"));
+            let restored = self.restore(copy).and_then(|call| member(call, "TargetTableName"));
             match restored {
                 Some(table) => format!("the restored table {}", plain::names(&table)),
                 None => format!("the {}", noun(&copy.reading.kind)),
@@ -98,10 +89,7 @@ impl<'a> Copies<'a> {
     pub fn add_calls(&self, scene: &mut Scene<'_>) {
         for copy in &self.all {
             let restore = self.restore(copy).map(|call| call.id);
-            for id in [copy.reading.origin, self.deletion(copy), restore]
-                .into_iter()
-                .flatten()
-            {
+            for id in [copy.reading.origin, self.deletion(copy), restore].into_iter().flatten() {
                 scene.add(id, None);
             }
         }
@@ -112,10 +100,8 @@ impl<'a> Copies<'a> {
         let origin = copy.reading.origin?;
         let recorded = self.calls.artefacts.get(&copy.id);
         let arn = recorded.and_then(|artefact| artefact.name.as_ref());
-        let mut restores = self
-            .calls
-            .successes()
-            .filter(|call| call.id >= origin && call.op.starts_with("RestoreTable"));
+        let mut restores =
+            self.calls.successes().filter(|call| call.id >= origin && call.op.starts_with("RestoreTable"));
         restores.find(|call| match &copy.reading.restored_table {
             Some(table) => member(call, "TargetTableName").as_ref() == Some(table),
             None => call.id == origin || arn.is_some() && member(call, "BackupArn").as_ref() == arn,
@@ -130,9 +116,8 @@ impl<'a> Copies<'a> {
         let origin = self.calls.get(copy.reading.origin?)?;
         let table = member(origin, "TableName")?;
         let mut later = self.calls.successes().filter(|call| call.id >= origin.id);
-        let deletion = later.find(|call| {
-            call.op == "DeleteTable" && member(call, "TableName").as_ref() == Some(&table)
-        });
+        let deletion =
+            later.find(|call| call.op == "DeleteTable" && member(call, "TableName").as_ref() == Some(&table));
         deletion.map(|call| call.id)
     }
 
@@ -144,17 +129,12 @@ impl<'a> Copies<'a> {
         }
         let promise = contract.promise(kind)?;
         let band_us = promise.band_us;
-        let (before, after) = (
-            format_duration(band_us.before),
-            format_duration(band_us.after),
-        );
+        let (before, after) = (format_duration(band_us.before), format_duration(band_us.after));
         let when = match promise.anchor {
             Anchor::Position => "at its position in the log".to_owned(),
             Anchor::Call if kind == "system-backup" => "when the table was deleted".to_owned(),
             Anchor::Call => "during the call that makes it".to_owned(),
-            Anchor::Time if band_us.before == 0 && band_us.after == 0 => {
-                "at exactly its time".to_owned()
-            }
+            Anchor::Time if band_us.before == 0 && band_us.after == 0 => "at exactly its time".to_owned(),
             Anchor::Time if before == after => format!("within {before} of its time"),
             Anchor::Time => format!("between {before} before its time and {after} after it"),
         };
@@ -164,8 +144,5 @@ impl<'a> Copies<'a> {
 }
 
 fn member(call: &Call, name: &str) -> Option<String> {
-    input(call)
-        .get(name)
-        .and_then(Value::as_str)
-        .map(str::to_owned)
+    input(call).get(name).and_then(Value::as_str).map(str::to_owned)
 }

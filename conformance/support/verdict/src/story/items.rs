@@ -1,6 +1,7 @@
 //! Shows one item, and the part of a request or a response that is about it.
 //!
-//! The items of a load are wide on purpose. A story shows the key, the attributes that differ, and the shortest of the others.
+//! The items of a load are wide on purpose. A story shows the key, the attributes that differ, and the shortest of the
+//! others.
 
 use lookback_reporting::story::plain;
 use serde_json::{Map, Value, json};
@@ -34,11 +35,7 @@ fn attribute(name: &str, value: &Value) -> String {
 impl Subject {
     /// `None` if the key is no JSON, as when the history never shows it.
     pub fn new(table: &str, key: &str) -> Option<Self> {
-        Some(Self {
-            table: table.to_owned(),
-            key: serde_json::from_str(key).ok()?,
-            differences: Vec::new(),
-        })
+        Some(Self { table: table.to_owned(), key: serde_json::from_str(key).ok()?, differences: Vec::new() })
     }
 
     /// From the `item` of a fact, which is the table's name, a space and the key.
@@ -49,11 +46,8 @@ impl Subject {
 
     /// From now on, always shows the shortest attributes in which these two items differ.
     pub fn contrast(&mut self, first: &Item, second: &Item) {
-        let mut differing = Vec::from_iter(
-            first
-                .iter()
-                .filter(|(name, value)| second.get(*name).is_some_and(|other| other != *value)),
-        );
+        let mut differing =
+            Vec::from_iter(first.iter().filter(|(name, value)| second.get(*name).is_some_and(|other| other != *value)));
         if differing.is_empty() {
             let all = first.iter().chain(second);
             differing.extend(all.filter(|(name, _)| first.get(*name) != second.get(*name)));
@@ -70,11 +64,8 @@ impl Subject {
     /// A version of the item, with `…` in place of what is left out.
     pub fn brief(&self, item: &Item) -> String {
         let names = self.key.keys().chain(&self.differences);
-        let mut parts =
-            Vec::from_iter(names.filter_map(|name| Some(attribute(name, item.get(name)?))));
-        let others = item
-            .iter()
-            .filter(|(name, _)| !self.key.contains_key(*name) && !self.differences.contains(name));
+        let mut parts = Vec::from_iter(names.filter_map(|name| Some(attribute(name, item.get(name)?))));
+        let others = item.iter().filter(|(name, _)| !self.key.contains_key(*name) && !self.differences.contains(name));
         let mut others = Vec::from_iter(others.map(|(name, value)| attribute(name, value)));
         others.sort_by_key(String::len);
         let mut chars = 0;
@@ -90,9 +81,7 @@ impl Subject {
     }
 
     fn has_key(&self, item: &Item) -> bool {
-        self.key
-            .iter()
-            .all(|(name, value)| item.get(name) == Some(value))
+        self.key.iter().all(|(name, value)| item.get(name) == Some(value))
     }
 
     /// The first item or key in a body that has this item's key. A batch has a member for each table.
@@ -116,9 +105,7 @@ impl Subject {
         if let Some(action) = self.single_action(request) {
             return Some(action);
         }
-        let of_table = request
-            .get("RequestItems")
-            .and_then(|it| it.get(&self.table));
+        let of_table = request.get("RequestItems").and_then(|it| it.get(&self.table));
         let members = of_table.or(request.get("TransactItems"))?.as_array()?;
         members.iter().find_map(|member| {
             let (kind, action) = member.as_object()?.iter().next()?;

@@ -13,13 +13,8 @@ fn told(steps: &[(i64, &str, &str, &str)], artefact: &str) -> String {
     ];
     for (id, (at_s, op, input, output)) in (1..).zip(steps) {
         let at_us = at_s * 1_000_000;
-        lines.push(format!(
-            r#"{{"call":{{"id":{id},"at_us":{at_us},"op":"{op}","in":{input}}}}}"#
-        ));
-        lines.push(format!(
-            r#"{{"return":{{"id":{id},"at_us":{},"out":{output}}}}}"#,
-            at_us + 10
-        ));
+        lines.push(format!(r#"{{"call":{{"id":{id},"at_us":{at_us},"op":"{op}","in":{input}}}}}"#));
+        lines.push(format!(r#"{{"return":{{"id":{id},"at_us":{},"out":{output}}}}}"#, at_us + 10));
     }
     lines.extend((!artefact.is_empty()).then(|| artefact.to_owned()));
     lines.push(r#"{"end":{"at_us":900000000}}"#.to_owned() + "\n");
@@ -49,12 +44,7 @@ fn a_repeated_transaction_shows_both_of_its_calls() {
         (0, "TransactWriteItems", transaction, "{}"),
         (10, "BatchWriteItem", BATCH_2, "{}"),
         (20, "TransactWriteItems", transaction, "{}"),
-        (
-            30,
-            "GetItem",
-            get,
-            r#"{"Item":{"pk":{"S":"a"},"v":{"N":"1"}}}"#,
-        ),
+        (30, "GetItem", get, r#"{"Item":{"pk":{"S":"a"},"v":{"N":"1"}}}"#),
     ];
     let text = told(&steps, "");
     for line in [
@@ -71,15 +61,9 @@ fn a_repeated_transaction_shows_both_of_its_calls() {
 
 #[test]
 fn a_stale_backup_shows_the_member_of_the_batch_that_it_has_missed() {
-    let steps = [
-        (0, "PutItem", PUT_1, "{}"),
-        (10, "BatchWriteItem", BATCH_2, "{}"),
-        (100, "CreateBackup", BACKUP, "{}"),
-    ];
-    let text = told(
-        &steps,
-        &backup(3, 100, r#",{"pk":{"S":"a"},"v":{"N":"1"}}"#),
-    );
+    let steps =
+        [(0, "PutItem", PUT_1, "{}"), (10, "BatchWriteItem", BATCH_2, "{}"), (100, "CreateBackup", BACKUP, "{}")];
+    let text = told(&steps, &backup(3, 100, r#",{"pk":{"S":"a"},"v":{"N":"1"}}"#));
     for line in [
         "FAIL  a backup has an item without its last write\n",
         "00:00:00  PutItem         music {pk: \"a\", v: 1}\n",
@@ -101,12 +85,7 @@ fn a_stale_read_shows_the_update_with_its_values() {
     let steps = [
         (0, "PutItem", PUT_1, "{}"),
         (1, "UpdateItem", update, "{}"),
-        (
-            2,
-            "GetItem",
-            get,
-            r#"{"Item":{"pk":{"S":"a"},"v":{"N":"1"}}}"#,
-        ),
+        (2, "GetItem", get, r#"{"Item":{"pk":{"S":"a"},"v":{"N":"1"}}}"#),
     ];
     let text = told(&steps, "");
     for line in [

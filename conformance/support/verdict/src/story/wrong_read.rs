@@ -10,16 +10,9 @@ use super::failure;
 use super::items::{Subject, parse};
 
 /// Words the title and the two sides, and adds the calls on the item to `scene`.
-pub fn story(
-    read: &WrongRead,
-    witness: &Witness,
-    copies: &Copies<'_>,
-    scene: &mut Scene<'_>,
-) -> Story {
+pub fn story(read: &WrongRead, witness: &Witness, copies: &Copies<'_>, scene: &mut Scene<'_>) -> Story {
     let mut subject = Subject::new(&read.table, &read.key);
-    if let (Some(subject), Some(expected), Some(got)) =
-        (&mut subject, expected_item(read), &read.got)
-    {
+    if let (Some(subject), Some(expected), Some(got)) = (&mut subject, expected_item(read), &read.got) {
         subject.contrast(&parse(expected), &parse(got));
     }
     let last_write = read.last_write.as_ref().map(|write| write.call);
@@ -52,8 +45,9 @@ pub fn story(
     story
 }
 
-/// The calls of a story besides the item's last write and the write of what was read. A witness that blames no single call is long, and
-/// most of its writes are too early or too late to matter. The writes that the read may have seen replace those.
+/// The calls of a story besides the item's last write and the write of what was read. A witness that blames no single
+/// call is long, and most of its writes are too early or too late to matter. The writes that the read may have seen
+/// replace those.
 fn other_calls(read: &WrongRead, witness: &Witness) -> Vec<Source> {
     let facts = witness.facts.iter();
     if read.anomaly != Anomaly::Unordered {
@@ -93,13 +87,8 @@ fn symptom(read: &WrongRead) -> String {
 
 /// The item that the read should have returned, if it is one and is known.
 fn expected_item(read: &WrongRead) -> Option<&str> {
-    match (
-        &read.anomaly,
-        read.last_write.as_ref().map(|write| &write.effect),
-    ) {
-        (Anomaly::OlderThanEarlierRead { item } | Anomaly::NewerThanLaterRead { item }, _) => {
-            item.as_deref()
-        }
+    match (&read.anomaly, read.last_write.as_ref().map(|write| &write.effect)) {
+        (Anomaly::OlderThanEarlierRead { item } | Anomaly::NewerThanLaterRead { item }, _) => item.as_deref(),
         (_, Some(WriteEffect::Put(item))) => Some(item),
         (_, Some(_)) => None,
         (_, None) => read.initial.as_deref(),
@@ -140,14 +129,10 @@ impl Sides<'_> {
         let item = self.item(expected_item(read));
         let settled = match (&read.anomaly, &read.last_write) {
             (Anomaly::OlderThanEarlierRead { .. }, _) => {
-                return format!(
-                    "{item}, as the earlier read saw it, or the result of a later write"
-                );
+                return format!("{item}, as the earlier read saw it, or the result of a later write");
             }
             (Anomaly::NewerThanLaterRead { .. }, _) => {
-                return format!(
-                    "{item}, as the later read saw it, or the result of an earlier write"
-                );
+                return format!("{item}, as the later read saw it, or the result of an earlier write");
             }
             (_, None) if read.initial.is_some() => format!("{item}, with which the table began"),
             (_, None) => item,
@@ -156,10 +141,9 @@ impl Sides<'_> {
                 match write.effect {
                     WriteEffect::Put(_) => format!("{item}, written {age} before"),
                     WriteEffect::Deleted => format!("{item}: it was deleted {age} before"),
-                    WriteEffect::Updated => format!(
-                        "the item {} with all its updates, the last one {age} before",
-                        self.key()
-                    ),
+                    WriteEffect::Updated => {
+                        format!("the item {} with all its updates, the last one {age} before", self.key())
+                    }
                 }
             }
         };
@@ -174,10 +158,7 @@ impl Sides<'_> {
         let item = self.item(self.read.got.as_deref());
         match (&self.read.anomaly, &self.read.got) {
             (Anomaly::FutureWrite { delay_us }, Some(_)) => {
-                format!(
-                    "{item}, from a write that was sent only {} later",
-                    duration(*delay_us)
-                )
+                format!("{item}, from a write that was sent only {} later", duration(*delay_us))
             }
             (Anomaly::FutureWrite { delay_us }, None) => {
                 format!("{item}: it was deleted only {} later", duration(*delay_us))

@@ -1,5 +1,6 @@
-//! Fuzzes export verification. The parts of an input are an export's `manifest-summary.json`, its `manifest-files.json`, then
-//! each data file's lines. `$MD5` and `$ETAG` in line n of `manifest-files.json` are replaced with those of data file n.
+//! Fuzzes export verification. The parts of an input are an export's `manifest-summary.json`, its
+//! `manifest-files.json`, then each data file's lines. `$MD5` and `$ETAG` in line n of `manifest-files.json` are
+//! replaced with those of data file n.
 
 use std::fs;
 use std::io::Write;
@@ -38,22 +39,12 @@ pub fn check(input: &[u8]) {
         let line = line.replace("$MD5", &md5.to_base64());
         file_manifest.push_str(&line.replace("$ETAG", &part_etag(md5)));
         file_manifest.push('\n');
-        let format = if line.contains(".ion.gz") {
-            "ion"
-        } else {
-            "json"
-        };
+        let format = if line.contains(".ion.gz") { "ion" } else { "json" };
         write_file(&format!("data/{number}.{format}.gz"), &gzipped);
     }
-    for (stem, bytes) in [
-        ("manifest-summary", summary),
-        ("manifest-files", &file_manifest),
-    ] {
+    for (stem, bytes) in [("manifest-summary", summary), ("manifest-files", &file_manifest)] {
         write_file(&format!("{stem}.json"), bytes.as_bytes());
-        write_file(
-            &format!("{stem}.md5"),
-            Md5::of(bytes).to_base64().as_bytes(),
-        );
+        write_file(&format!("{stem}.md5"), Md5::of(bytes).to_base64().as_bytes());
     }
     let report = verify_folder(folder.path(), None);
     if report.is_some_and(|report| report.sound) {

@@ -1,5 +1,5 @@
-//! Fuzzes the versioned JSON files (expectations, resume state, reports, traffic profiles, known differences): everything
-//! that parses must survive a round trip.
+//! Fuzzes the versioned JSON files (expectations, resume state, reports, traffic profiles, known differences):
+//! everything that parses must survive a round trip.
 
 use std::fmt::Debug;
 
@@ -31,10 +31,7 @@ pub fn check(input: &[u8]) {
     }
 }
 
-fn round_trip<T: Serialize + DeserializeOwned + Debug>(
-    text: &str,
-    newest_version: u32,
-) -> Option<T> {
+fn round_trip<T: Serialize + DeserializeOwned + Debug>(text: &str, newest_version: u32) -> Option<T> {
     let parsed: T = lookback_files::read(text, newest_version).ok()?;
     let written = serde_json::to_string(&parsed).unwrap();
     let reparsed: T = lookback_files::read(&written, newest_version).unwrap();

@@ -1,5 +1,5 @@
-//! Fuzz targets for the inputs of the server and the runner. `cargo test` replays the saved inputs; `cargo bolero test` searches
-//! for new ones (docs/CONTRIBUTING.md).
+//! Fuzz targets for the inputs of the server and the runner. `cargo test` replays the saved inputs; `cargo bolero test`
+//! searches for new ones (docs/CONTRIBUTING.md).
 #![cfg(test)]
 
 mod aws_backup;

@@ -31,8 +31,7 @@ const SETUP: [&str; 4] = [
     "PUT /bucket s3\n\n",
 ];
 
-static RUNTIME: LazyLock<Runtime> =
-    LazyLock::new(|| Builder::new_current_thread().enable_all().build().unwrap());
+static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Builder::new_current_thread().enable_all().build().unwrap());
 
 pub fn check(input: &[u8]) {
     let Ok(text) = std::str::from_utf8(input) else {
@@ -57,9 +56,7 @@ pub fn check(input: &[u8]) {
         for request in text.split(SEPARATOR) {
             let status = send(&mut server, request).await;
             // 501 is the correct response to an unsupported operation.
-            let failed = status.is_some_and(|status| {
-                status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED
-            });
+            let failed = status.is_some_and(|status| status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED);
             assert!(!failed || may_fail, "{status:?}: {request}");
         }
     });
@@ -74,17 +71,13 @@ async fn send(server: &mut Router, text: &str) -> Option<StatusCode> {
     let (method_or_operation, path) = (start_line.next()?, start_line.next());
     let service = start_line.next().unwrap_or("dynamodb");
     let credential = format!("111122223333/20260101/us-east-1/{service}/aws4_request");
-    let signature =
-        format!("AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders=host, Signature=0");
+    let signature = format!("AWS4-HMAC-SHA256 Credential={credential}, SignedHeaders=host, Signature=0");
     let mut request = Request::builder().header("authorization", signature);
     request = match path {
         Some(path) => request.method(method_or_operation).uri(path),
         None => {
             let target = format!("DynamoDB_20120810.{method_or_operation}");
-            request
-                .method("POST")
-                .uri("/")
-                .header("x-amz-target", target)
+            request.method("POST").uri("/").header("x-amz-target", target)
         }
     };
     for header in head {
@@ -92,10 +85,7 @@ async fn send(server: &mut Router, text: &str) -> Option<StatusCode> {
         request = request.header(name, value.trim());
     }
     let request = request.body(Body::from(body.to_owned())).ok()?;
-    let answer = server
-        .call(request)
-        .await
-        .unwrap_or_else(|never| match never {});
+    let answer = server.call(request).await.unwrap_or_else(|never| match never {});
     let status = answer.status();
     answer.into_body().collect().await.ok()?;
     Some(status)

@@ -15,7 +15,8 @@ async fn with_orders(url: &str) -> Endpoint {
     let endpoint = Endpoint::connect(url, "server", Identities::default(), None).await;
     let endpoint = endpoint.unwrap();
     let table: TableSpec = serde_json::from_value(json!({})).unwrap();
-    let recovery = json!({ "TableName": "orders", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+    let recovery =
+        json!({ "TableName": "orders", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
     let item = json!({ "TableName": "orders", "Item": { "pk": { "S": "a" } } });
     for (operation, body, then_s) in [
         ("CreateTable", table.create_body("orders"), 60),
@@ -35,10 +36,8 @@ async fn a_drill_is_resumed() {
     for release in ["07437955", "0be33f6e", "be526b03", "dfaa9eaf"] {
         let folder = unpacked(release);
         let state = value(&folder.path().join("drill-resume.json"));
-        let config = Config {
-            start_us: state["instant_us"].as_i64().map(|it| it - 3_600_000_000),
-            ..Config::default()
-        };
+        let config =
+            Config { start_us: state["instant_us"].as_i64().map(|it| it - 3_600_000_000), ..Config::default() };
         let server = Server::start(config).await.unwrap();
         let url = server.url();
         let endpoint = with_orders(&url).await;
@@ -56,23 +55,15 @@ async fn a_folder_of_buckets_is_served_and_a_drill_reports_the_same_members() {
     for release in ["08a0cc1c", "be526b03", "dfaa9eaf"] {
         let folder = unpacked(release);
         let s3 = format!("file:{}", folder.path().join("s3").display());
-        let config = Config {
-            s3: s3.parse().unwrap(),
-            ..Config::default()
-        };
+        let config = Config { s3: s3.parse().unwrap(), ..Config::default() };
         let server = Server::start(config).await.unwrap();
         let url = server.url();
         let endpoint = with_orders(&url).await;
         let objects = endpoint.buckets().unwrap().list("drills", "").await;
-        assert_eq!(
-            objects.unwrap().len(),
-            file_count(&folder.path().join("s3/drills"))
-        );
+        assert_eq!(objects.unwrap().len(), file_count(&folder.path().join("s3/drills")));
 
         // Schedulers read a drill's report: each of its members is still there, with a value of the same type.
-        let line = format!(
-            "drill --endpoint {url} --region us-east-1 --table orders --bucket drills --json now.json"
-        );
+        let line = format!("drill --endpoint {url} --region us-east-1 --table orders --bucket drills --json now.json");
         tokio::task::block_in_place(|| lookback_in(folder.path(), &line, &[0]));
         let [old, now] = ["drill.json", "now.json"].map(|it| value(&folder.path().join(it)));
         assert_same_members(&old, &now, release);
@@ -81,20 +72,13 @@ async fn a_folder_of_buckets_is_served_and_a_drill_reports_the_same_members() {
 
 fn file_count(path: &std::path::Path) -> usize {
     match path.is_dir() {
-        true => super::names_in(path)
-            .iter()
-            .map(|it| file_count(&path.join(it)))
-            .sum(),
+        true => super::names_in(path).iter().map(|it| file_count(&path.join(it))).sum(),
         false => 1,
     }
 }
 
 fn assert_same_members(old: &Value, new: &Value, path: &str) {
-    assert_eq!(
-        std::mem::discriminant(old),
-        std::mem::discriminant(new),
-        "{path}"
-    );
+    assert_eq!(std::mem::discriminant(old), std::mem::discriminant(new), "{path}");
     for (name, old) in old.as_object().into_iter().flatten() {
         assert_same_members(old, &new[name], &format!("{path}/{name}"));
     }

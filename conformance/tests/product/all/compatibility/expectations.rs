@@ -14,17 +14,11 @@ use super::{RELEASES, lookback_in, unpacked};
 
 fn read(release: &str, name: &str) -> Expectations {
     let path = unpacked(release);
-    Expectations::read(&path.path().join(name))
-        .unwrap()
-        .unwrap()
+    Expectations::read(&path.path().join(name)).unwrap().unwrap()
 }
 
 fn criteria_of(corpus: &lookback_cases::corpus::Corpus, file: Expectations) -> Criteria {
-    let rules = Rules {
-        expectations: Some(file),
-        wants_everything: true,
-        strict: false,
-    };
+    let rules = Rules { expectations: Some(file), wants_everything: true, strict: false };
     Criteria::new(corpus, &rules, Tier::Wording)
 }
 
@@ -37,10 +31,7 @@ fn new_loss(id: &str) -> CaseResult {
         request: None,
         answer: None,
     };
-    CaseResult {
-        failure: Some((&failure).into()),
-        ..CaseResult::new(id, Verdict::Fail, None)
-    }
+    CaseResult { failure: Some((&failure).into()), ..CaseResult::new(id, Verdict::Fail, None) }
 }
 
 #[test]
@@ -62,13 +53,8 @@ fn no_entry_of_any_release_hides_a_new_loss_or_is_erased_by_the_update_of_anothe
         let runs = [CaseResult::new(OTHER, Verdict::Pass, None)];
         updated.record(&runs, &other.cases, &catalogue.ids(), "lb-r", "2027-01-01");
         for id in corpus.cases.iter().map(|it| &it.id) {
-            let [before, after] = [&old, &updated].map(|it| {
-                (
-                    it.expectations.get(id),
-                    it.differences.get(id),
-                    it.ran.get(id),
-                )
-            });
+            let [before, after] =
+                [&old, &updated].map(|it| (it.expectations.get(id), it.differences.get(id), it.ran.get(id)));
             assert_eq!(before, after, "{release}: {id}");
         }
     }
@@ -76,12 +62,7 @@ fn no_entry_of_any_release_hides_a_new_loss_or_is_erased_by_the_update_of_anothe
 
 #[test]
 fn a_recording_fails_in_the_ways_that_the_expectations_of_its_release_know() {
-    for (release, count) in [
-        ("0be33f6e", 2),
-        ("e48774f5", 4),
-        ("be526b03", 3),
-        ("dfaa9eaf", 3),
-    ] {
+    for (release, count) in [("0be33f6e", 2), ("e48774f5", 4), ("be526b03", 3), ("dfaa9eaf", 3)] {
         let line = "check --replay recording.jsonl --expectations expectations.json --strict";
         let output = lookback_in(unpacked(release).path(), line, &[0]);
         let expected = format!("{count} verdicts other than pass");
@@ -95,7 +76,8 @@ fn a_recording_fails_in_the_ways_that_the_expectations_of_its_release_know() {
 fn unchanged_emulators_are_green_with_their_released_expectations() {
     let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
     let (corpus, mut red) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
-    // The gate measures later releases of moto and ministack, so only `full` has the reports of those that these files describe.
+    // The gate measures later releases of moto and ministack, so only `full` has the reports of those that these files
+    // describe.
     let names = ["moto.json", "ministack.json"].into_iter();
     let earlier = names.map(|it| (it, reports.join(format!("earlier-{it}"))));
     let earlier = earlier.filter(|(_, path)| path.exists());
@@ -105,9 +87,7 @@ fn unchanged_emulators_are_green_with_their_released_expectations() {
         assert!(!report.cases.is_empty(), "{name}");
         for case in report.cases {
             let result = case.result;
-            if criteria.standing_of(&result) != Standing::Expected
-                && !criteria.needs_update(&result)
-            {
+            if criteria.standing_of(&result) != Standing::Expected && !criteria.needs_update(&result) {
                 red.push(format!("{name}: {}", result.id));
             }
         }

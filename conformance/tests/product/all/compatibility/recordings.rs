@@ -35,18 +35,11 @@ async fn the_responses_that_each_release_recorded_are_judged_again() {
 fn a_renamed_case_is_judged_by_a_new_recording() {
     let folder = tempfile::tempdir().unwrap();
     let lookback = |line, status| lookback_in(folder.path(), line, &[status]);
-    lookback(
-        "check --in-process --case restore/all-items --record run.jsonl",
-        0,
-    );
+    lookback("check --in-process --case restore/all-items --record run.jsonl", 0);
     let path = folder.path().join("run.jsonl");
     let renamed = text(&path).replace("restore/all-items", "restore/an-earlier-name");
     // The verdict in the file does not count.
-    std::fs::write(
-        &path,
-        renamed.replace(r#""verdict":"pass""#, r#""verdict":"fail""#),
-    )
-    .unwrap();
+    std::fs::write(&path, renamed.replace(r#""verdict":"pass""#, r#""verdict":"fail""#)).unwrap();
     for line in [
         "check --replay run.jsonl --json now.json",
         "check --replay run.jsonl --json now.json --case restore/an-earlier-name",
@@ -64,30 +57,16 @@ fn renamed_cases_keep_their_verdicts_in_the_files_of_an_earlier_release() {
     let path = |name| folder.path().join(name);
     let url = value(&path("resume-finished.json"))["state"]["about"]["endpoint"].take();
     // A finished run contacts no service.
-    let resume = format!(
-        "--endpoint {} --resume resume-finished.json",
-        url.as_str().unwrap()
-    );
+    let resume = format!("--endpoint {} --resume resume-finished.json", url.as_str().unwrap());
     for (name, options, status) in [
         ("recording.jsonl", "--replay recording.jsonl", 1),
-        (
-            "resume-finished.json",
-            &format!("{resume} --case restore/earlier-all-items")[..],
-            3,
-        ),
+        ("resume-finished.json", &format!("{resume} --case restore/earlier-all-items")[..], 3),
     ] {
         let renamed = text(&path(name)).replace("\"restore/", "\"restore/earlier-");
         std::fs::write(path(name), renamed).unwrap();
-        lookback_in(
-            folder.path(),
-            &format!("check {options} --json now.json"),
-            &[status],
-        );
+        lookback_in(folder.path(), &format!("check {options} --json now.json"), &[status]);
         let report = value(&path("now.json"));
-        let expected = [
-            ["restore/earlier-all-items", "pass"],
-            ["restore/earlier-answer-says-creating", "fail"],
-        ];
+        let expected = [["restore/earlier-all-items", "pass"], ["restore/earlier-answer-says-creating", "fail"]];
         assert!(verdicts(&report).ends_with(&expected), "{name}: {report:#}");
     }
 }
@@ -98,10 +77,8 @@ fn a_stored_loss_still_fails() {
     let path = |name| folder.path().join(name);
     let url = value(&path("resume-of-a-loss.json"))["state"]["about"]["endpoint"].take();
     // A finished run contacts no service.
-    let resume = format!(
-        "--endpoint {} --resume resume-of-a-loss.json --case restore/all-items",
-        url.as_str().unwrap()
-    );
+    let resume =
+        format!("--endpoint {} --resume resume-of-a-loss.json --case restore/all-items", url.as_str().unwrap());
     for options in ["--replay recording-of-a-loss.jsonl", &resume] {
         let line = format!("check {options} --json now.json");
         lookback_in(folder.path(), &line, &[1]);

@@ -36,11 +36,11 @@ async fn verdict_of(id: &str, target: &dyn Target, options: &Options) -> Verdict
     judge_case(target, case, 0, options).await.unwrap().verdict
 }
 
-/// The verdict of a case that writes the values 1 and 2 and expects 2, if its first `count` reads return `value` instead.
+/// The verdict of a case that writes the values 1 and 2 and expects 2, if its first `count` reads return `value`
+/// instead.
 async fn verdict_of_reads(is_consistent: bool, count: usize, value: &'static str) -> Verdict {
     let item = |value: &str| json!({ "pk": { "S": "a" }, "v": { "S": value } });
-    let put =
-        |value| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": item(value) } });
+    let put = |value| json!({ "call": "PutItem", "in": { "TableName": "${t}", "Item": item(value) } });
     let read = json!({ "TableName": "${t}", "Key": { "pk": { "S": "a" } }, "ConsistentRead": is_consistent });
     let get = json!({ "call": "GetItem", "in": read, "expect": { "body": { "Item": item("2") } } });
     let text = json!({
@@ -65,10 +65,7 @@ async fn verdict_of_reads(is_consistent: bool, count: usize, value: &'static str
 #[tokio::test]
 async fn only_an_earlier_state_of_an_eventually_consistent_read_that_converges_passes() {
     assert_eq!(verdict_of_reads(false, 3, "1").await, Verdict::Pass);
-    assert_eq!(
-        verdict_of_reads(false, usize::MAX, "1").await,
-        Verdict::Fail
-    );
+    assert_eq!(verdict_of_reads(false, usize::MAX, "1").await, Verdict::Fail);
     assert_eq!(verdict_of_reads(false, 1, "3").await, Verdict::Fail);
     assert_eq!(verdict_of_reads(true, 1, "1").await, Verdict::Fail);
 }
@@ -84,11 +81,7 @@ struct Backfill {
     rejects_reads: bool,
 }
 
-const TEN_MINUTES: Backfill = Backfill {
-    takes_s: 600,
-    is_described: true,
-    rejects_reads: true,
-};
+const TEN_MINUTES: Backfill = Backfill { takes_s: 600, is_described: true, rejects_reads: true };
 
 fn filling(backfill: Backfill) -> Model {
     let mut restored_us = BTreeMap::new();
@@ -97,9 +90,7 @@ fn filling(backfill: Backfill) -> Model {
         if let Some(table) = input["TargetTableName"].as_str() {
             restored_us.insert(table.to_owned(), now_us);
         }
-        let since_us = input["TableName"]
-            .as_str()
-            .and_then(|it| restored_us.get(it));
+        let since_us = input["TableName"].as_str().and_then(|it| restored_us.get(it));
         let is_filling = since_us.is_some_and(|it| (now_us - it) / SECOND_US < backfill.takes_s);
         let answer = call.forward();
         if !is_filling || answer.status != 200 {
@@ -109,10 +100,7 @@ fn filling(backfill: Backfill) -> Model {
         let reads_global_index = input["IndexName"].is_string() && input["ConsistentRead"] != true;
         if reads_global_index && backfill.rejects_reads {
             let message = "Cannot read from backfilling global secondary index";
-            return response(
-                400,
-                &json!({ "__type": "x#ValidationException", "message": message }),
-            );
+            return response(400, &json!({ "__type": "x#ValidationException", "message": message }));
         }
         if reads_global_index {
             return response(200, &json!({ "Items": [], "Count": 0, "ScannedCount": 0 }));
@@ -141,10 +129,7 @@ async fn a_restored_index_may_be_filled_long_after_its_table_is_active() {
     });
     let (mut accused, mut passed_count) = (Vec::new(), 0);
     for (position, case) in cases.enumerate() {
-        let target = filling(Backfill {
-            rejects_reads: position.is_multiple_of(2),
-            ..TEN_MINUTES
-        });
+        let target = filling(Backfill { rejects_reads: position.is_multiple_of(2), ..TEN_MINUTES });
         let result = judge_case(&target, case, 0, &Options::new()).await.unwrap();
         match result.verdict {
             Verdict::Fail | Verdict::Indeterminate => accused.push(result),
@@ -157,24 +142,10 @@ async fn a_restored_index_may_be_filled_long_after_its_table_is_active() {
 
 #[tokio::test]
 async fn an_index_fails_if_it_is_never_filled_or_calls_itself_active_meanwhile() {
-    let endless = Backfill {
-        takes_s: i64::MAX,
-        ..TEN_MINUTES
-    };
-    let silent = Backfill {
-        takes_s: 3_600,
-        is_described: false,
-        rejects_reads: false,
-    };
-    let described = Backfill {
-        is_described: true,
-        ..silent
-    };
-    for (backfill, expected) in [
-        (described, Verdict::Pass),
-        (endless, Verdict::Fail),
-        (silent, Verdict::Fail),
-    ] {
+    let endless = Backfill { takes_s: i64::MAX, ..TEN_MINUTES };
+    let silent = Backfill { takes_s: 3_600, is_described: false, rejects_reads: false };
+    let described = Backfill { is_described: true, ..silent };
+    for (backfill, expected) in [(described, Verdict::Pass), (endless, Verdict::Fail), (silent, Verdict::Fail)] {
         let verdict = verdict_of(INDEX_CASE, &filling(backfill), &Options::new()).await;
         assert_eq!(verdict, expected);
     }
@@ -189,10 +160,7 @@ async fn on_a_movable_clock_a_run_spends_real_time_on_a_wrong_index_only_once() 
         }
         // A value that looks like a pending status must not prolong the poll.
         let items = json!([{ "pk": { "S": "PENDING" } }]);
-        response(
-            200,
-            &json!({ "Items": items, "Count": 1, "ScannedCount": 1 }),
-        )
+        response(200, &json!({ "Items": items, "Count": 1, "ScannedCount": 1 }))
     })));
     // A service behind HTTP may work in real time.
     target.description.http = true;

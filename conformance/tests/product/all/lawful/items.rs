@@ -21,15 +21,11 @@ type Behaviour = fn(Call<'_>, usize) -> Answer;
 
 const NONE: [&str; 0] = [];
 
-static TOKEN: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r#""ClientRequestToken":"[^"]*""#).unwrap());
+static TOKEN: LazyLock<Regex> = LazyLock::new(|| Regex::new(r#""ClientRequestToken":"[^"]*""#).unwrap());
 
 fn service(choices: Choices, behaviour: Behaviour) -> TargetFactory {
     Arc::new(move || -> Arc<dyn Target> {
-        let settings = Settings {
-            choices: choices.clone(),
-            ..Settings::default()
-        };
+        let settings = Settings { choices: choices.clone(), ..Settings::default() };
         let (mut last_body, mut repeats) = (Vec::new(), 0);
         let model = Service::new(settings).with_buckets(Buckets::Absent);
         let backend = ModifiedBackend::new(model, move |call| {
@@ -54,13 +50,7 @@ async fn accused_with(choices: Choices, behaviour: Behaviour) -> Vec<String> {
         tears_down: false,
         has_unmoved_timers: false,
     };
-    let plan = ItemSettings {
-        seed: 7,
-        steps: 1_500,
-        jobs: 1,
-        keeps_going: true,
-        programs: Programs::default(),
-    };
+    let plan = ItemSettings { seed: 7, steps: 1_500, jobs: 1, keeps_going: true, programs: Programs::default() };
     let campaign = explore(&pair, &plan, &CampaignControl::default()).await;
     let causes = campaign.causes.into_keys();
     let mut accused = BTreeSet::from_iter(causes.map(|(_, cause)| cause.operation));
@@ -109,11 +99,7 @@ async fn a_rare_server_error_passes_even_if_its_write_was_applied() {
     let behaviour: Behaviour = |call, repeats| {
         let is_struck = is_struck(&call, repeats);
         let answer = call.forward();
-        if is_struck {
-            error(500, "InternalServerError")
-        } else {
-            answer
-        }
+        if is_struck { error(500, "InternalServerError") } else { answer }
     };
     assert_eq!(accused(behaviour).await, NONE);
 }
@@ -128,11 +114,7 @@ async fn a_server_error_that_stays_or_spoils_every_attempt_fails() {
     let follows_each_creation: Behaviour = |call, _| {
         let is_creation = call.operation == "CreateTable";
         let answer = call.forward();
-        if is_creation && answer.status == 200 {
-            error(500, "InternalServerError")
-        } else {
-            answer
-        }
+        if is_creation && answer.status == 200 { error(500, "InternalServerError") } else { answer }
     };
     assert_eq!(accused(follows_each_creation).await, ["CreateTable"]);
 }
@@ -154,8 +136,7 @@ async fn a_transaction_may_be_cancelled_by_a_throttle_but_not_for_another_reason
             return call.forward();
         }
         let reasons = json!([{ "Code": code }]);
-        let body =
-            json!({ "__type": "x#TransactionCanceledException", "CancellationReasons": reasons });
+        let body = json!({ "__type": "x#TransactionCanceledException", "CancellationReasons": reasons });
         response(400, &body)
     }
     let once: Behaviour = |call, repeats| cancelling(call, repeats == 0, "ThrottlingError");
@@ -174,14 +155,8 @@ async fn a_change_of_tags_may_be_refused_for_a_while_but_not_for_ever() {
             _ => call.forward(),
         }
     }
-    assert_eq!(
-        accused(|call, repeats| refusing(call, repeats < 3)).await,
-        NONE
-    );
-    assert_eq!(
-        accused(|call, _| refusing(call, true)).await,
-        ["TagResource"]
-    );
+    assert_eq!(accused(|call, repeats| refusing(call, repeats < 3)).await, NONE);
+    assert_eq!(accused(|call, _| refusing(call, true)).await, ["TagResource"]);
 }
 
 #[tokio::test]
@@ -200,10 +175,7 @@ async fn a_new_member_of_a_read_accuses_no_write_but_a_lost_item_does() {
 
 #[tokio::test]
 async fn a_global_index_may_lag() {
-    let choices = Choices {
-        applies_to: [ChoiceKind::IndexLag].into_iter().collect(),
-        ..Choices::adversarial(1)
-    };
+    let choices = Choices { applies_to: [ChoiceKind::IndexLag].into_iter().collect(), ..Choices::adversarial(1) };
     assert_eq!(accused_with(choices, |call, _| call.forward()).await, NONE);
 }
 
@@ -235,9 +207,7 @@ async fn a_consistent_read_that_is_stale_once_fails() {
     let behaviour: Behaviour = |call, repeats| {
         let is_consistent_scan = call.operation == "Scan" && call.input["ConsistentRead"] == true;
         match is_consistent_scan && repeats == 0 {
-            true => edited(call, |body| {
-                (body["Items"], body["Count"]) = (json!([]), json!(0))
-            }),
+            true => edited(call, |body| (body["Items"], body["Count"]) = (json!([]), json!(0))),
             false => call.forward(),
         }
     };
@@ -255,19 +225,10 @@ async fn a_page_may_end_early_but_needs_its_cursor() {
             call.input["Limit"] = 1.into();
         }
         let body = call.input.to_string().into_bytes();
-        edited(
-            Call {
-                body: &body,
-                ..call
-            },
-            edit,
-        )
+        edited(Call { body: &body, ..call }, edit)
     }
     assert_eq!(accused(|call, _| shortening(call, |_| {})).await, NONE);
-    let without_cursor: Behaviour = |call, _| {
-        shortening(call, |body| {
-            drop(body.as_object_mut().unwrap().remove("LastEvaluatedKey"))
-        })
-    };
+    let without_cursor: Behaviour =
+        |call, _| shortening(call, |body| drop(body.as_object_mut().unwrap().remove("LastEvaluatedKey")));
     assert_eq!(accused(without_cursor).await, ["Query"]);
 }

@@ -16,9 +16,7 @@ type Deleted = Vec<(i64, Value)>;
 
 fn ask(call: &mut Call<'_>, request: &Value) -> Option<Value> {
     let (target, body) = (Some("DynamoDB_20120810.ListBackups"), request.to_string());
-    let answer = call
-        .model
-        .answer(call.now_us, call.caller, target, body.as_bytes());
+    let answer = call.model.answer(call.now_us, call.caller, target, body.as_bytes());
     (answer.status == 200).then(|| serde_json::from_slice(&answer.body).unwrap())
 }
 
@@ -35,9 +33,9 @@ fn late_listing(mut call: Call<'_>, deleted: &Deleted) -> Answer {
     let limit = limit.and_then(|it| it.as_u64()).unwrap_or(100) as usize;
     let mut listed = summaries(&ask(&mut call, &request).unwrap());
     let then_us = call.now_us - LAG_US;
-    let lingering = deleted.iter().filter(|(at_us, summary)| {
-        *at_us > then_us && request == json!({ "TableName": summary["TableName"] })
-    });
+    let lingering = deleted
+        .iter()
+        .filter(|(at_us, summary)| *at_us > then_us && request == json!({ "TableName": summary["TableName"] }));
     listed.extend(lingering.map(|it| it.1.clone()));
     let created_us = |it: &Value| (it["BackupCreationDateTime"].as_f64().unwrap() * 1e6) as i64;
     listed.sort_by_key(created_us);
@@ -62,11 +60,7 @@ fn service() -> Model {
             let is_named = |it: &Value| it["BackupArn"] == call.input["BackupArn"];
             let (now_us, summary) = (call.now_us, listed.into_iter().flatten().find(is_named));
             let answer = call.forward();
-            deleted.extend(
-                summary
-                    .filter(|_| answer.status == 200)
-                    .map(|it| (now_us, it)),
-            );
+            deleted.extend(summary.filter(|_| answer.status == 200).map(|it| (now_us, it)));
             answer
         }
         _ => call.forward(),
@@ -83,9 +77,7 @@ async fn only_the_case_about_the_lag_sees_a_late_listing() {
         if is_long || !case.program().has_call("ListBackups") {
             continue;
         }
-        let result = judge_case(&service(), case, 0, &Options::new())
-            .await
-            .unwrap();
+        let result = judge_case(&service(), case, 0, &Options::new()).await.unwrap();
         if matches!(result.verdict, Verdict::Fail | Verdict::Indeterminate) {
             eprintln!("{}: {:?}", case.id, result.reason);
             changed.push(case.id.as_str());

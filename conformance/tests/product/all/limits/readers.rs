@@ -6,8 +6,8 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use lookback_files::limits::{
-    CASE_FILE, CASE_TIME, CASE_VALUE, EXPORT_LINE, FILE, FIRST_LINE, LINE, LOAD_KEYS, LOAD_PADDING,
-    LOAD_TIME, Limit, NESTING,
+    CASE_FILE, CASE_TIME, CASE_VALUE, EXPORT_LINE, FILE, FIRST_LINE, LINE, LOAD_KEYS, LOAD_PADDING, LOAD_TIME, Limit,
+    NESTING,
 };
 use lookback_reference_server::server::{Config, Running, Server};
 use serde_json::{Value, json};
@@ -38,15 +38,8 @@ const JSON_READERS: [&str; 16] = [
     "rehearse --replay input -- true",
     "drill --table orders --at 2027-01-01T00:00:00Z --join input",
 ];
-const OTHER_READERS: [&str; 2] = [
-    "soak --sql input",
-    "check --endpoint SERVER --ca-bundle input",
-];
-const HISTORY_READERS: [&str; 3] = [
-    "history check input",
-    "history show input",
-    "history stats input",
-];
+const OTHER_READERS: [&str; 2] = ["soak --sql input", "check --endpoint SERVER --ca-bundle input"];
+const HISTORY_READERS: [&str; 3] = ["history check input", "history show input", "history stats input"];
 const RECORDING_READER: &str = "check --replay input";
 
 static SERVER: LazyLock<(Runtime, Running)> = LazyLock::new(|| {
@@ -123,10 +116,7 @@ fn an_endless_input_is_refused() {
 
 #[test]
 fn a_huge_line_after_a_valid_one_is_refused() {
-    for (args, stored) in [
-        (HISTORY_READERS[0], "history.jsonl"),
-        (RECORDING_READER, "08a0cc1c/recording.jsonl"),
-    ] {
+    for (args, stored) in [(HISTORY_READERS[0], "history.jsonl"), (RECORDING_READER, "08a0cc1c/recording.jsonl")] {
         let folder = folder_with(first_line_of(stored));
         extend(&folder.path().join("input"), HUGE_BYTES);
         assert_refused(folder.path(), args, LINE);
@@ -149,13 +139,7 @@ fn a_line_that_is_huge_after_decompression_is_refused() {
     let export = folder.path().join("export");
     let stored = format!("{STORED}/5d9ecff/export");
     let mut copy = Command::new("cp");
-    assert!(
-        copy.args(["-R", &stored])
-            .arg(&export)
-            .status()
-            .unwrap()
-            .success()
-    );
+    assert!(copy.args(["-R", &stored]).arg(&export).status().unwrap().success());
     let mut find = Command::new("find");
     let data_files = run_to_end(find.arg(&export).args(["-name", "*.gz"])).out;
     fs::write(data_files.lines().next().unwrap(), line).unwrap();
@@ -199,10 +183,9 @@ fn folder_with_case(steps: Value) -> tempfile::TempDir {
 #[test]
 fn a_case_beyond_a_limit_is_refused_before_it_runs() {
     let repeats = vec!["${repeat:x:40000000}"; 100];
-    for (step, limit) in [
-        (json!({ "call": "PutItem", "in": repeats }), CASE_VALUE),
-        (json!({ "wait_s": 1e13 }), CASE_TIME),
-    ] {
+    for (step, limit) in
+        [(json!({ "call": "PutItem", "in": repeats }), CASE_VALUE), (json!({ "wait_s": 1e13 }), CASE_TIME)]
+    {
         let folder = folder_with_case(json!([step]));
         assert_refused(folder.path(), JSON_READERS[0], limit);
     }
@@ -214,10 +197,9 @@ fn a_case_beyond_a_limit_is_refused_before_it_runs() {
 #[test]
 fn a_case_that_reaches_a_limit_while_it_runs_does_not_fail() {
     let doubling = json!({ "each": { "i": vec![0; 40] }, "do": [{ "let": { "a": "${a}${a}" } }] });
-    for (start, step, limit) in [
-        (json!("x"), doubling, CASE_VALUE),
-        (json!(1e13), json!({ "wait_s": "${a}" }), CASE_TIME),
-    ] {
+    for (start, step, limit) in
+        [(json!("x"), doubling, CASE_VALUE), (json!(1e13), json!({ "wait_s": "${a}" }), CASE_TIME)]
+    {
         let folder = folder_with_case(json!([{ "let": { "a": start } }, step]));
         let ran = run(folder.path(), JSON_READERS[0]);
         let words = Vec::from_iter(ran.out.split_whitespace()).join(" ");
@@ -233,11 +215,7 @@ fn a_typo_far_into_a_line_is_located() {
     let column = text.chars().count() - "1}]}".len() + 1;
     let ran = run(folder_with(text).path(), JSON_READERS[0]);
     let place = format!("input:1:{column}: unknown field `typo`");
-    assert!(
-        ran.status == Some(2) && ran.err.contains(&place),
-        "{}",
-        ran.err
-    );
+    assert!(ran.status == Some(2) && ran.err.contains(&place), "{}", ran.err);
     assert!(!ran.err.contains("éé"), "the line is not printed");
 }
 
@@ -269,10 +247,7 @@ fn an_unreadable_item_of_an_artefact_is_no_lost_write() {
 fn a_file_with_a_byte_order_mark_gives_the_same_result() {
     for (args, stored) in [
         ("history stats input", "history.jsonl"),
-        (
-            "history check --contract input history.jsonl",
-            "contract.json",
-        ),
+        ("history check --contract input history.jsonl", "contract.json"),
         ("compare input input", "report.json"),
         (RECORDING_READER, "08a0cc1c/recording.jsonl"),
     ] {

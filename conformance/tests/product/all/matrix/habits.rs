@@ -23,22 +23,15 @@ const HABITS: &[Habit] = &[
 async fn assert_not_accused(habit: Habit, seed: u64) {
     let folder = tempfile::tempdir().unwrap();
     let (traits, options) = match habit {
-        Habit::SlowToLoadAndToStop => (
-            "loads slow-stop",
-            "--persistent --clean-stops --steps 60 --lacks pitr,imports,ttl",
-        ),
-        Habit::SlowToConnectInAnotherAccount => (
-            "slow-connections other-account",
-            "--faults --steps 120 --lacks ttl",
-        ),
-        Habit::FailsExportsAtRestart => {
-            ("", "--persistent --steps 120 --lacks backups,imports,ttl")
+        Habit::SlowToLoadAndToStop => {
+            ("loads slow-stop", "--persistent --clean-stops --steps 60 --lacks pitr,imports,ttl")
         }
+        Habit::SlowToConnectInAnotherAccount => ("slow-connections other-account", "--faults --steps 120 --lacks ttl"),
+        Habit::FailsExportsAtRestart => ("", "--persistent --steps 120 --lacks backups,imports,ttl"),
         #[cfg(target_os = "linux")]
-        Habit::TimesTokensMonotonically => (
-            "monotonic-tokens",
-            "--faults --steps 300 --lacks backups,pitr,imports,ttl",
-        ),
+        Habit::TimesTokensMonotonically => {
+            ("monotonic-tokens", "--faults --steps 300 --lacks backups,pitr,imports,ttl")
+        }
     };
     let (command, _disk) = durable(traits).await;
     let command = match habit {
@@ -49,10 +42,7 @@ async fn assert_not_accused(habit: Habit, seed: u64) {
         _ => command,
     };
     let saved = folder.path().join("saved");
-    let options = format!(
-        "{options} --seed {seed} --jobs 1 --small-data --shrink 0 --regressions {}",
-        saved.display()
-    );
+    let options = format!("{options} --seed {seed} --jobs 1 --small-data --shrink 0 --regressions {}", saved.display());
     let ran = run("explore", &command, &options);
     let has_run = ran.out.contains("  faults: ");
     println!("{habit:?}, seed {seed}: status {:?}", ran.status);

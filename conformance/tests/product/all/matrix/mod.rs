@@ -1,8 +1,8 @@
 //! No way to run a command passes a service that loses everything, and none fails a correct service.
 //!
-//! Each [`Defect`] is crossed with the ways to run, so that every pair of them occurs with it. A row runs whole commands in a
-//! process of its own, which captures their output. The services are in that process and share its virtual time, except under
-//! `--persistent`, which needs a process to kill.
+//! Each [`Defect`] is crossed with the ways to run, so that every pair of them occurs with it. A row runs whole
+//! commands in a process of its own, which captures their output. The services are in that process and share its
+//! virtual time, except under `--persistent`, which needs a process to kill.
 
 mod habits;
 mod options;
@@ -26,20 +26,14 @@ const STATUS: &str = "=== status ";
 
 async fn status_of(words: &[String]) -> u8 {
     println!("=== {}", words.join(" "));
-    let words = ["lookback"]
-        .into_iter()
-        .chain(words.iter().map(String::as_str));
+    let words = ["lookback"].into_iter().chain(words.iter().map(String::as_str));
     let cli = Cli::from_arg_matches(&Cli::parser().get_matches_from(words)).unwrap();
     let code = Box::pin(cli::run(cli)).await;
-    (0..=u8::MAX)
-        .find(|it| ExitCode::from(*it) == code)
-        .unwrap()
+    (0..=u8::MAX).find(|it| ExitCode::from(*it) == code).unwrap()
 }
 
 async fn run(row: &Row) -> u8 {
-    let (mut servers, words) = (Vec::new(), |text: &str| {
-        Vec::from_iter(text.split_whitespace().map(str::to_owned))
-    });
+    let (mut servers, words) = (Vec::new(), |text: &str| Vec::from_iter(text.split_whitespace().map(str::to_owned)));
     let mut service = async |defect, options: [&str; 2]| {
         let (is_started, address) = service::start(row, defect, &mut servers).await;
         vec![options[usize::from(is_started)].to_owned(), address]
@@ -54,13 +48,7 @@ async fn run(row: &Row) -> u8 {
         Gate::Expectations => {
             let correct = service(Defect::None, CHANGE).await;
             let update = words("--expectations known.json --update-expectations");
-            let whole = words(
-                &Row {
-                    is_shard: false,
-                    ..*row
-                }
-                .options(),
-            );
+            let whole = words(&Row { is_shard: false, ..*row }.options());
             status_of(&[whole, correct, update].concat()).await;
             line.extend(words("--expectations known.json"));
         }
@@ -72,11 +60,7 @@ async fn run(row: &Row) -> u8 {
         };
         status_of(&[line, words(record)].concat()).await;
         line = words(replay);
-        line.extend(
-            words("--expectations known.json")
-                .into_iter()
-                .filter(|_| row.gate == Gate::Expectations),
-        );
+        line.extend(words("--expectations known.json").into_iter().filter(|_| row.gate == Gate::Expectations));
     }
     print!("{JUDGED_RUN}");
     status_of(&line).await
@@ -113,10 +97,7 @@ fn result_of(row: &Row) -> [String; 3] {
     );
     let judged = ran.out.split_once(JUDGED_RUN).map_or("", |it| it.1);
     let (report, status) = judged.split_once(STATUS).unwrap_or_default();
-    let (status, all) = (
-        status.lines().next().unwrap_or_default(),
-        format!("{row:?}\n{}\n{}", ran.out, ran.err),
-    );
+    let (status, all) = (status.lines().next().unwrap_or_default(), format!("{row:?}\n{}\n{}", ran.out, ran.err));
     [report.to_owned(), status.to_owned(), all]
 }
 
@@ -131,8 +112,7 @@ fn complaint(row: &Row) -> Option<String> {
     let is_right = match (row.defect, &*status) {
         (Defect::None, "0") => true,
         (Defect::None, "3") => {
-            row.lacks_an_operation
-                || (row.has_time_limit && row.is_slow && row.tool != Tool::Explore)
+            row.lacks_an_operation || (row.has_time_limit && row.is_slow && row.tool != Tool::Explore)
         }
         (Defect::None, _) => false,
         (_, "0") => is_excused,
@@ -150,8 +130,7 @@ fn assert_every_row(defect: Defect) {
     std::thread::scope(|scope| {
         for _ in 0..2 {
             scope.spawn(|| {
-                let found =
-                    Vec::from_iter(std::iter::from_fn(next).filter_map(|it| complaint(&it)));
+                let found = Vec::from_iter(std::iter::from_fn(next).filter_map(|it| complaint(&it)));
                 complaints.lock().unwrap().extend(found);
             });
         }
@@ -188,13 +167,13 @@ fn a_service_that_stores_nothing_never_passes_a_restart() {
     assert_every_row(Defect::StoresNothing);
 }
 
-/// The other paths are right, and no check is inconclusive. Only the path that is missing keeps these rows from passing.
+/// The other paths are right, and no check is inconclusive. Only the path that is missing keeps these rows from
+/// passing.
 #[test]
 fn a_path_that_is_offered_and_not_judged_never_passes() {
-    for (tool, defect, path) in [
-        (Tool::Explore, Defect::EmptyImports, "import"),
-        (Tool::Soak, Defect::EmptyExports, "full export"),
-    ] {
+    for (tool, defect, path) in
+        [(Tool::Explore, Defect::EmptyImports, "import"), (Tool::Soak, Defect::EmptyExports, "full export")]
+    {
         let row = Row {
             defect,
             tool,
@@ -209,9 +188,6 @@ fn a_path_that_is_offered_and_not_judged_never_passes() {
             has_faults: false,
         };
         let [report, status, all] = result_of(&row);
-        assert!(
-            status == "3" && report.contains(&format!("not judged: {path}: ")),
-            "{all}"
-        );
+        assert!(status == "3" && report.contains(&format!("not judged: {path}: ")), "{all}");
     }
 }

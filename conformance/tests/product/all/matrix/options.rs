@@ -1,4 +1,5 @@
-//! Every option of the gates is classified by what it can do to an exit status, so that a new one cannot bypass the matrix unseen.
+//! Every option of the gates is classified by what it can do to an exit status, so that a new one cannot bypass the
+//! matrix unseen.
 
 use std::collections::BTreeSet;
 
@@ -15,10 +16,7 @@ const CLASSES: [(&str, &str); 7] = [
         "it narrows what is asked for, and the last line says what it has left out",
         "case case-file filter path profile failed level gate-on-level tier lacks focus steps seconds contract resume only",
     ),
-    (
-        "it accepts a failure, or a difference",
-        "accept target max-slowdown",
-    ),
+    ("it accepts a failure, or a difference", "accept target max-slowdown"),
     (
         "it varies or adds work, and takes no path away",
         "seed jobs clients connections keep-going small-data sdk strict regressions restart-cmd clean-stops search-steps corpus",
@@ -32,18 +30,14 @@ const CLASSES: [(&str, &str); 7] = [
         "it only shapes the output",
         "html json junit badge baseline verbose history pytest shrink shrink-tries traces target-version baseline-name change-name update into",
     ),
-    (
-        "it runs nothing, and so gives no verdict",
-        "explain dry-run known agree help",
-    ),
+    ("it runs nothing, and so gives no verdict", "explain dry-run known agree help"),
 ];
 
 #[test]
 fn every_option_is_classified() {
     let mut parser = Cli::parser();
     parser.build();
-    let commands =
-        ["check", "explore", "soak", "bench"].map(|it| parser.find_subcommand(it).unwrap());
+    let commands = ["check", "explore", "soak", "bench"].map(|it| parser.find_subcommand(it).unwrap());
     let options = commands.iter().flat_map(|it| it.get_arguments());
     let options = BTreeSet::from_iter(options.filter_map(|it| it.get_long()));
     let classified = BTreeSet::from_iter(CLASSES.iter().flat_map(|it| it.1.split_whitespace()));
@@ -53,23 +47,14 @@ fn every_option_is_classified() {
 
 #[test]
 fn the_matrix_runs_each_command_with_each_of_its_options_that_choose_the_work() {
-    let lines = Vec::from_iter(
-        super::ways::rows(super::Defect::None)
-            .iter()
-            .map(super::Row::options),
-    );
+    let lines = Vec::from_iter(super::ways::rows(super::Defect::None).iter().map(super::Row::options));
     let parser = Cli::parser();
     for command in ["check", "explore", "soak"] {
         let arguments = parser.find_subcommand(command).unwrap().get_arguments();
         let options = arguments.filter_map(|it| it.get_long());
-        for option in options.filter(|it| ["faults", "minutes", "persistent", "shard"].contains(it))
-        {
-            let has_both =
-                |it: &String| it.starts_with(command) && it.contains(&format!("--{option}"));
-            assert!(
-                lines.iter().any(has_both),
-                "no row has {command} --{option}"
-            );
+        for option in options.filter(|it| ["faults", "minutes", "persistent", "shard"].contains(it)) {
+            let has_both = |it: &String| it.starts_with(command) && it.contains(&format!("--{option}"));
+            assert!(lines.iter().any(has_both), "no row has {command} --{option}");
         }
     }
 }

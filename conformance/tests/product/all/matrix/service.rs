@@ -70,24 +70,17 @@ impl Defect {
             (_, "Scan" | "Query") if emptied.contains(&table) => {
                 let answer = call.forward();
                 let nothing = json!({ "Items": [], "Count": 0, "ScannedCount": 0 });
-                return if answer.status == 200 {
-                    response(200, &nothing)
-                } else {
-                    answer
-                };
+                return if answer.status == 200 { response(200, &nothing) } else { answer };
             }
             (Self::EmptyExports, "ExportTableToPointInTime" | "DescribeExport") => {
                 if call.operation != "DescribeExport" {
-                    let filter =
-                        json!({ "FilterExpression": "attribute_exists(no_such_attribute)" });
+                    let filter = json!({ "FilterExpression": "attribute_exists(no_such_attribute)" });
                     call.input["FilterSpecification"] = filter;
                 }
                 // Only the files show the loss.
                 let answer = call.forward_input();
                 let mut body: Value = serde_json::from_slice(&answer.body).unwrap();
-                let description = body
-                    .get_mut("ExportDescription")
-                    .and_then(Value::as_object_mut);
+                let description = body.get_mut("ExportDescription").and_then(Value::as_object_mut);
                 description.map(|it| it.remove("FilterSpecification"));
                 return response(answer.status, &body);
             }
@@ -107,21 +100,13 @@ pub async fn start(row: &Row, defect: Defect, servers: &mut Vec<Running>) -> (bo
         settings.choices.exact_restore_us = SLOW_RESTORE_US;
     }
     let lacking = (row.lacks_an_operation).then(|| row.defect.operation_in_the_way());
-    let (model, mut emptied) = (
-        Service::new(settings).with_buckets(Buckets::Served),
-        BTreeSet::new(),
-    );
-    let backend = Box::new(ModifiedBackend::new(model, move |call| {
-        match lacking == Some(call.operation) {
-            true => response(400, &json!({ "__type": "x#UnknownOperationException" })),
-            false => defect.respond(&mut emptied, call),
-        }
+    let (model, mut emptied) = (Service::new(settings).with_buckets(Buckets::Served), BTreeSet::new());
+    let backend = Box::new(ModifiedBackend::new(model, move |call| match lacking == Some(call.operation) {
+        true => response(400, &json!({ "__type": "x#UnknownOperationException" })),
+        false => defect.respond(&mut emptied, call),
     }));
     if row.is_persistent {
-        let config = Config {
-            clock: ClockKind::Manual,
-            ..Config::default()
-        };
+        let config = Config { clock: ClockKind::Manual, ..Config::default() };
         // This server stands for the disk of the process that is killed.
         let disk = Server::start_with(config, backend).await.unwrap();
         let command = crate::all::started::service::command("protocol");
@@ -135,11 +120,7 @@ pub async fn start(row: &Row, defect: Defect, servers: &mut Vec<Running>) -> (bo
         false => ModifiedTarget::new(Arc::new(model)),
     };
     static COUNT: AtomicUsize = AtomicUsize::new(0);
-    let url = format!(
-        "{}/{}",
-        crate::closed_port::url(),
-        COUNT.fetch_add(1, Ordering::Relaxed)
-    );
+    let url = format!("{}/{}", crate::closed_port::url(), COUNT.fetch_add(1, Ordering::Relaxed));
     lookback_service::setup::serve_in_process(&url, Arc::new(service));
     (false, url)
 }

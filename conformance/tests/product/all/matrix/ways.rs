@@ -43,19 +43,12 @@ impl Row {
             Tool::Check => {
                 let cases = self.defect.cases().iter().map(|it| format!(" --case {it}"));
                 let other = "check --jobs 1 --case item/batch-writes-two-tables";
-                (
-                    other.to_owned() + &String::from_iter(cases),
-                    "--max-wait 30",
-                )
+                (other.to_owned() + &String::from_iter(cases), "--max-wait 30")
             }
-            Tool::Explore => (
-                "explore --seed 1 --focus recovery --steps 1 --small-data --shrink 0".to_owned(),
-                "--minutes 0.0001",
-            ),
-            Tool::Soak => (
-                "soak --seed 1 --seconds 5 --clients 1".to_owned(),
-                "--max-wait 30",
-            ),
+            Tool::Explore => {
+                ("explore --seed 1 --focus recovery --steps 1 --small-data --shrink 0".to_owned(), "--minutes 0.0001")
+            }
+            Tool::Soak => ("soak --seed 1 --seconds 5 --clients 1".to_owned(), "--max-wait 30"),
         };
         // `soak` restarts a service as one of its faults.
         let has_faults = self.has_faults || (self.is_persistent && self.tool == Tool::Soak);
@@ -66,8 +59,7 @@ impl Row {
             (has_faults, "--faults"),
             // The lost tables are found again in each repetition, and every path that is tried on them waits in vain.
             (
-                (self.tool, self.gate, self.defect)
-                    == (Tool::Soak, Gate::Baseline, Defect::StoresNothing),
+                (self.tool, self.gate, self.defect) == (Tool::Soak, Gate::Baseline, Defect::StoresNothing),
                 "--lacks pitr,transactions",
             ),
         ];
@@ -93,23 +85,15 @@ impl Row {
     /// Whether the command has these options together, and asks for what the defect strikes.
     fn is_possible(&self) -> bool {
         let is_rejected = match self.tool {
-            Tool::Check => {
-                self.has_faults
-                    || self.is_shard
-                    || (self.is_replayed && self.gate == Gate::Baseline)
-            }
+            Tool::Check => self.has_faults || self.is_shard || (self.is_replayed && self.gate == Gate::Baseline),
             Tool::Explore => self.has_time_limit && self.gate == Gate::Expectations,
             // Its faults need a connection, which a service in this process does not have.
-            Tool::Soak => {
-                self.is_shard || self.is_replayed || (self.has_faults && !self.is_persistent)
-            }
+            Tool::Soak => self.is_shard || self.is_replayed || (self.has_faults && !self.is_persistent),
         };
         let shows_the_defect = match self.defect {
             Defect::EmptyImports => self.tool != Tool::Soak,
             // The other services are in this process.
-            Defect::StoresNothing => {
-                self.is_persistent && !self.is_slow && !self.lacks_an_operation
-            }
+            Defect::StoresNothing => self.is_persistent && !self.is_slow && !self.lacks_an_operation,
             _ => true,
         };
         // A started process does not follow virtual time, so its real clock would take real minutes.
@@ -133,9 +117,7 @@ impl Row {
         // A clock that moves is a way of its own. Any other default is only the absence of one.
         ways.extend(on.map(|it| (2 + it.0, 1)));
         ways.extend((!self.has_real_clock).then_some((2, 0)));
-        let pairs = ways
-            .iter()
-            .flat_map(|one| ways.iter().map(|other| [*one, *other]));
+        let pairs = ways.iter().flat_map(|one| ways.iter().map(|other| [*one, *other]));
         pairs.filter(|[one, other]| one.0 < other.0).collect()
     }
 }
@@ -169,12 +151,7 @@ pub fn rows(defect: Defect) -> Vec<Row> {
     // Of equally useful rows, the one with the fewest options leaves the least excuse for a pass.
     while let Some((row, pairs)) = (all.iter())
         .filter(|it| !it.1.is_subset(&covered))
-        .min_by_key(|it| {
-            (
-                std::cmp::Reverse(it.1.difference(&covered).count()),
-                it.1.len(),
-            )
-        })
+        .min_by_key(|it| (std::cmp::Reverse(it.1.difference(&covered).count()), it.1.len()))
     {
         covered.extend(pairs);
         rows.push(*row);

@@ -24,13 +24,7 @@ fn assert_no_file_has_one(folder: &Path, line: &str) {
         let text = fs::read_to_string(file.unwrap().path()).unwrap();
         // Style sheets have the word too.
         let text = text.split_once("</style>").map_or(&*text, |it| it.1);
-        let found = [
-            "=hidden",
-            "hidden-111",
-            "Key: hidden",
-            "hidden\\\"",
-            "hidden&quot;}",
-        ];
+        let found = ["=hidden", "hidden-111", "Key: hidden", "hidden\\\"", "hidden&quot;}"];
         assert!(!found.iter().any(|it| text.contains(it)), "{line}: {text}");
     }
 }
@@ -51,11 +45,7 @@ fn no_file_has_a_value_of_a_start_command() {
     ] {
         let folder = tempfile::tempdir().unwrap();
         let output = run(folder.path(), &format!("{line} {REPORTS}"), commands);
-        assert!(
-            folder.path().join("r.xml").exists(),
-            "{line}: {}",
-            output.err
-        );
+        assert!(folder.path().join("r.xml").exists(), "{line}: {}", output.err);
         assert_no_file_has_one(folder.path(), line);
     }
 }
@@ -78,7 +68,8 @@ fn the_password_of_a_url_is_neither_printed_nor_written() {
 #[test]
 fn the_commands_of_the_terminal_and_of_a_file_work() {
     let folder = tempfile::tempdir().unwrap();
-    let case = r#"{"title": "t", "clauses": ["WIRE-001"], "steps": [{"call": "ListTables", "expect": {"error": "X"}}]}"#;
+    let case =
+        r#"{"title": "t", "clauses": ["WIRE-001"], "steps": [{"call": "ListTables", "expect": {"error": "X"}}]}"#;
     fs::write(folder.path().join("wrong.json"), case).unwrap();
     let start = format!("{VALUES}; [ \"$a\" = hidden ] && exec {}", serve(""));
     let line = "check --case-file wrong.json --json r.json";
@@ -91,9 +82,7 @@ fn the_commands_of_the_terminal_and_of_a_file_work() {
         let script = format!("\"$0\" check {}", repeat.split_once(" check ").unwrap().1);
         let mut shell = Command::new("sh");
         shell.current_dir(folder.path()).env("START_CMD", variable);
-        shell
-            .env("AWS_EC2_METADATA_DISABLED", "true")
-            .env_remove("GITHUB_ACTIONS");
+        shell.env("AWS_EC2_METADATA_DISABLED", "true").env_remove("GITHUB_ACTIONS");
         let output = run_to_end(shell.args(["-c", &script, env!("CARGO_BIN_EXE_lookback")]));
         assert_eq!(output.status, Some(1), "{repeat}: {}", output.err);
     }

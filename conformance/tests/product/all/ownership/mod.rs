@@ -41,29 +41,14 @@ struct Scene {
 impl Scene {
     async fn new(line: &str, settings: Settings) -> Self {
         let proxy = Proxy::start(settings).await;
-        let access_key = if line.starts_with("bench") {
-            "lookback"
-        } else {
-            "111122223333"
-        };
+        let access_key = if line.starts_with("bench") { "lookback" } else { "111122223333" };
         // A test would refuse to begin beside a history that could expire.
-        let is_test = ["check", "explore", "soak"]
-            .iter()
-            .any(|it| line.starts_with(it));
+        let is_test = ["check", "explore", "soak"].iter().any(|it| line.starts_with(it));
         let account = Account::fill(&proxy.server.url(), access_key, !is_test).await;
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("own.json"), CASE).unwrap();
-        let line = format!(
-            "{} --endpoint {}",
-            line.replace("CASE", "own.json"),
-            proxy.url
-        );
-        Self {
-            proxy,
-            account,
-            folder,
-            line,
-        }
+        let line = format!("{} --endpoint {}", line.replace("CASE", "own.json"), proxy.url);
+        Self { proxy, account, folder, line }
     }
 
     /// Runs a command line, and sends it the signals that arrive at `signals`.
@@ -74,15 +59,8 @@ impl Scene {
         mut signals: mpsc::UnboundedReceiver<&str>,
     ) -> CommandOutput {
         let mut command = tokio::process::Command::from(program());
-        command
-            .args(shlex::split(line).unwrap())
-            .current_dir(self.folder.path());
-        let mut child = command
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()
-            .unwrap();
+        command.args(shlex::split(line).unwrap()).current_dir(self.folder.path());
+        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
         if !has_output {
             drop((child.stdout.take(), child.stderr.take()));
         }
@@ -90,10 +68,7 @@ impl Scene {
         let send_signals = async {
             while let Some(signal) = signals.recv().await {
                 let script = format!("kill -s {signal} {id}");
-                std::process::Command::new("sh")
-                    .args(["-c", &script])
-                    .status()
-                    .unwrap();
+                std::process::Command::new("sh").args(["-c", &script]).status().unwrap();
             }
             std::future::pending().await
         };
@@ -106,28 +81,19 @@ impl Scene {
     }
 
     async fn run(&self) -> (Option<i32>, String) {
-        let output = self
-            .run_with(&self.line, true, mpsc::unbounded_channel().1)
-            .await;
+        let output = self.run_with(&self.line, true, mpsc::unbounded_channel().1).await;
         (output.status, output.out + &output.err)
     }
 
     fn assert_harmless(&self) {
         let behaviour = self.proxy.behaviour();
-        let harmful: Vec<_> = behaviour
-            .calls
-            .iter()
-            .filter(|it| self.account.is_harmed_by(it))
-            .collect();
+        let harmful: Vec<_> = behaviour.calls.iter().filter(|it| self.account.is_harmed_by(it)).collect();
         assert!(harmful.is_empty(), "{}: {harmful:#?}", self.line);
     }
 }
 
 fn typical() -> Settings {
-    Settings {
-        choices: Choices::typical(),
-        ..Settings::default()
-    }
+    Settings { choices: Choices::typical(), ..Settings::default() }
 }
 
 /// Runs one command under the faults and interruptions of a seed. Returns whether it left something.
@@ -135,30 +101,19 @@ async fn run_seed(seed: u64) -> bool {
     let mut draws = fastrand::Rng::with_seed(seed);
     let command = COMMANDS[seed as usize % COMMANDS.len()];
     // `bench` waits in real time.
-    let settings = if command.starts_with("bench") {
-        Settings::default()
-    } else {
-        typical()
-    };
+    let settings = if command.starts_with("bench") { Settings::default() } else { typical() };
     let scene = Scene::new(command, settings).await;
     if command == "sweep" {
         // The leftovers of a run in March 2026.
         scene.account.create("lb-mm7ru4g00q-1-music").await;
     }
-    let signals = [
-        vec![],
-        vec!["INT"],
-        vec!["TERM"],
-        vec!["HUP"],
-        vec!["INT", "INT"],
-    ];
+    let signals = [vec![], vec!["INT"], vec!["TERM"], vec!["HUP"], vec!["INT", "INT"]];
     let mut signals = draws.choice(signals).unwrap();
     let denies_deletions = draws.u32(..4) == 0;
     // Without output nothing can be reported, so everything has to be deleted. A sweep has no clean-up but itself.
     let has_output = denies_deletions || signals.len() > 1 || command == "sweep" || draws.bool();
-    let about = format!(
-        "seed {seed}: {command}, {signals:?}, denies deletions: {denies_deletions}, has output: {has_output}"
-    );
+    let about =
+        format!("seed {seed}: {command}, {signals:?}, denies deletions: {denies_deletions}, has output: {has_output}");
     let (mut signal_at, fault_in) = (draws.usize(3..60), draws.choice([10, 30, 100]).unwrap());
     let (sender, receiver) = mpsc::unbounded_channel();
     scene.proxy.behaviour().faults = Some(Box::new(move |number, operation| {
@@ -168,19 +123,12 @@ async fn run_seed(seed: u64) -> bool {
             let _ = sender.send(signal);
             signal_at += draws.usize(2..6);
         }
-        let faults = [
-            Fault::LoseRequest,
-            Fault::LoseAnswer,
-            Fault::ServerError,
-            Fault::ServerErrorAfterEffect,
-            Fault::Throttle,
-        ];
+        let faults =
+            [Fault::LoseRequest, Fault::LoseAnswer, Fault::ServerError, Fault::ServerErrorAfterEffect, Fault::Throttle];
         let is_deletion = operation.to_ascii_lowercase().starts_with("delete");
         // The first calls only connect. Faults matter most where something is created or deleted.
-        let is_risky = is_deletion
-            || ["Create", "Restore", "Import", "Export"]
-                .iter()
-                .any(|it| operation.starts_with(it));
+        let is_risky =
+            is_deletion || ["Create", "Restore", "Import", "Export"].iter().any(|it| operation.starts_with(it));
         match number > 2 && draws.u32(..fault_in) < if is_risky { 3 } else { 1 } {
             _ if is_deletion && denies_deletions && number > 12 => Some(Fault::Deny),
             true => draws.choice(faults),
@@ -199,23 +147,14 @@ async fn run_seed(seed: u64) -> bool {
     }
     // Whatever remains was reported, with a command that deletes it.
     scene.proxy.behaviour().faults = None;
-    let printed = text.lines().filter_map(|line| {
-        Some(format!(
-            "sweep --{}",
-            line.split_once("lookback sweep --")?.1
-        ))
-    });
+    let printed = text.lines().filter_map(|line| Some(format!("sweep --{}", line.split_once("lookback sweep --")?.1)));
     let sweeps: Vec<String> = match command {
         "sweep" => Vec::from_iter((output.status != Some(0)).then(|| scene.line.clone())),
         // A drill prints such a command at its start, in case it is killed.
-        _ => printed
-            .skip(usize::from(command.starts_with("drill")))
-            .collect(),
+        _ => printed.skip(usize::from(command.starts_with("drill"))).collect(),
     };
     for sweep in &sweeps {
-        scene
-            .run_with(sweep, true, mpsc::unbounded_channel().1)
-            .await;
+        scene.run_with(sweep, true, mpsc::unbounded_channel().1).await;
     }
     scene.assert_harmless();
     assert_eq!(scene.account.leftovers().await, [""; 0], "{about}\n{text}");
@@ -223,14 +162,9 @@ async fn run_seed(seed: u64) -> bool {
 }
 
 async fn run_seeds(seeds: std::ops::Range<u64>) {
-    let runs = futures::stream::iter(seeds)
-        .map(run_seed)
-        .buffer_unordered(COMMANDS.len());
+    let runs = futures::stream::iter(seeds).map(run_seed).buffer_unordered(COMMANDS.len());
     let has_left: Vec<bool> = runs.collect().await;
-    assert!(
-        has_left.contains(&true) && has_left.contains(&false),
-        "{has_left:?}"
-    );
+    assert!(has_left.contains(&true) && has_left.contains(&false), "{has_left:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -240,10 +174,7 @@ async fn nothing_foreign_is_changed_and_what_remains_is_reported() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_printed_sweep_deletes_the_file_of_a_drill_that_never_exported() {
-    assert!(
-        run_seed(100).await,
-        "this seed must leave the drill's probe"
-    );
+    assert!(run_seed(100).await, "this seed must leave the drill's probe");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -256,9 +187,8 @@ async fn nothing_foreign_is_changed_in_200_seeds() {
 async fn a_lost_creation_does_not_make_a_users_table_ours() {
     let scene = Scene::new("check --case-file CASE", Settings::default()).await;
     scene.proxy.behaviour().hides_clock = true;
-    scene.proxy.behaviour().faults = Some(Box::new(|_, operation| {
-        (operation == "CreateTable").then_some(Fault::LoseRequest)
-    }));
+    scene.proxy.behaviour().faults =
+        Some(Box::new(|_, operation| (operation == "CreateTable").then_some(Fault::LoseRequest)));
     let (status, text) = scene.run().await;
     scene.assert_harmless();
     assert_eq!(status, Some(3), "{text}");
@@ -266,11 +196,7 @@ async fn a_lost_creation_does_not_make_a_users_table_ours() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_table_that_is_still_being_created_is_not_judged() {
-    for line in [
-        "explore --focus items --seed 7",
-        "soak --seed 7",
-        "check --case restore/all-items",
-    ] {
+    for line in ["explore --focus items --seed 7", "soak --seed 7", "check --case restore/all-items"] {
         let scene = Scene::new(&format!("{line} --max-wait 1"), Settings::default()).await;
         {
             let mut behaviour = scene.proxy.behaviour();
@@ -286,30 +212,19 @@ async fn a_table_that_is_still_being_created_is_not_judged() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn concurrent_programs_leave_no_table_where_creation_is_slow() {
-    let scene = Scene::new(
-        "explore --focus items --seed 7 --steps 20 --jobs 8",
-        Settings::default(),
-    )
-    .await;
+    let scene = Scene::new("explore --focus items --seed 7 --steps 20 --jobs 8", Settings::default()).await;
     {
         let mut behaviour = scene.proxy.behaviour();
         (behaviour.hides_clock, behaviour.creation) = (true, Duration::from_secs(3));
     }
     let (_, text) = scene.run().await;
-    assert!(
-        text.contains("verdict: pass") && !text.contains("excused:"),
-        "{text}"
-    );
+    assert!(text.contains("verdict: pass") && !text.contains("excused:"), "{text}");
     assert_eq!(scene.account.leftovers().await, [""; 0]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bench_waits_for_a_slow_restore_before_it_deletes_the_table_and_the_backup() {
-    let scene = Scene::new(
-        "bench --minutes 0.01 --only RestoreTableFromBackup",
-        typical(),
-    )
-    .await;
+    let scene = Scene::new("bench --minutes 0.01 --only RestoreTableFromBackup", typical()).await;
     let (status, text) = scene.run().await;
     assert_eq!(status, Some(0), "{text}");
     assert!(text.contains("more than "), "{text}");
@@ -321,26 +236,14 @@ async fn bench_leaves_an_existing_bucket_alone() {
     let scene = Scene::new("bench --minutes 0.01 --only Export", Settings::default()).await;
     let (status, text) = scene.run().await;
     assert_eq!(status, Some(0), "{text}");
-    assert!(
-        scene
-            .proxy
-            .behaviour()
-            .calls
-            .iter()
-            .any(|it| it.operation == "DescribeExport"),
-        "{text}"
-    );
+    assert!(scene.proxy.behaviour().calls.iter().any(|it| it.operation == "DescribeExport"), "{text}");
     assert_eq!(scene.account.leftovers().await, [""; 0]);
     scene.assert_harmless();
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_empty_cursor_ends_a_scan_in_every_command() {
-    for line in [
-        "check --case restore/all-items",
-        "soak --seed 7 --seconds 10 --clients 2",
-        "drill --table orders",
-    ] {
+    for line in ["check --case restore/all-items", "soak --seed 7 --seconds 10 --clients 2", "drill --table orders"] {
         let scene = Scene::new(line, Settings::default()).await;
         scene.proxy.behaviour().ends_with_empty_cursor = true;
         let (status, text) = scene.run().await;

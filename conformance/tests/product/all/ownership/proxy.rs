@@ -46,7 +46,8 @@ pub struct Behaviour {
     pub ends_with_empty_cursor: bool,
     pub calls: Vec<Call>,
     count: usize,
-    /// Whether the command looks for what could expire, which ends with a move of the clock. Those calls get no number and no fault.
+    /// Whether the command looks for what could expire, which ends with a move of the clock. Those calls get no number
+    /// and no fault.
     is_searching: bool,
     created: BTreeMap<String, Instant>,
 }
@@ -59,17 +60,10 @@ pub struct Proxy {
 
 impl Proxy {
     pub async fn start(settings: Settings) -> Self {
-        let config = Config {
-            settings,
-            ..Config::default()
-        };
+        let config = Config { settings, ..Config::default() };
         let behaviour = Arc::default();
         let (server, url) = proxy::start(config, Arc::clone(&behaviour), handle).await;
-        Self {
-            url,
-            server,
-            behaviour,
-        }
+        Self { url, server, behaviour }
     }
 
     pub fn behaviour(&self) -> MutexGuard<'_, Behaviour> {
@@ -86,8 +80,7 @@ fn error(status: u16, name: &str, is_s3: bool) -> Response {
 }
 
 fn broken_connection() -> Response {
-    let failing =
-        futures::stream::once(async { Err::<Vec<u8>, _>(std::io::Error::other("injected")) });
+    let failing = futures::stream::once(async { Err::<Vec<u8>, _>(std::io::Error::other("injected")) });
     Body::from_stream(failing).into_response()
 }
 
@@ -110,11 +103,7 @@ async fn handle(behaviour: Arc<Mutex<Behaviour>>, request: Incoming) -> Response
         let is_numbered = !is_clock && !behaviour.is_searching;
         behaviour.count += usize::from(is_numbered);
         let number = behaviour.count;
-        let fault = behaviour
-            .faults
-            .as_mut()
-            .filter(|_| is_numbered)
-            .and_then(|it| it(number, operation));
+        let fault = behaviour.faults.as_mut().filter(|_| is_numbered).and_then(|it| it(number, operation));
         match fault {
             Some(Fault::LoseRequest) => return broken_connection(),
             Some(Fault::ServerError) => return error(500, "InternalServerError", is_s3),
@@ -124,10 +113,7 @@ async fn handle(behaviour: Arc<Mutex<Behaviour>>, request: Incoming) -> Response
             Some(Fault::Deny) => return error(403, "AccessDenied", is_s3),
             _ => {}
         }
-        let mut young = behaviour
-            .created
-            .iter()
-            .filter(|(_, at)| at.elapsed() < behaviour.creation);
+        let mut young = behaviour.created.iter().filter(|(_, at)| at.elapsed() < behaviour.creation);
         let is_creating = young.any(|(quoted_name, _)| text.contains(quoted_name));
         if is_creating && (operation.contains("Item") || matches!(operation, "Query" | "Scan")) {
             return error(400, "ResourceNotFoundException", false);
@@ -136,14 +122,11 @@ async fn handle(behaviour: Arc<Mutex<Behaviour>>, request: Incoming) -> Response
             return error(400, "ResourceInUseException", false);
         }
         if operation == "CreateTable" {
-            let name =
-                serde_json::from_str::<Value>(&text).unwrap_or_default()["TableName"].to_string();
+            let name = serde_json::from_str::<Value>(&text).unwrap_or_default()["TableName"].to_string();
             behaviour.created.entry(name).or_insert_with(Instant::now);
         }
         let operation = operation.to_owned();
-        behaviour
-            .calls
-            .extend((!is_clock).then_some(Call { operation, text }));
+        behaviour.calls.extend((!is_clock).then_some(Call { operation, text }));
         (fault, is_creating, behaviour.ends_with_empty_cursor)
     };
     let Ok(mut answer) = request.forward(request.headers()).await else {

@@ -1,8 +1,8 @@
 //! A service that answers as DynamoDB was recorded to, also where `--choices typical` does not.
 //!
-//! Each record with the field `not_followed` or `contradicted_by` has an [`Application`] here, which changes the server's settings
-//! or its answers. So has a record that only sets a bound, to which the server does not go.
-//! The catalogue and `explore` have to pass the result, so such a record cannot make Lookback accuse DynamoDB.
+//! Each record with the field `not_followed` or `contradicted_by` has an [`Application`] here, which changes the
+//! server's settings or its answers. So has a record that only sets a bound, to which the server does not go. The
+//! catalogue and `explore` have to pass the result, so such a record cannot make Lookback accuse DynamoDB.
 
 mod recovery;
 mod tables_and_items;
@@ -31,13 +31,8 @@ struct Application {
     occasion: fn() -> Value,
 }
 
-const NO_CHANGE: Application = Application {
-    records: &[],
-    settings: |_| {},
-    before: |_, _| None,
-    after: |_, _, _| {},
-    occasion: || json!([]),
-};
+const NO_CHANGE: Application =
+    Application { records: &[], settings: |_| {}, before: |_, _| None, after: |_, _, _| {}, occasion: || json!([]) };
 
 fn applications() -> Vec<&'static Application> {
     let lists = [recovery::ALL, tables_and_items::ALL, wording::ALL];
@@ -86,10 +81,7 @@ impl Reply {
             "ValidationException" => "com.amazon.coral.validate",
             _ => "com.amazonaws.dynamodb.v20120810",
         };
-        Self {
-            status: 400,
-            body: json!({ "__type": format!("{namespace}#{name}"), "message": message }),
-        }
+        Self { status: 400, body: json!({ "__type": format!("{namespace}#{name}"), "message": message }) }
     }
 
     fn message(&self) -> &str {
@@ -104,7 +96,8 @@ impl Reply {
     }
 }
 
-/// What the earlier calls have shown. The service sends no requests of its own to DynamoDB, since a rehearsal counts them.
+/// What the earlier calls have shown. The service sends no requests of its own to DynamoDB, since a rehearsal counts
+/// them.
 #[derive(Default)]
 struct Memory {
     /// When each operation has last succeeded, for each table.
@@ -191,10 +184,7 @@ impl Hooks for AsRecorded {
         if answer.status == 200 && (call.is("Scan") || call.is("Query")) {
             return Ok(answer);
         }
-        let original = Reply {
-            status: answer.status,
-            body: serde_json::from_slice(&answer.body).unwrap_or_default(),
-        };
+        let original = Reply { status: answer.status, body: serde_json::from_slice(&answer.body).unwrap_or_default() };
         let (mut reply, mut memory) = (original.clone(), self.memory.lock().unwrap());
         for application in &self.applications {
             (application.after)(&call, &mut memory, &mut reply);
@@ -211,10 +201,7 @@ impl Hooks for AsRecorded {
 }
 
 fn settings_with(applications: &[&Application]) -> Settings {
-    let mut settings = Settings {
-        choices: Choices::typical(),
-        ..Settings::default()
-    };
+    let mut settings = Settings { choices: Choices::typical(), ..Settings::default() };
     for application in applications {
         (application.settings)(&mut settings);
     }
@@ -222,10 +209,7 @@ fn settings_with(applications: &[&Application]) -> Settings {
 }
 
 fn wrap_with(applications: Vec<&'static Application>, server: Arc<dyn Target>) -> Arc<dyn Target> {
-    let hooks = AsRecorded {
-        applications,
-        memory: Mutex::default(),
-    };
+    let hooks = AsRecorded { applications, memory: Mutex::default() };
     Arc::new(ModifiedTarget::with_hooks(server, Arc::new(hooks)))
 }
 

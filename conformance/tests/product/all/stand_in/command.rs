@@ -22,13 +22,7 @@ pub struct Lookback {
 /// `lookback` with these arguments, directed at the local substitute for DynamoDB.
 pub fn lookback(service: &StandIn, args: &[&str]) -> Lookback {
     let mut command = isolated_lookback(args);
-    command.args(&[
-        "--aws",
-        "--region",
-        "us-east-1",
-        "--endpoint",
-        &service.url(),
-    ]);
+    command.args(&["--aws", "--region", "us-east-1", "--endpoint", &service.url()]);
     command
 }
 
@@ -46,19 +40,10 @@ pub fn isolated_lookback(args: &[&str]) -> Lookback {
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .kill_on_drop(true);
-    for name in [
-        "AWS_REGION",
-        "AWS_DEFAULT_REGION",
-        "http_proxy",
-        "https_proxy",
-        "no_proxy",
-    ] {
+    for name in ["AWS_REGION", "AWS_DEFAULT_REGION", "http_proxy", "https_proxy", "no_proxy"] {
         command.env_remove(name).env_remove(name.to_uppercase());
     }
-    Lookback {
-        command,
-        report: None,
-    }
+    Lookback { command, report: None }
 }
 
 /// The output and the exit status of a command.
@@ -99,9 +84,7 @@ impl Lookback {
     }
 
     pub fn without_credentials(mut self) -> Self {
-        self.command
-            .env_remove("AWS_ACCESS_KEY_ID")
-            .env_remove("AWS_SECRET_ACCESS_KEY");
+        self.command.env_remove("AWS_ACCESS_KEY_ID").env_remove("AWS_SECRET_ACCESS_KEY");
         self
     }
 
@@ -116,12 +99,7 @@ impl Lookback {
     pub fn start(mut self) -> Running {
         let mut child = self.command.spawn().unwrap();
         let stderr_lines = BufReader::new(child.stderr.take().unwrap()).lines();
-        Running {
-            child,
-            stderr_lines,
-            printed: String::new(),
-            report: self.report,
-        }
+        Running { child, stderr_lines, printed: String::new(), report: self.report }
     }
 
     /// Starts the command and waits for it to exit.
@@ -143,9 +121,7 @@ fn send_signal(process_id: Option<u32>, name: &str) {
     let id = process_id.expect("the process has already exited");
     // Use the shell builtin: not every machine has a `kill` program.
     let args = format!("kill -s {name} {id}");
-    let sent = std::process::Command::new("sh")
-        .args(["-c", &args])
-        .status();
+    let sent = std::process::Command::new("sh").args(["-c", &args]).status();
     assert!(sent.unwrap().success());
 }
 
@@ -174,13 +150,9 @@ impl Running {
         tokio::time::timeout(HANG_LIMIT, waiting).await.unwrap();
     }
 
-    /// Closes the process's output, as a `tee` does that Ctrl-C has ended. Then sends `signal`, if any, calls `release`, and
-    /// returns the exit status.
-    pub async fn exit_status_unheard(
-        mut self,
-        signal: Option<&str>,
-        release: impl FnOnce(),
-    ) -> Option<i32> {
+    /// Closes the process's output, as a `tee` does that Ctrl-C has ended. Then sends `signal`, if any, calls
+    /// `release`, and returns the exit status.
+    pub async fn exit_status_unheard(mut self, signal: Option<&str>, release: impl FnOnce()) -> Option<i32> {
         let id = self.child.id();
         drop((self.child.stdout.take(), self.stderr_lines));
         signal.inspect(|name| send_signal(id, name));

@@ -14,16 +14,8 @@ async fn a_copy_that_something_else_restored_is_judged_and_only_read() {
     let restore = json!({ "SourceTableName": "orders", "TargetTableName": "theirs", "RestoreDateTime": at_s });
     account.call("RestoreTableToPointInTime", &restore).await;
     let options = format!("--copy theirs --at {at_s}");
-    account
-        .drill(&options)
-        .await
-        .assert_exit(0, &["passed: orders restores", "How long the restore took"]);
-    account
-        .call(
-            "DeleteItem",
-            &json!({ "TableName": "theirs", "Key": { "id": { "S": "1" } } }),
-        )
-        .await;
+    account.drill(&options).await.assert_exit(0, &["passed: orders restores", "How long the restore took"]);
+    account.call("DeleteItem", &json!({ "TableName": "theirs", "Key": { "id": { "S": "1" } } })).await;
     account.drill(&options).await.assert_exit(1, &["1 wrong"]);
     for (options, printed) in [
         ("--copy theirs", "by --at TIME"),
@@ -46,10 +38,7 @@ async fn the_join_passes_only_if_every_shard_of_that_instant_ran_and_passed() {
     account.call("RestoreTableToPointInTime", &restore).await;
     let path = |name: &str| folder.path().join(name).display().to_string();
     let job = async |name: &str, shard: &str, at_s: u64| {
-        let options = format!(
-            "--copy theirs --at {at_s} --shard {shard} --json {}",
-            path(name)
-        );
+        let options = format!("--copy theirs --at {at_s} --shard {shard} --json {}", path(name));
         account.drill(&options).await.status
     };
     let passing = tokio::join!(
@@ -59,23 +48,14 @@ async fn the_join_passes_only_if_every_shard_of_that_instant_ran_and_passed() {
         job("third", "1/3", at_s)
     );
     // A shard without the table's only key proves nothing by itself.
-    assert!(
-        matches!((passing.0, passing.1), (0, 3) | (3, 0)),
-        "{passing:?}"
-    );
-    let changed =
-        json!({ "TableName": "theirs", "Item": { "id": { "S": "1" }, "wrong": { "N": "1" } } });
+    assert!(matches!((passing.0, passing.1), (0, 3) | (3, 0)), "{passing:?}");
+    let changed = json!({ "TableName": "theirs", "Item": { "id": { "S": "1" }, "wrong": { "N": "1" } } });
     account.call("PutItem", &changed).await;
     tokio::join!(job("wrong-0", "0/2", at_s), job("wrong-1", "1/2", at_s));
     std::fs::write(path("foreign"), "{}").unwrap();
     let at = format!("--table orders --at {at_s}");
     for (subject, names, status, printed) in [
-        (
-            at.as_str(),
-            "1 0",
-            0,
-            "passed: 2 of 2 shards passed; 1 key compared",
-        ),
+        (at.as_str(), "1 0", 0, "passed: 2 of 2 shards passed; 1 key compared"),
         (&at, "wrong-0 wrong-1", 1, "FAILED: 1 of 2 shards passed"),
         (&at, "0", 2, "shard 1/2: no report"),
         (&at, "0 0", 2, "repeats shard 0/2"),
@@ -88,9 +68,7 @@ async fn the_join_passes_only_if_every_shard_of_that_instant_ran_and_passed() {
     ] {
         let mut join = isolated_lookback(&["drill"]);
         join.args(&Vec::from_iter(subject.split(' '))).arg("--join");
-        names
-            .split(' ')
-            .fold(&mut join, |join, name| join.arg(path(name)));
+        names.split(' ').fold(&mut join, |join, name| join.arg(path(name)));
         join.wait_for_exit().await.assert_exit(status, &[printed]);
     }
 }
@@ -107,16 +85,9 @@ async fn a_given_copy_is_neither_accused_of_later_changes_nor_given_more_time_th
     account.call("RestoreTableToPointInTime", &restore).await;
     account.clock.advance(3_600.0).await.unwrap();
     let options = |at_s: u64, more: &str| format!("--copy theirs --at {at_s} {more}");
-    let [wide, narrow, future] = [
-        options(at_s, "--of-backup"),
-        options(at_s, "--point-in-time"),
-        options(at_s + 86_400, "--max-wait 1"),
-    ];
-    let (wide, narrow, future) = tokio::join!(
-        account.drill(&wide),
-        account.drill(&narrow),
-        account.drill(&future)
-    );
+    let [wide, narrow, future] =
+        [options(at_s, "--of-backup"), options(at_s, "--point-in-time"), options(at_s + 86_400, "--max-wait 1")];
+    let (wide, narrow, future) = tokio::join!(account.drill(&wide), account.drill(&narrow), account.drill(&future));
     wide.assert_exit(0, &["with 1 key as of another instant of the band"]);
     narrow.assert_exit(1, &["1 wrong"]);
     future.assert_exit(2, &["is in the future"]);
@@ -124,15 +95,10 @@ async fn a_given_copy_is_neither_accused_of_later_changes_nor_given_more_time_th
     let options = options(at_s + 1_800, "");
     account.gateway.after(|operation, body, answer| {
         if operation == "DescribeTable" && body["TableName"] == "orders" {
-            edit_json(answer, |it| {
-                it["Table"]["GlobalSecondaryIndexes"] = json!([{ "IndexName": "later" }])
-            });
+            edit_json(answer, |it| it["Table"]["GlobalSecondaryIndexes"] = json!([{ "IndexName": "later" }]));
         }
     });
-    account
-        .drill(&options)
-        .await
-        .assert_exit(3, &["may have got it after the instant"]);
+    account.drill(&options).await.assert_exit(3, &["may have got it after the instant"]);
 }
 
 #[tokio::test]
@@ -140,9 +106,13 @@ async fn an_export_of_another_table_or_instant_or_of_both_sides_proves_nothing()
     let account = Account::start().await;
     let at_s = account.earlier_s().await;
     let arn = format!("arn:aws:dynamodb:eu-west-1:{ACCOUNT}:table/orders");
-    account.call("ExportTableToPointInTime", &json!({ "TableArn": arn, "S3Bucket": "drills", "ExportTime": at_s, "ClientToken": "once" })).await;
-    let restore =
-        json!({ "SourceTableName": "orders", "TargetTableName": "twin", "RestoreDateTime": at_s });
+    account
+        .call(
+            "ExportTableToPointInTime",
+            &json!({ "TableArn": arn, "S3Bucket": "drills", "ExportTime": at_s, "ClientToken": "once" }),
+        )
+        .await;
+    let restore = json!({ "SourceTableName": "orders", "TargetTableName": "twin", "RestoreDateTime": at_s });
     account.call("RestoreTableToPointInTime", &restore).await;
     account.clock.advance(3_600.0).await.unwrap();
     for (table, copy, at_s, status, printed) in [
@@ -151,12 +121,7 @@ async fn an_export_of_another_table_or_instant_or_of_both_sides_proves_nothing()
         ("twin", "orders", at_s, 3, "NOT JUDGED: twin"),
     ] {
         let line = format!("drill --table {table} --copy {copy} --at {at_s} --export s3://drills");
-        account
-            .gateway
-            .lookback(&line)
-            .wait_for_exit()
-            .await
-            .assert_exit(status, &[printed]);
+        account.gateway.lookback(&line).wait_for_exit().await.assert_exit(status, &[printed]);
     }
     for (line, status, printed) in [
         (
@@ -164,20 +129,13 @@ async fn an_export_of_another_table_or_instant_or_of_both_sides_proves_nothing()
             0,
             "both sides are the same export",
         ),
-        (
-            "verify-export dynamodb://orders --against dynamodb://twin",
-            2,
-            "there is no profile typo",
-        ),
+        ("verify-export dynamodb://orders --against dynamodb://twin", 2, "there is no profile typo"),
     ] {
         let mut command = isolated_lookback(&Vec::from_iter(line.split(' ')));
         command
             .env("AWS_ENDPOINT_URL", &account.gateway.url)
             .env("AWS_ACCESS_KEY_ID", ACCOUNT)
             .env("AWS_PROFILE", "typo");
-        command
-            .wait_for_exit()
-            .await
-            .assert_exit(status, &[printed]);
+        command.wait_for_exit().await.assert_exit(status, &[printed]);
     }
 }

@@ -1,5 +1,5 @@
-//! Imitates the product AWS Emulator (see docs/services.md) with a proxy in front of the reference server: TLS with a private
-//! CA, generated keys, one account, one region, and S3 on the same port.
+//! Imitates the product AWS Emulator (see docs/services.md) with a proxy in front of the reference server: TLS with a
+//! private CA, generated keys, one account, one region, and S3 on the same port.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -29,10 +29,7 @@ impl Emulator {
     pub async fn start() -> Self {
         let upstream = Server::start(Config::default()).await.unwrap();
         let emulator = Self::in_front_of(upstream.addr()).await;
-        Self {
-            _upstream: Some(upstream),
-            ..emulator
-        }
+        Self { _upstream: Some(upstream), ..emulator }
     }
 
     /// The proxy for another server than its own.
@@ -40,15 +37,9 @@ impl Emulator {
         let folder = tempfile::tempdir().unwrap();
         let (acceptor, authority) = tls_acceptor();
         std::fs::write(folder.path().join("ca.pem"), authority).unwrap();
-        let keys = format!(
-            "[default]\naws_access_key_id = {ACCESS_KEY}\naws_secret_access_key = written-at-start\n"
-        );
+        let keys = format!("[default]\naws_access_key_id = {ACCESS_KEY}\naws_secret_access_key = written-at-start\n");
         std::fs::write(folder.path().join("credentials"), keys).unwrap();
-        std::fs::write(
-            folder.path().join("config"),
-            "[default]\nregion = us-east-1\n",
-        )
-        .unwrap();
+        std::fs::write(folder.path().join("config"), "[default]\nregion = us-east-1\n").unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("https://{}", listener.local_addr().unwrap());
         // The task ends when the test's runtime is dropped.
@@ -63,11 +54,7 @@ impl Emulator {
                 });
             }
         });
-        Self {
-            folder,
-            url,
-            _upstream: None,
-        }
+        Self { folder, url, _upstream: None }
     }
 
     /// The path of a client configuration file: `ca.pem`, `config` or `credentials`.
@@ -90,9 +77,7 @@ fn tls_acceptor() -> (TlsAcceptor, String) {
         .with_safe_default_protocol_versions()
         .unwrap()
         .with_no_client_auth();
-    let config = config
-        .with_single_cert(vec![certificate.der().clone()], secret)
-        .unwrap();
+    let config = config.with_single_cert(vec![certificate.der().clone()], secret).unwrap();
     (TlsAcceptor::from(Arc::new(config)), authority.pem())
 }
 
@@ -109,8 +94,8 @@ async fn proxy_connection(client: impl AsyncRead + AsyncWrite, server: TcpStream
             let scope = text.split_once("Credential=").map(|(_, scope)| scope);
             let mut parts = scope.into_iter().flat_map(|scope| scope.split('/'));
             let (key, region) = (parts.next(), parts.nth(1));
-            let is_authorized = key.is_none_or(|key| key == ACCESS_KEY)
-                && region.is_none_or(|region| region == "us-east-1");
+            let is_authorized =
+                key.is_none_or(|key| key == ACCESS_KEY) && region.is_none_or(|region| region == "us-east-1");
             if count == 0 || !is_authorized || to_server.write_all(&bytes[..count]).await.is_err() {
                 return;
             }

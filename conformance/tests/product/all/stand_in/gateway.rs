@@ -43,10 +43,7 @@ pub enum Reply {
 
 impl Reply {
     pub fn error(status: u16, name: &str, message: &str) -> Self {
-        Self::Answer(
-            status,
-            json!({ "__type": name, "message": message }).to_string(),
-        )
+        Self::Answer(status, json!({ "__type": name, "message": message }).to_string())
     }
 }
 
@@ -99,19 +96,11 @@ impl Gateway {
     }
 
     pub async fn with_clock(region: &'static str, settings: Settings, clock: ClockKind) -> Self {
-        let config = Config {
-            clock,
-            settings,
-            ..Config::default()
-        };
+        let config = Config { clock, settings, ..Config::default() };
         let log = Mutex::default();
         let shared = Arc::new(Shared { region, log });
         let (server, url) = proxy::start(config, shared.clone(), forward).await;
-        Self {
-            url,
-            server,
-            shared,
-        }
+        Self { url, server, shared }
     }
 
     /// Locks the recorded requests and the fault settings, for reading or changing.
@@ -139,17 +128,8 @@ impl Gateway {
     /// `lookback` with these space-separated arguments, directed at this gateway, with `--i-accept-costs`.
     pub fn lookback(&self, command_line: &str) -> Lookback {
         let mut command = isolated_lookback(&Vec::from_iter(command_line.split_whitespace()));
-        command.args(&[
-            "--aws",
-            "--i-accept-costs",
-            "--region",
-            self.shared.region,
-            "--endpoint",
-            &self.url,
-        ]);
-        command
-            .env("AWS_ACCESS_KEY_ID", ACCOUNT)
-            .env("AWS_SESSION_TOKEN", TOKEN);
+        command.args(&["--aws", "--i-accept-costs", "--region", self.shared.region, "--endpoint", &self.url]);
+        command.env("AWS_ACCESS_KEY_ID", ACCOUNT).env("AWS_SESSION_TOKEN", TOKEN);
         command
     }
 
@@ -164,27 +144,14 @@ impl Gateway {
 
     /// The tables, backups and buckets that Lookback created and has not deleted.
     pub async fn leftovers(&self) -> Vec<String> {
-        dry_run(
-            &self.client(&self.server.url()),
-            &ResourceFilter::of_run("lb"),
-        )
-        .await
-        .unwrap()
-        .0
+        dry_run(&self.client(&self.server.url()), &ResourceFilter::of_run("lb")).await.unwrap().0
     }
 
-    /// Asserts that no resources are left, and that the IAM policy in docs/policies/aws-policy.json allows every request made so far.
-    /// `has_shared_bucket` selects the variant of the policy for runs with `--bucket`.
+    /// Asserts that no resources are left, and that the IAM policy in docs/policies/aws-policy.json allows every
+    /// request made so far. `has_shared_bucket` selects the variant of the policy for runs with `--bucket`.
     pub async fn assert_clean(&self, has_shared_bucket: bool) {
         assert_eq!(self.leftovers().await, [""; 0]);
-        assert_eq!(
-            policy::denied(
-                &self.log().accesses,
-                partition::of(self.shared.region).name,
-                has_shared_bucket
-            ),
-            []
-        );
+        assert_eq!(policy::denied(&self.log().accesses, partition::of(self.shared.region).name, has_shared_bucket), []);
     }
 }
 
@@ -200,10 +167,7 @@ async fn forward(shared: Arc<Shared>, request: Incoming) -> Response {
     let (head, body, operation) = (&request.head, &request.body, request.operation());
     // A SigV4 credential scope is `key/date/region/service/aws4_request`.
     let mut scope = request.header("authorization").split('/').skip(2);
-    let (region, service) = (
-        scope.next().unwrap_or(shared.region),
-        scope.next().unwrap_or_default(),
-    );
+    let (region, service) = (scope.next().unwrap_or(shared.region), scope.next().unwrap_or_default());
     let partition = partition::of(shared.region).name;
     if partition::of(region).name != partition {
         return rejection(service, "UnrecognizedClient");
@@ -213,15 +177,9 @@ async fn forward(shared: Arc<Shared>, request: Incoming) -> Response {
         if log.serves_one_region && region != shared.region {
             return rejection(service, "InvalidSignature");
         }
-        let count = log
-            .requests_by_token
-            .entry(request.header("x-amz-security-token").to_owned())
-            .or_default();
+        let count = log.requests_by_token.entry(request.header("x-amz-security-token").to_owned()).or_default();
         *count += 1;
-        if log
-            .requests_per_token_max
-            .is_some_and(|limit| *count > limit)
-        {
+        if log.requests_per_token_max.is_some_and(|limit| *count > limit) {
             return rejection(service, "ExpiredToken");
         }
     }
@@ -233,14 +191,8 @@ async fn forward(shared: Arc<Shared>, request: Incoming) -> Response {
     }
     let mut headers = request.headers();
     let call: (String, Value) = match operation {
-        Some(operation) => (
-            operation.to_owned(),
-            serde_json::from_slice(body).unwrap_or_default(),
-        ),
-        None => (
-            format!("{} {}", head.method, head.uri.path()),
-            headers.iter().cloned().collect(),
-        ),
+        Some(operation) => (operation.to_owned(), serde_json::from_slice(body).unwrap_or_default()),
+        None => (format!("{} {}", head.method, head.uri.path()), headers.iter().cloned().collect()),
     };
     let reply = {
         let log = &mut *shared.log.lock().unwrap();
@@ -249,43 +201,28 @@ async fn forward(shared: Arc<Shared>, request: Incoming) -> Response {
     };
     match reply {
         Some(Reply::Answer(status, body)) => {
-            return Response::builder()
-                .status(status)
-                .body(body.into())
-                .unwrap();
+            return Response::builder().status(status).body(body.into()).unwrap();
         }
         Some(Reply::Reset) => return Response::new(broken_body(Vec::new())),
         None => {}
     }
     // Like AWS, the server must answer status polls immediately instead of long-polling.
-    headers.push((
-        lookback_client::clock::AT_ONCE.to_owned(),
-        "true".to_owned(),
-    ));
+    headers.push((lookback_client::clock::AT_ONCE.to_owned(), "true".to_owned()));
     let Ok(mut answer) = request.forward(headers).await else {
         return axum::http::StatusCode::BAD_GATEWAY.into_response();
     };
     let accesses = match (service, operation) {
-        ("s3", _) => vec![policy::s3_access(
-            head.method.as_str(),
-            head.uri.path(),
-            partition,
-        )],
-        (_, Some(operation)) if answer.status == 200 => policy::dynamodb_accesses(
-            operation,
-            &serde_json::from_slice(body).unwrap_or_default(),
-            partition,
-            region,
-        ),
+        ("s3", _) => vec![policy::s3_access(head.method.as_str(), head.uri.path(), partition)],
+        (_, Some(operation)) if answer.status == 200 => {
+            policy::dynamodb_accesses(operation, &serde_json::from_slice(body).unwrap_or_default(), partition, region)
+        }
         _ => Vec::new(),
     };
     shared.log.lock().unwrap().accesses.extend(accesses);
     if let Some(hook) = &mut shared.log.lock().unwrap().after {
         hook(&call.0, &call.1, &mut answer);
     }
-    let length = answer
-        .header("content-length")
-        .and_then(|it| it.parse().ok());
+    let length = answer.header("content-length").and_then(|it| it.parse().ok());
     if head.method == "GET" && length > Some(answer.body.len()) {
         let bytes = std::mem::take(&mut answer.body);
         return relay(answer).map(|_| broken_body(bytes));

@@ -17,35 +17,20 @@ use crate::closed_port;
 async fn proxy_to(server: &str) -> (String, Arc<AtomicUsize>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://me:secret@{}", listener.local_addr().unwrap());
-    let (count, address) = (
-        Arc::new(AtomicUsize::new(0)),
-        server.split_once("//").unwrap().1.to_owned(),
-    );
+    let (count, address) = (Arc::new(AtomicUsize::new(0)), server.split_once("//").unwrap().1.to_owned());
     let counted = count.clone();
     tokio::spawn(async move {
         while let Ok((client, _)) = listener.accept().await {
             let (mut client, mut head) = (BufReader::new(client), String::new());
             while !head.ends_with("\r\n\r\n") && client.read_line(&mut head).await.unwrap() > 0 {}
-            assert!(
-                head.lines().next().unwrap().contains(&address)
-                    && head.contains("Basic bWU6c2VjcmV0"),
-                "{head}"
-            );
+            assert!(head.lines().next().unwrap().contains(&address) && head.contains("Basic bWU6c2VjcmV0"), "{head}");
             counted.fetch_add(1, Ordering::SeqCst);
             let mut server = TcpStream::connect(&address).await.unwrap();
             match head.starts_with("CONNECT") {
                 true => client.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.unwrap(),
-                false => server
-                    .write_all(
-                        head.replacen(&format!("http://{address}"), "", 1)
-                            .as_bytes(),
-                    )
-                    .await
-                    .unwrap(),
+                false => server.write_all(head.replacen(&format!("http://{address}"), "", 1).as_bytes()).await.unwrap(),
             }
-            tokio::spawn(
-                async move { tokio::io::copy_bidirectional(&mut client, &mut server).await },
-            );
+            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut client, &mut server).await });
         }
     });
     (url, count)
@@ -56,15 +41,10 @@ async fn https_goes_through_the_proxy_unless_no_proxy_names_the_host() {
     let emulator = Emulator::start().await;
     let (proxy, connections) = proxy_to(&emulator.url).await;
     for (exceptions, is_proxied) in [("127.0.0.1", false), ("", true)] {
-        let mut command =
-            isolated_lookback(&["verify-export", "s3://nightly"]).without_credentials();
+        let mut command = isolated_lookback(&["verify-export", "s3://nightly"]).without_credentials();
         command.env("AWS_SHARED_CREDENTIALS_FILE", emulator.file("credentials"));
-        command
-            .env("AWS_ENDPOINT_URL", &emulator.url)
-            .env("AWS_CA_BUNDLE", emulator.file("ca.pem"));
-        command
-            .env("HTTPS_PROXY", &proxy)
-            .env("NO_PROXY", exceptions);
+        command.env("AWS_ENDPOINT_URL", &emulator.url).env("AWS_CA_BUNDLE", emulator.file("ca.pem"));
+        command.env("HTTPS_PROXY", &proxy).env("NO_PROXY", exceptions);
         let output = command.wait_for_exit().await;
         output.assert_exit(2, &["there is no such bucket"]);
         assert!(!output.text.contains('<'), "{}", output.text);
@@ -75,19 +55,14 @@ async fn https_goes_through_the_proxy_unless_no_proxy_names_the_host() {
 #[tokio::test]
 async fn verify_export_reads_the_tables_of_the_shells_region() {
     let account = Account::start().await;
-    let restore = json!({ "SourceTableName": "orders", "TargetTableName": "restored", "UseLatestRestorableTime": true });
+    let restore =
+        json!({ "SourceTableName": "orders", "TargetTableName": "restored", "UseLatestRestorableTime": true });
     account.call("RestoreTableToPointInTime", &restore).await;
     account.clock.advance(3_600.0).await.unwrap();
     let verify = |region: &str| {
-        let mut command = isolated_lookback(&[
-            "verify-export",
-            "dynamodb://orders",
-            "--against",
-            "dynamodb://restored",
-        ]);
-        command
-            .env("AWS_ENDPOINT_URL", &account.gateway.url)
-            .env("AWS_ACCESS_KEY_ID", ACCOUNT);
+        let mut command =
+            isolated_lookback(&["verify-export", "dynamodb://orders", "--against", "dynamodb://restored"]);
+        command.env("AWS_ENDPOINT_URL", &account.gateway.url).env("AWS_ACCESS_KEY_ID", ACCOUNT);
         command.env("AWS_REGION", region);
         command.start()
     };
@@ -97,39 +72,19 @@ async fn verify_export_reads_the_tables_of_the_shells_region() {
     let paused = scanning.await.unwrap();
     running.wait_for_stderr("[00:").await;
     drop(paused);
-    running
-        .wait_for_exit()
-        .await
-        .assert_exit(0, &[&format!("region eu-west-1, account {ACCOUNT}")]);
-    verify("eu-west-2")
-        .wait_for_exit()
-        .await
-        .assert_exit(2, &["in eu-west-2, DescribeTable"]);
+    running.wait_for_exit().await.assert_exit(0, &[&format!("region eu-west-1, account {ACCOUNT}")]);
+    verify("eu-west-2").wait_for_exit().await.assert_exit(2, &["in eu-west-2, DescribeTable"]);
 }
 
 #[tokio::test]
 async fn a_drill_takes_its_region_and_its_proxy_from_the_environment() {
     let account = Account::start().await;
     let (proxy, connections) = proxy_to(&account.gateway.url).await;
-    let mut command = isolated_lookback(&[
-        "drill",
-        "--aws",
-        "--i-accept-costs",
-        "--table",
-        "orders",
-        "--bucket",
-        "drills",
-    ]);
-    command
-        .env("AWS_ENDPOINT_URL", &account.gateway.url)
-        .env("AWS_ACCESS_KEY_ID", ACCOUNT);
-    command
-        .env("AWS_DEFAULT_REGION", "eu-west-1")
-        .env("http_proxy", proxy);
-    command
-        .wait_for_exit()
-        .await
-        .assert_exit(0, &["region eu-west-1"]);
+    let mut command =
+        isolated_lookback(&["drill", "--aws", "--i-accept-costs", "--table", "orders", "--bucket", "drills"]);
+    command.env("AWS_ENDPOINT_URL", &account.gateway.url).env("AWS_ACCESS_KEY_ID", ACCOUNT);
+    command.env("AWS_DEFAULT_REGION", "eu-west-1").env("http_proxy", proxy);
+    command.wait_for_exit().await.assert_exit(0, &["region eu-west-1"]);
     assert!(connections.load(Ordering::SeqCst) >= account.gateway.log().calls.len());
 }
 
@@ -142,18 +97,9 @@ async fn the_profiles_of_sso_and_of_aws_login_are_understood() {
                   [profile login]\nlogin_session = arn:aws:iam::111122223333:user/drill\n";
     std::fs::write(home.path().join("config"), config).unwrap();
     for (profile, cache) in [("sso", "cached SSO token"), ("login", ".aws/login/cache")] {
-        let mut command = isolated_lookback(&[
-            "sweep",
-            "--aws",
-            "--dry-run",
-            "--region",
-            "eu-west-1",
-            "--profile-name",
-            profile,
-        ]);
-        command
-            .env("HOME", home.path())
-            .env("AWS_CONFIG_FILE", home.path().join("config"));
+        let mut command =
+            isolated_lookback(&["sweep", "--aws", "--dry-run", "--region", "eu-west-1", "--profile-name", profile]);
+        command.env("HOME", home.path()).env("AWS_CONFIG_FILE", home.path().join("config"));
         command.env("HTTPS_PROXY", closed_port::url());
         command.wait_for_exit().await.assert_exit(2, &[cache]);
     }
@@ -178,22 +124,15 @@ async fn a_signed_in_profile_gets_its_keys_through_the_proxy_and_its_endpoint_fr
     );
     std::fs::write(home.path().join("config"), config).unwrap();
     // `aws sso login` names the file by the SHA-1 of the session's name.
-    let cache = home
-        .path()
-        .join(".aws/sso/cache/48537f613ab85111413f2369616ae97481429bd1.json");
+    let cache = home.path().join(".aws/sso/cache/48537f613ab85111413f2369616ae97481429bd1.json");
     std::fs::create_dir_all(cache.parent().unwrap()).unwrap();
     let token = json!({ "accessToken": "signed-in", "expiresAt": "2099-01-01T00:00:00Z" });
     std::fs::write(cache, token.to_string()).unwrap();
     let line = "drill --aws --table orders --bucket drills --profile-name sso --ca-bundle";
     let mut command = isolated_lookback(&Vec::from_iter(line.split(' ')));
     command.arg(portal.file("ca.pem"));
-    command
-        .env("HOME", home.path())
-        .env("AWS_CONFIG_FILE", home.path().join("config"));
-    command
-        .env("AWS_ENDPOINT_URL", "")
-        .env("AWS_ENDPOINT_URL_SSO", &portal.url)
-        .env("HTTPS_PROXY", proxy);
+    command.env("HOME", home.path()).env("AWS_CONFIG_FILE", home.path().join("config"));
+    command.env("AWS_ENDPOINT_URL", "").env("AWS_ENDPOINT_URL_SSO", &portal.url).env("HTTPS_PROXY", proxy);
     let output = command.wait_for_exit().await;
     output.assert_exit(2, &[&format!("account {ACCOUNT} "), "orders: "]);
     assert!(connections.load(Ordering::SeqCst) > 0);

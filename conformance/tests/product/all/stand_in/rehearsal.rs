@@ -1,5 +1,5 @@
-//! Rehearses whole runs with `--aws`, in virtual time, on [a service that answers as the records do](as_recorded). Each run has a process of
-//! its own, which captures its output.
+//! Rehearses whole runs with `--aws`, in virtual time, on [a service that answers as the records do](as_recorded). Each
+//! run has a process of its own, which captures its output.
 
 mod account;
 
@@ -32,30 +32,20 @@ const USED: &str = "=== used\n";
 
 async fn run(line: &str, gateway: &Gateway) -> u8 {
     let url = &gateway.url;
-    let line = format!(
-        "lookback {line} --aws --i-accept-costs --budget 5 --region {REGION} --endpoint {url}"
-    );
+    let line = format!("lookback {line} --aws --i-accept-costs --budget 5 --region {REGION} --endpoint {url}");
     let cli = Cli::from_arg_matches(&Cli::parser().get_matches_from(line.split(' '))).unwrap();
     let code = Box::pin(cli::run(cli)).await;
-    (0..=u8::MAX)
-        .find(|it| ExitCode::from(*it) == code)
-        .unwrap()
+    (0..=u8::MAX).find(|it| ExitCode::from(*it) == code).unwrap()
 }
 
 pub fn run_in_this_process() {
     let line = std::env::var(COMMAND).unwrap();
-    let sockets = Builder::new_multi_thread()
-        .worker_threads(1)
-        .enable_all()
-        .build()
-        .unwrap();
+    let sockets = Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let (gateway, clock) = sockets.block_on(account::start());
     if std::env::var_os(DIFFERS).is_some() {
         gateway.after(|operation, _, answer| {
             if operation == "ListBackups" && answer.status == 200 {
-                edit_json(answer, |it| {
-                    it["BackupSummaries"].as_array_mut().unwrap().truncate(1)
-                });
+                edit_json(answer, |it| it["BackupSummaries"].as_array_mut().unwrap().truncate(1));
             }
         });
     }
@@ -68,10 +58,7 @@ pub fn run_in_this_process() {
         };
         let handle = sockets.handle().clone();
         let service = InVirtualTime::new(&gateway, clock, handle, &bill, outage_s);
-        lookback_service::setup::serve_in_process(
-            &gateway.url,
-            as_recorded::wrap(Arc::new(service)),
-        );
+        lookback_service::setup::serve_in_process(&gateway.url, as_recorded::wrap(Arc::new(service)));
         let started = tokio::time::Instant::now();
         (run(&line, &gateway).await, started.elapsed().as_secs())
     };
@@ -83,20 +70,16 @@ pub fn run_in_this_process() {
     });
     let calls = gateway.log().calls.clone();
     let calls = Vec::from_iter(calls.iter().filter(|it| !it.0.contains(' ')));
-    println!(
-        "{USED}status {status}\n{bill}took {took_s} s and {} calls",
-        calls.len()
-    );
-    // What the report says that recovery programs leave out for its cost. The plan prices the capacity of item programs.
+    println!("{USED}status {status}\n{bill}took {took_s} s and {} calls", calls.len());
+    // What the report says that recovery programs leave out for its cost. The plan prices the capacity of item
+    // programs.
     let of_item_program = Regex::new(r#""TableName":"lb-\w+-0-"#).unwrap();
     let is_billed = |it: &&&(String, Value)| {
         let body = it.1.to_string();
         line.starts_with("explore")
             && !it.0.contains("Item")
             && !of_item_program.is_match(&body)
-            && ["\"KMS\"", "\"PROVISIONED\"", "\"Enabled\":true,\"SSE"]
-                .iter()
-                .any(|it| body.contains(it))
+            && ["\"KMS\"", "\"PROVISIONED\"", "\"Enabled\":true,\"SSE"].iter().any(|it| body.contains(it))
     };
     assert_eq!(calls.iter().find(is_billed), None);
     sockets.block_on(gateway.assert_clean(line.contains("--bucket")));
@@ -133,9 +116,7 @@ fn rehearse(line: &str, folder: &Path, variables: &[&str]) -> Rehearsal {
 fn quantities(bill: &str) -> BTreeMap<String, u64> {
     let line = Regex::new(r"(?m)^ *(\d+) (.+?)s? +\$\d").unwrap();
     let lines = line.captures_iter(bill);
-    lines
-        .map(|it| (it[2].to_owned(), it[1].parse().unwrap()))
-        .collect()
+    lines.map(|it| (it[2].to_owned(), it[1].parse().unwrap())).collect()
 }
 
 /// The JSON report that `check` has left in a folder. It has to lie beside a recording, and nothing else.
@@ -179,15 +160,8 @@ fn assert_passes_within_its_plan(line: &str, has_shared_bucket: bool) -> Value {
     let figures = |pattern, text: &str| {
         let found = Regex::new(pattern).unwrap().captures(text).unwrap();
         let unit_s = [("s", 1), ("minute", 60), ("hour", 3_600), ("day", 86_400)];
-        let unit_s = unit_s
-            .iter()
-            .find(|it| found[2].starts_with(it.0))
-            .unwrap()
-            .1;
-        [
-            found[1].parse::<u64>().unwrap() * unit_s,
-            found[3].parse().unwrap(),
-        ]
+        let unit_s = unit_s.iter().find(|it| found[2].starts_with(it.0)).unwrap().1;
+        [found[1].parse::<u64>().unwrap() * unit_s, found[3].parse().unwrap()]
     };
     let planned = figures(r"duration: up to (\d+) (\w+) and (\d+) calls", &report);
     let taken = figures(r"took (\d+) (s) and (\d+) calls", &used);
@@ -205,9 +179,7 @@ fn assert_first_hour_judges_each_promise(has_shared_bucket: bool) {
     for row in rows {
         let reason = row["reason"].as_str().unwrap_or_default();
         let is_as_expected = match row["id"].as_str().unwrap() {
-            "system-backup-expiry" | "point-in-time-recovery" => {
-                reason.contains("35 days") && row["case"].is_null()
-            }
+            "system-backup-expiry" | "point-in-time-recovery" => reason.contains("35 days") && row["case"].is_null(),
             "rate-limits" => row["answer"] == "kept" && reason == "enforces the limits",
             _ => row["answer"] == "kept",
         };
@@ -273,21 +245,16 @@ fn a_step_that_allows_more_time_than_its_run_waits_for_a_backup_in_use() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("case.json"), case).unwrap();
     let Rehearsal { report, all, .. } = rehearse("check --case-file case.json", folder.path(), &[]);
-    assert!(
-        report.contains("result      nothing unexpected; 1 request throttled\n"),
-        "{all}"
-    );
+    assert!(report.contains("result      nothing unexpected; 1 request throttled\n"), "{all}");
 }
 
 #[test]
 fn a_difference_names_one_file_that_tells_nothing_of_the_account_and_replays() {
-    let cases =
-        "list-backups/paging-visits-each-backup-once table/list-tables-pages import/one-on-a-page";
+    let cases = "list-backups/paging-visits-each-backup-once table/list-tables-pages import/one-on-a-page";
     let line = format!("check --case {}", cases.replace(' ', " --case "));
     for options in ["", " --resume run.json"] {
         let folder = tempfile::tempdir().unwrap();
-        let Rehearsal { report, used, all } =
-            rehearse(&format!("{line}{options}"), folder.path(), &[DIFFERS]);
+        let Rehearsal { report, used, all } = rehearse(&format!("{line}{options}"), folder.path(), &[DIFFERS]);
         assert!(used.starts_with("status 1\n"), "{all}");
         assert!(report.contains("probably the model that is wrong"), "{all}");
         let command = report.split_once("To read it: lookback ").expect(&all).1;
@@ -300,14 +267,7 @@ fn a_difference_names_one_file_that_tells_nothing_of_the_account_and_replays() {
         }
         assert!(text.contains("a-hidden-") && text.contains("z-hidden-"));
         let replayed = run_to_end(crate::program::program().current_dir(&folder).args(words));
-        let is_same = replayed
-            .out
-            .contains("Verdicts that differ from the recorded ones: 0");
-        assert!(
-            is_same && replayed.status == Some(1),
-            "{}{}",
-            replayed.out,
-            replayed.err
-        );
+        let is_same = replayed.out.contains("Verdicts that differ from the recorded ones: 0");
+        assert!(is_same && replayed.status == Some(1), "{}{}", replayed.out, replayed.err);
     }
 }

@@ -43,11 +43,7 @@ struct ThrottlingModel {
 impl ThrottlingModel {
     /// Converts the server's clock into the model's time, which may run faster.
     fn now_us(&mut self, clock_us: i64) -> i64 {
-        let speed = if self.shared.accelerated.load(Ordering::SeqCst) {
-            SPEEDUP
-        } else {
-            1
-        };
+        let speed = if self.shared.accelerated.load(Ordering::SeqCst) { SPEEDUP } else { 1 };
         let elapsed_us = (clock_us - self.last_us.0).max(0) * speed;
         self.last_us = (clock_us, self.last_us.1 + elapsed_us);
         self.last_us.1
@@ -57,17 +53,12 @@ impl ThrottlingModel {
         call.now_us = self.now_us(call.now_us);
         let number = self.shared.requests.fetch_add(1, Ordering::SeqCst);
         let operation = call.operation;
-        let answer = if self.throttles_periodically
-            && number.is_multiple_of(THROTTLE_EVERY)
-            && may_be_throttled(operation)
-        {
-            Answer::of_error(&ServiceError::new(
-                ErrorCode::ThrottlingException,
-                "Rate exceeded",
-            ))
-        } else {
-            call.forward()
-        };
+        let answer =
+            if self.throttles_periodically && number.is_multiple_of(THROTTLE_EVERY) && may_be_throttled(operation) {
+                Answer::of_error(&ServiceError::new(ErrorCode::ThrottlingException, "Rate exceeded"))
+            } else {
+                call.forward()
+            };
         if String::from_utf8_lossy(&answer.body).contains("Rate exceeded") {
             self.shared.throttled.fetch_add(1, Ordering::SeqCst);
         }
@@ -79,16 +70,9 @@ impl ThrottlingModel {
 }
 
 fn may_be_throttled(operation: &str) -> bool {
-    [
-        "Backup",
-        "Tags",
-        "TagResource",
-        "UntagResource",
-        "TimeToLive",
-        "RestoreTable",
-    ]
-    .iter()
-    .any(|name_fragment| operation.contains(name_fragment))
+    ["Backup", "Tags", "TagResource", "UntagResource", "TimeToLive", "RestoreTable"]
+        .iter()
+        .any(|name_fragment| operation.contains(name_fragment))
 }
 
 /// A reference server that substitutes for DynamoDB in tests of `--aws`.
@@ -103,10 +87,7 @@ impl StandIn {
         let shared = Arc::new(Shared::default());
         let start_us = 1_790_000_000_000_000;
         let choices = Choices::typical();
-        let model = Service::new(Settings {
-            choices,
-            throttling,
-        });
+        let model = Service::new(Settings { choices, throttling });
         let mut hook = ThrottlingModel {
             throttles_periodically: throttling == Throttling::Observed,
             shared: shared.clone(),
@@ -140,29 +121,19 @@ impl StandIn {
 
     /// Waits until the given number of requests has been received.
     pub async fn wait_for_requests(&self, requests: u64, running: &mut Running) {
-        self.wait_until(running, || self.requests() >= requests)
-            .await;
+        self.wait_until(running, || self.requests() >= requests).await;
     }
 
     /// Waits until a table is being restored.
     pub async fn wait_until_restoring(&self, running: &mut Running) {
-        self.wait_until(running, || self.shared.restores.load(Ordering::SeqCst) > 0)
-            .await;
+        self.wait_until(running, || self.shared.restores.load(Ordering::SeqCst) > 0).await;
     }
 
     async fn wait_until(&self, running: &mut Running, condition: impl Fn() -> bool) {
         let started = Instant::now();
         while !condition() {
-            assert!(
-                !running.has_exited(),
-                "the run ended after {} requests",
-                self.requests()
-            );
-            assert!(
-                started.elapsed() < HANG_LIMIT,
-                "timed out after {} requests",
-                self.requests()
-            );
+            assert!(!running.has_exited(), "the run ended after {} requests", self.requests());
+            assert!(started.elapsed() < HANG_LIMIT, "timed out after {} requests", self.requests());
             tokio::time::sleep(Duration::from_millis(2)).await;
         }
     }
@@ -188,12 +159,7 @@ impl StandIn {
 
     /// Asserts that a command has left no resources behind.
     pub async fn assert_no_leftovers(&self, output: &CommandOutput) {
-        assert_eq!(
-            self.leftovers().await,
-            Vec::<String>::new(),
-            "{}",
-            output.text
-        );
+        assert_eq!(self.leftovers().await, Vec::<String>::new(), "{}", output.text);
     }
 
     /// Every table and USER backup, in both regions that cases use.
@@ -216,27 +182,14 @@ impl StandIn {
 }
 
 /// The elements that a List operation returns. ListBackups defaults to USER backups.
-async fn list(
-    target: &dyn Target,
-    caller: ClientCaller,
-    operation: &str,
-    member: &str,
-) -> Vec<Value> {
+async fn list(target: &dyn Target, caller: ClientCaller, operation: &str, member: &str) -> Vec<Value> {
     let listed = send(target, caller, operation, &json!({})).await;
     let listed = listed.at(&format!("/{member}")).and_then(Value::as_array);
     listed.unwrap().clone()
 }
 
-async fn send(
-    target: &dyn Target,
-    caller: ClientCaller,
-    operation: &str,
-    body: &Value,
-) -> ClientAnswer {
-    let request = Request {
-        caller,
-        ..Request::of(operation, body)
-    };
+async fn send(target: &dyn Target, caller: ClientCaller, operation: &str, body: &Value) -> ClientAnswer {
+    let request = Request { caller, ..Request::of(operation, body) };
     loop {
         let answer = ClientAnswer::new(target.call(&request).await.unwrap());
         if !answer.is_throttle() {

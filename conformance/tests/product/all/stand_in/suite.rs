@@ -37,10 +37,7 @@ fn verdicts(output: &CommandOutput) -> Vec<&str> {
 fn assert_names_its_location(output: &CommandOutput, region: &str) {
     let location = format!("region {region}, account {ACCOUNT}");
     assert!(output.text.contains(&location), "{}", output.text);
-    assert_eq!(
-        [&output.report["region"], &output.report["account"]],
-        [region, ACCOUNT]
-    );
+    assert_eq!([&output.report["region"], &output.report["account"]], [region, ACCOUNT]);
 }
 
 #[tokio::test]
@@ -48,9 +45,7 @@ async fn exports_and_imports_run_within_the_policy_and_their_recording_replays()
     let gateway = Gateway::start("us-gov-west-1", Settings::default()).await;
     let file = tempfile::NamedTempFile::new().unwrap();
     let path = file.path().to_str().unwrap();
-    let mut command = gateway
-        .lookback(CHECK_EXPORTS_AND_IMPORTS)
-        .with_json_report("recorded");
+    let mut command = gateway.lookback(CHECK_EXPORTS_AND_IMPORTS).with_json_report("recorded");
     command.args(&["--budget", "1", "--record", path]);
     let pages = ["--html", "--junit"].map(|option| {
         let page = tempfile::NamedTempFile::new().unwrap();
@@ -72,15 +67,8 @@ async fn exports_and_imports_run_within_the_policy_and_their_recording_replays()
     gateway.assert_clean(false).await;
     gateway.server.shutdown().await;
     let recording = std::fs::read_to_string(path).unwrap();
-    assert!(
-        recording.contains("tableArn")
-            && !recording.contains(ACCOUNT)
-            && !recording.contains(TOKEN)
-    );
-    let replayed = isolated_lookback(&["check", "--replay", path])
-        .with_json_report("replayed")
-        .wait_for_exit()
-        .await;
+    assert!(recording.contains("tableArn") && !recording.contains(ACCOUNT) && !recording.contains(TOKEN));
+    let replayed = isolated_lookback(&["check", "--replay", path]).with_json_report("replayed").wait_for_exit().await;
     replayed.assert_exit(0, &["no evidence about DynamoDB"]);
     assert_eq!(verdicts(&replayed), verdicts(&output));
 }
@@ -88,51 +76,20 @@ async fn exports_and_imports_run_within_the_policy_and_their_recording_replays()
 #[tokio::test]
 async fn a_run_and_a_sweep_stay_below_the_prefix_of_a_shared_bucket() {
     let gateway = Gateway::start("cn-north-1", Settings::default()).await;
-    let run = |command_line: &str| {
-        gateway.lookback(&format!("{command_line} --bucket my-bucket/lookback"))
-    };
-    run(SOAK)
-        .wait_for_exit()
-        .await
-        .assert_exit(2, &["there is no bucket my-bucket"]);
+    let run = |command_line: &str| gateway.lookback(&format!("{command_line} --bucket my-bucket/lookback"));
+    run(SOAK).wait_for_exit().await.assert_exit(2, &["there is no bucket my-bucket"]);
     let client = gateway.client(&gateway.server.url());
     let s3 = client.buckets().unwrap();
     s3.create("my-bucket").await.unwrap();
     let stale_name = table_name_with_age(8.0 * 86_400.0);
-    let keys_to_keep = [
-        format!("{stale_name}/x"),
-        "lookback/lb-production/x".to_owned(),
-    ];
-    for key in keys_to_keep
-        .iter()
-        .chain([&format!("lookback/{stale_name}/x")])
-    {
+    let keys_to_keep = [format!("{stale_name}/x"), "lookback/lb-production/x".to_owned()];
+    for key in keys_to_keep.iter().chain([&format!("lookback/{stale_name}/x")]) {
         s3.put("my-bucket", key, Vec::new()).await.unwrap();
     }
-    let output = run(CHECK_EXPORTS_AND_IMPORTS)
-        .with_json_report("shared-bucket")
-        .wait_for_exit()
-        .await;
-    assert_eq!(
-        verdicts(&output),
-        ["pass", "pass", "pass", "unsupported"],
-        "{}",
-        output.text
-    );
-    run("sweep")
-        .wait_for_exit()
-        .await
-        .assert_exit(0, &["1 deleted, 0 left"]);
-    assert_eq!(
-        Vec::from_iter(
-            s3.list("my-bucket", "")
-                .await
-                .unwrap()
-                .into_iter()
-                .map(|it| it.key)
-        ),
-        keys_to_keep
-    );
+    let output = run(CHECK_EXPORTS_AND_IMPORTS).with_json_report("shared-bucket").wait_for_exit().await;
+    assert_eq!(verdicts(&output), ["pass", "pass", "pass", "unsupported"], "{}", output.text);
+    run("sweep").wait_for_exit().await.assert_exit(0, &["1 deleted, 0 left"]);
+    assert_eq!(Vec::from_iter(s3.list("my-bucket", "").await.unwrap().into_iter().map(|it| it.key)), keys_to_keep);
     gateway.assert_clean(true).await;
 }
 
@@ -162,28 +119,13 @@ async fn a_soak_and_an_exploration_run_within_the_policy_and_leave_nothing() {
         assert_names_its_location(&output, "eu-west-1");
         gateway.assert_clean(false).await;
         // The clean-up command that the run printed must match every table that it created.
-        let prefix = output
-            .text
-            .split("--prefix ")
-            .nth(1)
-            .unwrap()
-            .split(' ')
-            .next()
-            .unwrap();
+        let prefix = output.text.split("--prefix ").nth(1).unwrap().split(' ').next().unwrap();
         let log = gateway.log();
-        let created = Vec::from_iter(
-            log.accesses
-                .iter()
-                .filter(|it| it.0 == "dynamodb:CreateTable"),
-        );
+        let created = Vec::from_iter(log.accesses.iter().filter(|it| it.0 == "dynamodb:CreateTable"));
         let matches_sweep_prefix = |arn: &str| {
-            arn.split_once(prefix)
-                .is_some_and(|(_, rest)| rest.starts_with(|it: char| it.is_ascii_digit()))
+            arn.split_once(prefix).is_some_and(|(_, rest)| rest.starts_with(|it: char| it.is_ascii_digit()))
         };
-        assert!(
-            !created.is_empty() && created.iter().all(|it| matches_sweep_prefix(&it.1)),
-            "{created:?}"
-        );
+        assert!(!created.is_empty() && created.iter().all(|it| matches_sweep_prefix(&it.1)), "{created:?}");
     }
 }
 
@@ -197,13 +139,7 @@ async fn expired_credentials_end_a_run_at_once() {
         let gateway = Gateway::start("eu-west-1", Settings::default()).await;
         gateway.log().requests_per_token_max = Some(ACCEPTED);
         let output = gateway.lookback(command_line).wait_for_exit().await;
-        output.assert_exit(
-            2,
-            &[
-                "the credentials have expired",
-                "to delete what is left: lookback sweep --aws",
-            ],
-        );
+        output.assert_exit(2, &["the credentials have expired", "to delete what is left: lookback sweep --aws"]);
         // After the expiry, only the requests in flight may arrive, each once more with renewed credentials.
         let rejected = gateway.log().requests_by_token[TOKEN] - ACCEPTED;
         assert!(rejected <= 2 * IN_FLIGHT_MAX, "{command_line}: {rejected}");
@@ -218,24 +154,23 @@ async fn a_credential_process_renews_expired_credentials() {
     gateway.log().requests_per_token_max = Some(1);
     let folder = tempfile::tempdir().unwrap();
     let (script, config) = (folder.path().join("keys"), folder.path().join("config"));
-    std::fs::write(&script, format!(r#"echo '{{"Version": 1, "AccessKeyId": "{ACCOUNT}", "SecretAccessKey": "x", "SessionToken": "'$$'"}}'"#)).unwrap();
     std::fs::write(
-        &config,
+        &script,
         format!(
-            "[profile lookback]\ncredential_process = sh '{}'\n",
-            script.display()
+            r#"echo '{{"Version": 1, "AccessKeyId": "{ACCOUNT}", "SecretAccessKey": "x", "SessionToken": "'$$'"}}'"#
         ),
     )
     .unwrap();
-    let mut command = gateway
-        .lookback("check --case import/defaults-are-told --profile-name lookback")
-        .with_json_report("renewed");
+    std::fs::write(&config, format!("[profile lookback]\ncredential_process = sh '{}'\n", script.display())).unwrap();
+    let mut command =
+        gateway.lookback("check --case import/defaults-are-told --profile-name lookback").with_json_report("renewed");
     command.env("AWS_CONFIG_FILE", config);
     assert_eq!(verdicts(&command.wait_for_exit().await), ["pass"]);
     gateway.assert_clean(false).await;
 }
 
-/// The case runner treats the target as running in real time, but each wait advances the server's clock instead of sleeping.
+/// The case runner treats the target as running in real time, but each wait advances the server's clock instead of
+/// sleeping.
 struct FastForward(MovableClock);
 
 #[async_trait]
@@ -252,10 +187,7 @@ impl Hooks for FastForward {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
-    let (corpus, mut args) = (
-        lookback_cases::corpus::shared().unwrap(),
-        CheckArgs::default(),
-    );
+    let (corpus, mut args) = (lookback_cases::corpus::shared().unwrap(), CheckArgs::default());
     args.aws.aws = true;
     let cases: Vec<_> = corpus
         .cases
@@ -277,17 +209,10 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
     assert!(cases.iter().all(|it| it.waits_s() <= 18_000.0));
     // Each batch has its own server, because its cases move the clock.
     let batches = cases.chunks(25).map(async |cases| {
-        let gateway = Gateway::start(
-            "eu-west-1",
-            Settings {
-                choices: Choices::typical(),
-                throttling: Throttling::Documented,
-            },
-        )
-        .await;
-        let clock = MovableClock::probe(&(gateway.server.url() + clock::PATH))
-            .await
-            .unwrap();
+        let gateway =
+            Gateway::start("eu-west-1", Settings { choices: Choices::typical(), throttling: Throttling::Documented })
+                .await;
+        let clock = MovableClock::probe(&(gateway.server.url() + clock::PATH)).await.unwrap();
         let client = RateLimitedTarget::new(Arc::new(gateway.client(&gateway.url)));
         let target = ModifiedTarget::with_hooks(Arc::new(client), Arc::new(FastForward(clock)));
         let target: Arc<dyn Target> = Arc::new(target);
@@ -300,19 +225,15 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
                 poll_s_max: Some(args.wait_s_max()),
                 ..Options::new()
             };
-            let recorder =
-                Recorder::create(file.path(), target.as_ref(), case, &options, &[], "").unwrap();
+            let recorder = Recorder::create(file.path(), target.as_ref(), case, &options, &[], "").unwrap();
             options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
             options.wait_s_max = f64::INFINITY;
             let shared_target = target.clone();
-            let run = judge_many(move || shared_target.clone(), case, 1, &options, |_| {})
-                .await
-                .unwrap()
-                .remove(0);
+            let run = judge_many(move || shared_target.clone(), case, 1, &options, |_| {}).await.unwrap().remove(0);
             // A case that polls for up to a day may time out before it reaches the state that it tests.
             let polls_for_a_day = case[0].source.to_string().contains("within a day");
-            let is_acceptable = matches!(run.verdict, Verdict::Pass | Verdict::Unspecified)
-                || (run.is_not_shown() && polls_for_a_day);
+            let is_acceptable =
+                matches!(run.verdict, Verdict::Pass | Verdict::Unspecified) || (run.is_not_shown() && polls_for_a_day);
             if !is_acceptable {
                 problems.push(format!(
                     "{} {:?} {:?}",
@@ -321,21 +242,8 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
                     run.failure.map(|it| lookback_cases::words::summary(&it))
                 ));
             }
-            assert!(
-                !std::fs::read_to_string(file.path())
-                    .unwrap()
-                    .contains(&format!(":{ACCOUNT}:")),
-                "{}",
-                run.id
-            );
-            problems.extend(
-                Recording::open(file.path())
-                    .unwrap()
-                    .replay(case, |_| {})
-                    .await
-                    .unwrap()
-                    .changed,
-            );
+            assert!(!std::fs::read_to_string(file.path()).unwrap().contains(&format!(":{ACCOUNT}:")), "{}", run.id);
+            problems.extend(Recording::open(file.path()).unwrap().replay(case, |_| {}).await.unwrap().changed);
         }
         problems.extend(
             crate::all::stand_in::policy::denied(&gateway.log().accesses, "aws", false)
@@ -345,9 +253,6 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
         gateway.server.shutdown().await;
         problems
     });
-    let problems = futures::stream::iter(batches)
-        .buffer_unordered(4)
-        .concat()
-        .await;
+    let problems = futures::stream::iter(batches).buffer_unordered(4).concat().await;
     assert!(problems.is_empty(), "{problems:#?}");
 }

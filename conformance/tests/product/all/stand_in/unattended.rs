@@ -14,9 +14,7 @@ impl Account {
         let mut began = None;
         self.gateway.before(move |operation, _| {
             began = began.or_else(|| operation.starts_with(start).then(Instant::now));
-            began
-                .filter(|it| it.elapsed() < duration)
-                .map(|_| reply.clone())
+            began.filter(|it| it.elapsed() < duration).map(|_| reply.clone())
         });
     }
 }
@@ -31,24 +29,9 @@ async fn a_vector_index_must_be_restored_and_ready_and_its_content_is_not_proved
     let account = Account::start().await;
     for (copy, options, status, printed) in [
         (json!({}), "", 1, "the index near is missing or differs"),
-        (
-            index("ACTIVE", 4),
-            "",
-            1,
-            "the index near is missing or differs",
-        ),
-        (
-            index("CREATING", 8),
-            "--max-restore-time 3s",
-            1,
-            "time: not ready after",
-        ),
-        (
-            index("ACTIVE", 8),
-            "",
-            0,
-            "vector indexes, which cannot be scanned: near.",
-        ),
+        (index("ACTIVE", 4), "", 1, "the index near is missing or differs"),
+        (index("CREATING", 8), "--max-restore-time 3s", 1, "time: not ready after"),
+        (index("ACTIVE", 8), "", 0, "vector indexes, which cannot be scanned: near."),
     ] {
         account.describe_with(index("ACTIVE", 8), copy);
         account.drill(options).await.assert_exit(status, &[printed]);
@@ -61,10 +44,7 @@ async fn unknown_members_are_not_proved_and_the_report_names_the_account() {
     let account = Account::start().await;
     account.describe_with(json!({ "NewFeature": { "Enabled": true } }), json!({}));
     let location = format!("region eu-west-1, account {ACCOUNT}");
-    account
-        .drill("")
-        .await
-        .assert_exit(0, &["does not compare: NewFeature.", &location]);
+    account.drill("").await.assert_exit(0, &["does not compare: NewFeature.", &location]);
 }
 
 #[tokio::test]
@@ -79,11 +59,8 @@ async fn an_outage_of_eight_seconds_is_waited_out() {
 async fn a_second_of_server_errors_or_resets_is_waited_out() {
     let account = Account::start().await;
     let server_error = Reply::error(500, "InternalServerError", "");
-    for (start, reply) in [
-        ("Scan", server_error),
-        ("DELETE /drills/lb-", Reply::Reset),
-        ("DeleteTable", Reply::Reset),
-    ] {
+    for (start, reply) in [("Scan", server_error), ("DELETE /drills/lb-", Reply::Reset), ("DeleteTable", Reply::Reset)]
+    {
         account.fail_from(start, Duration::from_secs(1), reply);
         account.drill("--no-preflight").await.assert_exit(0, &[]);
     }
@@ -114,10 +91,7 @@ async fn an_empty_last_evaluated_key_ends_a_scan() {
             edit_json(answer, |it| it["LastEvaluatedKey"] = json!({}));
         }
     });
-    account
-        .drill("")
-        .await
-        .assert_exit(0, &["the copy (1 item) equals"]);
+    account.drill("").await.assert_exit(0, &["the copy (1 item) equals"]);
     assert_eq!(account.requests("Scan").len(), 4, "one for each segment");
 }
 
@@ -129,26 +103,14 @@ async fn an_export_that_its_bucket_denies_leaves_nothing() {
             edit_json(answer, |it| {
                 let export = &mut it["ExportDescription"];
                 if export["ExportStatus"] == "COMPLETED" {
-                    (export["ExportStatus"], export["FailureMessage"]) =
-                        (json!("FAILED"), json!(DENIED));
+                    (export["ExportStatus"], export["FailureMessage"]) = (json!("FAILED"), json!(DENIED));
                 }
             });
         }
     });
-    account
-        .drill("")
-        .await
-        .assert_exit(2, &["the export is FAILED", "created is deleted"]);
-    let sweep = account
-        .gateway
-        .lookback("sweep --older-than 0s")
-        .wait_for_exit()
-        .await;
-    assert!(
-        !sweep.text.contains("cannot be described"),
-        "{}",
-        sweep.text
-    );
+    account.drill("").await.assert_exit(2, &["the export is FAILED", "created is deleted"]);
+    let sweep = account.gateway.lookback("sweep --older-than 0s").wait_for_exit().await;
+    assert!(!sweep.text.contains("cannot be described"), "{}", sweep.text);
     account.assert_clean().await;
 }
 
@@ -158,11 +120,7 @@ async fn a_restore_or_an_export_that_exceeds_a_quota_is_requested_again() {
     let mut limited = vec!["RestoreTableToPointInTime", "ExportTableToPointInTime"];
     account.gateway.before(move |operation, _| {
         limited.remove(limited.iter().position(|it| *it == operation)?);
-        Some(Reply::error(
-            400,
-            "LimitExceededException",
-            "Subscriber limit exceeded",
-        ))
+        Some(Reply::error(400, "LimitExceededException", "Subscriber limit exceeded"))
     });
     account.drill("").await.assert_exit(0, &[]);
     account.assert_clean().await;
@@ -173,14 +131,9 @@ async fn a_versioned_bucket_is_not_reported_as_emptied() {
     let account = Account::start().await;
     account.gateway.after(|operation, _, answer| {
         if operation.starts_with("DELETE") {
-            answer
-                .headers
-                .push(("x-amz-delete-marker".to_owned(), "true".to_owned()));
+            answer.headers.push(("x-amz-delete-marker".to_owned(), "true".to_owned()));
         }
     });
-    let printed = [
-        "warning: the bucket drills is versioned",
-        "stay as old versions",
-    ];
+    let printed = ["warning: the bucket drills is versioned", "stay as old versions"];
     account.drill("").await.assert_exit(0, &printed);
 }

@@ -24,11 +24,7 @@ pub fn assert_outcome(ran: &CommandOutput, status: i32, text: &str) {
     let all = format!("{}{}", ran.out, ran.err);
     let words = Vec::from_iter(all.split_whitespace()).join(" ");
     let is_shown = all.contains(text) || words.contains(text);
-    assert!(
-        ran.status == Some(status) && is_shown,
-        "{:?}\n{all}",
-        ran.status
-    );
+    assert!(ran.status == Some(status) && is_shown, "{:?}\n{all}", ran.status);
 }
 
 /// Checks the case of the token as in Docker. Only root can give up the capability and change the user.
@@ -36,23 +32,14 @@ pub fn check_without_ptrace_capability(command: &str) -> CommandOutput {
     let user = run_to_end(Command::new("id").arg("-u")).out;
     assert_eq!(user.trim(), "0", "this test needs root");
     let (lookback, mut setpriv) = (program(), Command::new("setpriv"));
-    setpriv
-        .arg("--bounding-set=-sys_ptrace")
-        .arg(lookback.get_program());
+    setpriv.arg("--bounding-set=-sys_ptrace").arg(lookback.get_program());
     for (name, value) in lookback.get_envs() {
         match value {
             Some(value) => setpriv.env(name, value),
             None => setpriv.env_remove(name),
         };
     }
-    run_to_end(setpriv.args([
-        "check",
-        "--verbose",
-        "--case",
-        TOKEN,
-        "--start-cmd",
-        command,
-    ]))
+    run_to_end(setpriv.args(["check", "--verbose", "--case", TOKEN, "--start-cmd", command]))
 }
 
 #[test]
@@ -65,11 +52,7 @@ fn a_token_that_is_timed_by_a_monotonic_clock_passes_and_an_eternal_one_fails() 
 fn what_needs_a_monotonic_clock_that_cannot_be_moved_is_not_judged() {
     let ran = check(&format!("{TRACED} {}", command("monotonic")));
     assert_outcome(&ran, 3, "its monotonic clock stays real");
-    assert_outcome(
-        &ran,
-        3,
-        "may time a token or a limit by its monotonic clock",
-    );
+    assert_outcome(&ran, 3, "may time a token or a limit by its monotonic clock");
 }
 
 #[test]
@@ -113,15 +96,7 @@ fn any_timestamp_proves_the_clock() {
 #[test]
 fn a_service_that_rejects_the_keys_is_not_tested() {
     let command = command("own-key");
-    assert_outcome(
-        &check(&command),
-        2,
-        "give --access-key, --secret-key and --region",
-    );
+    assert_outcome(&check(&command), 2, "give --access-key, --secret-key and --region");
     let options = format!("--case {TOKEN} --access-key alice --secret-key x");
-    assert_outcome(
-        &run("check", &command, &options),
-        0,
-        "result      nothing unexpected",
-    );
+    assert_outcome(&run("check", &command, &options), 0, "result      nothing unexpected");
 }

@@ -14,17 +14,9 @@ const SLIDING_EDGE: &str = "pitr-restore/sliding-edge-of-the-window";
 fn build() -> (TempDir, PathBuf, String) {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("service");
-    let source = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/tests/product/all/started/service.go"
-    );
+    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/product/all/started/service.go");
     let mut build = Command::new("go");
-    let built = build
-        .env("CGO_ENABLED", "0")
-        .args(["build", "-o"])
-        .arg(&program)
-        .arg(source)
-        .status();
+    let built = build.env("CGO_ENABLED", "0").args(["build", "-o"]).arg(&program).arg(source).status();
     assert!(built.unwrap().success());
     let command = format!("{} -port {{port}}", program.display());
     (folder, program, command)
@@ -35,23 +27,16 @@ fn build() -> (TempDir, PathBuf, String) {
 fn a_jump_does_not_end_the_time_out_of_running_work() {
     let (_folder, _, command) = build();
     // This one needs only the real time that all new work gets.
-    assert_pass_on(
-        &format!("{command} -limit 5m"),
-        &["pitr-restore/never-a-later-put"],
-    );
-    // Here a jump costs the restored table, and a run without jumps passes. The service is not accused, and the loss stays in doubt.
+    assert_pass_on(&format!("{command} -limit 5m"), &["pitr-restore/never-a-later-put"]);
+    // Here a jump costs the restored table, and a run without jumps passes. The service is not accused, and the loss
+    // stays in doubt.
     let slow = format!("{command} -limit 30s -work 3s");
     let ran = run("check", &slow, "--case pitr-restore/never-a-later-put");
     assert_outcome(&ran, 3, "not when the clock did not jump over its work");
-    for (options, case) in [
-        ("-limit 30s -work 2s -drop-base", SLIDING_EDGE),
-        ("-limit 1s -work 2s", "pitr-restore/never-a-later-put"),
-    ] {
-        let ran = run(
-            "check",
-            &format!("{command} {options}"),
-            &format!("--case {case} --tier data"),
-        );
+    for (options, case) in
+        [("-limit 30s -work 2s -drop-base", SLIDING_EDGE), ("-limit 1s -work 2s", "pitr-restore/never-a-later-put")]
+    {
+        let ran = run("check", &format!("{command} {options}"), &format!("--case {case} --tier data"));
         assert_outcome(&ran, 1, "FAIL");
     }
 }
@@ -66,10 +51,7 @@ fn a_go_program_without_section_headers_is_recognised() {
     bytes[60..64].fill(0);
     // A file that this process has open for writing could not be executed while another test forks.
     std::fs::write(program.with_extension("stripped"), bytes).unwrap();
-    let copied = Command::new("cp")
-        .arg(program.with_extension("stripped"))
-        .arg(&program)
-        .status();
+    let copied = Command::new("cp").arg(program.with_extension("stripped")).arg(&program).status();
     assert!(copied.unwrap().success());
     assert_pass_on(&command, &[TOKEN]);
 }
@@ -99,16 +81,8 @@ fn a_go_service_is_judged_on_a_moved_clock() {
         "ttl/point-in-time-restore-to-before-an-expiry",
     ];
     let ran = assert_pass_on(&command, &cases);
-    assert!(
-        ran.err.contains("clock of service: moved by a tracer"),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains("clock of service: moved by a tracer"), "{}", ran.err);
 
-    let ran = run(
-        "check",
-        &format!("{command} -drop-base"),
-        &format!("--case {SLIDING_EDGE} --tier data"),
-    );
+    let ran = run("check", &format!("{command} -drop-base"), &format!("--case {SLIDING_EDGE} --tier data"));
     assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
 }

@@ -1,4 +1,5 @@
-//! Every command that starts a service counts its crashes, at whichever moment they come: in its status, its text, its JSON and JUnit.
+//! Every command that starts a service counts its crashes, at whichever moment they come: in its status, its text, its
+//! JSON and JUnit.
 
 use std::path::Path;
 
@@ -12,7 +13,8 @@ use crate::program::{program, run_to_end};
 const CHECK: &str = "check --jobs 1 --case restore/all-items";
 const PROMISES: &str = "check --jobs 1 --profile promises --lacks pitr,exports";
 const ITEMS: &str = "explore --jobs 1 --seed 1 --shrink 0 --focus items --steps 100";
-const RECOVERY: &str = "explore --jobs 1 --seed 1 --shrink 0 --focus recovery --steps 20 --small-data --lacks pitr,imports,ttl";
+const RECOVERY: &str =
+    "explore --jobs 1 --seed 1 --shrink 0 --focus recovery --steps 20 --small-data --lacks pitr,imports,ttl";
 const SOAK: &str = "soak --seed 1 --seconds 5 --clients 1 --lacks pitr";
 const BENCH: &str = "bench --only GetItem --connections 1 --minutes 0.01";
 
@@ -89,8 +91,7 @@ fn a_crash_fails_every_command_although_it_never_comes_again() {
                 let start = changing(&format!("protocol dies-of={operation}"), "protocol");
                 for words in commands {
                     let folder = tempdir().unwrap();
-                    reports(folder.path(), words, &["--start-cmd", &start])
-                        .assert_has("crash", None);
+                    reports(folder.path(), words, &["--start-cmd", &start]).assert_has("crash", None);
                 }
             });
         }
@@ -110,8 +111,7 @@ fn an_abort_at_the_stop_fails_every_command_and_passes_no_gate_unless_the_baseli
                     (&["--baseline-cmd", aborting], Some("baseline")),
                 ] {
                     let options = [&["--start-cmd", aborting], baseline].concat();
-                    reports(tempdir().unwrap().path(), words, &options)
-                        .assert_has("abort-at-stop", excuse);
+                    reports(tempdir().unwrap().path(), words, &options).assert_has("abort-at-stop", excuse);
                 }
             });
         }
@@ -133,12 +133,7 @@ fn a_crash_fails_a_comparison_of_speed_and_its_saved_report() {
 #[test]
 fn a_crash_is_worse_if_it_recurs_and_passes_only_if_the_baseline_crashes_too() {
     let healthy = service::command("protocol");
-    let gates = [
-        (CHECK, "CreateBackup"),
-        (RECOVERY, "CreateBackup"),
-        (SOAK, "CreateBackup"),
-        (BENCH, "CreateTable"),
-    ];
+    let gates = [(CHECK, "CreateBackup"), (RECOVERY, "CreateBackup"), (SOAK, "CreateBackup"), (BENCH, "CreateTable")];
     std::thread::scope(|scope| {
         for (words, operation) in gates {
             let healthy = &healthy;
@@ -201,13 +196,7 @@ fn expectations_excuse_only_a_crash_that_they_list() {
     }
     let folder = tempdir().unwrap();
     let once = changing("protocol dies-of=CreateBackup", "protocol");
-    let options = [
-        "--expectations",
-        "known.json",
-        "--update-expectations",
-        "--start-cmd",
-        &once,
-    ];
+    let options = ["--expectations", "known.json", "--update-expectations", "--start-cmd", &once];
     reports(folder.path(), CHECK, &options).assert_has("crash", None);
 }
 

@@ -10,10 +10,7 @@ const SOAK: &str = "--seed 1 --seconds 5 --clients 1 --lacks pitr";
 
 /// The command of a durable service, and the server that stands for its disk.
 pub async fn durable(traits: &str) -> (String, Running) {
-    let config = Config {
-        clock: ClockKind::Manual,
-        ..Config::default()
-    };
+    let config = Config { clock: ClockKind::Manual, ..Config::default() };
     let disk = Server::start(config).await.unwrap();
     let command = service::command(&format!("protocol {traits}"));
     (format!("MODEL_URL={} {command}", disk.url()), disk)
@@ -22,9 +19,7 @@ pub async fn durable(traits: &str) -> (String, Running) {
 /// A command that starts `count` times on each port, and never again.
 pub fn worn_out(command: &str, folder: &tempfile::TempDir, count: usize) -> String {
     let file = folder.path().join("{port}").display().to_string();
-    format!(
-        "echo >> {file}; [ $(wc -l < {file}) -le {count} ] || {{ echo store is corrupt; exit 1; }}; {command}"
-    )
+    format!("echo >> {file}; [ $(wc -l < {file}) -le {count} ] || {{ echo store is corrupt; exit 1; }}; {command}")
 }
 
 #[track_caller]
@@ -42,10 +37,7 @@ async fn soak_fails_a_crash_and_a_restart_that_does_not_end() {
     let ((command, _disk), folder) = (durable("").await, tempfile::tempdir().unwrap());
     let options = format!("{SOAK} --faults --persistent");
     let ran = run("soak", &worn_out(&command, &folder, 1), &options);
-    assert_fails_with(
-        &ran,
-        ["after a restart, the service ended", "store is corrupt"],
-    );
+    assert_fails_with(&ran, ["after a restart, the service ended", "store is corrupt"]);
 }
 
 const EXPLORE: &str = "--jobs 1 --small-data --lacks backups,pitr,imports,ttl";
@@ -54,21 +46,10 @@ const EXPLORE: &str = "--jobs 1 --small-data --lacks backups,pitr,imports,ttl";
 #[track_caller]
 fn assert_found_and_repeated(command: &str, options: &str, texts: [&str; 2]) {
     let folder = tempfile::tempdir().unwrap();
-    let options = format!(
-        "{EXPLORE} {options} --regressions {}",
-        folder.path().display()
-    );
-    let ran = run(
-        "explore",
-        command,
-        &format!("{options} --shrink 1 --shrink-tries 3"),
-    );
+    let options = format!("{EXPLORE} {options} --regressions {}", folder.path().display());
+    let ran = run("explore", command, &format!("{options} --shrink 1 --shrink-tries 3"));
     assert_fails_with(&ran, texts);
-    let printed = ran
-        .out
-        .lines()
-        .find_map(|it| it.strip_prefix("  repeat    "))
-        .unwrap();
+    let printed = ran.out.lines().find_map(|it| it.strip_prefix("  repeat    ")).unwrap();
     let words = shlex::split(printed).unwrap();
     let ran = crate::program::lookback(&Vec::from_iter(words[1..].iter().map(String::as_str)));
     assert_fails_with(&ran, texts);
@@ -80,7 +61,8 @@ async fn a_service_that_does_not_start_again_fails_explore_and_its_saved_case() 
     let file = folder.path().join("{port}").display().to_string();
     let (command, _disk) = durable(&format!("batch-creates={file}")).await;
     let command = format!("[ ! -e {file} ] || {{ echo store is corrupt; exit 1; }}; {command}");
-    // The program that meets the damage has to be the one that has caused it, or its saved case passes. That depends on the seed.
+    // The program that meets the damage has to be the one that has caused it, or its saved case passes. That depends on
+    // the seed.
     assert_found_and_repeated(
         &command,
         "--seed 2 --persistent --steps 60",

@@ -1,5 +1,5 @@
-//! What a report gives to whoever repairs the service: the request, the service's output, the first thing that went wrong, the
-//! order of the causes, and a short way back to the failures.
+//! What a report gives to whoever repairs the service: the request, the service's output, the first thing that went
+//! wrong, the order of the causes, and a short way back to the failures.
 
 use super::{run, service, verbose};
 
@@ -23,11 +23,7 @@ fn a_server_error_shows_the_one_request_and_the_traceback_as_text() {
     let ran = verbose(&service::command("fails-on=UpdateItem;"), &options);
     assert_eq!(ran.status, Some(1), "{}{}", ran.out, ran.err);
     let request = labelled(&ran.out, &["request"]);
-    assert!(
-        request.contains("UpdateItem {\"") && !ran.out.contains("$write"),
-        "{}",
-        ran.out
-    );
+    assert!(request.contains("UpdateItem {\"") && !ran.out.contains("$write"), "{}", ran.out);
     let printed = labelled(&ran.out, &["printed"]);
     let last_lines = Vec::from_iter(printed.lines().rev().take(2).map(str::trim));
     insta::assert_debug_snapshot!(last_lines);
@@ -71,11 +67,7 @@ fn a_cause_that_keeps_a_path_from_being_judged_ranks_with_wrong_items() {
 fn a_path_has_the_same_name_as_in_lacks() {
     let print = |name| {
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_lookback"));
-        command
-            .args(["cases", "--path", name])
-            .output()
-            .unwrap()
-            .stdout
+        command.args(["cases", "--path", name]).output().unwrap().stdout
     };
     let text = print("pitr");
     assert!(!text.is_empty() && text == print("point-in-time"));
@@ -85,32 +77,20 @@ fn a_path_has_the_same_name_as_in_lacks() {
 fn only_the_failures_of_a_report_run_again() {
     let folder = tempfile::tempdir().unwrap();
     let report = folder.path().join("last.json");
-    let options = format!(
-        "--case restore/all-items --case wire/checksum-is-right --json {}",
-        report.display()
-    );
+    let options = format!("--case restore/all-items --case wire/checksum-is-right --json {}", report.display());
     let broken = verbose(&service::command("empty-restores"), &options);
     assert!(broken.out.contains("1 fail of 2 "), "{}", broken.out);
     let options = format!("--failed {}", report.display());
     let repaired = verbose(&service::command(""), &options);
     assert!(repaired.out.contains("0 fail of 1 "), "{}", repaired.out);
-    let listing =
-        "--failed: 1 case run again; 1 now passes\n  now passes         restore/all-items\n";
+    let listing = "--failed: 1 case run again; 1 now passes\n  now passes         restore/all-items\n";
     assert!(repaired.out.starts_with(listing), "{}", repaired.out);
     let unchanged = verbose(&service::command("empty-restores"), &options);
-    assert!(
-        unchanged.out.contains("; 1 still fails\n"),
-        "{}",
-        unchanged.out
-    );
+    assert!(unchanged.out.contains("; 1 still fails\n"), "{}", unchanged.out);
     // A failure that cannot run again must not look repaired.
     let text = std::fs::read_to_string(&report).unwrap();
     let text = text.replace("restore/all-items", "file/mine");
-    std::fs::write(
-        &report,
-        text.replace(r#""verdict": "pass""#, r#""verdict": "fail""#),
-    )
-    .unwrap();
+    std::fs::write(&report, text.replace(r#""verdict": "pass""#, r#""verdict": "fail""#)).unwrap();
     let partial = verbose(&service::command(""), &options);
     assert_eq!(partial.status, Some(2), "{}{}", partial.out, partial.err);
 }
@@ -143,29 +123,12 @@ fn a_failure_that_a_process_has_only_once_fails_the_run() {
 #[test]
 fn a_saved_case_keeps_the_other_program_that_its_failure_needs() {
     let folder = tempfile::tempdir().unwrap();
-    let (broken, folder) = (
-        service::command("protocol backs-up-for-one"),
-        folder.path().display(),
-    );
-    let options =
-        format!("--focus recovery --seed 7 --steps 0 --jobs 1 --small-data --regressions {folder}");
+    let (broken, folder) = (service::command("protocol backs-up-for-one"), folder.path().display());
+    let options = format!("--focus recovery --seed 7 --steps 0 --jobs 1 --small-data --regressions {folder}");
     let found = run("explore", &broken, &options);
-    assert!(
-        found
-            .out
-            .contains("it passes alone, and fails with 1 other program"),
-        "{}{}",
-        found.out,
-        found.err
-    );
+    assert!(found.out.contains("it passes alone, and fails with 1 other program"), "{}{}", found.out, found.err);
     for (command, status) in [(broken, 1), (service::command("protocol"), 0)] {
         let replayed = run("check", &command, &format!("--case-file {folder}"));
-        assert_eq!(
-            replayed.status,
-            Some(status),
-            "{}{}",
-            replayed.out,
-            replayed.err
-        );
+        assert_eq!(replayed.status, Some(status), "{}{}", replayed.out, replayed.err);
     }
 }

@@ -1,5 +1,5 @@
-//! A correct service that works as other people's emulators do: in threads, on real timers, and behind a web server with a `Date`
-//! of its own. It is this test program, started again; the variable `TRAITS` lists its further traits.
+//! A correct service that works as other people's emulators do: in threads, on real timers, and behind a web server
+//! with a `Date` of its own. It is this test program, started again; the variable `TRAITS` lists its further traits.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -24,9 +24,7 @@ const BACKUP_DELAY: Duration = Duration::from_secs(6);
 /// The command that starts the service.
 pub fn command(traits: &str) -> String {
     let program = lookback_command::quote(&std::env::current_exe().unwrap().to_string_lossy());
-    format!(
-        "TRAITS='{traits}' PORT={{port}} {program} --exact all::started::service::serve --ignored --nocapture"
-    )
+    format!("TRAITS='{traits}' PORT={{port}} {program} --exact all::started::service::serve --ignored --nocapture")
 }
 
 struct Front {
@@ -99,9 +97,7 @@ async fn serve() {
         .with_state(Arc::new(front))
         .into_make_service_with_connect_info::<SocketAddr>();
     if let Ok(port) = std::env::var("S3_PORT") {
-        let s3 = TcpListener::bind(format!("127.0.0.1:{port}"))
-            .await
-            .unwrap();
+        let s3 = TcpListener::bind(format!("127.0.0.1:{port}")).await.unwrap();
         tokio::spawn(axum::serve(s3, router.clone()).into_future());
     }
     let listener = listener.tap_io(|stream| stream.set_nodelay(true).unwrap());
@@ -152,19 +148,9 @@ async fn answer(front: Arc<Front>, mut head: Parts, mut body: Bytes) -> Response
     if head.uri.path().starts_with("/_lookback") && !offers_clock {
         return Response::builder().status(404).body(Body::empty()).unwrap();
     }
-    let target = head
-        .headers
-        .get("x-amz-target")
-        .and_then(|it| it.to_str().ok());
-    let operation = target
-        .unwrap_or_default()
-        .trim_start_matches("DynamoDB_20120810.")
-        .to_owned();
-    if front
-        .traits
-        .split(' ')
-        .any(|it| it.strip_prefix("dies-of=") == Some(&operation))
-    {
+    let target = head.headers.get("x-amz-target").and_then(|it| it.to_str().ok());
+    let operation = target.unwrap_or_default().trim_start_matches("DynamoDB_20120810.").to_owned();
+    if front.traits.split(' ').any(|it| it.strip_prefix("dies-of=") == Some(&operation)) {
         println!("cannot bear {operation}");
         std::process::exit(7);
     }
@@ -185,18 +171,12 @@ async fn answer(front: Arc<Front>, mut head: Parts, mut body: Bytes) -> Response
         // This is the only thread of the runtime.
         std::thread::sleep(crate::hang::HANG_LIMIT);
     }
-    let mut files = front
-        .traits
-        .split(' ')
-        .filter_map(|it| it.strip_prefix("batch-creates="));
+    let mut files = front.traits.split(' ').filter_map(|it| it.strip_prefix("batch-creates="));
     if let Some(file) = files.next().filter(|_| operation == "BatchWriteItem") {
         std::fs::write(file, "").unwrap();
     }
     let mut input: Value = serde_json::from_slice(&body).unwrap_or_default();
-    assert!(
-        !front.traits.contains(&format!("panics-on={operation};")),
-        "no idea of {operation}"
-    );
+    assert!(!front.traits.contains(&format!("panics-on={operation};")), "no idea of {operation}");
     if front.traits.contains(&format!("fails-on={operation};")) {
         println!("  File \"server.py\", line 7, in <script>\n\u{1b}[31mKeyError: {operation}");
         return Response::builder().status(500).body(Body::empty()).unwrap();
@@ -248,15 +228,8 @@ impl Front {
     /// The type of the error with which a trait rejects this request.
     fn rejection(&self, head: &Parts, operation: &str, input: &Value) -> Option<&'static str> {
         let header = |name| head.headers.get(name).map(|it| it.to_str().unwrap());
-        let is_stale = |date: &str| {
-            Timestamp::now()
-                .duration_since(date.parse().unwrap())
-                .abs()
-                .as_mins()
-                > 15
-        };
-        let is_on_s3_port =
-            || std::env::var("S3_PORT").map(|port| header("host").unwrap().ends_with(&port));
+        let is_stale = |date: &str| Timestamp::now().duration_since(date.parse().unwrap()).abs().as_mins() > 15;
+        let is_on_s3_port = || std::env::var("S3_PORT").map(|port| header("host").unwrap().ends_with(&port));
         let was_seen = |name: String| {
             let earlier = self.jobs.lock().unwrap().insert(name, Instant::now());
             earlier.is_some()
@@ -282,21 +255,17 @@ impl Front {
             let prefix = name.rsplit_once('-').unwrap_or_default().0;
             let is_first = !was_seen("a backup".to_owned());
             let key = format!("backups of {prefix}");
-            let is_allowed =
-                self.jobs.lock().unwrap().contains_key(&key) || (is_first && !was_seen(key));
+            let is_allowed = self.jobs.lock().unwrap().contains_key(&key) || (is_first && !was_seen(key));
             (!is_allowed).then_some("ValidationException")
-        } else if self.traits.contains(&format!("rejects-once={operation};"))
-            && !was_seen(operation.to_owned())
-        {
+        } else if self.traits.contains(&format!("rejects-once={operation};")) && !was_seen(operation.to_owned()) {
             Some("ValidationException")
         } else {
-            self.is_too_early(operation, input)
-                .then_some("ContinuousBackupsUnavailableException")
+            self.is_too_early(operation, input).then_some("ContinuousBackupsUnavailableException")
         }
     }
 
-    /// With `EXPORTS` in the environment, an export fails unless the process that has started it has also described it. That
-    /// folder has a file for each that has not been described. Returns whether one was changed.
+    /// With `EXPORTS` in the environment, an export fails unless the process that has started it has also described it.
+    /// That folder has a file for each that has not been described. Returns whether one was changed.
     fn fail_interrupted_exports(&self, operation: &str, output: &mut Value) -> bool {
         let Ok(folder) = std::env::var("EXPORTS") else {
             return false;
@@ -307,18 +276,12 @@ impl Front {
         };
         let (own, mut has_changed) = (std::process::id().to_string(), false);
         for export in exports {
-            let name = export["ExportArn"]
-                .as_str()
-                .unwrap()
-                .replace(['/', ':'], "-");
+            let name = export["ExportArn"].as_str().unwrap().replace(['/', ':'], "-");
             let file = std::path::Path::new(&folder).join(name);
             match std::fs::read_to_string(&file) {
                 Ok(process) if process == own => std::fs::remove_file(file).unwrap(),
                 Ok(_) => (export["ExportStatus"], has_changed) = (json!("FAILED"), true),
-                Err(_)
-                    if operation == "ExportTableToPointInTime"
-                        && export["ExportStatus"] == "IN_PROGRESS" =>
-                {
+                Err(_) if operation == "ExportTableToPointInTime" && export["ExportStatus"] == "IN_PROGRESS" => {
                     std::fs::write(file, &own).unwrap()
                 }
                 Err(_) => {}
@@ -327,17 +290,14 @@ impl Front {
         has_changed
     }
 
-    /// New tables get the real time with `no-clock`, and with `loses-clock` once a day has passed. Returns whether this one did.
+    /// New tables get the real time with `no-clock`, and with `loses-clock` once a day has passed. Returns whether this
+    /// one did.
     fn lose_clock(&self, output: &mut Value) -> bool {
         let real_s = (self.started.0 + self.started.1.elapsed()).as_second();
         let has_day_passed = Timestamp::now().as_second() > real_s + 86_400;
-        let is_lost = self.traits.contains("no-clock")
-            || (self.traits.contains("loses-clock") && has_day_passed);
+        let is_lost = self.traits.contains("no-clock") || (self.traits.contains("loses-clock") && has_day_passed);
         let created = output.pointer_mut("/TableDescription/CreationDateTime");
-        created
-            .filter(|_| is_lost)
-            .map(|it| *it = json!(real_s))
-            .is_some()
+        created.filter(|_| is_lost).map(|it| *it = json!(real_s)).is_some()
     }
 
     /// With `unavailable`, a new table cannot be backed up for some real time.
@@ -351,7 +311,8 @@ impl Front {
             && jobs.get(&table).is_some_and(|it| it.elapsed() < 2 * WORK)
     }
 
-    /// Returns whether a backup was changed into one that its thread has not read yet, or a restore into one of the original.
+    /// Returns whether a backup was changed into one that its thread has not read yet, or a restore into one of the
+    /// original.
     fn hold_back_backup(self: &Arc<Self>, head: Parts, input: Value, output: &mut Value) -> bool {
         let mut copies = self.copies.lock().unwrap();
         if let Some(arn) = output.pointer("/BackupDetails/BackupArn").cloned()
@@ -370,38 +331,25 @@ impl Front {
                 let copy = created.pointer("/BackupDetails/BackupArn");
                 let copy = copy.filter(|_| created_at() == source).unwrap_or(&arn);
                 let original = (arn.clone(), created_s);
-                front
-                    .originals
-                    .lock()
-                    .unwrap()
-                    .insert(copy.to_string(), original);
+                front.originals.lock().unwrap().insert(copy.to_string(), original);
                 let mut copies = front.copies.lock().unwrap();
                 copies.insert(arn.to_string(), Some(copy.clone()));
             });
         }
         for pointer in ["/TableDescription/RestoreSummary", "/Table/RestoreSummary"] {
             if let Some(summary) = output.pointer_mut(pointer)
-                && let Some(original) = self
-                    .originals
-                    .lock()
-                    .unwrap()
-                    .get(&summary["SourceBackupArn"].to_string())
+                && let Some(original) = self.originals.lock().unwrap().get(&summary["SourceBackupArn"].to_string())
             {
                 summary["SourceBackupArn"] = original.0.clone();
                 summary["RestoreDateTime"] = original.1.clone();
                 return true;
             }
         }
-        ["/BackupDetails", "/BackupDescription/BackupDetails"]
-            .into_iter()
-            .any(|pointer| {
-                let details = output.pointer_mut(pointer);
-                let pending =
-                    details.filter(|it| copies.get(&it["BackupArn"].to_string()) == Some(&None));
-                pending
-                    .map(|it| it["BackupStatus"] = json!("CREATING"))
-                    .is_some()
-            })
+        ["/BackupDetails", "/BackupDescription/BackupDetails"].into_iter().any(|pointer| {
+            let details = output.pointer_mut(pointer);
+            let pending = details.filter(|it| copies.get(&it["BackupArn"].to_string()) == Some(&None));
+            pending.map(|it| it["BackupStatus"] = json!("CREATING")).is_some()
+        })
     }
 
     /// Returns whether the request was changed.
@@ -421,15 +369,11 @@ impl Front {
                 if input.to_string().contains("attribute_exists(absent)") {
                     return false;
                 }
-                let Some(token) = input.as_object_mut().unwrap().remove("ClientRequestToken")
-                else {
+                let Some(token) = input.as_object_mut().unwrap().remove("ClientRequestToken") else {
                     return false;
                 };
                 let (mut jobs, name) = (self.jobs.lock().unwrap(), format!("{token} {input}"));
-                if jobs
-                    .get(&name)
-                    .is_some_and(|it| it.elapsed().as_secs() < 600)
-                {
+                if jobs.get(&name).is_some_and(|it| it.elapsed().as_secs() < 600) {
                     let mut actions = input["TransactItems"][0].as_object().unwrap().values();
                     let action = actions.next().unwrap();
                     let mut key = action.get("Key").unwrap_or(&action["Item"]).clone();
@@ -460,22 +404,14 @@ impl Front {
             }
             "UpdateTimeToLive" if self.traits.contains("reaper") => {
                 // The model is told another attribute, so that only the timer deletes items.
-                let attribute = std::mem::replace(
-                    &mut input["TimeToLiveSpecification"]["AttributeName"],
-                    json!("none"),
-                );
-                tokio::spawn(self.clone().reap(
-                    head.clone(),
-                    input["TableName"].clone(),
-                    attribute,
-                ));
+                let attribute =
+                    std::mem::replace(&mut input["TimeToLiveSpecification"]["AttributeName"], json!("none"));
+                tokio::spawn(self.clone().reap(head.clone(), input["TableName"].clone(), attribute));
                 return true;
             }
             _ => return false,
         };
-        let is_valid = input
-            .get(limit)
-            .is_none_or(|it| (1..=25).contains(&it.as_i64().unwrap_or(0)));
+        let is_valid = input.get(limit).is_none_or(|it| (1..=25).contains(&it.as_i64().unwrap_or(0)));
         input[limit] = json!(1);
         is_valid && self.traits.contains("short-pages")
     }
@@ -486,17 +422,9 @@ impl Front {
             ("ExportDescription", "ExportArn", "ExportStatus"),
             ("ImportTableDescription", "ImportArn", "ImportStatus"),
         ] {
-            if let Some(job) = output
-                .get_mut(member)
-                .filter(|_| self.traits.contains("threads"))
-            {
+            if let Some(job) = output.get_mut(member).filter(|_| self.traits.contains("threads")) {
                 let mut jobs = self.jobs.lock().unwrap();
-                if jobs
-                    .entry(job[arn].to_string())
-                    .or_insert_with(Instant::now)
-                    .elapsed()
-                    < WORK
-                {
+                if jobs.entry(job[arn].to_string()).or_insert_with(Instant::now).elapsed() < WORK {
                     job[status] = json!("IN_PROGRESS");
                     return true;
                 }
@@ -527,14 +455,8 @@ impl Front {
                     ":now": { "N": now_s.to_string() },
                 },
             });
-            for item in call("Scan", scan).await["Items"]
-                .as_array()
-                .into_iter()
-                .flatten()
-            {
-                let names = keys
-                    .iter()
-                    .map(|key| key["AttributeName"].as_str().unwrap());
+            for item in call("Scan", scan).await["Items"].as_array().into_iter().flatten() {
+                let names = keys.iter().map(|key| key["AttributeName"].as_str().unwrap());
                 let key: BTreeMap<&str, &Value> = names.map(|name| (name, &item[name])).collect();
                 call("DeleteItem", json!({ "TableName": table, "Key": key })).await;
             }

@@ -4,7 +4,8 @@ use lookback_reference_server::server::{Config, Server};
 
 use super::{run, service};
 
-const CASES: &str = "--case item/transaction-writes-all --case restore/all-items --case backup-delete/list-drops-the-deleted-backup";
+const CASES: &str =
+    "--case item/transaction-writes-all --case restore/all-items --case backup-delete/list-drops-the-deleted-backup";
 
 /// `expected` is the reason for which the cases pass on one instance.
 #[track_caller]
@@ -13,11 +14,7 @@ fn assert_passes(command: &str, expected: Option<&str>) {
     let warning = ran.err.split_once("cannot run side by side");
     assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
     assert_eq!(warning.is_some(), expected.is_some(), "{}", ran.err);
-    assert!(
-        ran.err.contains(expected.unwrap_or_default()),
-        "{}",
-        ran.err
-    );
+    assert!(ran.err.contains(expected.unwrap_or_default()), "{}", ran.err);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -36,9 +33,7 @@ fn a_shared_database_or_lock_leaves_one_instance_and_a_shared_log_does_not() {
     assert_passes(&keeps("emulator.db"), Some("emulator.db"));
     assert_passes(&keeps("{port}.db"), None);
     assert_passes(&format!("{service} > {path}/log"), None);
-    let locks = format!(
-        "exec 7> {path}/lock; flock -n 7 || {{ echo database is locked; exit 1; }}; {service}"
-    );
+    let locks = format!("exec 7> {path}/lock; flock -n 7 || {{ echo database is locked; exit 1; }}; {service}");
     assert_passes(&locks, Some("database is locked"));
 }
 

@@ -12,9 +12,10 @@ use crate::guarded::Guarded;
 use crate::hang::wait_until;
 use crate::program::{CommandOutput, program};
 
-/// Holds the pipe `alive` open, also in a process that has left its group, and writes to it again only after ten minutes.
-/// Processes end in any order, so a shell that outlives its `sleep` by a moment must stay silent.
-const CHILD: &str = "exec > alive; timeout 900 sh -c 'sleep 600 && echo survived' & echo started; sleep 600 && echo survived";
+/// Holds the pipe `alive` open, also in a process that has left its group, and writes to it again only after ten
+/// minutes. Processes end in any order, so a shell that outlives its `sleep` by a moment must stay silent.
+const CHILD: &str =
+    "exec > alive; timeout 900 sh -c 'sleep 600 && echo survived' & echo started; sleep 600 && echo survived";
 
 fn spawn_in(folder: &Path, words: &str, last_word: &str) -> Guarded {
     let mut command = program();
@@ -28,13 +29,7 @@ fn no_signal_leaves_a_child_running() {
     let test = |words: &str, signal: &str| {
         let folder = tempdir().unwrap();
         let pipe = folder.path().join("alive");
-        assert!(
-            Command::new("mkfifo")
-                .arg(&pipe)
-                .status()
-                .unwrap()
-                .success()
-        );
+        assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
         let mut process = spawn_in(folder.path(), words, &format!(": {{port}}; {CHILD}"));
         let mut pipe = BufReader::new(File::open(pipe).unwrap());
         pipe.read_line(&mut String::new()).unwrap();
@@ -79,10 +74,7 @@ fn ctrl_c_gives_up_a_frozen_service_and_blames_it_for_nothing() {
         for (words, operation) in [
             ("check --case restore/all-items", "CreateBackup"),
             ("explore --seed 1 --focus items", "Query"),
-            (
-                "explore --seed 1 --focus recovery --small-data",
-                "CreateBackup",
-            ),
+            ("explore --seed 1 --focus recovery --small-data", "CreateBackup"),
         ] {
             scope.spawn(move || test(words, operation));
         }

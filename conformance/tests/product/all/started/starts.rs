@@ -1,4 +1,5 @@
-//! A start that fails or hangs: the run keeps its results, blames only the service's own faults, and ends when it is told to.
+//! A start that fails or hangs: the run keeps its results, blames only the service's own faults, and ends when it is
+//! told to.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
@@ -23,15 +24,10 @@ fn failing_if(condition: &str, folder: &TempDir, command: &str) -> String {
 #[track_caller]
 fn assert_ends_with(ran: &CommandOutput, status: i32, text: &str) {
     let all = format!("{}{}", ran.out, ran.err);
-    assert!(
-        ran.status == Some(status) && all.contains(text),
-        "{:?}\n{all}",
-        ran.status
-    );
+    assert!(ran.status == Some(status) && all.contains(text), "{:?}\n{all}", ran.status);
 }
 
-const FURTHER_TRY: &str =
-    "only at a further try; before that, it last printed: Address already in use";
+const FURTHER_TRY: &str = "only at a further try; before that, it last printed: Address already in use";
 const RESTARTED: &str = "--persistent --jobs 1 --case restore/all-items";
 
 #[test]
@@ -48,22 +44,14 @@ fn a_service_that_starts_only_once_runs_all_cases() {
     let folder = tempdir().unwrap();
     let command = failing_if("$n -gt 1", &folder, &service::command("protocol"));
     let options = format!("--jobs 2 --case restore/all-items --case {LONG_WAIT}");
-    assert_ends_with(
-        &run("check", &command, &options),
-        0,
-        "a second one does not start",
-    );
+    assert_ends_with(&run("check", &command, &options), 0, "a second one does not start");
 }
 
 #[test]
 fn bench_tries_another_port() {
     let folder = tempdir().unwrap();
     let command = failing_if("$n = 2", &folder, &service::command("protocol"));
-    let ran = run(
-        "bench",
-        &command,
-        "--only GetItem --connections 1 --minutes 0.01",
-    );
+    let ran = run("bench", &command, "--only GetItem --connections 1 --minutes 0.01");
     assert_ends_with(&ran, 0, "GetItem");
 }
 
@@ -81,11 +69,7 @@ async fn a_service_that_needs_two_starts_after_every_kill_fails() {
     let (command, _disk) = durable("").await;
     let folder = tempdir().unwrap();
     let command = failing_if("$n -ge 3 -a $((n % 2)) = 1", &folder, &command);
-    assert_ends_with(
-        &run("check", &command, RESTARTED),
-        1,
-        "ended before it answered",
-    );
+    assert_ends_with(&run("check", &command, RESTARTED), 1, "ended before it answered");
 }
 
 #[test]
@@ -97,39 +81,19 @@ fn a_check_keeps_its_results_if_no_further_instance_starts() {
         "--jobs 1 --case item/batch-writes-two-tables --case restore/all-items --case {LONG_WAIT} --json {}",
         report.display()
     );
-    let ran = run(
-        "check",
-        &failing_if("$n -gt 1", &folder, &service),
-        &options,
-    );
+    let ran = run("check", &failing_if("$n -gt 1", &folder, &service), &options);
     assert_ends_with(&ran, 1, "no further instance is started");
-    let report: serde_json::Value =
-        serde_json::from_slice(&std::fs::read(report).unwrap()).unwrap();
-    let verdicts = report["cases"]
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|it| &it["verdict"]);
-    assert_eq!(
-        Vec::from_iter(verdicts),
-        ["pass", "indeterminate", "indeterminate"]
-    );
+    let report: serde_json::Value = serde_json::from_slice(&std::fs::read(report).unwrap()).unwrap();
+    let verdicts = report["cases"].as_array().unwrap().iter().map(|it| &it["verdict"]);
+    assert_eq!(Vec::from_iter(verdicts), ["pass", "indeterminate", "indeterminate"]);
 }
 
 /// Without a repetition, neither wrong items nor a crash can be proven or dismissed.
 #[test]
 fn a_gate_keeps_its_comparison_if_no_repetition_starts() {
     for (name, options, defect) in [
-        (
-            "check",
-            "--jobs 1 --case restore/all-items",
-            "empty-restores",
-        ),
-        (
-            "soak",
-            "--seed 1 --seconds 5 --clients 1 --lacks pitr",
-            "dies-of=CreateBackup",
-        ),
+        ("check", "--jobs 1 --case restore/all-items", "empty-restores"),
+        ("soak", "--seed 1 --seconds 5 --clients 1 --lacks pitr", "dies-of=CreateBackup"),
     ] {
         let folder = tempdir().unwrap();
         let baseline = failing_if("$n -gt 1", &folder, &service::command("protocol"));
@@ -149,48 +113,22 @@ async fn one_interrupt_ends_a_start_that_hangs() {
     let interrupt = |(name, options, start): (&str, &str, u32)| {
         let folder = tempdir().unwrap();
         let pipe = folder.path().join("hangs");
-        assert!(
-            Command::new("mkfifo")
-                .arg(&pipe)
-                .status()
-                .unwrap()
-                .success()
-        );
-        let script = format!(
-            "if [ $n = {start} ]; then echo > {}; exec sleep 6000; fi",
-            pipe.display()
-        );
+        assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+        let script = format!("if [ $n = {start} ]; then echo > {}; exec sleep 6000; fi", pipe.display());
         let mut command = program();
         command.args([name, "--start-cmd", &counting(&folder, &script, &service)]);
-        command
-            .args(options.split(' '))
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped());
+        command.args(options.split(' ')).stdout(Stdio::piped()).stderr(Stdio::piped());
         let child = command.spawn().unwrap();
         let mut pipe = BufReader::new(std::fs::File::open(pipe).unwrap());
         pipe.read_line(&mut String::new()).unwrap();
         let kill = format!("kill -INT {}", child.id());
-        assert!(
-            Command::new("sh")
-                .args(["-c", &kill])
-                .status()
-                .unwrap()
-                .success()
-        );
+        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
         let ran = CommandOutput::from(child.wait_with_output().unwrap());
         assert_ends_with(&ran, 130, "interrupted");
-        assert!(
-            !format!("{}{}", ran.out, ran.err).contains("did not answer"),
-            "{}",
-            ran.out
-        );
+        assert!(!format!("{}{}", ran.out, ran.err).contains("did not answer"), "{}", ran.out);
     };
     std::thread::scope(|scope| {
-        for run in [
-            ("soak", "--seconds 5", 1),
-            ("check", RESTARTED, 3),
-            ("explore", explore, 3),
-        ] {
+        for run in [("soak", "--seconds 5", 1), ("check", RESTARTED, 3), ("explore", explore, 3)] {
             scope.spawn(move || interrupt(run));
         }
     });
@@ -200,15 +138,7 @@ async fn one_interrupt_ends_a_start_that_hangs() {
 async fn minutes_end_a_restart_that_hangs_and_nothing_passes() {
     let (service, _disk) = durable("").await;
     let folder = tempdir().unwrap();
-    let command = counting(
-        &folder,
-        "if [ $n -ge 3 ]; then exec sleep 6000; fi",
-        &service,
-    );
+    let command = counting(&folder, "if [ $n -ge 3 ]; then exec sleep 6000; fi", &service);
     let options = "--persistent --seed 1 --jobs 1 --small-data --lacks backups,pitr,imports,ttl --minutes 0.001";
-    assert_ends_with(
-        &run("explore", &command, options),
-        3,
-        "the time of --minutes ran out",
-    );
+    assert_ends_with(&run("explore", &command, options), 3, "the time of --minutes ran out");
 }

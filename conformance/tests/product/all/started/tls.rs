@@ -36,9 +36,7 @@ pub async fn forward(listener: TcpListener, to: SocketAddr, redirects: bool) {
             }
             let mut plain = TcpStream::connect(to).await?;
             let mut accepted = acceptor.accept(stream).await?;
-            tokio::io::copy_bidirectional(&mut accepted, &mut plain)
-                .await
-                .map(drop)
+            tokio::io::copy_bidirectional(&mut accepted, &mut plain).await.map(drop)
         });
     }
 }

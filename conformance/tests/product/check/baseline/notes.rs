@@ -13,8 +13,7 @@ const WRONG_BACKUP_TYPE: Defect = |_, _, response, _| {
     *response.pointer_mut("/BackupDetails/BackupType")? = json!("SYSTEM");
     None
 };
-const REFUSES_PUTS: Defect =
-    |operation, _, _, _| (operation == "PutItem").then_some("ValidationException");
+const REFUSES_PUTS: Defect = |operation, _, _, _| (operation == "PutItem").then_some("ValidationException");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_wrong_member_outside_recovery_is_a_note_that_only_strict_fails() {
@@ -25,25 +24,15 @@ async fn a_wrong_member_outside_recovery_is_a_note_that_only_strict_fails() {
     };
     let CommandOutput { status, out, err } = gate("--junit r.xml").await;
     assert_eq!(status, Some(0), "{out}{err}");
-    assert!(
-        out.starts_with("passed: 0 worse, 0 better than the baseline; 1 note"),
-        "{out}"
-    );
+    assert!(out.starts_with("passed: 0 worse, 0 better than the baseline; 1 note"), "{out}");
     assert!(out.contains("only --strict fails: see --verbose"), "{out}");
     assert!(!err.contains("repetition"), "a note needs no trial: {err}");
     let junit = std::fs::read_to_string(folder.path().join("r.xml")).unwrap();
-    assert!(
-        junit.contains("<skipped") && !junit.contains("<failure"),
-        "{junit}"
-    );
+    assert!(junit.contains("<skipped") && !junit.contains("<failure"), "{junit}");
 
     let told = gate("--verbose").await;
     assert_eq!(told.status, Some(0), "{}", told.out);
-    assert!(
-        told.out.contains("\nnote: ") && told.out.contains("change    77"),
-        "{}",
-        told.out
-    );
+    assert!(told.out.contains("\nnote: ") && told.out.contains("change    77"), "{}", told.out);
 
     let strict = gate("--strict").await;
     assert_eq!(strict.status, Some(1), "{}", strict.out);
@@ -53,13 +42,8 @@ async fn a_wrong_member_outside_recovery_is_a_note_that_only_strict_fails() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_refused_request_and_a_wrong_member_of_a_backup_do_harm() {
     let folder = tempfile::tempdir().unwrap();
-    for (defect, case) in [
-        (REFUSES_PUTS, CAPACITY),
-        (
-            WRONG_BACKUP_TYPE,
-            "--case backup-create/says-creating-and-user",
-        ),
-    ] {
+    for (defect, case) in [(REFUSES_PUTS, CAPACITY), (WRONG_BACKUP_TYPE, "--case backup-create/says-creating-and-user")]
+    {
         let CommandOutput { status, out, err } = against(RIGHT, defect, folder.path(), case).await;
         assert_eq!(status, Some(1), "{out}{err}");
     }
@@ -79,7 +63,8 @@ async fn a_page_that_ends_one_item_early_is_a_note() {
     assert!(out.contains("; 1 note"), "{out}");
 }
 
-/// The second step expects what the first has returned. The repair of the first makes the same value wrong in the second.
+/// The second step expects what the first has returned. The repair of the first makes the same value wrong in the
+/// second.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_value_that_the_baseline_gives_too_is_not_worse() {
     let folder = tempfile::tempdir().unwrap();
@@ -106,8 +91,7 @@ async fn a_value_that_the_baseline_gives_too_is_not_worse() {
         }
         None
     };
-    let CommandOutput { status, out, err } =
-        against(before, after, folder.path(), "--case-file own.json").await;
+    let CommandOutput { status, out, err } = against(before, after, folder.path(), "--case-file own.json").await;
     assert_eq!(status, Some(0), "{out}{err}");
     assert!(out.contains("newly visible"), "{out}");
 }
@@ -115,28 +99,18 @@ async fn a_value_that_the_baseline_gives_too_is_not_worse() {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_report_opens_with_the_promises_of_both_builds_by_their_names() {
     let folder = tempfile::tempdir().unwrap();
-    let options = "--profile promises --filter consistency/writes-* --html r.html --baseline-name db-1.0 --change-name db-<1.1>";
+    let options =
+        "--profile promises --filter consistency/writes-* --html r.html --baseline-name db-1.0 --change-name db-<1.1>";
     let loses_all: Defect = |_, request, response, _| {
         let is_copy = request["TableName"].as_str()?.ends_with("-restored");
-        response
-            .get_mut("Items")
-            .filter(|_| is_copy)?
-            .as_array_mut()?
-            .clear();
+        response.get_mut("Items").filter(|_| is_copy)?.as_array_mut()?.clear();
         None
     };
-    let CommandOutput { status, out, err } =
-        against(RIGHT, loses_all, folder.path(), options).await;
+    let CommandOutput { status, out, err } = against(RIGHT, loses_all, folder.path(), options).await;
     assert_eq!(status, Some(1), "{out}{err}");
     let lines = Vec::from_iter(out.lines().skip(2));
-    assert_eq!(
-        Vec::from_iter(lines[0].split_whitespace()),
-        ["db-1.0", "db-<1.1>"]
-    );
-    assert!(
-        lines[1].contains("a backup holds") && lines[1].ends_with("  broken"),
-        "{out}"
-    );
+    assert_eq!(Vec::from_iter(lines[0].split_whitespace()), ["db-1.0", "db-<1.1>"]);
+    assert!(lines[1].contains("a backup holds") && lines[1].ends_with("  broken"), "{out}");
     assert!(out.find("an export holds") < out.find("got worse"), "{out}");
     let page = std::fs::read_to_string(folder.path().join("r.html")).unwrap();
     assert!(page.find("db-&lt;1.1&gt;</th>").unwrap() < page.find("got worse").unwrap());

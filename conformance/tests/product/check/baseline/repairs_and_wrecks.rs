@@ -13,24 +13,15 @@ pub(super) const UNEDITED: Edit = |_, _| {};
 const ROWS: &str = "--strict --case item/updates-that-do-not-fit-the-item-say-why";
 
 pub(super) fn rejected(message: &str) -> Option<(u16, Value)> {
-    Some((
-        400,
-        json!({ "__type": "a#ValidationException", "message": message }),
-    ))
+    Some((400, json!({ "__type": "a#ValidationException", "message": message })))
 }
 
 async fn build((habit, edit): (Habit, Edit)) -> (Running, String) {
     let hook = |state: Arc<(Habit, Edit, AtomicUsize)>, mut request: Incoming| async move {
         let asked: Value = serde_json::from_slice(&request.body).unwrap_or_default();
         let mut input = asked.clone();
-        if let Some((status, body)) = request
-            .operation()
-            .and_then(|it| state.0(it, &mut input, &state.2))
-        {
-            return Response::builder()
-                .status(status)
-                .body(body.to_string().into())
-                .unwrap();
+        if let Some((status, body)) = request.operation().and_then(|it| state.0(it, &mut input, &state.2)) {
+            return Response::builder().status(status).body(body.to_string().into()).unwrap();
         }
         let mut headers = request.headers();
         if input != asked {
@@ -43,10 +34,7 @@ async fn build((habit, edit): (Habit, Edit)) -> (Running, String) {
         }
         proxy::relay(response)
     };
-    let config = Config {
-        clock: ClockKind::Manual,
-        ..Config::default()
-    };
+    let config = Config { clock: ClockKind::Manual, ..Config::default() };
     proxy::start(config, Arc::new((habit, edit, AtomicUsize::new(0))), hook).await
 }
 
@@ -74,17 +62,10 @@ async fn an_invalid_write_that_both_accept_hides_no_later_row_and_a_red_can_be_a
     let old: Habit = |_, request, _| accepts(request, &["SET word[0] = :n"]);
     let both: Habit = |_, request, _| accepts(request, &["SET word[0] = :n", "ADD ss :n"]);
     let text = gate([old, both], ROWS, 1).await;
-    assert!(
-        text.contains("ADD ss :n") && text.contains("ITEM-060"),
-        "{text}"
-    );
+    assert!(text.contains("ADD ss :n") && text.contains("ITEM-060"), "{text}");
     let id = ROWS.trim_start_matches("--strict --case ");
     let text = gate([old, both], &format!("{ROWS} --accept {id},no/such"), 0).await;
-    for part in [
-        "0 worse, 0 better than the baseline; 1 accepted",
-        "ADD ss :n",
-        "--accept no/such: no such case",
-    ] {
+    for part in ["0 worse, 0 better than the baseline; 1 accepted", "ADD ss :n", "--accept no/such: no such case"] {
         assert!(text.contains(part), "{text}");
     }
 }
@@ -95,20 +76,10 @@ async fn a_server_error_of_both_hides_no_later_row_and_each_lost_check_is_an_ent
         (request["UpdateExpression"] == "REMOVE seq[a]").then(|| (500, json!({})))
     }
     let old: Habit = |_, request, _| crashes(request);
-    let both: Habit = |_, request, _| {
-        crashes(request).or(accepts(request, &["SET num = size(txt)", "REMOVE pk"]))
-    };
-    let text = gate(
-        [old, both],
-        "--strict --case item/invalid-expressions-update",
-        1,
-    )
-    .await;
+    let both: Habit = |_, request, _| crashes(request).or(accepts(request, &["SET num = size(txt)", "REMOVE pk"]));
+    let text = gate([old, both], "--strict --case item/invalid-expressions-update", 1).await;
     assert!(text.starts_with("WORSE: 2 worse"), "{text}");
-    assert!(
-        text.contains("baseline  HTTP 400 ValidationException: One or more parameter values"),
-        "{text}"
-    );
+    assert!(text.contains("baseline  HTTP 400 ValidationException: One or more parameter values"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -120,28 +91,15 @@ async fn what_an_accepted_invalid_write_has_done_spoils_no_later_row() {
         }
         None
     };
-    let text = gate(
-        [destroys, |_, request, _| accepts(request, &["ADD ss :n"])],
-        ROWS,
-        1,
-    )
-    .await;
+    let text = gate([destroys, |_, request, _| accepts(request, &["ADD ss :n"])], ROWS, 1).await;
     assert!(text.starts_with("WORSE: 1 worse, 1 better"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_item_that_is_rejected_is_not_reported_as_lost() {
     let rejects: Habit = |operation, _, _| rejected("no").filter(|_| operation == "PutItem");
-    let text = gate(
-        [|_, _, _| None, rejects],
-        "--case item/empty-values-outside-keys",
-        1,
-    )
-    .await;
-    assert!(
-        text.contains("got worse: PutItem rejects") && !text.contains("wrong items"),
-        "{text}"
-    );
+    let text = gate([|_, _, _| None, rejects], "--case item/empty-values-outside-keys", 1).await;
+    assert!(text.contains("got worse: PutItem rejects") && !text.contains("wrong items"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -155,29 +113,18 @@ async fn a_valid_write_that_both_reject_hides_no_later_step() {
               "expect": { "body": { "Item": { "v": { "S": "a" } } } } },
         ],
     });
-    let file = tempfile::Builder::new()
-        .prefix("own")
-        .suffix(".json")
-        .tempfile()
-        .unwrap();
+    let file = tempfile::Builder::new().prefix("own").suffix(".json").tempfile().unwrap();
     std::fs::write(&file, case.to_string()).unwrap();
     let old: Habit = |operation, _, _| rejected("no copies").filter(|_| operation == "UpdateItem");
     let both: Habit = |operation, request, _| {
-        rejected("no")
-            .filter(|_| operation == "UpdateItem" || request.get("ProjectionExpression").is_some())
+        rejected("no").filter(|_| operation == "UpdateItem" || request.get("ProjectionExpression").is_some())
     };
     let options = format!("--case-file {}", file.path().display());
-    assert!(
-        gate([old, both], &options, 1)
-            .await
-            .contains("got worse: GetItem rejects")
-    );
+    assert!(gate([old, both], &options, 1).await.contains("got worse: GetItem rejects"));
 }
 
 pub(super) const EMPTIES_COPIES: Edit = |request, response| {
-    let is_copy = request["TableName"]
-        .as_str()
-        .is_some_and(|it| it.ends_with("-restored"));
+    let is_copy = request["TableName"].as_str().is_some_and(|it| it.ends_with("-restored"));
     if is_copy && response.get("Items").is_some() {
         *response = json!({ "Items": [], "Count": 0 });
     }
@@ -185,25 +132,13 @@ pub(super) const EMPTIES_COPIES: Edit = |request, response| {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rejection_is_worse_than_a_restore_but_not_than_a_stub() {
-    let rejects: Habit =
-        |operation, _, _| rejected("not yet").filter(|_| operation == "RestoreTableFromBackup");
-    gate_of(
-        [(FAITHFUL, EMPTIES_COPIES), (rejects, UNEDITED)],
-        RESTORE,
-        0,
-    )
-    .await;
+    let rejects: Habit = |operation, _, _| rejected("not yet").filter(|_| operation == "RestoreTableFromBackup");
+    gate_of([(FAITHFUL, EMPTIES_COPIES), (rejects, UNEDITED)], RESTORE, 0).await;
     let text = gate([FAITHFUL, rejects], &format!("{RESTORE} --tier data"), 1).await;
-    assert!(
-        text.starts_with("WORSE: 1 worse") && text.contains("not yet"),
-        "{text}"
-    );
+    assert!(text.starts_with("WORSE: 1 worse") && text.contains("not yet"), "{text}");
     assert!(text.contains("was: right data in 1 case"), "{text}");
     let text = gate([rejects, FAITHFUL], "--case data-backup/story-short", 0).await;
-    assert!(
-        text.starts_with("passed: 0 worse, 1 better") && text.contains("was: no data"),
-        "{text}"
-    );
+    assert!(text.starts_with("passed: 0 worse, 1 better") && text.contains("was: no data"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -215,10 +150,7 @@ async fn a_path_that_only_a_repetition_has_reached_is_judged() {
         (FIRST.get_or_init(|| name.to_owned()) == name).then(|| (503, json!({})))
     };
     let text = gate([FAITHFUL, cuts_off_once], RESTORE, 0).await;
-    assert!(
-        text.contains("unsteady") && !text.contains("--lacks"),
-        "{text}"
-    );
+    assert!(text.contains("unsteady") && !text.contains("--lacks"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -236,46 +168,18 @@ async fn a_read_is_sent_whatever_the_one_before_has_shown() {
         }
     };
     let case = "--case item/generated-data-reads-back-numbers";
-    gate_of(
-        [
-            (ignores_select, repeats_an_item),
-            (ignores_select, UNEDITED),
-        ],
-        case,
-        0,
-    )
-    .await;
-    gate_of(
-        [
-            (FAITHFUL, repeats_an_item),
-            (ignores_select, repeats_an_item),
-        ],
-        case,
-        1,
-    )
-    .await;
+    gate_of([(ignores_select, repeats_an_item), (ignores_select, UNEDITED)], case, 0).await;
+    gate_of([(FAITHFUL, repeats_an_item), (ignores_select, repeats_an_item)], case, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_baseline_that_shows_nothing_passes_no_wreck() {
-    let no_table: Habit =
-        |operation, _, _| rejected("no room").filter(|_| operation == "CreateTable");
-    let text = gate_of(
-        [(no_table, UNEDITED), (FAITHFUL, EMPTIES_COPIES)],
-        RESTORE,
-        2,
-    )
-    .await;
-    assert!(
-        text.contains("the baseline cannot create a table"),
-        "{text}"
-    );
+    let no_table: Habit = |operation, _, _| rejected("no room").filter(|_| operation == "CreateTable");
+    let text = gate_of([(no_table, UNEDITED), (FAITHFUL, EMPTIES_COPIES)], RESTORE, 2).await;
+    assert!(text.contains("the baseline cannot create a table"), "{text}");
     let busy: Habit = |operation, _, _| (operation == "CreateBackup").then(|| (503, json!({})));
     let text = gate_of([(busy, UNEDITED), (FAITHFUL, EMPTIES_COPIES)], RESTORE, 3).await;
-    assert!(
-        text.contains("not judged: the restore of a backup lacks"),
-        "{text}"
-    );
+    assert!(text.contains("not judged: the restore of a backup lacks"), "{text}");
     gate([busy, FAITHFUL], RESTORE, 0).await;
 }
 
@@ -283,8 +187,7 @@ async fn a_baseline_that_shows_nothing_passes_no_wreck() {
 async fn running_builds_that_wear_out_alike_are_equal() {
     // The proof of the clock takes six tables.
     let wears_out: Habit = |operation, _, count| {
-        rejected("no room")
-            .filter(|_| operation == "CreateTable" && count.fetch_add(1, Ordering::Relaxed) >= 12)
+        rejected("no room").filter(|_| operation == "CreateTable" && count.fetch_add(1, Ordering::Relaxed) >= 12)
     };
     let text = gate([wears_out; 2], "--filter backup-delete/*", 0).await;
     assert!(text.contains("that neither build has reached"), "{text}");
@@ -307,9 +210,6 @@ async fn a_new_kind_of_table_hides_no_loss_on_a_path_that_was_right() {
     let case = "--case data-backup/story-overlap";
     let builds = [(no_local_index, UNEDITED), (FAITHFUL, loses_an_item)];
     let text = gate_of(builds, case, 3).await;
-    assert!(
-        text.contains("only the change has lost data: backup"),
-        "{text}"
-    );
+    assert!(text.contains("only the change has lost data: backup"), "{text}");
     gate([no_local_index, FAITHFUL], case, 0).await;
 }

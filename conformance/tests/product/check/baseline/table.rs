@@ -3,9 +3,7 @@
 use serde_json::json;
 
 use super::RESTORE;
-use super::repairs_and_wrecks::{
-    EMPTIES_COPIES, Edit, FAITHFUL, Habit, UNEDITED, gate, gate_of, rejected,
-};
+use super::repairs_and_wrecks::{EMPTIES_COPIES, Edit, FAITHFUL, Habit, UNEDITED, gate, gate_of, rejected};
 
 const FILTERS: &str = "--case item/filters-compare-by-type-and-bytes";
 const FILTERS_ALL_OUT: Edit = |request, response| {
@@ -23,19 +21,9 @@ async fn a_result_set_is_worse_only_than_a_right_one() {
             response["Count"] = items.len().into();
         }
     };
-    gate_of(
-        [adds_an_item, FILTERS_ALL_OUT].map(|it| (FAITHFUL, it)),
-        FILTERS,
-        0,
-    )
-    .await;
+    gate_of([adds_an_item, FILTERS_ALL_OUT].map(|it| (FAITHFUL, it)), FILTERS, 0).await;
     let miscounts: Edit = |_, response| response["Count"] = json!(9);
-    let text = gate_of(
-        [miscounts, FILTERS_ALL_OUT].map(|it| (FAITHFUL, it)),
-        FILTERS,
-        1,
-    )
-    .await;
+    let text = gate_of([miscounts, FILTERS_ALL_OUT].map(|it| (FAITHFUL, it)), FILTERS, 1).await;
     assert!(text.contains("FilterExpression"), "{text}");
 }
 
@@ -66,8 +54,7 @@ async fn an_accepted_write_is_worse_than_a_server_error_only_if_it_destroys_data
     }
     let text = gate([breaks, deletes], &options, 1).await;
     assert!(
-        text.contains("got worse: DeleteItem destroys data")
-            && text.contains("it is kept, after HTTP 500"),
+        text.contains("got worse: DeleteItem destroys data") && text.contains("it is kept, after HTTP 500"),
         "{text}"
     );
     // The deletion is undone, so the later step is right.
@@ -81,66 +68,35 @@ async fn a_verdict_in_one_case_does_not_settle_wrong_data_in_another() {
         (operation == "RestoreTableFromBackup" && is_later()).then(|| (503, json!({})))
     };
     let options = format!("{RESTORE} --case backup-create/second-backup-is-full-again");
-    gate_of(
-        [busy_after_one, FAITHFUL].map(|it| (it, EMPTIES_COPIES)),
-        &options,
-        3,
-    )
-    .await;
+    gate_of([busy_after_one, FAITHFUL].map(|it| (it, EMPTIES_COPIES)), &options, 3).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_name_accepts_all_cases_of_an_entry_and_no_other_defect_in_them() {
-    let rejects: Habit = |_, request, _| {
-        request
-            .get("ScanFilter")
-            .or(request.get("BackupName"))
-            .and(rejected("not so far"))
-    };
+    let rejects: Habit =
+        |_, request, _| request.get("ScanFilter").or(request.get("BackupName")).and(rejected("not so far"));
     let cases = format!("{FILTERS} {RESTORE}");
     let text = gate([FAITHFUL, rejects], &cases, 1).await;
-    let line = text
-        .lines()
-        .find_map(|it| it.strip_prefix("  accept "))
-        .unwrap();
+    let line = text.lines().find_map(|it| it.strip_prefix("  accept ")).unwrap();
     let options = format!("{cases} {}", line.trim());
     let text = gate([FAITHFUL, rejects], &options, 0).await;
-    assert!(
-        text.contains("; 1 accepted") && !text.contains("warning: --accept"),
-        "{text}"
-    );
-    gate_of(
-        [(FAITHFUL, UNEDITED), (rejects, FILTERS_ALL_OUT)],
-        &options,
-        1,
-    )
-    .await;
+    assert!(text.contains("; 1 accepted") && !text.contains("warning: --accept"), "{text}");
+    gate_of([(FAITHFUL, UNEDITED), (rejects, FILTERS_ALL_OUT)], &options, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_item_is_written_for_a_recovery_that_is_known_to_be_missing() {
-    let no_writes: Habit =
-        |operation, _, _| rejected("too costly").filter(|_| operation == "BatchWriteItem");
-    gate(
-        [FAITHFUL, no_writes],
-        &format!("{FILTERS} --lacks exports --case data-export/json-many"),
-        0,
-    )
-    .await;
+    let no_writes: Habit = |operation, _, _| rejected("too costly").filter(|_| operation == "BatchWriteItem");
+    gate([FAITHFUL, no_writes], &format!("{FILTERS} --lacks exports --case data-export/json-many"), 0).await;
     let no_backups: Habit = |operation, request, _| match operation {
         "CreateBackup" => Some((501, json!({}))),
         _ => request.get("RequestItems").and(rejected("too costly")),
     };
-    let text = gate(
-        [FAITHFUL, no_backups],
-        &format!("{FILTERS} {RESTORE} --case data-backup/complete-when-active-text"),
-        1,
-    )
-    .await;
+    let text =
+        gate([FAITHFUL, no_backups], &format!("{FILTERS} {RESTORE} --case data-backup/complete-when-active-text"), 1)
+            .await;
     assert!(
-        text.contains("also in   data-backup/")
-            && !text.contains("too costly")
-            && !text.contains("\nnot judged:"),
+        text.contains("also in   data-backup/") && !text.contains("too costly") && !text.contains("\nnot judged:"),
         "{text}"
     );
 }

@@ -34,10 +34,7 @@ impl Run {
         create_corpus(&corpus, cases);
         let args = ["check", "--max-wait", "10", "--corpus"].map(str::to_owned);
         let corpus = corpus.display().to_string();
-        Self {
-            args: args.into_iter().chain([corpus]).collect(),
-            folder,
-        }
+        Self { args: args.into_iter().chain([corpus]).collect(), folder }
     }
 
     pub fn corpus(&self) -> PathBuf {
@@ -69,30 +66,16 @@ impl Run {
         let cases = state["cases"].as_object().unwrap().values();
         let created_tables = cases.flat_map(|case| {
             // A table's name is the second element of its entry.
-            case["made"]["tables"]
-                .as_array()
-                .cloned()
-                .unwrap_or_default()
+            case["made"]["tables"].as_array().cloned().unwrap_or_default()
         });
-        created_tables
-            .map(|table| table[1].as_str().unwrap().to_owned())
-            .collect()
+        created_tables.map(|table| table[1].as_str().unwrap().to_owned()).collect()
     }
 
     /// Invokes the program with `--resume` and `--aws`. With `--aws` it never tries to advance the service's clock.
     pub fn invoke(&self, service: &Service) -> Invocation {
         let state_file = self.state_file().display().to_string();
         let url = service.url();
-        let args = [
-            "--aws",
-            "--i-accept-costs",
-            "--region",
-            "us-east-1",
-            "--endpoint",
-            &url,
-            "--resume",
-            &state_file,
-        ];
+        let args = ["--aws", "--i-accept-costs", "--region", "us-east-1", "--endpoint", &url, "--resume", &state_file];
         self.invoke_with(service, &args)
     }
 
@@ -144,15 +127,8 @@ pub fn lookback(service: &Service, args: &[&str]) -> Invocation {
     service.set_client_pid(child.id());
     let output = child.wait_with_output().unwrap();
     service.set_client_pid(0);
-    let (out, err) = (
-        String::from_utf8_lossy(&output.stdout),
-        String::from_utf8_lossy(&output.stderr),
-    );
-    Invocation {
-        status: output.status.code().unwrap_or(-1),
-        text: format!("{out}{err}"),
-        report: Value::Null,
-    }
+    let (out, err) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    Invocation { status: output.status.code().unwrap_or(-1), text: format!("{out}{err}"), report: Value::Null }
 }
 
 impl Invocation {
@@ -160,8 +136,6 @@ impl Invocation {
     pub fn verdicts(&self) -> BTreeMap<String, String> {
         let cases = self.report["cases"].as_array().expect(&self.text).iter();
         let text = |value: &Value| value.as_str().unwrap().to_owned();
-        cases
-            .map(|case| (text(&case["id"]), text(&case["verdict"])))
-            .collect()
+        cases.map(|case| (text(&case["id"]), text(&case["verdict"]))).collect()
     }
 }

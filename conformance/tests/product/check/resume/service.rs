@@ -57,9 +57,7 @@ impl Shared {
 
 fn kill(client_pid: u32) {
     let args = format!("kill -s KILL {client_pid}");
-    let sent = std::process::Command::new("sh")
-        .args(["-c", &args])
-        .status();
+    let sent = std::process::Command::new("sh").args(["-c", &args]).status();
     assert!(sent.unwrap().success());
 }
 
@@ -80,19 +78,9 @@ impl Service {
         let backend = ModifiedBackend::new(model, move |call| hook.answer(call));
         let server = backend.serve_without_background_work(None).await;
         let url = server.url();
-        let clock = MovableClock::probe(&format!("{url}{}", clock::PATH))
-            .await
-            .unwrap();
-        let endpoint = Endpoint::connect(&url, "test", Identities::default(), None)
-            .await
-            .unwrap();
-        Self {
-            server,
-            shared,
-            clock,
-            endpoint,
-            access_key: Mutex::default(),
-        }
+        let clock = MovableClock::probe(&format!("{url}{}", clock::PATH)).await.unwrap();
+        let endpoint = Endpoint::connect(&url, "test", Identities::default(), None).await.unwrap();
+        Self { server, shared, clock, endpoint, access_key: Mutex::default() }
     }
 
     pub fn use_access_key(&self, key: Option<&'static str>) {
@@ -113,9 +101,7 @@ impl Service {
     }
 
     pub fn hide_backups(&self, are_hidden: bool) {
-        self.shared
-            .hides_backups
-            .store(are_hidden, Ordering::SeqCst);
+        self.shared.hides_backups.store(are_hidden, Ordering::SeqCst);
     }
 
     /// The number of requests received so far.
@@ -125,9 +111,7 @@ impl Service {
 
     /// Kills the client at its `number`th request from now, before it gets the response.
     pub fn kill_at(&self, number: u64) {
-        self.shared
-            .kill_at
-            .store(self.requests() + number, Ordering::SeqCst);
+        self.shared.kill_at.store(self.requests() + number, Ordering::SeqCst);
     }
 
     /// Sets the client's process id; 0 after it has ended.
@@ -154,28 +138,17 @@ impl Service {
 
     /// The ARNs of the USER backups.
     pub async fn backups(&self) -> Vec<String> {
-        let backups = self
-            .request("ListBackups", json!({ "BackupType": "USER" }))
-            .await;
+        let backups = self.request("ListBackups", json!({ "BackupType": "USER" })).await;
         let summaries = backups.at("/BackupSummaries").unwrap().as_array().unwrap();
-        summaries
-            .iter()
-            .map(|backup| backup["BackupArn"].to_string())
-            .collect()
+        summaries.iter().map(|backup| backup["BackupArn"].to_string()).collect()
     }
 
     pub async fn delete_table(&self, table: &str) {
-        self.request("DeleteTable", json!({ "TableName": table }))
-            .await;
+        self.request("DeleteTable", json!({ "TableName": table })).await;
     }
 
     async fn request(&self, operation: &str, body: Value) -> ParsedAnswer {
-        ParsedAnswer::new(
-            self.endpoint
-                .call(&Request::of(operation, &body))
-                .await
-                .unwrap(),
-        )
+        ParsedAnswer::new(self.endpoint.call(&Request::of(operation, &body)).await.unwrap())
     }
 }
 

@@ -35,14 +35,8 @@ async fn a_known_difference_does_not_hide_another_in_the_same_response() {
     assert_eq!(status(&run(&[active_at_once], ID).await, &known), 0);
     let worse = run(&[active_at_once, no_summary], ID).await;
     assert_eq!(status(&worse, &known), 1);
-    let text = printed(
-        &report(&worse, Some(&known), Tier::Wording),
-        Layout::default(),
-    );
-    assert!(
-        text.contains("/RestoreSummary") && !text.contains("TableStatus"),
-        "{text}"
-    );
+    let text = printed(&report(&worse, Some(&known), Tier::Wording), Layout::default());
+    assert!(text.contains("/RestoreSummary") && !text.contains("TableStatus"), "{text}");
     assert_eq!(status(&worse, &without_what_ran(known)), 3);
 }
 
@@ -57,10 +51,7 @@ async fn a_weak_case_that_has_passed_must_go_on_passing() {
 
 #[tokio::test(start_paused = true)]
 async fn only_a_step_down_counts_against_the_file_of_an_earlier_release() {
-    let (passed, failed) = (
-        run(&[], RESTORE_CASE).await,
-        run(&[DROP_ALL_ITEMS], RESTORE_CASE).await,
-    );
+    let (passed, failed) = (run(&[], RESTORE_CASE).await, run(&[DROP_ALL_ITEMS], RESTORE_CASE).await);
     let earlier = |runs| -> Expectations {
         let text = expectations_from(runs).text();
         assert!(text.contains(" r5\""), "{text}");
@@ -84,13 +75,7 @@ async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
     let other = run(&[], "wire/unknown-operation").await;
     let written_by = |release: &[_], runs: &[CaseResult]| {
         let mut known = Expectations::default();
-        known.record(
-            runs,
-            release,
-            &lookback_cases::case::Case::ids(release),
-            "unused",
-            "2026-01-01",
-        );
+        known.record(runs, release, &lookback_cases::case::Case::ids(release), "unused", "2026-01-01");
         known
     };
     let edited = |edit: fn(&mut serde_json::Value)| {
@@ -107,47 +92,26 @@ async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
     for (name, known, expected) in [
         ("added", &lacks_case, 0),
         ("added, and another updated", &partly_updated, 0),
-        (
-            "changed",
-            &edited(|it| it["steps"][0]["within_s"] = json!(1)),
-            1,
-        ),
+        ("changed", &edited(|it| it["steps"][0]["within_s"] = json!(1)), 1),
         ("reworded", &edited(|it| it["title"] = json!("t")), 1),
         ("left out of the update", &expectations_from(&other), 1),
         ("older file", &without_what_ran(lacks_case.clone()), 3),
     ] {
         assert_eq!(status(&failed, known), expected, "{name}");
-        let text = printed(
-            &report(&failed, Some(known), Tier::Wording),
-            Layout::default(),
-        );
-        assert_eq!(
-            text.contains("not counted: 1 new case"),
-            expected == 0,
-            "{name}: {text}"
-        );
+        let text = printed(&report(&failed, Some(known), Tier::Wording), Layout::default());
+        assert_eq!(text.contains("not counted: 1 new case"), expected == 0, "{name}: {text}");
         assert!(text.contains(ID), "{name}: {text}");
     }
     let lost = run(&[DROP_ALL_ITEMS], RESTORE_CASE).await;
     assert_eq!(status(&lost, &lacks_case), 1, "a new case with a loss");
-    let strict = Rules {
-        expectations: Some(lacks_case.clone()),
-        strict: true,
-        ..Rules::default()
-    };
+    let strict = Rules { expectations: Some(lacks_case.clone()), strict: true, ..Rules::default() };
     let criteria = Criteria::new(&CORPUS, &strict, Tier::Wording);
     assert_eq!(criteria.standing_of(&failed[0]), Standing::Unexpected);
     // The tables of services count as passed only what has run.
-    assert_eq!(
-        Column::of_expectations(&CORPUS, &lacks_case).figures.pass,
-        1
-    );
+    assert_eq!(Column::of_expectations(&CORPUS, &lacks_case).figures.pass, 1);
     let mut unmeasured = without_what_ran(lacks_case);
     unmeasured.measured_on.clear();
-    assert_eq!(
-        Column::of_expectations(&CORPUS, &unmeasured).figures.pass,
-        0
-    );
+    assert_eq!(Column::of_expectations(&CORPUS, &unmeasured).figures.pass, 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -168,10 +132,7 @@ async fn rejecting_valid_restores_too_repairs_nothing() {
     assert!(run(&[rejects_all], WITH_CONTROL).await[0].is_not_shown());
 
     let runs_with = async |defects: &[Defect]| {
-        run_where(defects, |case| {
-            [RESTORE_CASE, WITHOUT_CONTROL].contains(&&*case.id)
-        })
-        .await
+        run_where(defects, |case| [RESTORE_CASE, WITHOUT_CONTROL].contains(&&*case.id)).await
     };
     let mut known = expectations_from(&runs_with(&[accepts_all]).await);
     let text = |runs: &[CaseResult], known: &Expectations| {
@@ -180,31 +141,19 @@ async fn rejecting_valid_restores_too_repairs_nothing() {
     assert!(text(&runs_with(&[]).await, &known).contains("got better"));
     let worse = runs_with(&[rejects_all]).await;
     let red = text(&worse, &known);
-    assert!(
-        !red.contains("repaired") && !red.contains("--update-expectations"),
-        "{red}"
-    );
-    assert!(
-        red.contains("a valid request is rejected in the same way"),
-        "{red}"
-    );
+    assert!(!red.contains("repaired") && !red.contains("--update-expectations"), "{red}");
+    assert!(red.contains("a valid request is rejected in the same way"), "{red}");
     // An update that accepts the defect records no pass, and the gate is then green.
     for _ in 0..2 {
         known.record(&worse, &CORPUS.cases, &CORPUS.ids(), "unused", "2026-01-02");
-        assert_eq!(
-            known.expectations[WITHOUT_CONTROL].verdict,
-            Verdict::Unsupported
-        );
+        assert_eq!(known.expectations[WITHOUT_CONTROL].verdict, Verdict::Unsupported);
         assert_eq!(status(&worse, &known), 0);
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_file_that_does_not_say_what_ran_cannot_judge_an_unlisted_failure() {
-    let (passed, failed) = (
-        run(&[], RESTORE_CASE).await,
-        run(&[DROP_ALL_ITEMS], RESTORE_CASE).await,
-    );
+    let (passed, failed) = (run(&[], RESTORE_CASE).await, run(&[DROP_ALL_ITEMS], RESTORE_CASE).await);
     let all_passed = without_what_ran(expectations_from(&passed));
     assert_eq!([&passed, &failed].map(|it| status(it, &all_passed)), [0, 3]);
     let mut has_failed = without_what_ran(expectations_from(&failed));
@@ -220,25 +169,13 @@ async fn the_known_failure_of_an_improved_case_hides_no_further_difference() {
     const ID: &str = "restore/answer-says-creating";
     let no_summary: Defect = |_, body| remove_member(body, "/TableDescription", "RestoreSummary");
     let no_status: Defect = |_, body| remove_member(body, "/TableDescription", "TableStatus");
-    let (before, worse) = (
-        run(&[no_summary], ID).await,
-        run(&[no_summary, no_status], ID).await,
-    );
+    let (before, worse) = (run(&[no_summary], ID).await, run(&[no_summary, no_status], ID).await);
     let mut earlier = CORPUS.part(|it| it.id == ID);
     earlier.cases[0].source["steps"][0]["within_s"] = json!(1);
     let mut known = Expectations::default();
-    known.record(
-        &before,
-        &earlier.cases,
-        &CORPUS.ids(),
-        "unused",
-        "2026-01-01",
-    );
+    known.record(&before, &earlier.cases, &CORPUS.ids(), "unused", "2026-01-01");
     assert_eq!([&before, &worse].map(|it| status(it, &known)), [0, 3]);
-    let text = printed(
-        &report(&worse, Some(&known), Tier::Wording),
-        Layout::default(),
-    );
+    let text = printed(&report(&worse, Some(&known), Tier::Wording), Layout::default());
     for part in ["TableStatus", "--update-expectations"] {
         assert!(text.contains(part), "{text}");
     }
@@ -254,8 +191,5 @@ async fn an_accepted_failure_of_a_new_case_must_not_get_worse() {
     let accepted = expectations_from(&two_left).expectations[RESTORE_CASE].clone();
     known.expect(RESTORE_CASE, accepted, two_left[0].failure.as_ref());
     assert_eq!(status(&two_left, &known), 0);
-    assert_eq!(
-        status(&run(&[DROP_ALL_ITEMS], RESTORE_CASE).await, &known),
-        1
-    );
+    assert_eq!(status(&run(&[DROP_ALL_ITEMS], RESTORE_CASE).await, &known), 1);
 }

@@ -17,9 +17,7 @@ use lookback_check::report::paths::{self, PathsRow};
 use lookback_check::report::terminal::Layout;
 use lookback_check::report::{Outcome, Report, actions, causes, changes, junit, page};
 use serde_json::{Value, json};
-use service::{
-    CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, printed, report, run, run_where,
-};
+use service::{CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, printed, report, run, run_where};
 
 const RESTORE_CASE: &str = "restore/all-items";
 const IMPORT_CASE: &str = "import/a-wrong-item-is-left-out-alone";
@@ -52,8 +50,7 @@ fn reword(value: &mut Value) {
     }
 }
 
-const DROP_FAILURE_CODE: Defect =
-    |_, body| remove_member(body, "/ImportTableDescription", "FailureCode");
+const DROP_FAILURE_CODE: Defect = |_, body| remove_member(body, "/ImportTableDescription", "FailureCode");
 const DROP_ALL_ITEMS: Defect = |_, body| keep_items(body, 0);
 const ADD_ITEM: Defect = |_, body| {
     if let Some(Value::Array(items)) = body.get_mut("Items") {
@@ -74,17 +71,11 @@ fn default_report(runs: &[CaseResult]) -> Report {
     report(runs, None, Tier::Wording)
 }
 
-/// The cell for on-demand backups in a service's row of the Markdown table that shows which recovery paths return right data.
+/// The cell for on-demand backups in a service's row of the Markdown table that shows which recovery paths return right
+/// data.
 fn backup_cell(row: PathsRow) -> String {
     let table = paths::markdown(&[row]);
-    table
-        .lines()
-        .last()
-        .unwrap()
-        .split(" | ")
-        .nth(2)
-        .unwrap()
-        .to_owned()
+    table.lines().last().unwrap().split(" | ").nth(2).unwrap().to_owned()
 }
 
 #[tokio::test(start_paused = true)]
@@ -94,46 +85,24 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
             details["Engine"] = json!("ours");
         }
     };
-    let runs = run_where(&[|_, body| reword(body), extra_member], |case| {
-        Level::of(case).is_some()
-    })
-    .await;
+    let runs = run_where(&[|_, body| reword(body), extra_member], |case| Level::of(case).is_some()).await;
     let strict = default_report(&runs);
     assert!(strict.figures.fail > 10);
     let lenient = report(&runs, None, Tier::Behaviour);
-    assert_eq!(
-        (lenient.exit_status(), lenient.figures.fail_weak),
-        (0, 0),
-        "{}",
-        printed(&lenient, Layout::default())
-    );
-    assert!(
-        strict.levels.iter().all(|it| it.passed == it.cases),
-        "{:?}",
-        strict.levels
-    );
-    assert_eq!(
-        backup_cell(PathsRow::of_judged(&CORPUS, &strict)),
-        "right data"
-    );
+    assert_eq!((lenient.exit_status(), lenient.figures.fail_weak), (0, 0), "{}", printed(&lenient, Layout::default()));
+    assert!(strict.levels.iter().all(|it| it.passed == it.cases), "{:?}", strict.levels);
+    assert_eq!(backup_cell(PathsRow::of_judged(&CORPUS, &strict)), "right data");
 
     // Selects the cases that a service can run without a simulated clock, point-in-time recovery or exports.
     let runs_anywhere = |run: &CaseResult| {
         let case = CORPUS.cases.iter().find(|case| case.id == run.id).unwrap();
         case.waits_s() <= 61.0
             && case.needs.is_empty()
-            && RecoveryPath::all_of(case)
-                .iter()
-                .all(|it| *it == RecoveryPath::Backup)
+            && RecoveryPath::all_of(case).iter().all(|it| *it == RecoveryPath::Backup)
     };
-    let levels = default_report(&runs.into_iter().filter(runs_anywhere).collect::<Vec<_>>())
-        .levels
-        .clone();
+    let levels = default_report(&runs.into_iter().filter(runs_anywhere).collect::<Vec<_>>()).levels.clone();
     // Those cases are enough for the second conformance level, but not for the third.
-    assert!(
-        levels[1].is_reached() && !levels[2].is_reached(),
-        "{levels:?}"
-    );
+    assert!(levels[1].is_reached() && !levels[2].is_reached(), "{levels:?}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -141,53 +110,25 @@ async fn a_known_behaviour_failure_does_not_mask_new_data_loss() {
     let before = run(&[DROP_FAILURE_CODE], IMPORT_CASE).await;
     let mut known = expectations_from(&before);
     let repeated_runs = run(&[DROP_FAILURE_CODE], IMPORT_CASE).await;
-    assert_eq!(
-        default_report(&repeated_runs).cases[0].tier(),
-        Some(Tier::Behaviour)
-    );
-    assert_eq!(
-        report(&repeated_runs, None, Tier::Data).cases[0].verdict,
-        Verdict::Pass
-    );
+    assert_eq!(default_report(&repeated_runs).cases[0].tier(), Some(Tier::Behaviour));
+    assert_eq!(report(&repeated_runs, None, Tier::Data).cases[0].verdict, Verdict::Pass);
     let runs_with_data_loss = run(&[DROP_FAILURE_CODE, DROP_ALL_ITEMS], IMPORT_CASE).await;
     for tier in Tier::ALL {
         assert_eq!(report(&repeated_runs, Some(&known), tier).exit_status(), 0);
-        assert_eq!(
-            report(&runs_with_data_loss, Some(&known), tier).exit_status(),
-            1
-        );
+        assert_eq!(report(&runs_with_data_loss, Some(&known), tier).exit_status(), 1);
     }
-    assert_eq!(
-        changes::outcome_between(&default_report(&before), &default_report(&repeated_runs)).status,
-        0
-    );
-    assert_eq!(
-        changes::outcome_between(
-            &default_report(&before),
-            &default_report(&runs_with_data_loss)
-        )
-        .status,
-        1
-    );
+    assert_eq!(changes::outcome_between(&default_report(&before), &default_report(&repeated_runs)).status, 0);
+    assert_eq!(changes::outcome_between(&default_report(&before), &default_report(&runs_with_data_loss)).status, 1);
     let mut not_offered = default_report(&before);
     for case in &mut not_offered.cases {
         case.verdict = Verdict::Unsupported;
         case.failure = None;
     }
-    assert_eq!(
-        changes::outcome_between(&not_offered, &default_report(&repeated_runs)).status,
-        0
-    );
-    assert_eq!(
-        changes::outcome_between(&not_offered, &default_report(&runs_with_data_loss)).status,
-        1
-    );
+    assert_eq!(changes::outcome_between(&not_offered, &default_report(&repeated_runs)).status, 0);
+    assert_eq!(changes::outcome_between(&not_offered, &default_report(&runs_with_data_loss)).status, 1);
     // A known-failures file without differences, as earlier releases wrote it, accepts any failure of a listed case.
     known.differences.clear();
-    assert_eq!(
-        report(&runs_with_data_loss, Some(&known), Tier::Wording).exit_status(),
-        0
-    );
+    assert_eq!(report(&runs_with_data_loss, Some(&known), Tier::Wording).exit_status(), 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -195,21 +136,10 @@ async fn a_known_data_loss_does_not_mask_a_larger_one() {
     for id in [RESTORE_CASE, GENERATED_DATA_CASE] {
         let known = expectations_from(&run(&[KEEP_TWO_ITEMS], id).await);
         // Generated items are recorded by their count, without a checksum.
-        assert_eq!(
-            known.text().contains("difference) | /Items/missing\": "),
-            id == GENERATED_DATA_CASE
-        );
-        for (defect, status) in [
-            (KEEP_TWO_ITEMS, 0),
-            (DROP_ALL_ITEMS, 1),
-            (REJECT_RESTORE, 1),
-        ] {
+        assert_eq!(known.text().contains("difference) | /Items/missing\": "), id == GENERATED_DATA_CASE);
+        for (defect, status) in [(KEEP_TWO_ITEMS, 0), (DROP_ALL_ITEMS, 1), (REJECT_RESTORE, 1)] {
             let runs = run(&[defect], id).await;
-            assert_eq!(
-                report(&runs, Some(&known), Tier::Wording).exit_status(),
-                status,
-                "{id}"
-            );
+            assert_eq!(report(&runs, Some(&known), Tier::Wording).exit_status(), status, "{id}");
         }
     }
 }
@@ -217,16 +147,9 @@ async fn a_known_data_loss_does_not_mask_a_larger_one() {
 #[tokio::test(start_paused = true)]
 async fn data_is_not_reported_as_correct_without_the_edge_case_datasets() {
     let mut runs = run(&[], RESTORE_CASE).await;
-    assert_eq!(
-        backup_cell(PathsRow::of_judged(&CORPUS, &default_report(&runs))),
-        "not judged"
-    );
+    assert_eq!(backup_cell(PathsRow::of_judged(&CORPUS, &default_report(&runs))), "not judged");
     runs.extend(
-        run(
-            &[|_, body| *body = json!({ "__type": "x#UnknownOperationException" })],
-            GENERATED_DATA_CASE,
-        )
-        .await,
+        run(&[|_, body| *body = json!({ "__type": "x#UnknownOperationException" })], GENERATED_DATA_CASE).await,
     );
     assert_eq!(default_report(&runs).exit_status(), 3);
 }
@@ -251,26 +174,17 @@ fn a_known_failure_tolerates_a_changed_count_only_if_many_items_are_missing() {
         ("missing", 3, 4, false),
         ("changed", 300, 301, false),
     ] {
-        let (standing, _) =
-            KnownDifferences::of(&failure(kind, before)).compare(&failure(kind, now), Tier::Data);
-        assert_eq!(
-            standing == Standing::Expected,
-            is_known,
-            "{kind} {before} {now}"
-        );
+        let (standing, _) = KnownDifferences::of(&failure(kind, before)).compare(&failure(kind, now), Tier::Data);
+        assert_eq!(standing == Standing::Expected, is_known, "{kind} {before} {now}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn wrong_items_count_as_weak_evidence_only_where_the_sources_disagree() {
     for path in RecoveryPath::ALL {
-        assert!(
-            !CORPUS.clauses[path.guarantee_clause()].strength.is_weak(),
-            "{path:?}"
-        );
+        assert!(!CORPUS.clauses[path.guarantee_clause()].strength.is_weak(), "{path:?}");
     }
-    let inferred_clause_report =
-        default_report(&run(&[DROP_ALL_ITEMS], "restored-settings/every-type-of-value").await);
+    let inferred_clause_report = default_report(&run(&[DROP_ALL_ITEMS], "restored-settings/every-type-of-value").await);
     assert_eq!(
         (
             inferred_clause_report.exit_status(),
@@ -279,10 +193,7 @@ async fn wrong_items_count_as_weak_evidence_only_where_the_sources_disagree() {
         ),
         (1, 1, 1)
     );
-    for (defect, standing) in [
-        (ADD_ITEM, Standing::Weak),
-        (DROP_ALL_ITEMS, Standing::Unexpected),
-    ] {
+    for (defect, standing) in [(ADD_ITEM, Standing::Weak), (DROP_ALL_ITEMS, Standing::Unexpected)] {
         let report = default_report(&run(&[defect], "consistency/two-instants-are-monotone").await);
         assert_eq!(report.cases[0].standing, standing);
     }
@@ -345,31 +256,16 @@ async fn a_member_that_the_api_lacks_is_a_weak_failure() {
 #[tokio::test(start_paused = true)]
 async fn a_restore_that_is_rejected_or_never_completes_is_wrong_data() {
     let never_active: Defect = |_, body| {
-        if body["Table"]["TableName"]
-            .as_str()
-            .is_some_and(|it| it.ends_with("-restored"))
-        {
+        if body["Table"]["TableName"].as_str().is_some_and(|it| it.ends_with("-restored")) {
             body["Table"]["TableStatus"] = json!("CREATING");
         }
     };
     for defect in [REJECT_RESTORE, never_active] {
         let runs = run(&[defect], RESTORE_CASE).await;
         let report = report(&runs, None, Tier::Data);
-        assert_eq!(
-            (report.exit_status(), report.cases[0].tier()),
-            (1, Some(Tier::Data))
-        );
-        assert_eq!(
-            backup_cell(PathsRow::of_judged(&CORPUS, &report)),
-            "**no data**"
-        );
-        assert_eq!(
-            backup_cell(PathsRow::of_expectations(
-                &CORPUS,
-                &expectations_from(&runs)
-            )),
-            "**no data**"
-        );
+        assert_eq!((report.exit_status(), report.cases[0].tier()), (1, Some(Tier::Data)));
+        assert_eq!(backup_cell(PathsRow::of_judged(&CORPUS, &report)), "**no data**");
+        assert_eq!(backup_cell(PathsRow::of_expectations(&CORPUS, &expectations_from(&runs))), "**no data**");
     }
 }
 
@@ -409,33 +305,25 @@ async fn items_that_were_not_compared_neither_pass_nor_fail() {
         (&[no_backups], 3, "not offered"),
         // An empty copy of an empty table says nothing about the backup.
         (&[no_puts, DROP_ALL_ITEMS], 1, "not judged"),
-        // These puts take effect despite their errors, so there are items to compare. The cell also needs a `data-*` case.
+        // These puts take effect despite their errors, so there are items to compare. The cell also needs a `data-*`
+        // case.
         (&[no_puts], 0, "not judged"),
     ] {
         let runs = run(defects, RESTORE_CASE).await;
         assert_eq!(report(&runs, None, Tier::Data).exit_status(), status);
-        assert_eq!(
-            backup_cell(PathsRow::of_judged(&CORPUS, &default_report(&runs))),
-            cell
-        );
+        assert_eq!(backup_cell(PathsRow::of_judged(&CORPUS, &default_report(&runs))), cell);
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn data_failures_are_listed_first_and_each_failure_has_one_cause() {
-    let mut runs = run_where(&[DROP_FAILURE_CODE], |case| {
-        case.id.starts_with("import/a-")
-    })
-    .await;
+    let mut runs = run_where(&[DROP_FAILURE_CODE], |case| case.id.starts_with("import/a-")).await;
     runs.extend(run(&[DROP_ALL_ITEMS], RESTORE_CASE).await);
     let report = default_report(&runs);
     let causes = causes::of(&report.cases);
     // The defect is in every Scan.
     assert_eq!(causes[0].title, "live table: wrong items");
-    assert_eq!(
-        causes[1].title,
-        "DescribeImport lacks /ImportTableDescription/FailureCode"
-    );
+    assert_eq!(causes[1].title, "DescribeImport lacks /ImportTableDescription/FailureCode");
     assert!(causes[1].gained > 1);
     let grouped: usize = causes.iter().map(|cause| cause.cases.len()).sum();
     assert_eq!(grouped, report.figures.fail + report.figures.fail_weak);
@@ -443,63 +331,28 @@ async fn data_failures_are_listed_first_and_each_failure_has_one_cause() {
     let first = text.lines().find(|it| it.starts_with("FAIL"));
     assert!(first.is_some_and(|it| it.contains(RESTORE_CASE)), "{text}");
     assert!(
-        page::render(
-            &report,
-            &CORPUS,
-            None,
-            &Outcome::of(&report),
-            page::PageGate::None
-        )
-        .contains("<a href=\"https://docs.aws.amazon.com/")
+        page::render(&report, &CORPUS, None, &Outcome::of(&report), page::PageGate::None)
+            .contains("<a href=\"https://docs.aws.amazon.com/")
     );
 }
 
 #[tokio::test(start_paused = true)]
 async fn service_messages_cannot_inject_control_codes_or_workflow_commands() {
     let report = default_report(&run(&[REJECT_RESTORE], RESTORE_CASE).await);
-    let actions_log_layout = Layout {
-        verbose: true,
-        columns: Some(40),
-        groups: true,
-    };
+    let actions_log_layout = Layout { verbose: true, columns: Some(40), groups: true };
     for (text, legitimate_commands) in [
-        (
-            printed(
-                &report,
-                Layout {
-                    verbose: true,
-                    ..Layout::default()
-                },
-            ),
-            0,
-        ),
+        (printed(&report, Layout { verbose: true, ..Layout::default() }), 0),
         (printed(&report, actions_log_layout), 2),
         (actions::render_annotations(&report), 1),
-        (
-            actions::render_summary(&report, None, &Outcome::of(&report)),
-            0,
-        ),
+        (actions::render_summary(&report, None, &Outcome::of(&report)), 0),
         (junit::render(&report, &Outcome::of(&report)).unwrap(), 0),
-        (
-            page::render(
-                &report,
-                &CORPUS,
-                None,
-                &Outcome::of(&report),
-                page::PageGate::None,
-            ),
-            0,
-        ),
+        (page::render(&report, &CORPUS, None, &Outcome::of(&report), page::PageGate::None), 0),
     ] {
         assert!(
-            text.contains("warning")
-                && !text.contains(['\u{1b}', '\u{fffe}', '\r'])
-                && !text.contains("##["),
+            text.contains("warning") && !text.contains(['\u{1b}', '\u{fffe}', '\r']) && !text.contains("##["),
             "{text}"
         );
-        let commands = text
-            .lines()
-            .filter(|line| line.trim_start().starts_with("::"));
+        let commands = text.lines().filter(|line| line.trim_start().starts_with("::"));
         assert_eq!(commands.count(), legitimate_commands, "{text}");
     }
 }
@@ -517,16 +370,7 @@ fn a_rejected_query_after_a_correct_scan_is_not_a_data_failure() {
         })
         .tier()
     };
-    assert_eq!(
-        tier("/Items/unreadable/local/Query", "Query to succeed"),
-        Tier::Behaviour
-    );
-    assert_eq!(
-        tier("/Items/missing/local/Query", "the item {}"),
-        Tier::Data
-    );
-    assert_eq!(
-        tier("/Items/unreadable/local", "Scan to succeed"),
-        Tier::Data
-    );
+    assert_eq!(tier("/Items/unreadable/local/Query", "Query to succeed"), Tier::Behaviour);
+    assert_eq!(tier("/Items/missing/local/Query", "the item {}"), Tier::Data);
+    assert_eq!(tier("/Items/unreadable/local", "Scan to succeed"), Tier::Data);
 }

@@ -21,12 +21,11 @@ pub const GENERATED_DATA_CASE: &str = "data-backup/restores-numbers";
 
 /// The built-in test suite, with only one of the slow `data-*` cases.
 pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
-    lookback_cases::corpus::shared()
-        .unwrap()
-        .part(|case| !case.kind().is_data_case() || case.id == GENERATED_DATA_CASE)
+    lookback_cases::corpus::shared().unwrap().part(|case| !case.kind().is_data_case() || case.id == GENERATED_DATA_CASE)
 });
 
-/// Takes an operation's name and changes the JSON body of its response. A body that gets a `__type` member becomes an error.
+/// Takes an operation's name and changes the JSON body of its response. A body that gets a `__type` member becomes an
+/// error.
 pub type Defect = fn(&str, &mut Value);
 
 struct Defects(Vec<Defect>);
@@ -56,11 +55,7 @@ pub async fn run_where(defects: &[Defect], is_chosen: impl Fn(&Case) -> bool) ->
     for case in CORPUS.cases.iter().filter(|case| is_chosen(case)) {
         let model = Arc::new(Model::new(Default::default()));
         let target = ModifiedTarget::with_hooks(model, Arc::new(Defects(defects.to_vec())));
-        runs.push(
-            judge_case(&target, case, runs.len(), &options)
-                .await
-                .unwrap(),
-        );
+        runs.push(judge_case(&target, case, runs.len(), &options).await.unwrap());
     }
     assert!(!runs.is_empty());
     runs
@@ -80,10 +75,7 @@ pub fn expectations_from(runs: &[CaseResult]) -> Expectations {
 
 /// Reports the runs against the `known` failures, ignoring differences less severe than `tier`.
 pub fn report(runs: &[CaseResult], known: Option<&Expectations>, tier: Tier) -> Report {
-    let rules = Rules {
-        expectations: known.cloned(),
-        ..Rules::default()
-    };
+    let rules = Rules { expectations: known.cloned(), ..Rules::default() };
     let criteria = Criteria::new(&CORPUS, &rules, tier);
     Report::of_results(&CORPUS, runs, &criteria, run_info())
 }
@@ -91,24 +83,12 @@ pub fn report(runs: &[CaseResult], known: Option<&Expectations>, tier: Tier) -> 
 /// The report as a terminal shows it.
 pub fn printed(report: &Report, layout: terminal::Layout) -> String {
     let is_gate = report.cases.iter().any(|case| case.expected.is_some());
-    terminal::of_run(
-        report,
-        layout,
-        &Outcome::of(report),
-        is_gate,
-        false,
-        &CORPUS,
-    )
+    terminal::of_run(report, layout, &Outcome::of(report), is_gate, false, &CORPUS)
 }
 
 pub fn run_info() -> RunInfo {
     RunInfo {
-        target: TargetReport {
-            name: "service".to_owned(),
-            url: None,
-            versions: Vec::new(),
-            movable_clock: true,
-        },
+        target: TargetReport { name: "service".to_owned(), url: None, versions: Vec::new(), movable_clock: true },
         profile: "full".to_owned(),
         took_s: 1.0,
         repeat: "lookback check".to_owned(),

@@ -1,4 +1,5 @@
-//! A gate is green whenever a transient status, such as CREATING, ends: in the run that wrote its file, and in a later one.
+//! A gate is green whenever a transient status, such as CREATING, ends: in the run that wrote its file, and in a later
+//! one.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -29,9 +30,7 @@ impl Hooks for Hasty {
             inner.wait(Duration::from_secs(30)).await?;
         }
         let mut answer = inner.call(request).await?;
-        let is_read = ["Describe", "List"]
-            .iter()
-            .any(|it| request.operation.starts_with(it));
+        let is_read = ["Describe", "List"].iter().any(|it| request.operation.starts_with(it));
         let starts_status = answer.status == 200 && request.operation.contains("Table") && !is_read;
         *self.requests_left.lock().unwrap() = match starts_status {
             true => Some(self.rng.lock().unwrap().u8(..6)),
@@ -55,17 +54,10 @@ fn is_chosen(case: &Case) -> bool {
 async fn runs_with(seed: u64) -> Vec<CaseResult> {
     let (options, mut rng, mut runs) = (Options::new(), fastrand::Rng::with_seed(seed), Vec::new());
     for case in CORPUS.cases.iter().filter(|it| is_chosen(it)) {
-        let hooks = Hasty {
-            rng: rng.fork().into(),
-            requests_left: Mutex::default(),
-        };
+        let hooks = Hasty { rng: rng.fork().into(), requests_left: Mutex::default() };
         let model = Arc::new(Model::new(Default::default()));
         let target = ModifiedTarget::with_hooks(model, Arc::new(hooks));
-        runs.push(
-            judge_case(&target, case, runs.len(), &options)
-                .await
-                .unwrap(),
-        );
+        runs.push(judge_case(&target, case, runs.len(), &options).await.unwrap());
     }
     runs
 }
@@ -82,18 +74,11 @@ async fn each_run_is_green_with_the_file_of_each_other() {
     let mut corpus = CORPUS.clone();
     corpus.cases.retain(is_chosen);
     let summary = |run: &CaseResult| {
-        run.reason
-            .clone()
-            .map(|it| it.text)
-            .or(run.failure.as_ref().map(lookback_cases::words::summary))
+        run.reason.clone().map(|it| it.text).or(run.failure.as_ref().map(lookback_cases::words::summary))
     };
     let mut red = std::collections::BTreeMap::new();
     for recorded in &all {
-        let rules = Rules {
-            expectations: Some(expectations_from(recorded)),
-            wants_everything: true,
-            strict: false,
-        };
+        let rules = Rules { expectations: Some(expectations_from(recorded)), wants_everything: true, strict: false };
         let criteria = Criteria::new(&corpus, &rules, Tier::Wording);
         for (before, now) in all.iter().flat_map(|runs| recorded.iter().zip(runs)) {
             if criteria.standing_of(now) != Standing::Expected {

@@ -10,10 +10,7 @@ use super::*;
 use crate::hooks::modified_target::{EditResponse, Hooks, ModifiedTarget};
 
 fn with_unmoved_timers(target: TargetFactory) -> ServicePair {
-    ServicePair {
-        has_unmoved_timers: true,
-        ..pair(target, &KnownCauses::default())
-    }
+    ServicePair { has_unmoved_timers: true, ..pair(target, &KnownCauses::default()) }
 }
 
 /// A correct service whose timers do not notice a jump of its clock.
@@ -39,29 +36,19 @@ impl Hooks for UnmovedTimers {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_that_needs_an_unmoved_timer_is_left_out_and_fails_nothing() {
-    let target: TargetFactory = Arc::new(|| {
-        Arc::new(ModifiedTarget::with_hooks(
-            model()(),
-            Arc::new(UnmovedTimers::default()),
-        ))
-    });
+    let target: TargetFactory =
+        Arc::new(|| Arc::new(ModifiedTarget::with_hooks(model()(), Arc::new(UnmovedTimers::default()))));
     let (control, pair) = (CampaignControl::default(), with_unmoved_timers(target));
     let campaign = explore(&pair, &plan(6_000, true), &control).await;
     assert!(campaign.causes.is_empty(), "{:?}", campaign.causes.keys());
     let incidents = control.incidents.incidents();
-    assert!(
-        incidents
-            .text(None)
-            .contains("not judged: a request whose token or limit was to expire")
-    );
+    assert!(incidents.text(None).contains("not judged: a request whose token or limit was to expire"));
     assert!(!incidents.fail_run());
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unmoved_timer_hides_no_other_defect() {
-    let count = |campaign: CampaignResult| -> usize {
-        campaign.causes.values().map(|it| it.examples.len()).sum()
-    };
+    let count = |campaign: CampaignResult| -> usize { campaign.causes.values().map(|it| it.examples.len()).sum() };
     let plan = plan(6_000, true);
     assert_eq!(
         count(run_campaign(&with_unmoved_timers(forward_only_model()), &plan).await),
@@ -82,14 +69,8 @@ async fn a_table_that_never_becomes_active_fails_once_it_has_had_real_time() {
         Arc::new(target)
     });
     let pair = pair(target, &KnownCauses::default());
-    for (wait_s_max, failures) in [
-        (20, &[][..]),
-        (75, &["a table is still CREATING after days"]),
-    ] {
-        let control = CampaignControl {
-            wait_max: Some(Duration::from_secs(wait_s_max)),
-            ..CampaignControl::default()
-        };
+    for (wait_s_max, failures) in [(20, &[][..]), (75, &["a table is still CREATING after days"])] {
+        let control = CampaignControl { wait_max: Some(Duration::from_secs(wait_s_max)), ..CampaignControl::default() };
         explore(&pair, &plan(100, true), &control).await;
         assert_eq!(control.incidents.incidents().failures(), failures);
     }

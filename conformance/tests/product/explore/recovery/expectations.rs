@@ -94,11 +94,7 @@ async fn a_new_defect_is_found_although_its_symptom_is_listed() {
     let run = compared_with(&known, both_defects, 100).await;
     let spread = "live table: changed items, at a step that used to pass";
     let mut findings = run.recovery.findings.iter();
-    assert!(
-        findings.any(|it| it.is_new && it.cause == spread),
-        "{}",
-        run.recovery
-    );
+    assert!(findings.any(|it| it.is_new && it.cause == spread), "{}", run.recovery);
 }
 
 #[tokio::test(start_paused = true)]
@@ -113,11 +109,7 @@ async fn a_known_defect_that_strikes_at_random_is_not_taken_for_a_new_one() {
     let run = compared_with(&known, loses_some_restores, 0).await;
     let mut of_backups = run.recovery.findings.clone();
     of_backups.retain(|it| it.cause.starts_with("backup: "));
-    assert!(
-        !of_backups.is_empty() && of_backups.iter().all(|it| !it.is_new),
-        "{}",
-        run.recovery
-    );
+    assert!(!of_backups.is_empty() && of_backups.iter().all(|it| !it.is_new), "{}", run.recovery);
 }
 
 #[test]
@@ -152,10 +144,7 @@ fn the_programs_goals_and_faults_are_those_of_a_run_without_expectations() {
     };
     let plain = results("");
     assert!(plain["goals"].is_object() && plain["faults"].is_object());
-    assert_eq!(
-        results(" --expectations known.json --update-expectations"),
-        plain
-    );
+    assert_eq!(results(" --expectations known.json --update-expectations"), plain);
     assert_eq!(results(" --expectations known.json"), plain);
 }
 
@@ -170,10 +159,7 @@ fn what_the_file_of_another_release_does_not_list_is_not_judged_until_it_is_upda
     fs::write(&file, of_version_1.to_string()).unwrap();
     let lacking = |lacks: &str| {
         let gate = "--expectations known.json --junit run.xml";
-        run_in(
-            folder,
-            &format!("{EXPLORE} --steps 0 {gate} --lacks {lacks}"),
-        )
+        run_in(folder, &format!("{EXPLORE} --steps 0 {gate} --lacks {lacks}"))
     };
     assert_eq!(lacking("csv").status, Some(0));
 
@@ -181,9 +167,7 @@ fn what_the_file_of_another_release_does_not_list_is_not_judged_until_it_is_upda
     assert_eq!(status, Some(3), "{out}");
     let junit = fs::read_to_string(folder.join("run.xml")).unwrap();
     assert!(junit.contains("<error") && !junit.contains("<failure"));
-    let update = out
-        .lines()
-        .find_map(|it| it.strip_prefix("update      lookback "));
+    let update = out.lines().find_map(|it| it.strip_prefix("update      lookback "));
     let ran = run_in(folder, &update.unwrap().replace('\'', ""));
     assert_eq!(ran.status, Some(0), "{}{}", ran.out, ran.err);
 

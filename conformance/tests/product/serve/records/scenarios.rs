@@ -52,10 +52,7 @@ fn has(text: &'static str) -> impl Fn(&Value) -> bool {
 
 impl Service {
     async fn send(&self, operation: &str, input: &Value) -> Value {
-        let request = Request {
-            caller: self.caller,
-            ..Request::of(operation, input)
-        };
+        let request = Request { caller: self.caller, ..Request::of(operation, input) };
         let answer = Answer::new(self.model.call(&request).await.unwrap());
         answer.json.unwrap_or_default()
     }
@@ -85,12 +82,7 @@ impl Service {
         waited_s
     }
 
-    fn shows<T: PartialEq<U> + std::fmt::Debug, U: std::fmt::Debug>(
-        &mut self,
-        ids: &'static str,
-        got: T,
-        recorded: U,
-    ) {
+    fn shows<T: PartialEq<U> + std::fmt::Debug, U: std::fmt::Debug>(&mut self, ids: &'static str, got: T, recorded: U) {
         if got != recorded {
             self.wrong.push(format!("{ids}: {got:?}, not {recorded:?}"));
         }
@@ -99,8 +91,7 @@ impl Service {
 
     fn takes(&mut self, ids: &'static str, got_s: f64, recorded_s: RangeInclusive<f64>) {
         if !recorded_s.contains(&got_s) {
-            self.wrong
-                .push(format!("{ids}: {got_s} s, not {recorded_s:?}"));
+            self.wrong.push(format!("{ids}: {got_s} s, not {recorded_s:?}"));
         }
         self.shown.extend(ids.split(' '));
     }
@@ -115,8 +106,7 @@ impl Service {
             self.call("PutItem", put).await;
         }
         self.wait(2.0).await;
-        self.call("UpdateContinuousBackups", recovery(name, true))
-            .await;
+        self.call("UpdateContinuousBackups", recovery(name, true)).await;
         created["TableArn"].clone()
     }
 
@@ -130,27 +120,15 @@ impl Service {
     async fn new_table(&mut self) {
         self.call("CreateTable", definition("new")).await;
         let is_found = |it: &Value| !has("TableNotFoundException")(it);
-        let found_s = self
-            .until("DescribeContinuousBackups", table("new"), is_found)
-            .await;
+        let found_s = self.until("DescribeContinuousBackups", table("new"), is_found).await;
         self.takes("3.1", found_s, 0.1..=3.1);
-        self.until("DescribeTable", table("new"), has("ACTIVE"))
-            .await;
+        self.until("DescribeTable", table("new"), has("ACTIVE")).await;
         let request = json!({ "TableName": "new", "BackupName": "nightly" });
-        for (operation, input) in [
-            ("CreateBackup", request),
-            ("UpdateContinuousBackups", recovery("new", true)),
-        ] {
+        for (operation, input) in [("CreateBackup", request), ("UpdateContinuousBackups", recovery("new", true))] {
             let response = self.send(operation, &input).await;
-            self.shows(
-                "1.13 3.9",
-                has("Backups are being enabled")(&response),
-                true,
-            );
+            self.shows("1.13 3.9", has("Backups are being enabled")(&response), true);
         }
-        let enabled_s = self
-            .until("DescribeContinuousBackups", table("new"), has("\"ENABLED"))
-            .await;
+        let enabled_s = self.until("DescribeContinuousBackups", table("new"), has("\"ENABLED")).await;
         self.takes("1.13 3.1 3.9", enabled_s, 2.0..=6.0);
         let described = self.call("DescribeContinuousBackups", table("new")).await;
         let off = json!({ "PointInTimeRecoveryStatus": "DISABLED" });
@@ -162,37 +140,20 @@ impl Service {
         let request = json!({ "TableName": "music", "BackupName": "nightly" });
         let sent_s = self.model.now().await.unwrap();
         let details = self.call("CreateBackup", request.clone()).await;
-        let names =
-            "BackupArn BackupCreationDateTime BackupName BackupSizeBytes BackupStatus BackupType";
+        let names = "BackupArn BackupCreationDateTime BackupName BackupSizeBytes BackupStatus BackupType";
         self.shows("1.1 1.3", fields(&details), names);
         let created_s = details["BackupCreationDateTime"].as_f64().unwrap();
         self.takes("1.3", created_s - sent_s, 0.0..=0.049);
         self.wait(0.05).await;
         let backup = json!({ "BackupArn": details["BackupArn"] });
         let described = self.call("DescribeBackup", backup).await;
-        self.shows(
-            "1.4",
-            &described["BackupDetails"]["BackupStatus"],
-            "AVAILABLE",
-        );
-        self.shows(
-            "1.5 1.7 1.8",
-            &described["SourceTableFeatureDetails"],
-            &json!({}),
-        );
+        self.shows("1.4", &described["BackupDetails"]["BackupStatus"], "AVAILABLE");
+        self.shows("1.5 1.7 1.8", &described["SourceTableFeatureDetails"], &json!({}));
         let source = &described["SourceTableDetails"];
         let names = "BillingMode ItemCount KeySchema ProvisionedThroughput TableArn TableCreationDateTime TableId TableName TableSizeBytes";
         self.shows("1.6 1.8", fields(source), names);
-        let sizes = [
-            &details["BackupSizeBytes"],
-            &source["ItemCount"],
-            &source["TableSizeBytes"],
-        ];
-        self.shows(
-            "1.9",
-            sizes,
-            [0; 3].each_ref().map(|it| json!(it)).each_ref(),
-        );
+        let sizes = [&details["BackupSizeBytes"], &source["ItemCount"], &source["TableSizeBytes"]];
+        self.shows("1.9", sizes, [0; 3].each_ref().map(|it| json!(it)).each_ref());
         let names = "BackupArn BackupCreationDateTime BackupName BackupSizeBytes BackupStatus BackupType TableArn TableId TableName";
         let listed = self.call("ListBackups", table("music")).await;
         self.shows("1.22", fields(&listed[0]), names);
@@ -201,14 +162,11 @@ impl Service {
         }
         self.shown.push("1.14");
 
-        let limits =
-            json!({ "TableName": "music", "OnDemandThroughput": { "MaxReadRequestUnits": 9 } });
+        let limits = json!({ "TableName": "music", "OnDemandThroughput": { "MaxReadRequestUnits": 9 } });
         self.call("UpdateTable", limits).await;
         for (wait_s, is_recorded) in [(5.0, false), (300.0, true)] {
             self.wait(wait_s).await;
-            let described = self
-                .call("DescribeBackup", self.back_up("music").await)
-                .await;
+            let described = self.call("DescribeBackup", self.back_up("music").await).await;
             self.shows("1.10", has("OnDemandThroughput")(&described), is_recorded);
         }
     }
@@ -217,9 +175,7 @@ impl Service {
         self.create("gone", 1).await;
         self.call("DeleteTable", table("gone")).await;
         let is_gone = has("TableNotFoundException");
-        let grace_s = self
-            .until("DescribeContinuousBackups", table("gone"), is_gone)
-            .await;
+        let grace_s = self.until("DescribeContinuousBackups", table("gone"), is_gone).await;
         self.takes("2.17", grace_s, 1.0..=1.6);
         let described = self.call("DescribeTable", table("gone")).await;
         self.shows("S20", has("KeySchema")(&described), false);
@@ -232,19 +188,12 @@ impl Service {
 
         for (name, is_enabled) in [("switched-off", false), ("switched-on", true)] {
             self.create(name, 0).await;
-            self.call("UpdateContinuousBackups", recovery(name, !is_enabled))
-                .await;
+            self.call("UpdateContinuousBackups", recovery(name, !is_enabled)).await;
             self.call("DeleteTable", table(name)).await;
             self.wait(0.9).await;
-            self.call("UpdateContinuousBackups", recovery(name, is_enabled))
-                .await;
+            self.call("UpdateContinuousBackups", recovery(name, is_enabled)).await;
             self.wait(60.0).await;
-            let listed = self
-                .call(
-                    "ListBackups",
-                    json!({ "TableName": name, "BackupType": "ALL" }),
-                )
-                .await;
+            let listed = self.call("ListBackups", json!({ "TableName": name, "BackupType": "ALL" })).await;
             self.shows("1.28", has("SYSTEM")(&listed), is_enabled);
         }
     }
@@ -258,27 +207,22 @@ impl Service {
         self.wait(60.0).await;
         let system = json!({ "TableName": "one-day", "BackupType": "SYSTEM" });
         let listed = self.call("ListBackups", system).await;
-        let [created_s, expiry_s] = ["BackupCreationDateTime", "BackupExpiryDateTime"]
-            .map(|it| listed[0][it].as_f64().unwrap());
+        let [created_s, expiry_s] =
+            ["BackupCreationDateTime", "BackupExpiryDateTime"].map(|it| listed[0][it].as_f64().unwrap());
         self.takes("6.2.7", expiry_s - created_s, 86_399.999..=86_400.001);
     }
 
     async fn window(&mut self) {
         self.create("window", 0).await;
-        let latest = json!({ "SourceTableName": "window", "TargetTableName": "at-once", "UseLatestRestorableTime": true });
+        let latest =
+            json!({ "SourceTableName": "window", "TargetTableName": "at-once", "UseLatestRestorableTime": true });
         self.call("RestoreTableToPointInTime", latest).await;
         self.shown.push("3.5");
         for (wait_s, length_s) in [(0.0, 0.0..=0.0), (296.0, 0.0..=0.0), (15.0, 11.0..=12.0)] {
             self.wait(wait_s).await;
-            let described = self
-                .call("DescribeContinuousBackups", table("window"))
-                .await;
+            let described = self.call("DescribeContinuousBackups", table("window")).await;
             let [earliest_s, latest_s] = ["EarliestRestorableDateTime", "LatestRestorableDateTime"]
-                .map(|it| {
-                    described["PointInTimeRecoveryDescription"][it]
-                        .as_f64()
-                        .unwrap()
-                });
+                .map(|it| described["PointInTimeRecoveryDescription"][it].as_f64().unwrap());
             self.shows("3.4", earliest_s.fract(), 0.0);
             self.takes("3.4 S9 12.16", latest_s - earliest_s, length_s);
         }
@@ -290,26 +234,20 @@ impl Service {
         request["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] = 7.into();
         let first = self.call("UpdateContinuousBackups", request).await;
         self.wait(5.0).await;
-        let again = self
-            .call("UpdateContinuousBackups", recovery("rounded", true))
-            .await;
+        let again = self.call("UpdateContinuousBackups", recovery("rounded", true)).await;
         self.shows("19.7", &again, &first);
         let window = &first["PointInTimeRecoveryDescription"];
         let earliest_s = window["EarliestRestorableDateTime"].as_f64().unwrap();
         let offset_ms = |time: &Value| Some(((time.as_f64()? - earliest_s) * 1e4).round() / 10.0);
-        for (offset_s, recorded_ms) in [
-            (-0.0004, Some(0.0)),
-            (0.0006, Some(1.0)),
-            (0.1004, Some(100.0)),
-            (-0.0006, None),
-        ] {
+        for (offset_s, recorded_ms) in
+            [(-0.0004, Some(0.0)), (0.0006, Some(1.0)), (0.1004, Some(100.0)), (-0.0006, None)]
+        {
             let request = json!({ "SourceTableArn": arn, "TargetTableName": format!("at{offset_s}"), "RestoreDateTime": earliest_s + offset_s });
             let response = self.send("RestoreTableToPointInTime", &request).await;
             let time = &response["TableDescription"]["RestoreSummary"]["RestoreDateTime"];
             self.shows("S15", offset_ms(time), recorded_ms);
         }
-        let request =
-            json!({ "TableArn": arn, "S3Bucket": "elsewhere", "ExportTime": earliest_s + 4.0006 });
+        let request = json!({ "TableArn": arn, "S3Bucket": "elsewhere", "ExportTime": earliest_s + 4.0006 });
         let export = self.call("ExportTableToPointInTime", request).await;
         self.shows("19.11", offset_ms(&export["ExportTime"]), Some(4_001.0));
     }
@@ -325,21 +263,12 @@ impl Service {
             "DeletionProtectionEnabled",
             "WarmThroughput",
         ] {
-            self.shows(
-                "19.20 20.5 10.22",
-                has(absent)(&started).then_some(absent),
-                None,
-            );
+            self.shows("19.20 20.5 10.22", has(absent)(&started).then_some(absent), None);
         }
         let is_found = has("Backups are being enabled");
-        let found_s = self
-            .until("UpdateContinuousBackups", recovery("copy", true), is_found)
-            .await;
+        let found_s = self.until("UpdateContinuousBackups", recovery("copy", true), is_found).await;
         self.takes("19.1", found_s, 8.9..=22.0);
-        let active_s = found_s
-            + self
-                .until("DescribeTable", table("copy"), has("ACTIVE"))
-                .await;
+        let active_s = found_s + self.until("DescribeTable", table("copy"), has("ACTIVE")).await;
         self.takes("2.27 S8", active_s, 190.0..=258.0);
         let described = self.call("DescribeTable", table("copy")).await;
         self.shows("2.2", described.get("RestoreSummary"), None);
@@ -347,20 +276,14 @@ impl Service {
         self.caller = Caller::OtherRegion;
         let request = json!({ "SourceTableArn": arn, "TargetTableName": "far", "UseLatestRestorableTime": true, "SSESpecificationOverride": {} });
         self.call("RestoreTableToPointInTime", request).await;
-        let active_s = self
-            .until("DescribeTable", table("far"), has("ACTIVE"))
-            .await;
+        let active_s = self.until("DescribeTable", table("far"), has("ACTIVE")).await;
         self.takes("2.27", active_s, 252.0..=767.0);
         self.caller = Caller::Own;
 
         for number in 1..=51 {
             let request = json!({ "SourceTableArn": arn, "TargetTableName": format!("copy-{number}"), "UseLatestRestorableTime": true });
             let response = self.send("RestoreTableToPointInTime", &request).await;
-            self.shows(
-                "2.26",
-                has("Only 50 restore operations")(&response),
-                number == 51,
-            );
+            self.shows("2.26", has("Only 50 restore operations")(&response), number == 51);
         }
     }
 
@@ -370,36 +293,15 @@ impl Service {
         let first = self.call("ExportTableToPointInTime", request).await;
         let export = json!({ "ExportArn": first["ExportArn"] });
         let has_ended = |it: &Value| !has("IN_PROGRESS")(it);
-        let took_s = self
-            .until("DescribeExport", export.clone(), has_ended)
-            .await;
-        let id = first["ExportArn"]
-            .as_str()
-            .unwrap()
-            .rsplit('/')
-            .next()
-            .unwrap();
+        let took_s = self.until("DescribeExport", export.clone(), has_ended).await;
+        let id = first["ExportArn"].as_str().unwrap().rsplit('/').next().unwrap();
         let (s3, mut files) = (self.model.buckets().unwrap(), Vec::new());
-        for object in s3
-            .list(BUCKET, &format!("AWSDynamoDB/{id}/data/"))
-            .await
-            .unwrap()
-        {
-            let (bytes, mut text) = (
-                s3.get(BUCKET, &object.key).await.unwrap().bytes,
-                String::new(),
-            );
-            flate2::read::GzDecoder::new(&*bytes)
-                .read_to_string(&mut text)
-                .unwrap();
+        for object in s3.list(BUCKET, &format!("AWSDynamoDB/{id}/data/")).await.unwrap() {
+            let (bytes, mut text) = (s3.get(BUCKET, &object.key).await.unwrap().bytes, String::new());
+            flate2::read::GzDecoder::new(&*bytes).read_to_string(&mut text).unwrap();
             files.push(text);
         }
-        (
-            first,
-            self.call("DescribeExport", export).await,
-            took_s,
-            files,
-        )
+        (first, self.call("DescribeExport", export).await, took_s, files)
     }
 
     async fn exports(&mut self) {
@@ -409,41 +311,17 @@ impl Service {
         self.shows("4.7 4.8 4.9 4.24", fields(&first), names);
         let mut added = last.clone();
         (added.as_object_mut().unwrap()).retain(|name, _| first.get(name).is_none());
-        self.shows(
-            "4.7",
-            fields(&added),
-            "BilledSizeBytes EndTime ExportManifest ItemCount",
-        );
+        self.shows("4.7", fields(&added), "BilledSizeBytes EndTime ExportManifest ItemCount");
         self.takes("4.23 12.20", took_s, 706.0..=740.0);
         self.shows("4.14", &last["BilledSizeBytes"], &json!(0));
-        let objects = self
-            .model
-            .buckets()
-            .unwrap()
-            .list(BUCKET, "")
-            .await
-            .unwrap();
-        self.shows(
-            "4.11",
-            (objects.len(), files.iter().any(String::is_empty)),
-            (9, true),
-        );
+        let objects = self.model.buckets().unwrap().list(BUCKET, "").await.unwrap();
+        self.shows("4.11", (objects.len(), files.iter().any(String::is_empty)), (9, true));
         let listed = self.call("ListExports", json!({ "TableArn": arn })).await;
-        self.shows(
-            "4.21 16.30",
-            fields(&listed[0]),
-            "DestinationType ExportArn ExportStatus ExportType",
-        );
+        self.shows("4.21 16.30", fields(&listed[0]), "DestinationType ExportArn ExportStatus ExportType");
 
-        let (_, denied, ..) = self
-            .export(json!({ "TableArn": arn, "S3BucketOwner": "999999999999" }))
-            .await;
+        let (_, denied, ..) = self.export(json!({ "TableArn": arn, "S3BucketOwner": "999999999999" })).await;
         let absent = ["EndTime", "ItemCount", "ExportManifest"].map(|it| denied.get(it));
-        self.shows(
-            "4.25",
-            (&denied["FailureCode"], absent),
-            (&json!("S3AccessDenied"), [None; 3]),
-        );
+        self.shows("4.25", (&denied["FailureCode"], absent), (&json!("S3AccessDenied"), [None; 3]));
 
         let arn = self.create("empty", 0).await;
         let from_s = self.model.now().await.unwrap().ceil() + 30.0;
@@ -452,30 +330,24 @@ impl Service {
         self.shows("4.14", files, [""; 4]);
         self.wait(967.0 - took_s).await;
         let period = json!({ "ExportFromTime": from_s });
-        let request = json!({ "TableArn": arn, "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period });
+        let request =
+            json!({ "TableArn": arn, "ExportType": "INCREMENTAL_EXPORT", "IncrementalExportSpecification": period });
         let (_, last, ..) = self.export(request).await;
         let billed = (&last["BilledSizeBytes"], last.get("ExportTime"));
         self.shows("4.19", billed, (&json!(10_000_000), None));
 
         let arn = self.create("many", 1_219).await;
-        let (.., files) = self
-            .export(json!({ "TableArn": arn, "ExportFormat": "ION" }))
-            .await;
+        let (.., files) = self.export(json!({ "TableArn": arn, "ExportFormat": "ION" })).await;
         let text = files.concat();
         let count = |start| text.lines().filter(|it| it.starts_with(start)).count();
         let (indented, others) = (count(" $ion_1_0 "), count("$ion_1_0 "));
-        self.shows(
-            "4.26",
-            (indented + others, (10..=30).contains(&others)),
-            (1_219, true),
-        );
+        self.shows("4.26", (indented + others, (10..=30).contains(&others)), (1_219, true));
     }
 
     /// What no case demands of an emulator, because it is only wording, or no SDK sends it.
     async fn edges(&mut self) {
         let mut limited = definition("limited");
-        limited["OnDemandThroughput"] =
-            json!({ "MaxReadRequestUnits": 7, "MaxWriteRequestUnits": 8 });
+        limited["OnDemandThroughput"] = json!({ "MaxReadRequestUnits": 7, "MaxWriteRequestUnits": 8 });
         limited["GlobalSecondaryIndexes"] = json!([{ "IndexName": "keys", "KeySchema": limited["KeySchema"], "Projection": { "ProjectionType": "ALL" } }]);
         self.call("CreateTable", limited).await;
         self.wait(600.0).await;
@@ -489,12 +361,7 @@ impl Service {
                 json!({ "SourceTableName": "limited", "TargetTableName": "x" }),
                 "TableName must be at least 3 characters long",
             ),
-            (
-                "19.12",
-                "DescribeContinuousBackups",
-                table(""),
-                "2 validation errors detected",
-            ),
+            ("19.12", "DescribeContinuousBackups", table(""), "2 validation errors detected"),
             ("19.13", update, period(-1.5), "Value '-1'"),
             ("19.13", update, period(1e20), "Value '2147483647'"),
             (
@@ -503,18 +370,8 @@ impl Service {
                 json!({ "SourceTableName": "source", "TargetTableName": "yes", "UseLatestRestorableTime": "y" }),
                 "CREATING",
             ),
-            (
-                "19.17",
-                "DescribeBackup",
-                json!({ "BackupArn": format!("{}\n", arn.as_str().unwrap()) }),
-                "AVAILABLE",
-            ),
-            (
-                "19.18",
-                restore,
-                json!({ "TargetTableName": "x" }),
-                "The parameter 'TableName' is required",
-            ),
+            ("19.17", "DescribeBackup", json!({ "BackupArn": format!("{}\n", arn.as_str().unwrap()) }), "AVAILABLE"),
+            ("19.18", restore, json!({ "TargetTableName": "x" }), "The parameter 'TableName' is required"),
             (
                 "19.19",
                 "RestoreTableFromBackup",
@@ -526,9 +383,7 @@ impl Service {
             let unexpected = (!has(recorded)(&response)).then_some(response);
             self.shows(id, unexpected, None);
         }
-        let described = self
-            .call("DescribeBackup", json!({ "BackupArn": arn }))
-            .await;
+        let described = self.call("DescribeBackup", json!({ "BackupArn": arn })).await;
         let index = &described["SourceTableFeatureDetails"]["GlobalSecondaryIndexes"][0];
         let none = json!({ "ReadCapacityUnits": 0, "WriteCapacityUnits": 0 });
         self.shows("20.11", &index["ProvisionedThroughput"], &none);
@@ -543,18 +398,16 @@ impl Service {
             "ClientToken": "once", "TableCreationParameters": definition("imported"),
         });
         let import = json!({ "ImportArn": self.call("ImportTable", request).await["ImportArn"] });
-        let found_s = self
-            .until("DescribeTable", table("imported"), has("CREATING"))
-            .await;
+        let found_s = self.until("DescribeTable", table("imported"), has("CREATING")).await;
         self.takes("5.8", found_s, 25.0..=35.0);
-        self.until("DescribeTable", table("imported"), has("ACTIVE"))
-            .await;
+        self.until("DescribeTable", table("imported"), has("ACTIVE")).await;
         let ended_s = self.until("DescribeImport", import, has("COMPLETED")).await;
         self.takes("5.8", ended_s, 4.0..=8.0);
         let items = self.send("Scan", &table("imported")).await;
         self.shows("19.15", &items["Items"][0]["n"]["N"], "7");
         let listed = self.call("ListImports", json!({})).await;
-        let names = "CloudWatchLogGroupArn EndTime ImportArn ImportStatus InputFormat S3BucketSource StartTime TableArn";
+        let names =
+            "CloudWatchLogGroupArn EndTime ImportArn ImportStatus InputFormat S3BucketSource StartTime TableArn";
         self.shows("20.1", fields(&listed[0]), names);
         self.shows("20.1", fields(&listed[0]["S3BucketSource"]), "S3Bucket");
     }
@@ -562,19 +415,8 @@ impl Service {
 
 /// Returns the ids of the records that it has demanded, and how the model differs from them.
 pub async fn run_all() -> (Vec<&'static str>, Vec<String>) {
-    let mut service = Service {
-        model: super::typical(),
-        caller: Caller::Own,
-        shown: Vec::new(),
-        wrong: Vec::new(),
-    };
-    service
-        .model
-        .buckets()
-        .unwrap()
-        .create(BUCKET)
-        .await
-        .unwrap();
+    let mut service = Service { model: super::typical(), caller: Caller::Own, shown: Vec::new(), wrong: Vec::new() };
+    service.model.buckets().unwrap().create(BUCKET).await.unwrap();
     service.new_table().await;
     service.backups().await;
     service.deletion().await;

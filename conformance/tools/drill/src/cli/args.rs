@@ -77,11 +77,13 @@ pub struct DrillArgs {
     #[arg(long, value_name = "ID", value_parser = values::job, help_heading = ELSEWHERE)]
     #[arg(conflicts_with_all = ["backup", "at_us", "copy", "join"])]
     restore_job: Option<String>,
-    /// Report the validation result to that job: SUCCESSFUL for exit status 0, FAILED for 1. The result is final, and ends a restore test
+    /// Report the validation result to that job: SUCCESSFUL for exit status 0, FAILED for 1. The result is final, and
+    /// ends a restore test
     #[arg(long, requires = "restore_job", help_heading = ELSEWHERE)]
     #[arg(conflicts_with_all = ["shard", "backup", "copy", "at_us", "join", "restore_role", "copy_kms_key", "point_in_time", "of_backup"])]
     pub(super) send_validation: bool,
-    /// Restore into this region, or look there for --copy or --restore-job [default: that of the recovery point, or --region]
+    /// Restore into this region, or look there for --copy or --restore-job [default: that of the recovery point, or
+    /// --region]
     #[arg(long, value_name = "NAME", value_parser = word, help_heading = ELSEWHERE)]
     copy_region: Option<String>,
     /// With --aws: the profile of the account that has the copy, the recovery point or the restore job
@@ -98,10 +100,10 @@ pub struct DrillArgs {
     bucket_owner: Option<String>,
     /// Fail if the table and its indexes take longer, such as 45m
     ///
-    /// The drill polls, so it can overstate that time by 5 %, at most by 10 s. It fails only a restore that it saw unfinished
-    /// after the limit, and the time is not judged if the limit lies between two polls.
-    /// With --restore-job, the time counts from the job's creation. A job does not record when its global indexes were ready,
-    /// so start the drill before the limit has passed.
+    /// The drill polls, so it can overstate that time by 5 %, at most by 10 s. It fails only a restore that it saw
+    /// unfinished after the limit, and the time is not judged if the limit lies between two polls. With --restore-job,
+    /// the time counts from the job's creation. A job does not record when its global indexes were ready, so start the
+    /// drill before the limit has passed.
     #[arg(long, value_name = "TIME", value_parser = age)]
     max_restore_time: Option<Duration>,
     /// Real DynamoDB, with the credentials that the AWS SDKs find; not yet run on AWS
@@ -110,27 +112,24 @@ pub struct DrillArgs {
     /// Run the drill and accept its cost; needed with --aws
     #[arg(long)]
     pub i_accept_costs: bool,
-    /// Print the steps and their cost, and change nothing in the service. Earlier reports are still deleted, so that no CI job publishes them
+    /// Print the steps and their cost, and change nothing in the service. Earlier reports are still deleted, so that no
+    /// CI job publishes them
     #[arg(long)]
     pub dry_run: bool,
     #[command(flatten)]
     pub connection: At,
     /// With --aws: a profile of ~/.aws/config
-    #[arg(
-        long,
-        value_name = "NAME",
-        requires = "aws",
-        help_heading = "Connection"
-    )]
+    #[arg(long, value_name = "NAME", requires = "aws", help_heading = "Connection")]
     pub profile_name: Option<String>,
-    /// Compare with an existing export, in a folder or in S3; for a table that no longer exists, or whose name the copy has taken
+    /// Compare with an existing export, in a folder or in S3; for a table that no longer exists, or whose name the copy
+    /// has taken
     #[arg(long, value_name = "EXPORT", value_parser = values::filled, conflicts_with = "bucket", help_heading = COMPARISON)]
     export: Option<String>,
     /// For a SYSTEM backup: state that nothing was written between --export and the deletion of the table
     #[arg(long, requires = "export", conflicts_with = "bucket", help_heading = COMPARISON)]
     no_later_writes: bool,
-    /// Read units per second on the live table and on that of --copy [default: on the live table 500, at most a quarter of its
-    /// capacity; on that of --copy half of its capacity; shards divide these parts among them]
+    /// Read units per second on the live table and on that of --copy [default: on the live table 500, at most a quarter
+    /// of its capacity; on that of --copy half of its capacity; shards divide these parts among them]
     #[arg(long, value_name = "UNITS", help_heading = COMPARISON)]
     read_rate: Option<NonZero<u32>>,
     /// Pass with up to N keys that have drifted or are not judged, if most keys agree; a wrong item always fails
@@ -139,7 +138,8 @@ pub struct DrillArgs {
     /// Segments of a parallel Scan
     #[arg(long, value_name = "N", default_value = "4", value_parser = segments, help_heading = COMPARISON)]
     segments: NonZero<u32>,
-    /// Compare only part K of N of the keys, K from 0; each shard restores a copy of its own, and --join gives the verdict
+    /// Compare only part K of N of the keys, K from 0; each shard restores a copy of its own, and --join gives the
+    /// verdict
     #[arg(long, value_name = "K/N", default_value = "0/1", help_heading = COMPARISON)]
     shard: Shard,
     /// Join the --json reports of the shards of --at or --backup: passes if all ran and passed. Sends no request
@@ -154,9 +154,9 @@ pub struct DrillArgs {
     pub keep: bool,
     /// Keep the copy and the exports after an interrupt or an error; the same command then goes on with them
     ///
-    /// If the earlier drill had reached its verdict, the command reports that and cleans up. If it has lost its copy, it starts
-    /// again. If its instant has left the recovery window, or its source or bucket is gone, it cleans up and is not judged. FILE
-    /// is deleted after the clean-up.
+    /// If the earlier drill had reached its verdict, the command reports that and cleans up. If it has lost its copy,
+    /// it starts again. If its instant has left the recovery window, or its source or bucket is gone, it cleans up and
+    /// is not judged. FILE is deleted after the clean-up.
     #[arg(long, value_name = "FILE", conflicts_with = "keep", help_heading = LIMITS)]
     pub resume: Option<PathBuf>,
     /// Start without checking the disk space and the permissions to write and delete
@@ -179,8 +179,8 @@ pub struct DrillArgs {
     differences: usize,
     /// Do not start if the estimated cost is higher, in US dollars
     ///
-    /// The estimate assumes that the copy lives two hours longer than it takes to read. It counts each incremental export at
-    /// the minimum billed size, although each covers about 16 minutes of writes.
+    /// The estimate assumes that the copy lives two hours longer than it takes to read. It counts each incremental
+    /// export at the minimum billed size, although each covers about 16 minutes of writes.
     #[arg(long, value_name = "DOLLARS", help_heading = LIMITS)]
     pub budget: Option<Dollars>,
     /// How long to wait for each restore, export and deletion, in seconds
@@ -206,22 +206,16 @@ impl DrillArgs {
                 "--restore-role has no effect on a backup of DynamoDB, which is restored without a role".to_owned()
             }),
         });
-        let region =
-            self.copy_region
-                .as_deref()
-                .and_then(|named| match region_of(self.copy.as_deref()) {
-                    Some(own) if own != named => Some(format!(
-                        "--copy-region has no effect, because the table of --copy is in {own}"
-                    )),
-                    _ => region_warning("--copy-region", named),
-                });
+        let region = self.copy_region.as_deref().and_then(|named| match region_of(self.copy.as_deref()) {
+            Some(own) if own != named => {
+                Some(format!("--copy-region has no effect, because the table of --copy is in {own}"))
+            }
+            _ => region_warning("--copy-region", named),
+        });
         let owner = self.bucket_owner.as_deref().and_then(values::owner_warning);
         let backup = self.backup.as_deref().and_then(values::backup_warning);
         let instant = self.at_us.and_then(values::instant_warning);
-        [role, region, owner, backup, instant]
-            .into_iter()
-            .flatten()
-            .collect()
+        [role, region, owner, backup, instant].into_iter().flatten().collect()
     }
 
     /// The regions of the source and of the copy. An ARN names its own, and --region that of a name.
@@ -229,25 +223,19 @@ impl DrillArgs {
         let origin = self.options().origin;
         let point = origin.recovery_point();
         // A recovery point may be a copy in another region than its table.
-        let source = self
-            .backup
-            .as_deref()
-            .filter(|_| point.is_none())
-            .or(self.table.as_deref());
+        let source = self.backup.as_deref().filter(|_| point.is_none()).or(self.table.as_deref());
         let may_be_apart = self.copy.is_some() || self.copy_region.is_some() || point.is_some();
         let source = region_of(source).filter(|_| may_be_apart);
-        let copy = region_of(self.copy.as_deref())
-            .or(self.copy_region.as_deref())
-            .or(region_of(point));
+        let copy = region_of(self.copy.as_deref()).or(self.copy_region.as_deref()).or(region_of(point));
         [source, copy].map(|it| it.unwrap_or(&self.connection.region).to_owned())
     }
 
-    /// The arguments that connect to the place of the copy, if that is another region or account than `--region` and its keys.
+    /// The arguments that connect to the place of the copy, if that is another region or account than `--region` and
+    /// its keys.
     pub(super) fn of_copy(&self, region: String) -> Result<Option<Self>, CommandError> {
         if self.copy_profile.is_some() && !self.aws {
             return Err(CommandError(
-                "--copy-profile is for AWS itself; at an --endpoint, give --copy-access-key"
-                    .to_owned(),
+                "--copy-profile is for AWS itself; at an --endpoint, give --copy-access-key".to_owned(),
             ));
         }
         let is_other_account = self.copy_profile.is_some() || self.copy_access_key.is_some();
@@ -281,12 +269,7 @@ impl DrillArgs {
         Options {
             table: self.table.clone(),
             // What to restore: a backup, a point in time, or by default the latest restorable time.
-            origin: self
-                .backup
-                .clone()
-                .map(Origin::Backup)
-                .or(self.at_us.map(Origin::At))
-                .unwrap_or_default(),
+            origin: self.backup.clone().map(Origin::Backup).or(self.at_us.map(Origin::At)).unwrap_or_default(),
             bucket: self.bucket.clone(),
             export: self.export.clone(),
             read_units_per_s: self.read_rate,

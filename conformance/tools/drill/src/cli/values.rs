@@ -1,5 +1,5 @@
-//! Checks the values of the drill's options, because a mistake that reached the service would be blamed on it. A value is
-//! rejected if it cannot work anywhere. One that an emulator may accept only gets a warning.
+//! Checks the values of the drill's options, because a mistake that reached the service would be blamed on it. A value
+//! is rejected if it cannot work anywhere. One that an emulator may accept only gets a warning.
 
 /// September 2001. A smaller number is a date without its hyphens, unless the service's clock starts at 0.
 const USUAL_INSTANT_US_MIN: i64 = 1_000_000_000 * 1_000_000;
@@ -38,11 +38,7 @@ pub fn backup(text: &str) -> Result<String, String> {
         Some(("backup", it)) if it.starts_with("backup-vault:") => {
             "that is a vault; give one of its points, from `aws backup list-recovery-points-by-backup-vault`"
         }
-        Some(("dynamodb", it))
-            if it
-                .strip_prefix("table/")
-                .is_some_and(|it| !it.contains('/')) =>
-        {
+        Some(("dynamodb", it)) if it.strip_prefix("table/").is_some_and(|it| !it.contains('/')) => {
             "that is a table; give it to --table, or give one of its backups, from `aws dynamodb list-backups`"
         }
         _ => return Ok(arn),
@@ -54,14 +50,19 @@ pub fn backup_warning(text: &str) -> Option<String> {
     match parts(text) {
         Some(("backup", it)) if it.starts_with("recovery-point:") => None,
         Some(("dynamodb", _)) => None,
-        _ => Some("--backup: AWS needs an ARN from `aws dynamodb list-backups`, or that of a table's recovery point".to_owned()),
+        _ => Some(
+            "--backup: AWS needs an ARN from `aws dynamodb list-backups`, or that of a table's recovery point"
+                .to_owned(),
+        ),
     }
 }
 
 pub fn role_warning(text: &str) -> Option<String> {
     match parts(text) {
         Some(("iam", resource)) if resource.starts_with("role/") => None,
-        _ => Some("--restore-role: AWS needs the ARN of a role, such as arn:aws:iam::111122223333:role/backup".to_owned()),
+        _ => Some(
+            "--restore-role: AWS needs the ARN of a role, such as arn:aws:iam::111122223333:role/backup".to_owned(),
+        ),
     }
 }
 
@@ -74,15 +75,13 @@ pub fn job(text: &str) -> Result<String, String> {
 
 pub fn owner_warning(text: &str) -> Option<String> {
     let is_account = text.len() == 12 && text.bytes().all(|it| it.is_ascii_digit());
-    (!is_account)
-        .then(|| "--bucket-owner: AWS needs twelve digits, such as 111122223333".to_owned())
+    (!is_account).then(|| "--bucket-owner: AWS needs twelve digits, such as 111122223333".to_owned())
 }
 
 pub fn instant_warning(instant_us: i64) -> Option<String> {
     let instant = jiff::Timestamp::from_microsecond(instant_us).ok()?;
-    (instant_us < USUAL_INSTANT_US_MIN).then(|| {
-        format!("--at is {instant}; if you meant a later date, write it as 2027-02-03T04:05:06Z")
-    })
+    (instant_us < USUAL_INSTANT_US_MIN)
+        .then(|| format!("--at is {instant}; if you meant a later date, write it as 2027-02-03T04:05:06Z"))
 }
 
 /// Parses a timestamp, or seconds since the Unix epoch, into microseconds since the epoch.
@@ -91,12 +90,8 @@ pub fn instant_us(text: &str) -> Result<i64, &'static str> {
     let timestamp = zoned.as_deref().unwrap_or(text).parse::<jiff::Timestamp>();
     match (timestamp, text.parse::<f64>()) {
         (Ok(instant), _) => Ok(instant.as_microsecond()),
-        (_, Ok(seconds)) if (0.0..EPOCH_S_MAX).contains(&seconds) => {
-            Ok((seconds * 1e6).round() as i64)
-        }
-        _ => Err(
-            "give a time with its zone, such as 2027-02-03T04:05:06Z, or seconds since the Unix epoch",
-        ),
+        (_, Ok(seconds)) if (0.0..EPOCH_S_MAX).contains(&seconds) => Ok((seconds * 1e6).round() as i64),
+        _ => Err("give a time with its zone, such as 2027-02-03T04:05:06Z, or seconds since the Unix epoch"),
     }
 }
 
@@ -106,11 +101,7 @@ mod tests {
 
     #[test]
     fn an_instant_may_be_written_in_three_ways() {
-        for text in [
-            "2027-02-03T04:05:06Z",
-            "2027-02-03 04:05:06 UTC",
-            "1801627506",
-        ] {
+        for text in ["2027-02-03T04:05:06Z", "2027-02-03 04:05:06 UTC", "1801627506"] {
             assert_eq!(instant_us(text), Ok(1_801_627_506_000_000), "{text}");
         }
     }

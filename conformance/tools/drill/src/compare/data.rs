@@ -1,17 +1,17 @@
 //! Compares the items of the copy with an export or with the live table.
 //!
-//! A restore may read each item at any time within a tolerance window around the restored instant. Reports call that window
-//! the *band*.
+//! A restore may read each item at any time within a tolerance window around the restored instant. Reports call that
+//! window the *band*.
 //!
-//! If the copy differs from the export, the drill looks for writes in the band with up to 33 incremental exports, or 75 for a
-//! recovery point. They show the table every five seconds for a minute on either side of the instant, and every second within
-//! the band of a point in time. An item is right if the table had that value within the band, undecided if it was written
-//! within the band, and wrong if it was last written before.
+//! If the copy differs from the export, the drill looks for writes in the band with up to 33 incremental exports, or 75
+//! for a recovery point. They show the table every five seconds for a minute on either side of the instant, and every
+//! second within the band of a point in time. An item is right if the table had that value within the band, undecided
+//! if it was written within the band, and wrong if it was last written before.
 //!
-//! An item without any write is wrong too. But one that is created and deleted between two exports may show no write, so it is
-//! only undecided if the exports of this table demonstrably omit changes, or if it is extra and some item was written within
-//! the band. If recovery was enabled less than 17 minutes before the instant, the drill has to wait for later exports, and more
-//! keys may stay undecided. A write that both the restore and the export have lost is not seen.
+//! An item without any write is wrong too. But one that is created and deleted between two exports may show no write,
+//! so it is only undecided if the exports of this table demonstrably omit changes, or if it is extra and some item was
+//! written within the band. If recovery was enabled less than 17 minutes before the instant, the drill has to wait for
+//! later exports, and more keys may stay undecided. A write that both the restore and the export have lost is not seen.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -37,8 +37,8 @@ use crate::record::{Data, Report, Status};
 use crate::restore::{Work, exports};
 use crate::verifier::{VerifierInputs, verifier_inputs};
 
-/// Scans the whole copy once, compares it with the plan's reference (an export or the live table), and adds the result to
-/// `report`. `export_arn` identifies the full export, if that has already been started. Without a reference, the
+/// Scans the whole copy once, compares it with the plan's reference (an export or the live table), and adds the result
+/// to `report`. `export_arn` identifies the full export, if that has already been started. Without a reference, the
 /// copy is only scanned, and the result is [`Status::Unproved`].
 pub async fn compare(
     work: &Work,
@@ -57,10 +57,7 @@ pub async fn compare(
                 Some(arn) => arn,
                 None => exports::start_full(work, bucket).await?,
             };
-            (
-                exports::wait_for_location(plan, bucket, &arn).await?,
-                "the export of the same instant",
-            )
+            (exports::wait_for_location(plan, bucket, &arn).await?, "the export of the same instant")
         }
         ComparedWith::GivenExport(location) => (location.clone(), "the given export"),
         ComparedWith::Live(rate) => {
@@ -72,10 +69,7 @@ pub async fn compare(
         }
         ComparedWith::Nothing => return scan_without_comparing(work, copy, report).await,
     };
-    work.progress.set_with_scan(
-        &format!("comparing the copy with {reference}"),
-        tables.last().unwrap_or(&copy),
-    );
+    work.progress.set_with_scan(&format!("comparing the copy with {reference}"), tables.last().unwrap_or(&copy));
     let (mut options, extras) = verifier_inputs(&plan.options, &location);
     options.against = Some(copy.location());
     let inputs = (
@@ -89,26 +83,15 @@ pub async fn compare(
     );
     let (started, (options, extras)) = (Instant::now(), inputs.clone());
     let verified = work
-        .run_blocking(move |runtime| {
-            verify::verify_with(&options, &extras, runtime, &ProgressBar::hidden())
-        })
+        .run_blocking(move |runtime| verify::verify_with(&options, &extras, runtime, &ProgressBar::hidden()))
         .await?;
     report.times.comparison_s = Some(started.elapsed().as_secs_f64());
-    if verified
-        .report
-        .findings
-        .first()
-        .is_some_and(|finding| finding.object == copy.location())
-    {
+    if verified.report.findings.first().is_some_and(|finding| finding.object == copy.location()) {
         let detail = "a Scan of the copy returns a key twice";
         report.add_check("data", Status::Failed, detail);
         return Ok(());
     }
-    let mut data = unclassified_result(
-        &verified.report,
-        reference,
-        copy.items_read.load(Ordering::Relaxed),
-    )?;
+    let mut data = unclassified_result(&verified.report, reference, copy.items_read.load(Ordering::Relaxed))?;
     data.items_in_shard = items_in_shard.map(|count| count.load(Ordering::Relaxed));
     data.doubt = export::doubt(plan, &verified).await;
     let (expiry, expiry_error) = match plan.compared_with {
@@ -129,16 +112,8 @@ pub async fn compare(
             "the new export".clone_into(&mut data.compared_with);
         }
         ComparedWith::NewExport(bucket) if data.undecided > 0 => {
-            classification_result = classify_differences(
-                work,
-                bucket,
-                verified,
-                inputs,
-                expiry,
-                &mut data,
-                &mut report.not_proved,
-            )
-            .await
+            classification_result =
+                classify_differences(work, bucket, verified, inputs, expiry, &mut data, &mut report.not_proved).await
         }
         // A backup may differ from an export of its instant by any write of that minute.
         ComparedWith::GivenExport(_)
@@ -150,8 +125,7 @@ pub async fn compare(
             if let Extent::Unknown(why) = verified.extent(service.target.as_ref()).await {
                 report.not_proved.push(format!("That the export has no filter and no projection, which would make items look extra or changed: {why}."));
             }
-            classification_result =
-                classify_by_export_alone(work, verified, inputs.0, expiry, &mut data).await
+            classification_result = classify_by_export_alone(work, verified, inputs.0, expiry, &mut data).await
         }
         _ => {}
     }
@@ -174,25 +148,17 @@ fn count_in_shard(scan: &mut TableScan, shard: Shard) -> Arc<AtomicU64> {
         if let Some(observer) = &observer {
             observer(item);
         }
-        if item
-            .key(&key)
-            .is_some_and(|(digest, _)| is_in_shard(shard, digest))
-        {
+        if item.key(&key).is_some_and(|(digest, _)| is_in_shard(shard, digest)) {
             shared.fetch_add(1, Ordering::Relaxed);
         }
     }));
     count
 }
 
-async fn scan_without_comparing(
-    work: &Work,
-    copy: TableScan,
-    report: &mut Report,
-) -> Result<(), CommandError> {
+async fn scan_without_comparing(work: &Work, copy: TableScan, report: &mut Report) -> Result<(), CommandError> {
     let (items, cancel) = (Arc::clone(&copy.items_read), work.cancel.clone());
     work.progress.set_with_scan("reading the copy", &copy);
-    work.run_blocking(move |runtime| copy.observe(runtime, &cancel))
-        .await?;
+    work.run_blocking(move |runtime| copy.observe(runtime, &cancel)).await?;
     let detail = format!(
         "the copy has {}, but the table no longer exists in this account; --export names an export to compare with",
         counted(items.load(Ordering::Relaxed), "item")
@@ -201,28 +167,17 @@ async fn scan_without_comparing(
     Ok(())
 }
 
-/// Converts a verification report to the drill's result. All differences start as `undecided`, that is, not yet classified.
-fn unclassified_result(
-    verification: &verify::Report,
-    reference: &str,
-    items: u64,
-) -> Result<Data, CommandError> {
+/// Converts a verification report to the drill's result. All differences start as `undecided`, that is, not yet
+/// classified.
+fn unclassified_result(verification: &verify::Report, reference: &str, items: u64) -> Result<Data, CommandError> {
     let unusable = |cause: String| CommandError(format!("{reference} cannot be used: {cause}"));
     // The finding's own text is left out of the error, because it may quote an item.
     if let Some(finding) = verification.findings.first() {
-        return Err(unusable(format!(
-            "{} is damaged ({})",
-            finding.object,
-            finding.check.name()
-        )));
+        return Err(unusable(format!("{} is damaged ({})", finding.object, finding.check.name())));
     }
-    let comparison = verification
-        .comparison
-        .as_ref()
-        .filter(|_| verification.sound || verification.is_damaged());
-    let comparison = comparison.ok_or_else(|| {
-        unusable("it cannot be fully verified; `lookback verify-export` says why".to_owned())
-    })?;
+    let comparison = verification.comparison.as_ref().filter(|_| verification.sound || verification.is_damaged());
+    let comparison = comparison
+        .ok_or_else(|| unusable("it cannot be fully verified; `lookback verify-export` says why".to_owned()))?;
     Ok(Data {
         compared_with: reference.to_owned(),
         items,
@@ -233,8 +188,8 @@ fn unclassified_result(
     })
 }
 
-/// Classifies the differences with incremental exports around the restored instant. A write within the restore's tolerance
-/// window can explain a difference.
+/// Classifies the differences with incremental exports around the restored instant. A write within the restore's
+/// tolerance window can explain a difference.
 async fn classify_differences(
     work: &Work,
     bucket: &Bucket,
@@ -246,14 +201,11 @@ async fn classify_differences(
 ) -> Result<(), CommandError> {
     let plan = &work.plan;
     let recovery_window = exports::wait_until_exportable(work, plan.instant_us).await?;
-    let Some(periods) =
-        ExportPeriods::new(plan.instant_us, plan.band(), recovery_window.earliest_us)
-    else {
-        let or_else = plan
-            .point
-            .as_ref()
-            .map_or("", |_| ", or the band lasts a day or more");
-        not_proved.push(format!("Which keys were written around the instant: the recovery window starts too late to show it{or_else}."));
+    let Some(periods) = ExportPeriods::new(plan.instant_us, plan.band(), recovery_window.earliest_us) else {
+        let or_else = plan.point.as_ref().map_or("", |_| ", or the band lasts a day or more");
+        not_proved.push(format!(
+            "Which keys were written around the instant: the recovery window starts too late to show it{or_else}."
+        ));
         return Ok(());
     };
     work.progress.set(&format!(
@@ -275,20 +227,12 @@ async fn classify_differences(
         let location = exports::wait_for_location(plan, bucket, &arn).await?;
         samples.push((sample_us, location));
     }
-    let restore_window = RestoreWindow {
-        instants_us: periods.tolerance_window_us,
-        base_us: periods.base_us,
-        samples,
-    };
+    let restore_window = RestoreWindow { instants_us: periods.tolerance_window_us, base_us: periods.base_us, samples };
     let copied_point = plan.point.as_ref().filter(|it| it.is_band_too_long);
-    let refinements = Refinements {
-        proving_us: Some(copied_point.map_or(periods.proving_window_us, Point::proving_us)),
-        expiry,
-    };
+    let refinements =
+        Refinements { proving_us: Some(copied_point.map_or(periods.proving_window_us, Point::proving_us)), expiry };
     let mut classified = work
-        .run_blocking(move |runtime| {
-            verified.classify_refined(restore_window, refinements, &options, &extras, runtime)
-        })
+        .run_blocking(move |runtime| verified.classify_refined(restore_window, refinements, &options, &extras, runtime))
         .await?;
     if copied_point.is_some() && classified.explained_outside > 0 {
         not_proved.push(format!(
@@ -307,8 +251,8 @@ async fn classify_differences(
     Ok(())
 }
 
-/// Classifies the differences of a copy whose source is gone, so that no incremental export can show its writes. The export of
-/// the instant is then all that the copy can be held to, apart from the keys that the user tolerates.
+/// Classifies the differences of a copy whose source is gone, so that no incremental export can show its writes. The
+/// export of the instant is then all that the copy can be held to, apart from the keys that the user tolerates.
 async fn classify_by_export_alone(
     work: &Work,
     verified: Verified,
@@ -316,9 +260,8 @@ async fn classify_by_export_alone(
     expiry: Option<Expiry>,
     data: &mut Data,
 ) -> Result<(), CommandError> {
-    let mut classified = work
-        .run_blocking(move |_| verified.classify_without_window(expiry.as_ref(), &options))
-        .await?;
+    let mut classified =
+        work.run_blocking(move |_| verified.classify_without_window(expiry.as_ref(), &options)).await?;
     if classified.violations <= work.plan.options.tolerated {
         classified.undecided += std::mem::take(&mut classified.violations);
     }
@@ -363,25 +306,21 @@ fn limitations(data: &Data, plan: &Plan) -> Vec<String> {
         _ if data.doubt.is_none() && plan.options.origin != Origin::Latest => {
             "Which keys were written within the band: one export does not show that, so such a write and a faulty restore look alike."
         }
-        _ => {
-            "That the given export is of the same instant: writes between the two and a faulty restore look alike."
-        }
+        _ => "That the given export is of the same instant: writes between the two and a faulty restore look alike.",
     };
-    let unexplained = data
-        .undecided
-        .saturating_sub(data.right_in_a_backup + data.expired);
+    let unexplained = data.undecided.saturating_sub(data.right_in_a_backup + data.expired);
     let undecided = (unexplained > 0 && data.band.is_some()).then(|| {
-        format!("The state of {}. A write near the instant may explain it, and exports do not keep every version.", counted(unexplained, "key"))
+        format!(
+            "The state of {}. A write near the instant may explain it, and exports do not keep every version.",
+            counted(unexplained, "key")
+        )
     });
     let expired = (data.expired > 0).then(|| {
-        format!("That the copy ever had {}: its time to live is on, and may have deleted what is missing.", counted(data.expired, "expired item"))
+        format!(
+            "That the copy ever had {}: its time to live is on, and may have deleted what is missing.",
+            counted(data.expired, "expired item")
+        )
     });
-    let outside_shard = (shard != Shard::default())
-        .then(|| format!("Anything about the keys outside shard {shard}."));
-    undecided
-        .into_iter()
-        .chain(expired)
-        .chain(outside_shard)
-        .chain([general.to_owned()])
-        .collect()
+    let outside_shard = (shard != Shard::default()).then(|| format!("Anything about the keys outside shard {shard}."));
+    undecided.into_iter().chain(expired).chain(outside_shard).chain([general.to_owned()]).collect()
 }

@@ -25,16 +25,10 @@ pub async fn read(plan: &Plan, data: &Data) -> Result<Option<Expiry>, CommandErr
     let body = require_success(DESCRIBE, response)?;
     let setting = body.at("/TimeToLiveDescription");
     // Items also go while the setting changes.
-    if !matches!(
-        setting.text("/TimeToLiveStatus"),
-        "ENABLED" | "ENABLING" | "DISABLING"
-    ) {
+    if !matches!(setting.text("/TimeToLiveStatus"), "ENABLED" | "ENABLING" | "DISABLING") {
         return Ok(None);
     }
-    Ok(Some(Expiry {
-        attribute: setting.text("/AttributeName").to_owned(),
-        now_s: plan.service.now().await?,
-    }))
+    Ok(Some(Expiry { attribute: setting.text("/AttributeName").to_owned(), now_s: plan.service.now().await? }))
 }
 
 /// Without the setting, any missing item may have expired. So only the violations beyond their number are certain.
@@ -46,8 +40,7 @@ pub fn allow_for_unknown(data: &mut Data, error: &CommandError) {
     data.violations -= count;
     data.undecided += count;
     if data.violations > 0 {
-        data.examples
-            .retain(|it| it.kind != DifferenceKind::Missing);
+        data.examples.retain(|it| it.kind != DifferenceKind::Missing);
     }
     data.doubt = Some(format!(
         "{} may have expired, since the copy's time to live is not known ({error})",

@@ -11,7 +11,8 @@ use crate::plan::{ComparedWith, Plan};
 pub async fn doubt(plan: &Plan, verified: &Verified) -> Option<String> {
     match plan.compared_with {
         ComparedWith::GivenExport(_) => doubt_about_given(plan, verified).await,
-        // A service that ignores the time of a restore may ignore that of an export too. An export is accurate to a minute.
+        // A service that ignores the time of a restore may ignore that of an export too. An export is accurate to a
+        // minute.
         ComparedWith::NewExport(_) => verified
             .last_export_us()
             .filter(|it| it.abs_diff(plan.instant_us) > MINUTE_US.unsigned_abs())
@@ -54,9 +55,7 @@ async fn doubt_about_given(plan: &Plan, verified: &Verified) -> Option<String> {
         && plan.backup_arn().is_some()
         && ![exported, ""].contains(&id)
     {
-        return Some(format!(
-            "that is an export of another table of this name, with the id {exported}"
-        ));
+        return Some(format!("that is an export of another table of this name, with the id {exported}"));
     }
     if let Extent::Part(statement) = verified.extent(plan.service.target.as_ref()).await {
         return Some(format!("{statement}; give --export one of the whole table"));

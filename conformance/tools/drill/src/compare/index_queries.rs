@@ -1,5 +1,5 @@
-//! Checks, for a sample of an index's keys, that Query follows them. Applications read an index by key, and a Scan does not
-//! test that.
+//! Checks, for a sample of an index's keys, that Query follows them. Applications read an index by key, and a Scan does
+//! not test that.
 
 use std::cmp::Ordering;
 
@@ -31,10 +31,7 @@ impl IndexQueries<'_> {
             if (found.iter()).any(|it| compare(&whole_key, it, &wanted) != Some(Ordering::Equal)) {
                 return Ok(Some("a Query for one key returns items with another"));
             }
-            for is_forward in [true, false]
-                .into_iter()
-                .filter(|_| !self.sort_key.is_empty())
-            {
+            for is_forward in [true, false].into_iter().filter(|_| !self.sort_key.is_empty()) {
                 let page = self.query(key, &self.partition_key, is_forward).await?;
                 // Items may share a key of an index.
                 let is_sorted = page.is_sorted_by(|one, next| {
@@ -42,9 +39,7 @@ impl IndexQueries<'_> {
                     order.is_some_and(|it| if is_forward { it.is_le() } else { it.is_ge() })
                 });
                 if !is_sorted {
-                    return Ok(Some(
-                        "a Query does not return them in the order of its sort key",
-                    ));
+                    return Ok(Some("a Query does not return them in the order of its sort key"));
                 }
             }
         }
@@ -52,12 +47,7 @@ impl IndexQueries<'_> {
     }
 
     /// The first page of the items that agree with `key` in the attributes `names`.
-    async fn query(
-        &self,
-        key: &Value,
-        names: &[&str],
-        is_forward: bool,
-    ) -> Result<Vec<Item>, CommandError> {
+    async fn query(&self, key: &Value, names: &[&str], is_forward: bool) -> Result<Vec<Item>, CommandError> {
         let numbered = || names.iter().enumerate();
         let conditions = Vec::from_iter(numbered().map(|(n, _)| format!("#k{n} = :k{n}")));
         let values = numbered().map(|(n, name)| (format!(":k{n}"), key.get(name).cloned()));

@@ -1,6 +1,7 @@
 //! Checks that each index of the restored table (the copy) holds exactly the projections of its items.
 //!
-//! Each index has 75 s to respond to a Query and hold those entries. Of a vector index, only the definition is compared.
+//! Each index has 75 s to respond to a Query and hold those entries. Of a vector index, only the definition is
+//! compared.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -32,18 +33,11 @@ const HASH_KEY_BYTES_MAX: usize = 2048;
 const RANGE_KEY_BYTES_MAX: usize = 1024;
 
 fn non_key_attributes(index: &Value) -> BTreeSet<&str> {
-    index
-        .list("/Projection/NonKeyAttributes")
-        .iter()
-        .map(|name| name.text(""))
-        .collect()
+    index.list("/Projection/NonKeyAttributes").iter().map(|name| name.text("")).collect()
 }
 
 pub(super) fn key_type(table: &Value, name: &str) -> Option<KeyType> {
-    let definition = table
-        .list("/AttributeDefinitions")
-        .iter()
-        .find(|it| it.text("/AttributeName") == name)?;
+    let definition = table.list("/AttributeDefinitions").iter().find(|it| it.text("/AttributeName") == name)?;
     KeyType::from_name(definition.text("/AttributeType"))
 }
 
@@ -62,7 +56,8 @@ impl Checksum {
     }
 }
 
-/// What the definition of an index of the copy was compared with. The expected content follows from that definition alone.
+/// What the definition of an index of the copy was compared with. The expected content follows from that definition
+/// alone.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Basis {
     /// The source has the same definition.
@@ -77,8 +72,8 @@ pub enum Basis {
 struct ExpectedIndex {
     name: String,
     basis: Basis,
-    /// Each key attribute's name, type and maximum size in bytes. An item written before the index was created may violate
-    /// these, and is then not indexed.
+    /// Each key attribute's name, type and maximum size in bytes. An item written before the index was created may
+    /// violate these, and is then not indexed.
     keys: Vec<(String, Option<KeyType>, usize)>,
     /// The names of the projected attributes; `None` if all are projected.
     projected: Option<BTreeSet<String>>,
@@ -97,20 +92,10 @@ impl ExpectedIndex {
     }
 
     /// What is wrong with its responses to Query, if anything.
-    async fn query_problem(
-        &self,
-        service: &Service,
-        table: &str,
-    ) -> Result<Option<&'static str>, CommandError> {
+    async fn query_problem(&self, service: &Service, table: &str) -> Result<Option<&'static str>, CommandError> {
         let names = self.keys.iter().map(|(name, ..)| name.as_str());
         let (sort_key, partition_key) = names.partition(|it| self.sort_key.contains(*it));
-        let queries = IndexQueries {
-            service,
-            table,
-            index: &self.name,
-            partition_key,
-            sort_key,
-        };
+        let queries = IndexQueries { service, table, index: &self.name, partition_key, sort_key };
         queries.problem(&self.sample.items()).await
     }
 }
@@ -123,21 +108,14 @@ impl ExpectedIndexes {
         let index = |index: &Value| {
             let keys = index.list("/KeySchema").iter().map(|element| {
                 let name = element.text("/AttributeName");
-                let bytes_max = if element.text("/KeyType") == "HASH" {
-                    HASH_KEY_BYTES_MAX
-                } else {
-                    RANGE_KEY_BYTES_MAX
-                };
+                let bytes_max =
+                    if element.text("/KeyType") == "HASH" { HASH_KEY_BYTES_MAX } else { RANGE_KEY_BYTES_MAX };
                 (name.to_owned(), key_type(table, name), bytes_max)
             });
             let keys: Vec<_> = keys.collect();
-            let names = keys
-                .iter()
-                .map(|(name, ..)| name.as_str())
-                .chain(key.iter())
-                .chain(non_key_attributes(index));
-            let projected = (index.text("/Projection/ProjectionType") != "ALL")
-                .then(|| names.map(str::to_owned).collect());
+            let names = keys.iter().map(|(name, ..)| name.as_str()).chain(key.iter()).chain(non_key_attributes(index));
+            let projected =
+                (index.text("/Projection/ProjectionType") != "ALL").then(|| names.map(str::to_owned).collect());
             ExpectedIndex {
                 name: index.text("/IndexName").to_owned(),
                 basis: basis(index),
@@ -160,50 +138,33 @@ impl ExpectedIndexes {
             let is_member = index.keys.iter().all(|(name, expected_type, bytes_max)| {
                 item.get(name)
                     .and_then(|it| it.key_shape)
-                    .is_some_and(|(kind, bytes)| {
-                        Some(kind) == *expected_type && bytes <= *bytes_max
-                    })
+                    .is_some_and(|(kind, bytes)| Some(kind) == *expected_type && bytes <= *bytes_max)
             });
             if is_member {
                 index.sample.add(item, || index.key_of(item));
-                let projected = item.attributes().iter().filter(|it| {
-                    index
-                        .projected
-                        .as_ref()
-                        .is_none_or(|names| names.contains(&*it.name))
-                });
-                index
-                    .expected
-                    .add(Digest::of_attributes(projected.map(|it| it.digest)));
+                let projected = item
+                    .attributes()
+                    .iter()
+                    .filter(|it| index.projected.as_ref().is_none_or(|names| names.contains(&*it.name)));
+                index.expected.add(Digest::of_attributes(projected.map(|it| it.digest)));
             }
         }
     }
 
-    /// Scans each index, compares it with its expected content, and adds a result to `checks`. Call this after all items have
-    /// been added.
-    pub async fn check(
-        &self,
-        work: &Work,
-        table: &TableScan,
-        checks: &mut Vec<Check>,
-    ) -> Result<(), CommandError> {
+    /// Scans each index, compares it with its expected content, and adds a result to `checks`. Call this after all
+    /// items have been added.
+    pub async fn check(&self, work: &Work, table: &TableScan, checks: &mut Vec<Check>) -> Result<(), CommandError> {
         for index in &self.0 {
             let (name, expected) = (&index.name, index.expected.get());
             let (mut found, mut problem, mut is_queryable) = ((0, 0), None, false);
             for pause_s in PAUSES_S {
                 if pause_s > 0 {
-                    work.progress.set(&format!(
-                        "the index {name} differs; waiting {pause_s} s for it to catch up"
-                    ));
+                    work.progress.set(&format!("the index {name} differs; waiting {pause_s} s for it to catch up"));
                 }
                 work.plan.service.wait(Duration::from_secs(pause_s)).await?;
                 found = scan_checksum(work, table.clone(), Some(name), expected.0).await?;
                 problem = match found == expected {
-                    true => {
-                        index
-                            .query_problem(&work.plan.copy_service, &table.name)
-                            .await?
-                    }
+                    true => index.query_problem(&work.plan.copy_service, &table.name).await?,
                     false => None,
                 };
                 is_queryable = found == expected && problem.is_none();
@@ -266,7 +227,6 @@ pub async fn scan_checksum(
         None => "reading the copy again".to_owned(),
     };
     work.progress.set_with_scan(&step, &scan);
-    work.run_blocking(move |runtime| scan.observe(runtime, &cancel))
-        .await?;
+    work.run_blocking(move |runtime| scan.observe(runtime, &cancel)).await?;
     Ok(checksum.get())
 }

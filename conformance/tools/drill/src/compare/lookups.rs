@@ -32,17 +32,11 @@ pub(super) struct Sample<T> {
 
 impl<T: Clone> Sample<T> {
     pub fn new(count_max: usize) -> Self {
-        Self {
-            count_max,
-            items: Mutex::default(),
-            rank_max: AtomicU64::new(u64::MAX),
-        }
+        Self { count_max, items: Mutex::default(), rank_max: AtomicU64::new(u64::MAX) }
     }
 
     pub fn add(&self, item: &JsonItem<'_>, kept: impl FnOnce() -> T) {
-        let rank = item.attributes().iter().fold(0_u64, |sum, attribute| {
-            sum.wrapping_add(attribute.digest.0 as u64)
-        });
+        let rank = item.attributes().iter().fold(0_u64, |sum, attribute| sum.wrapping_add(attribute.digest.0 as u64));
         if rank > self.rank_max.load(Ordering::Relaxed) {
             return;
         }
@@ -70,10 +64,7 @@ pub struct ItemSample {
 
 impl ItemSample {
     pub fn new(key: &KeyNames) -> Self {
-        Self {
-            key: key.clone(),
-            sample: Sample::new(SAMPLE_ITEMS),
-        }
+        Self { key: key.clone(), sample: Sample::new(SAMPLE_ITEMS) }
     }
 
     pub fn add(&self, item: &JsonItem<'_>) {
@@ -85,11 +76,7 @@ impl ItemSample {
     }
 
     /// Looks up each sampled item. Returns `None` for an empty table.
-    pub async fn check(
-        &self,
-        service: &Service,
-        table: &TableScan,
-    ) -> Result<Option<Check>, CommandError> {
+    pub async fn check(&self, service: &Service, table: &TableScan) -> Result<Option<Check>, CommandError> {
         let items = self.sample.items();
         let (mut problems, mut has_seen_order) = (BTreeSet::new(), false);
         for (key, digest) in &items {
@@ -103,9 +90,7 @@ impl ItemSample {
                 problems.insert("Query does not return an item as Scan does");
             }
             if self.key.range.as_ref().is_some_and(|range| {
-                !page.is_sorted_by(|one, next| {
-                    order(one.get(range), next.get(range)).is_some_and(|it| it.is_lt())
-                })
+                !page.is_sorted_by(|one, next| order(one.get(range), next.get(range)).is_some_and(|it| it.is_lt()))
             }) {
                 problems.insert("Query returns items out of order");
             } else if page.iter().skip(1).any(|item| Digest::of(item) == *digest) {
@@ -123,12 +108,7 @@ impl ItemSample {
     }
 
     /// Queries the partition of `key`, and returns the first page of items, starting at that key.
-    async fn query_from(
-        &self,
-        service: &Service,
-        table: &str,
-        key: &Value,
-    ) -> Result<Vec<Item>, CommandError> {
+    async fn query_from(&self, service: &Service, table: &str, key: &Value) -> Result<Vec<Item>, CommandError> {
         let request = json!({
             "TableName": table,
             "KeyConditionExpression": if self.key.range.is_some() { "#h = :h AND #r >= :r" } else { "#h = :h" },
@@ -144,8 +124,7 @@ impl ItemSample {
 /// A malformed item is empty, and so equals none that is expected.
 pub(super) fn parse_item(item: &Value) -> Item {
     let wire = serde_json::from_value(item.clone()).ok();
-    wire.and_then(|it| item_from_wire(it).ok())
-        .unwrap_or_default()
+    wire.and_then(|it| item_from_wire(it).ok()).unwrap_or_default()
 }
 
 pub(super) fn items_of(page: &Value) -> Vec<Item> {
@@ -153,10 +132,7 @@ pub(super) fn items_of(page: &Value) -> Vec<Item> {
 }
 
 /// Orders two values of a key attribute. `None` unless they are of one type.
-pub(super) fn order(
-    one: Option<&AttributeValue>,
-    other: Option<&AttributeValue>,
-) -> Option<std::cmp::Ordering> {
+pub(super) fn order(one: Option<&AttributeValue>, other: Option<&AttributeValue>) -> Option<std::cmp::Ordering> {
     match one.zip(other)? {
         (S(one), S(other)) => one.partial_cmp(other),
         (N(one), N(other)) => one.partial_cmp(other),

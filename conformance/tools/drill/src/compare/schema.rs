@@ -1,7 +1,8 @@
 //! Checks that the copy has the key and the indexes that its table had then (RESTORED-SETTINGS-001, -002).
 //!
 //! Only a backup of DynamoDB records them all. Today's table may have got, lost or replaced a global index since, so a
-//! difference from that leaves the drill unproved. A recovery point names its indexes, but those may have been unfinished.
+//! difference from that leaves the drill unproved. A recovery point names its indexes, but those may have been
+//! unfinished.
 
 use std::collections::BTreeSet;
 
@@ -21,27 +22,20 @@ const NAMED_BY_POINT: &str = ", although the recovery point names it. It may hav
 fn vector_definition(index: &Value) -> impl PartialEq {
     let search_schema = index.list("/SearchSchema").iter().map(Value::to_string);
     let members = ["/VectorAttribute", "/Dimensions", "/DistanceFunction"];
-    (
-        members.map(|it| index.at(it)),
-        BTreeSet::from_iter(search_schema),
-    )
+    (members.map(|it| index.at(it)), BTreeSet::from_iter(search_schema))
 }
 
 fn is_same(left: &Value, right: &Value) -> bool {
-    Definition::of(left) == Definition::of(right)
-        && vector_definition(left) == vector_definition(right)
+    Definition::of(left) == Definition::of(right) && vector_definition(left) == vector_definition(right)
 }
 
 fn name(index: &Value) -> &str {
     index.text("/IndexName")
 }
 
-/// The indexes that are unfinished, or that the recovery point names and the copy lacks, other than the `compared` ones.
-fn doubts_about_indexes(
-    copy: &Value,
-    names_then: Option<&BTreeSet<String>>,
-    compared: &[&Value],
-) -> Vec<String> {
+/// The indexes that are unfinished, or that the recovery point names and the copy lacks, other than the `compared`
+/// ones.
+fn doubts_about_indexes(copy: &Value, names_then: Option<&BTreeSet<String>>, compared: &[&Value]) -> Vec<String> {
     let restored = || indexes(copy).chain(vectors(copy));
     let known = BTreeSet::from_iter(restored().chain(compared.iter().copied()).map(name));
     let lost = names_then
@@ -49,19 +43,13 @@ fn doubts_about_indexes(
         .flatten()
         .filter(|it| !known.contains(it.as_str()))
         .map(|it| format!("the index {it} is missing{NAMED_BY_POINT}"));
-    let unfinished = restored()
-        .filter(|it| is_index_building(it))
-        .map(|it| format!("the index {} is still being built", name(it)));
+    let unfinished =
+        restored().filter(|it| is_index_building(it)).map(|it| format!("the index {} is still being built", name(it)));
     lost.chain(unfinished).collect()
 }
 
 /// What is known about the definition of an index of the copy.
-pub fn basis(
-    source: &Value,
-    index: &Value,
-    then: SettingsThen,
-    names_then: Option<&BTreeSet<String>>,
-) -> Basis {
+pub fn basis(source: &Value, index: &Value, then: SettingsThen, names_then: Option<&BTreeSet<String>>) -> Basis {
     let are_all_known = then == SettingsThen::Known && source.get(FEATURES_UNKNOWN).is_none();
     if then != SettingsThen::Unknown && indexes(source).any(|it| is_same(it, index)) {
         Basis::Source
@@ -91,18 +79,12 @@ pub fn check_without_source(
 }
 
 /// `names_then` are those of the indexes of a recovery point.
-pub fn check(
-    source: &Value,
-    copy: &Value,
-    then: SettingsThen,
-    names_then: Option<&BTreeSet<String>>,
-) -> Check {
+pub fn check(source: &Value, copy: &Value, then: SettingsThen, names_then: Option<&BTreeSet<String>>) -> Check {
     // `part` is the table or one of its indexes.
     let retyped = |part: &Value| {
         let keys = part.list("/KeySchema").iter();
         let mut names = keys.map(|it| it.text("/AttributeName"));
-        let name = names
-            .find(|it| key_type(source, it).is_some_and(|kind| Some(kind) != key_type(copy, it)))?;
+        let name = names.find(|it| key_type(source, it).is_some_and(|kind| Some(kind) != key_type(copy, it)))?;
         Some(format!("the key attribute {name} has another type"))
     };
     let mut problems = Vec::from_iter(match is_same(source, copy) {
@@ -163,10 +145,7 @@ mod tests {
         let names = BTreeSet::from(["by-a".to_owned()]);
         let lost = check(&source, &json!({}), SettingsThen::Later, Some(&names));
         assert_eq!(lost.status, Status::Unproved);
-        assert!(
-            lost.detail.contains("the recovery point names it"),
-            "{lost:?}"
-        );
+        assert!(lost.detail.contains("the recovery point names it"), "{lost:?}");
     }
 
     #[test]
@@ -176,23 +155,10 @@ mod tests {
             json!({ "KeySchema": key, "GlobalSecondaryIndexes": [{ "IndexName": "by-a", "KeySchema": key }] })
         };
         let source = table([("a", "HASH"), ("b", "RANGE")]);
-        let reordered = check(
-            &source,
-            &table([("b", "RANGE"), ("a", "HASH")]),
-            SettingsThen::Known,
-            None,
-        );
+        let reordered = check(&source, &table([("b", "RANGE"), ("a", "HASH")]), SettingsThen::Known, None);
         assert_eq!(reordered.status, Status::Passed, "{reordered:?}");
-        let swapped = check(
-            &source,
-            &table([("b", "HASH"), ("a", "RANGE")]),
-            SettingsThen::Known,
-            None,
-        );
+        let swapped = check(&source, &table([("b", "HASH"), ("a", "RANGE")]), SettingsThen::Known, None);
         assert_eq!(swapped.status, Status::Failed);
-        assert_eq!(
-            swapped.detail,
-            "the key differs; the index by-a is missing or differs"
-        );
+        assert_eq!(swapped.detail, "the key differs; the index by-a is missing or differs");
     }
 }

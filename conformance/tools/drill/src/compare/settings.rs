@@ -1,8 +1,9 @@
 //! Compares the settings of the restored table (the copy) with those of the source table.
 //!
-//! These are point-in-time recovery, tags, the stream, Kinesis destinations, time to live, deletion protection, the table
-//! class, encryption, capacity, on-demand limits, warm throughput, global indexes, contributor insights, replicas and the
-//! resource policy. The copy is compared with the source as it is now, or with the backup if the table is deleted.
+//! These are point-in-time recovery, tags, the stream, Kinesis destinations, time to live, deletion protection, the
+//! table class, encryption, capacity, on-demand limits, warm throughput, global indexes, contributor insights, replicas
+//! and the resource policy. The copy is compared with the source as it is now, or with the backup if the table is
+//! deleted.
 
 mod commands;
 mod unknown;
@@ -38,8 +39,8 @@ enum SettingKind {
     Replicas,
 }
 
-/// The settings and their display names, in an order in which the commands that reapply them can run. The policy is last,
-/// because it may deny the other commands.
+/// The settings and their display names, in an order in which the commands that reapply them can run. The policy is
+/// last, because it may deny the other commands.
 const KINDS: [(SettingKind, &str); 15] = [
     (SettingKind::PointInTimeRecovery, "point-in-time recovery"),
     (SettingKind::Tags, "tags"),
@@ -82,23 +83,14 @@ pub async fn compare(plan: &Plan, copy: &Value) -> Vec<Setting> {
             state = compare_setting(plan, kind, copy).await;
         }
         let state = state.unwrap_or_else(|reason| SettingState::NotCompared { reason });
-        settings.push(Setting {
-            name: name.to_owned(),
-            state,
-        });
+        settings.push(Setting { name: name.to_owned(), state });
     }
     settings
 }
 
 /// Compares one setting. The error is the reason why it could not be compared.
-async fn compare_setting(
-    plan: &Plan,
-    kind: SettingKind,
-    copy_table: &Value,
-) -> Result<SettingState, String> {
-    if plan.overrides(ON_DEMAND)
-        && matches!(kind, SettingKind::Capacity | SettingKind::WarmThroughput)
-    {
+async fn compare_setting(plan: &Plan, kind: SettingKind, copy_table: &Value) -> Result<SettingState, String> {
+    if plan.overrides(ON_DEMAND) && matches!(kind, SettingKind::Capacity | SettingKind::WarmThroughput) {
         return Err("the drill restored the copy as an on-demand table".to_owned());
     }
     if plan.overrides(LIMITS) && kind == SettingKind::OnDemandLimits {
@@ -109,26 +101,21 @@ async fn compare_setting(
     }
     let service = plan.service.impatient();
     let source = match &plan.live_description {
-        Some(live) => values::read(&service, kind, live)
-            .await
-            .map_err(|error| error.0)?,
+        Some(live) => values::read(&service, kind, live).await.map_err(|error| error.0)?,
         None => values::from_backup_description(kind, &plan.source_description)
             .filter(|value| {
-                // Without its features, a backup still records the table's own capacity, though not that of its indexes.
+                // Without its features, a backup still records the table's own capacity, though not that of its
+                // indexes.
                 plan.knows_features()
                     || kind == SettingKind::OnDemandLimits
                     || (kind == SettingKind::Capacity && value.is_string())
             })
             .ok_or("the table no longer exists, and its backup does not record this")?,
     };
-    let copy = values::read(&plan.copy_service.impatient(), kind, copy_table)
-        .await
-        .map_err(|error| error.0)?;
+    let copy = values::read(&plan.copy_service.impatient(), kind, copy_table).await.map_err(|error| error.0)?;
     // Warm throughput cannot be lowered, so a higher value on the copy counts as the same.
     let has_enough_warm_throughput = kind == SettingKind::WarmThroughput
-        && ["/ReadUnitsPerSecond", "/WriteUnitsPerSecond"]
-            .iter()
-            .all(|rate| copy.count(rate) >= source.count(rate));
+        && ["/ReadUnitsPerSecond", "/WriteUnitsPerSecond"].iter().all(|rate| copy.count(rate) >= source.count(rate));
     if source == copy || has_enough_warm_throughput {
         return Ok(SettingState::Same);
     }
@@ -139,9 +126,5 @@ async fn compare_setting(
         source_value: &source,
         copy_value: &copy,
     };
-    Ok(SettingState::Differs {
-        commands: difference.commands(kind),
-        source,
-        copy,
-    })
+    Ok(SettingState::Differs { commands: difference.commands(kind), source, copy })
 }

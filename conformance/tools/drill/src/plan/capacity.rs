@@ -1,8 +1,8 @@
 //! Chooses the capacity of the restored table (the copy), and estimates how long reading it takes.
 //!
-//! The copy gets on-demand billing if it would otherwise inherit more than 25 write units or exceed the account's capacity. It
-//! gets more read capacity than the table if reading it would otherwise take over ten minutes. A restore job keeps the capacity
-//! that the table had at its recovery point.
+//! The copy gets on-demand billing if it would otherwise inherit more than 25 write units or exceed the account's
+//! capacity. It gets more read capacity than the table if reading it would otherwise take over ten minutes. A restore
+//! job keeps the capacity that the table had at its recovery point.
 
 use lookback_client::prices::READ_UNIT_BYTES;
 use lookback_verifier::table::{read_capacity, sparing_rate};
@@ -44,8 +44,8 @@ pub fn live_read_rate(options: &Options, live: &Value) -> f64 {
     read_capacity(live).map_or(LIVE_READ_UNITS, |units| quarter(units).min(LIVE_READ_UNITS))
 }
 
-/// The limit of read units per second on the copy or one of its indexes. Only the table of `--copy` has one, since it may have
-/// clients.
+/// The limit of read units per second on the copy or one of its indexes. Only the table of `--copy` has one, since it
+/// may have clients.
 pub fn copy_read_rate(plan: &Plan, index: Option<&str>) -> Option<f64> {
     let copy = plan.given_copy.as_ref().filter(|_| plan.job.is_none())?;
     if let Some(rate) = plan.options.read_units_per_s {
@@ -73,20 +73,16 @@ pub fn on_demand() -> Value {
     json!({ ON_DEMAND: "PAY_PER_REQUEST" })
 }
 
-/// The members of the restore request that keep the copy from inheriting a capacity that is too small, or idle and costly.
+/// The members of the restore request that keep the copy from inheriting a capacity that is too small, or idle and
+/// costly.
 pub fn overrides(source: &Value) -> Value {
     let is_too_slow = |part: &Value, rate: &str| {
         (bytes(source, part) / READ_UNIT_BYTES).checked_div(part.count(rate)) > Some(SCAN_S_MAX)
     };
-    let write_units =
-        table_and_indexes(source).fold(0_u64, |sum, it| sum.saturating_add(it.count(WRITE_UNITS)));
-    if write_units > INHERITED_WRITE_UNITS_MAX
-        || table_and_indexes(source).any(|part| is_too_slow(part, READ_UNITS))
-    {
+    let write_units = table_and_indexes(source).fold(0_u64, |sum, it| sum.saturating_add(it.count(WRITE_UNITS)));
+    if write_units > INHERITED_WRITE_UNITS_MAX || table_and_indexes(source).any(|part| is_too_slow(part, READ_UNITS)) {
         on_demand()
-    } else if is_too_slow(source, READ_UNITS_MAX)
-        && source.count(READ_UNITS_MAX) < ON_DEMAND_READ_UNITS
-    {
+    } else if is_too_slow(source, READ_UNITS_MAX) && source.count(READ_UNITS_MAX) < ON_DEMAND_READ_UNITS {
         json!({ LIMITS: { "MaxReadRequestUnits": ON_DEMAND_READ_UNITS } })
     } else {
         json!({})
@@ -100,16 +96,8 @@ pub fn read_time_s(plan: &Plan) -> f64 {
         let is_table = number == 0;
         let limits = [
             u64::from(plan.options.segments.get()) * SEGMENT_READ_UNITS,
-            if plan.overrides(ON_DEMAND) {
-                0
-            } else {
-                part.count(READ_UNITS)
-            },
-            if is_table && plan.overrides(LIMITS) {
-                ON_DEMAND_READ_UNITS
-            } else {
-                part.count(READ_UNITS_MAX)
-            },
+            if plan.overrides(ON_DEMAND) { 0 } else { part.count(READ_UNITS) },
+            if is_table && plan.overrides(LIMITS) { ON_DEMAND_READ_UNITS } else { part.count(READ_UNITS_MAX) },
         ];
         let live_rate = match plan.compared_with {
             ComparedWith::Live(rate) if is_table => Some(rate),

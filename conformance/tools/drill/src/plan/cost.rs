@@ -24,14 +24,13 @@ pub fn line_items(plan: &Plan) -> Vec<(String, f64)> {
     let hours = WAITING_HOURS + capacity::read_time_s(plan) / 3_600.0;
     let mut line_items = Vec::new();
     if plan.options.copy.is_none() {
-        let hourly_capacity_costs = capacity::table_and_indexes(source)
-            .filter(|_| !plan.overrides(ON_DEMAND))
-            .map(|part| {
+        let hourly_capacity_costs =
+            capacity::table_and_indexes(source).filter(|_| !plan.overrides(ON_DEMAND)).map(|part| {
                 part.count(READ_UNITS) as f64 * prices::READ_CAPACITY_UNIT_HOUR
                     + part.count(WRITE_UNITS) as f64 * prices::WRITE_CAPACITY_UNIT_HOUR
             });
-        let hourly_cost = hourly_capacity_costs.sum::<f64>()
-            + restored_gb * prices::STORAGE_GB_MONTH / prices::MONTH_HOURS;
+        let hourly_cost =
+            hourly_capacity_costs.sum::<f64>() + restored_gb * prices::STORAGE_GB_MONTH / prices::MONTH_HOURS;
         let price = match &plan.point {
             Some(point) if point.is_cold() => prices::COLD_RESTORE_GB,
             _ => prices::RESTORE_GB,
@@ -45,28 +44,21 @@ pub fn line_items(plan: &Plan) -> Vec<(String, f64)> {
         line_items.push((format!("{hours:.1} hours of the copy"), hourly_cost * hours));
     }
     let live_table_gb = match (&plan.compared_with, &plan.live_description) {
-        (ComparedWith::Live(_), Some(live)) => {
-            table_gb.max(gigabytes(live.count("/TableSizeBytes")))
-        }
+        (ComparedWith::Live(_), Some(live)) => table_gb.max(gigabytes(live.count("/TableSizeBytes"))),
         _ => 0.0,
     };
     // Indexes are read with eventual consistency, at half the price.
-    let read_units =
-        (table_gb + live_table_gb + indexes_gb / 2.0) / gigabytes(prices::READ_UNIT_BYTES);
+    let read_units = (table_gb + live_table_gb + indexes_gb / 2.0) / gigabytes(prices::READ_UNIT_BYTES);
     line_items.push(("reads".to_owned(), read_units * prices::READ_REQUEST_UNIT));
     if matches!(plan.compared_with, ComparedWith::NewExport(_)) {
         // The start of the recovery window is given as 0, so that it does not limit the number of exports.
-        let incremental_export_count =
-            export_periods::ExportPeriods::new(plan.instant_us, plan.band(), 0)
-                .map_or(0, |periods| periods.sample_times_us.len());
+        let incremental_export_count = export_periods::ExportPeriods::new(plan.instant_us, plan.band(), 0)
+            .map_or(0, |periods| periods.sample_times_us.len());
         let incremental_cost = incremental_export_count as f64
             * gigabytes(prices::INCREMENTAL_EXPORT_BYTES_MIN)
             * prices::INCREMENTAL_EXPORT_GB;
         let storage = prices::S3_STORAGE_GB_MONTH * hours / prices::MONTH_HOURS;
-        line_items.push((
-            "exports".to_owned(),
-            table_gb * (prices::FULL_EXPORT_GB + storage) + incremental_cost,
-        ));
+        line_items.push(("exports".to_owned(), table_gb * (prices::FULL_EXPORT_GB + storage) + incremental_cost));
     }
     // The table is downloaded twice: as the copy, and as the export or live table that it is compared with.
     line_items.push((

@@ -1,7 +1,7 @@
 //! Chooses the periods of the incremental exports that show how a table changed around the restored instant.
 //!
-//! A restore may read each item at any time within a tolerance window around that instant, and so may a full export. Each
-//! incremental export samples the table's state at one time in or near those windows.
+//! A restore may read each item at any time within a tolerance window around that instant, and so may a full export.
+//! Each incremental export samples the table's state at one time in or near those windows.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -25,11 +25,11 @@ pub struct ExportPeriods {
     pub tolerance_window_us: RangeInclusive<i64>,
     /// The part of it that proves a key right.
     pub proving_window_us: RangeInclusive<i64>,
-    /// The boundary that all periods share: their start if the point-in-time recovery window reaches back far enough, else
-    /// their end.
+    /// The boundary that all periods share: their start if the point-in-time recovery window reaches back far enough,
+    /// else their end.
     pub base_us: i64,
-    /// The other boundary of each period. These times are spread across the tolerance windows of the restore and of the full
-    /// export.
+    /// The other boundary of each period. These times are spread across the tolerance windows of the restore and of the
+    /// full export.
     pub sample_times_us: BTreeSet<i64>,
     /// The largest distance between two consecutive sample times.
     pub step_us: i64,
@@ -54,9 +54,7 @@ impl ExportPeriods {
             ))
         };
         let (start_us, end_us) = match band {
-            Band::RecoveryPoint([from, to]) => {
-                (floor_to_second(from.0), floor_to_second(to.0) + SECOND_US)
-            }
+            Band::RecoveryPoint([from, to]) => (floor_to_second(from.0), floor_to_second(to.0) + SECOND_US),
             Band::PointInTime(_) => tolerance_window("point-in-time-restore")?,
             Band::Backup(_) | Band::Unknown => tolerance_window("on-demand-backup")?,
         };
@@ -70,19 +68,13 @@ impl ExportPeriods {
         if recovery_start_us > if is_backup { start_us } else { instant_us } {
             return None;
         }
-        let step = |from_us, to_us| {
-            floor_to_second((to_us - from_us) / INTERVALS_PER_WINDOW).max(SECOND_US)
-        };
-        let spread = |from_us: i64, to_us: i64| {
-            (from_us..to_us)
-                .step_by(step(from_us, to_us) as usize)
-                .chain([to_us])
-        };
+        let step = |from_us, to_us| floor_to_second((to_us - from_us) / INTERVALS_PER_WINDOW).max(SECOND_US);
+        let spread = |from_us: i64, to_us: i64| (from_us..to_us).step_by(step(from_us, to_us) as usize).chain([to_us]);
         let mut sample_times_us = BTreeSet::from_iter(spread(start_us, end_us));
         let mut step_us = step(export_start_us, export_end_us);
         if let Band::RecoveryPoint(_) = band {
-            // This band may last hours. It is sampled as closely as a backup's only where the table is likely to be read: around
-            // the request, and around the start of the job, which is the instant.
+            // This band may last hours. It is sampled as closely as a backup's only where the table is likely to be
+            // read: around the request, and around the start of the job, which is the instant.
             let request_end_us = end_us.min(start_us + 2 * MINUTE_US + SECOND_US);
             sample_times_us.retain(|it| *it > request_end_us);
             sample_times_us.extend(spread(start_us, request_end_us));
@@ -119,9 +111,6 @@ impl ExportPeriods {
 
     /// The latest instant that any period reaches.
     pub fn end_us(&self) -> i64 {
-        self.sample_times_us
-            .iter()
-            .copied()
-            .fold(self.base_us, i64::max)
+        self.sample_times_us.iter().copied().fold(self.base_us, i64::max)
     }
 }

@@ -49,9 +49,7 @@ impl Plan {
                     false => SettingsThen::Later,
                 }
             }
-            Origin::At(_) | Origin::Latest if self.checkpoint.get().source.is_none() => {
-                SettingsThen::Later
-            }
+            Origin::At(_) | Origin::Latest if self.checkpoint.get().source.is_none() => SettingsThen::Later,
             _ => SettingsThen::Known,
         }
     }
@@ -92,9 +90,7 @@ impl Plan {
         match self.recovery_window {
             None if self.is_window_unknown => Proof::Unknown,
             None if self.live_description.is_some() => Proof::NoRecovery,
-            Some(window)
-                if window.earliest_us <= self.instant_us && !self.is_instant_in_the_future() =>
-            {
+            Some(window) if window.earliest_us <= self.instant_us && !self.is_instant_in_the_future() => {
                 Proof::NewExport
             }
             _ => Proof::KeptExport,

@@ -1,4 +1,5 @@
-//! Identifies a copy that something else has restored. A name is not enough: a table can be deleted, and another get its name.
+//! Identifies a copy that something else has restored. A name is not enough: a table can be deleted, and another get
+//! its name.
 
 use lookback_command::CommandError;
 use lookback_formats::manifest::ManifestTime;
@@ -21,10 +22,7 @@ pub(crate) struct Job {
 
 impl Job {
     /// Takes the backup and the copy from the job of [`Options::restore_job`], if there is one.
-    pub(super) async fn adopt(
-        service: &Service,
-        options: &mut Options,
-    ) -> Result<Option<Self>, CommandError> {
+    pub(super) async fn adopt(service: &Service, options: &mut Options) -> Result<Option<Self>, CommandError> {
         let Some(id) = &options.restore_job else {
             return Ok(None);
         };
@@ -46,17 +44,10 @@ impl Job {
         let (created_us, completed_us) = job
             .instant_us("/CreationDate")
             .zip(job.instant_us("/CompletionDate"))
-            .ok_or_else(|| {
-                unusable(
-                    "lacks the dates that identify its table; give --backup and --copy instead",
-                )
-            })?;
+            .ok_or_else(|| unusable("lacks the dates that identify its table; give --backup and --copy instead"))?;
         options.origin = Origin::Backup(job.text("/RecoveryPointArn").to_owned());
         options.copy = Some(table.to_owned());
-        Ok(Some(Self {
-            created_us,
-            completed_us,
-        }))
+        Ok(Some(Self { created_us, completed_us }))
     }
 
     /// Whether the table was created while the job ran. The minute allows for the clocks of two services.
@@ -86,9 +77,7 @@ impl Plan {
             None if self.job.is_some() => {
                 format!("the table {name} of the restore job has been deleted; give a later job")
             }
-            None => format!(
-                "there is no table {name} in {region}; check --copy, --region and the account"
-            ),
+            None => format!("there is no table {name} in {region}; check --copy, --region and the account"),
             Some(copy) if let Some(job) = self.job.filter(|it| !it.has_created(&copy)) => format!(
                 "the table {name} is not the one that the restore job has created between {} and {}; give the job that has restored it last",
                 ManifestTime(job.created_us),
@@ -106,23 +95,19 @@ impl Plan {
                 )
             }
             Some(_) if self.options.origin == Origin::Latest => {
-                format!(
-                    "give the instant of which {name} is a copy by --at TIME, or its backup by --backup ARN"
-                )
+                format!("give the instant of which {name} is a copy by --at TIME, or its backup by --backup ARN")
             }
             copy => return Ok(copy),
         };
         Err(Obstacle::Lasting(problem))
     }
 
-    /// Whether the service says that the given copy was restored from the backup, or else from the table, that is drilled.
+    /// Whether the service says that the given copy was restored from the backup, or else from the table, that is
+    /// drilled.
     pub(crate) fn is_origin_observed(&self) -> bool {
         let (member, arn) = match self.backup_arn() {
             Some(arn) => ("/RestoreSummary/SourceBackupArn", arn),
-            None => (
-                "/RestoreSummary/SourceTableArn",
-                self.source_description.text("/TableArn"),
-            ),
+            None => ("/RestoreSummary/SourceTableArn", self.source_description.text("/TableArn")),
         };
         self.job.is_some() || self.given_copy.iter().any(|it| it.at(member) == arn)
     }

@@ -1,5 +1,5 @@
-//! Chooses the key that encrypts the copy. A restore into another region has to name one, and which key a restore job takes by
-//! itself is not known.
+//! Chooses the key that encrypts the copy. A restore into another region has to name one, and which key a restore job
+//! takes by itself is not known.
 
 use serde_json::{Value, json};
 
@@ -17,9 +17,7 @@ pub(crate) enum Key<'a> {
 impl Plan {
     /// `None` if the copy is given, or inherits the key of its source.
     pub(crate) fn copy_key(&self) -> Option<Key<'_>> {
-        let source_key = self
-            .source_description
-            .text("/SSEDescription/KMSMasterKeyArn");
+        let source_key = self.source_description.text("/SSEDescription/KMSMasterKeyArn");
         let is_beside = self.copy_service.is_beside(&self.service);
         match &self.options.copy_kms_key {
             _ if self.options.copy.is_some() => None,
@@ -55,8 +53,7 @@ impl Key<'_> {
         match self {
             Self::OwnedByAws => "the key that AWS owns; --copy-kms-key names another".to_owned(),
             Self::ManagedByAws => {
-                "the key that AWS manages, NOT with the table's; --copy-kms-key names another"
-                    .to_owned()
+                "the key that AWS manages, NOT with the table's; --copy-kms-key names another".to_owned()
             }
             Self::Named(key) => format!("the KMS key {key}"),
         }

@@ -23,8 +23,8 @@ pub(crate) struct Point {
     pub instant_us: i64,
     /// When it may have read an item: from a minute before its creation to its completion (rule 18).
     pub band: [ManifestTime; 2],
-    /// Whether it is a copy of a point that cannot be found. A copy keeps the creation date (rule 58) and completes later, so
-    /// its own band holds the original's, but may end too late.
+    /// Whether it is a copy of a point that cannot be found. A copy keeps the creation date (rule 58) and completes
+    /// later, so its own band holds the original's, but may end too late.
     pub is_band_too_long: bool,
     /// What it says about the table of its time (rule 32), or why that cannot be read.
     metadata: Result<Value, String>,
@@ -33,10 +33,7 @@ pub(crate) struct Point {
 /// The region and the account in an ARN.
 fn place(arn: &str) -> (&str, &str) {
     let mut fields = arn.split(':').skip(3);
-    (
-        fields.next().unwrap_or_default(),
-        fields.next().unwrap_or_default(),
-    )
+    (fields.next().unwrap_or_default(), fields.next().unwrap_or_default())
 }
 
 fn is_copy(point: &Value) -> bool {
@@ -45,18 +42,13 @@ fn is_copy(point: &Value) -> bool {
         || !(source_vault.is_empty() || source_vault == point.text("/BackupVaultArn"))
 }
 
-async fn describe(
-    service: &Service,
-    vault: &Value,
-    arn: &str,
-) -> Result<Option<Value>, CommandError> {
-    let request =
-        json!({ "BackupVaultName": vault.at("/BackupVaultName"), "RecoveryPointArn": arn });
+async fn describe(service: &Service, vault: &Value, arn: &str) -> Result<Option<Value>, CommandError> {
+    let request = json!({ "BackupVaultName": vault.at("/BackupVaultName"), "RecoveryPointArn": arn });
     service.find("DescribeRecoveryPoint", request).await
 }
 
-/// A point's ARN does not name its vault, so each vault of its region and account is asked. Any other would deny the request
-/// (rule 56), and a policy may keep the drill out of some.
+/// A point's ARN does not name its vault, so each vault of its region and account is asked. Any other would deny the
+/// request (rule 56), and a policy may keep the drill out of some.
 async fn search(service: &Service, arn: &str) -> Result<Option<Value>, CommandError> {
     let listing = Listing::of_aws_backup("ListBackupVaults", "BackupVaultList");
     let vaults = service.list(listing, json!({})).await?.unwrap_or_default();
@@ -76,14 +68,10 @@ async fn search(service: &Service, arn: &str) -> Result<Option<Value>, CommandEr
 }
 
 async fn read_metadata(service: &Service, point: &Value) -> Result<Value, String> {
-    let request = json!({ "BackupVaultName": point.at("/BackupVaultName"), "RecoveryPointArn": point.at("/RecoveryPointArn") });
-    let response = service
-        .call("GetRecoveryPointRestoreMetadata", request)
-        .await;
-    let metadata = response
-        .map_err(|error| error.0)?
-        .at("/RestoreMetadata")
-        .clone();
+    let request =
+        json!({ "BackupVaultName": point.at("/BackupVaultName"), "RecoveryPointArn": point.at("/RecoveryPointArn") });
+    let response = service.call("GetRecoveryPointRestoreMetadata", request).await;
+    let metadata = response.map_err(|error| error.0)?.at("/RestoreMetadata").clone();
     match metadata.is_object() {
         true => Ok(metadata),
         false => Err("GetRecoveryPointRestoreMetadata returns no metadata".to_owned()),
@@ -102,18 +90,12 @@ async fn find_original(service: &Service, copy: &Value) -> Result<Option<Value>,
             originals.extend(point.filter(|it| !is_copy(it)));
         }
     }
-    Ok(originals
-        .into_iter()
-        .max_by_key(|it| it.instant_us("/CompletionDate")))
+    Ok(originals.into_iter().max_by_key(|it| it.instant_us("/CompletionDate")))
 }
 
 impl Point {
     /// Finds the point beside the copy or else beside the `source` table, and checks that it is of that table.
-    pub async fn read(
-        [copy, source]: [&Service; 2],
-        arn: &str,
-        options: &Options,
-    ) -> Result<Self, Obstacle> {
+    pub async fn read([copy, source]: [&Service; 2], arn: &str, options: &Options) -> Result<Self, Obstacle> {
         let (mut found, mut holder) = (search(copy, arn).await?, copy);
         // A job restores only in the point's own account and region (rule 45).
         if found.is_none() && options.copy.is_some() && !copy.is_beside(source) {
@@ -137,21 +119,14 @@ impl Point {
             false => Some(description.clone()),
         };
         let dated = original.as_ref().unwrap_or(&description);
-        let dates = dated
-            .instant_us("/CreationDate")
-            .zip(dated.instant_us("/CompletionDate"));
-        let (created_us, completed_us) = dates
-            .filter(|(created_us, completed_us)| created_us <= completed_us)
-            .ok_or_else(|| {
-                CommandError(
-                    "DescribeRecoveryPoint returns no time from creation to completion".to_owned(),
-                )
+        let dates = dated.instant_us("/CreationDate").zip(dated.instant_us("/CompletionDate"));
+        let (created_us, completed_us) =
+            dates.filter(|(created_us, completed_us)| created_us <= completed_us).ok_or_else(|| {
+                CommandError("DescribeRecoveryPoint returns no time from creation to completion".to_owned())
             })?;
         let initiated_us = dated.instant_us("/InitiationDate");
         Ok(Self {
-            instant_us: initiated_us
-                .unwrap_or(created_us)
-                .clamp(created_us, completed_us),
+            instant_us: initiated_us.unwrap_or(created_us).clamp(created_us, completed_us),
             band: [created_us - MINUTE_US, completed_us].map(ManifestTime),
             is_band_too_long: original.is_none(),
             metadata: read_metadata(holder, &description).await,
@@ -183,8 +158,8 @@ impl Point {
         Some(self.metadata.as_ref().ok()?.text("/primaryPartitionKey")).filter(|it| !it.is_empty())
     }
 
-    /// The names of the indexes that the table had then. The format of this value is not on record, so only a list that names
-    /// some is believed.
+    /// The names of the indexes that the table had then. The format of this value is not on record, so only a list that
+    /// names some is believed.
     pub fn index_names(&self) -> Option<BTreeSet<String>> {
         let listed = self.metadata.as_ref().ok()?.text("/secondaryIndices");
         let listed: Vec<Value> = serde_json::from_str(listed).ok()?;
@@ -200,27 +175,24 @@ impl Point {
     pub fn expected_copy(&self, today: &Value) -> Value {
         let units = match &self.metadata {
             // An on-demand table has no number there, or 0.
-            Ok(metadata) => [
-                "/provisionedReadCapacityUnits",
-                "/provisionedWriteCapacityUnits",
-            ]
-            .map(|it| metadata.text(it).parse().unwrap_or(0)),
+            Ok(metadata) => ["/provisionedReadCapacityUnits", "/provisionedWriteCapacityUnits"]
+                .map(|it| metadata.text(it).parse().unwrap_or(0)),
             Err(_) => [READ_UNITS, WRITE_UNITS].map(|it| today.count(it)),
         };
         let provisioned = |[read, write]: [u64; 2]| json!({ "ProvisionedThroughput": { "ReadCapacityUnits": read, "WriteCapacityUnits": write } });
-        let names = self.index_names().unwrap_or_else(|| {
-            BTreeSet::from_iter(indexes(today).map(|it| it.text("/IndexName").to_owned()))
-        });
-        // The point has neither the size nor the capacity of an index, so each counts as much as the table, or as it has today.
+        let names = self
+            .index_names()
+            .unwrap_or_else(|| BTreeSet::from_iter(indexes(today).map(|it| it.text("/IndexName").to_owned())));
+        // The point has neither the size nor the capacity of an index, so each counts as much as the table, or as it
+        // has today.
         let index = |name: &String| {
             let mut local = today.list("/LocalSecondaryIndexes").iter();
             let is_local = local.any(|it| it.text("/IndexName") == name);
             let [read, write] = units;
             match find_global_index(today, name) {
-                Some(index) if read > 0 => provisioned([
-                    read.max(index.count(READ_UNITS)),
-                    write.max(index.count(WRITE_UNITS)),
-                ]),
+                Some(index) if read > 0 => {
+                    provisioned([read.max(index.count(READ_UNITS)), write.max(index.count(WRITE_UNITS))])
+                }
                 _ if is_local => json!({}),
                 _ => provisioned(units),
             }
@@ -249,12 +221,10 @@ impl Point {
         self.description.text("/StorageClass") == "COLD"
     }
 
-    /// The role for the restore job: that of the options, or else the one that made the point, if it is of the same account.
+    /// The role for the restore job: that of the options, or else the one that made the point, if it is of the same
+    /// account.
     pub fn restore_role<'a>(&'a self, options: &'a Options) -> Result<&'a str, CommandError> {
-        let (role, arn) = (
-            self.description.text("/IamRoleArn"),
-            self.description.text("/RecoveryPointArn"),
-        );
+        let (role, arn) = (self.description.text("/IamRoleArn"), self.description.text("/RecoveryPointArn"));
         let (_, account) = place(arn);
         let own_role = Some(role).filter(|it| place(it).1 == account);
         options.restore_role.as_deref().or(own_role).ok_or_else(|| {
@@ -267,28 +237,14 @@ impl Point {
 
 /// Checks that a point can be restored, and that it is of the table that the options name.
 fn check(point: &Value, source_region: &str, options: &Options) -> Result<(), String> {
-    let (kind, status, arn) = (
-        point.text("/ResourceType"),
-        point.text("/Status"),
-        point.text("/ResourceArn"),
-    );
+    let (kind, status, arn) = (point.text("/ResourceType"), point.text("/Status"), point.text("/ResourceArn"));
     let (name, (region, _)) = (arn.rsplit('/').next().unwrap_or_default(), place(arn));
     if kind != "DynamoDB" {
-        Err(format!(
-            "the recovery point is of {kind}; give --backup one of a DynamoDB table"
-        ))
-    } else if options
-        .table
-        .as_ref()
-        .is_some_and(|it| it.rsplit('/').next() != Some(name))
-    {
-        Err(format!(
-            "the recovery point is of the table {name}; correct --table or leave it out"
-        ))
+        Err(format!("the recovery point is of {kind}; give --backup one of a DynamoDB table"))
+    } else if options.table.as_ref().is_some_and(|it| it.rsplit('/').next() != Some(name)) {
+        Err(format!("the recovery point is of the table {name}; correct --table or leave it out"))
     } else if status != "COMPLETED" {
-        Err(format!(
-            "the recovery point is {status}; give --backup one that is COMPLETED"
-        ))
+        Err(format!("the recovery point is {status}; give --backup one that is COMPLETED"))
     } else if region != source_region && options.export.is_none() {
         Err(format!(
             "the recovery point is of a table in {region}; give --region {region}, or --export an export to compare with"

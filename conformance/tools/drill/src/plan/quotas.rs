@@ -25,12 +25,7 @@ pub struct Quotas {
 
 impl Quotas {
     /// Checks that a copy of `source` with its provisioned capacity fits beside the `live` table.
-    pub async fn check_capacity(
-        &mut self,
-        service: &Service,
-        source: &Value,
-        live: Option<&Value>,
-    ) {
+    pub async fn check_capacity(&mut self, service: &Service, source: &Value, live: Option<&Value>) {
         let units = |table: &Value, kind: &str| {
             let units = table_and_indexes(table).map(|it| it.count(kind));
             units.fold(0, u64::saturating_add)
@@ -61,17 +56,16 @@ impl Quotas {
         let running = running_exports(service).await;
         self.lacks_export = running == Some(RUNNING_EXPORTS_DEFAULT_MAX);
         self.findings.push(match running {
-            Some(count) => format!(
-                "at least {} running, of {RUNNING_EXPORTS_DEFAULT_MAX} by default",
-                counted(count, "export")
-            ),
+            Some(count) => {
+                format!("at least {} running, of {RUNNING_EXPORTS_DEFAULT_MAX} by default", counted(count, "export"))
+            }
             None => "the running exports could not be counted (ListExports)".to_owned(),
         });
     }
 }
 
-/// A lower bound. The newest exports are listed first, and 90 days of them take minutes to read, so the count ends at a page
-/// without a running one.
+/// A lower bound. The newest exports are listed first, and 90 days of them take minutes to read, so the count ends at a
+/// page without a running one.
 async fn running_exports(service: &Service) -> Option<usize> {
     let (mut request, mut count) = (json!({ "MaxResults": EXPORTS_PER_PAGE }), 0);
     while count <= RUNNING_EXPORTS_DEFAULT_MAX {

@@ -33,17 +33,11 @@ impl Plan {
             band: Some(self.band()),
             is_system_backup: self.is_system_backup,
             proof: self.proof(),
-            copy: self
-                .options
-                .copy
-                .as_deref()
-                .unwrap_or(self.name())
-                .to_owned(),
+            copy: self.options.copy.as_deref().unwrap_or(self.name()).to_owned(),
             copy_arn: None,
             copy_id: self.given_copy.as_ref().map(identity),
             is_copy_given: self.options.copy.is_some(),
-            shard: (self.options.shard != Default::default())
-                .then(|| self.options.shard.to_string()),
+            shard: (self.options.shard != Default::default()).then(|| self.options.shard.to_string()),
             checks: Vec::new(),
             times: Times {
                 latest_restorable_age_s: window.map(|it| age_s(it.latest_us)),

@@ -38,10 +38,7 @@ impl Plan {
         let has_copy = is_copy_found || (self.starts_job() && state.has_unknown_job());
         // A failure is final. Only a slow restore leaves something to compare, and its times are kept.
         let is_judged = state.record.as_ref().is_some_and(|record| {
-            let mut failures = record
-                .checks
-                .iter()
-                .filter(|it| it.status == Status::Failed);
+            let mut failures = record.checks.iter().filter(|it| it.status == Status::Failed);
             record.is_complete || failures.any(|it| it.name != "time" || !has_copy)
         });
         // Without its copy, the drill starts again under its name, so that its clean-up covers the earlier files.
@@ -64,9 +61,9 @@ impl Plan {
         self.ending = match read {
             Err(mismatch @ Obstacle::Mismatch(_)) => return Err(mismatch),
             Err(obstacle) if !is_stale && !is_right_account => return Err(obstacle),
-            _ if is_replaced => Some(Ending::Obstructed(
-                "the copy that it has checked was replaced by another table".to_owned(),
-            )),
+            _ if is_replaced => {
+                Some(Ending::Obstructed("the copy that it has checked was replaced by another table".to_owned()))
+            }
             _ if is_judged => Some(Ending::Judged),
             Ok(()) => None,
             Err(obstacle @ Obstacle::Passing(_)) if !is_stale => return Err(obstacle),
@@ -115,7 +112,8 @@ impl Plan {
         })
     }
 
-    /// Fails if the file of `--resume` is of another drill, as far as the options and the source that has been read show.
+    /// Fails if the file of `--resume` is of another drill, as far as the options and the source that has been read
+    /// show.
     pub(super) fn check_subject(&self) -> Result<(), Obstacle> {
         let (state, subject) = (self.checkpoint.get(), self.subject());
         let members = subject.as_object().into_iter().flatten();
@@ -130,12 +128,7 @@ impl Plan {
             (name.as_str(), earlier, value.clone())
         }));
         let earlier_table = table_name(state.subject.text("/table"));
-        if let Some(table) = self
-            .options
-            .table
-            .as_ref()
-            .filter(|_| !earlier_table.is_empty())
-        {
+        if let Some(table) = self.options.table.as_ref().filter(|_| !earlier_table.is_empty()) {
             pairs.push(("table", json!(earlier_table), json!(table_name(table))));
         }
         if let Some(record) = &state.record {

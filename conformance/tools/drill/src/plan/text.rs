@@ -30,18 +30,11 @@ impl Plan {
                 counted(count, "item")
             ),
             None if bytes == 0 => format!("{name}: the service reports no size and no item count"),
-            None => format!(
-                "{name}: the service reports {}, but no item count",
-                indicatif::HumanBytes(bytes)
-            ),
+            None => format!("{name}: the service reports {}, but no item count", indicatif::HumanBytes(bytes)),
         };
         let origin = match (self.backup_arn(), &self.point) {
             (Some(arn), Some(point)) => {
-                let storage = if point.is_cold() {
-                    " in cold storage"
-                } else {
-                    ""
-                };
+                let storage = if point.is_cold() { " in cold storage" } else { "" };
                 let role = point.restore_role(&self.options).unwrap_or_default();
                 format!("the recovery point {arn}{storage}, by a job with the role {role}")
             }
@@ -50,9 +43,7 @@ impl Plan {
         };
         let place = match self.copy_service.is_beside(&self.service) {
             true => String::new(),
-            false if self.copy_service.region() == self.service.region() => {
-                " in the other account".to_owned()
-            }
+            false if self.copy_service.region() == self.service.region() => " in the other account".to_owned(),
             false => format!(" in {}", self.copy_service.region()),
         };
         let instant = ManifestTime(self.instant_us);
@@ -67,31 +58,26 @@ impl Plan {
         };
         let mut rows = vec![("table", table)];
         match &self.options.copy {
-            Some(copy) => rows.push((
-                "copy",
-                format!(
-                    "{copy}{place}, which should be the table as of {instant}; it is only read"
-                ),
-            )),
+            Some(copy) => rows
+                .push(("copy", format!("{copy}{place}, which should be the table as of {instant}; it is only read"))),
             None => rows.extend([
                 ("restore", format!("as of {instant}, from {origin}")),
                 ("into", format!("{}{place}{capacity}", self.name())),
             ]),
         }
         if let Some([from, to]) = self.point.as_ref().map(|it| it.band) {
-            rows.push((
-                "band",
-                format!("the recovery point may hold each item as of any time from {from} to {to}"),
-            ));
+            rows.push(("band", format!("the recovery point may hold each item as of any time from {from} to {to}")));
         }
         if self.checkpoint.is_resumed {
-            rows.push(("resume", "with the copy and the exports that exist; the estimate includes what they have cost".to_owned()));
+            rows.push((
+                "resume",
+                "with the copy and the exports that exist; the estimate includes what they have cost".to_owned(),
+            ));
         }
         let reference = match &self.compared_with {
-            ComparedWith::NewExport(Bucket { name, prefix, .. }) => format!(
-                "with an export of the same instant, in s3://{name}/{prefix}{}/",
-                self.name()
-            ),
+            ComparedWith::NewExport(Bucket { name, prefix, .. }) => {
+                format!("with an export of the same instant, in s3://{name}/{prefix}{}/", self.name())
+            }
             ComparedWith::GivenExport(location) => format!("with the export {location}"),
             ComparedWith::Live(rate) => format!(
                 "with the live table, at {rate} read units per second. Differences are drift; to judge them, {}",
@@ -102,21 +88,12 @@ impl Plan {
                 source.text("/TableArn")
             ),
             ComparedWith::Nothing => {
-                "with nothing: the table no longer exists. --export names an export to compare with"
-                    .to_owned()
+                "with nothing: the table no longer exists. --export names an export to compare with".to_owned()
             }
         };
-        let reading = format!(
-            "takes about {}; {}",
-            duration(capacity::read_time_s(self)),
-            disk::disk_space(self).0
-        );
+        let reading = format!("takes about {}; {}", duration(capacity::read_time_s(self)), disk::disk_space(self).0);
         rows.extend([("compare", reference), ("reading", reading)]);
-        rows.extend(
-            self.protection_gaps()
-                .into_iter()
-                .map(|gap| ("protection", gap)),
-        );
+        rows.extend(self.protection_gaps().into_iter().map(|gap| ("protection", gap)));
         if self.service.is_aws() {
             let time = "DynamoDB takes up to 13 minutes to restore or export even a small table, and hours for a large one. The reading follows";
             rows.push(("duration", time.to_owned()));
@@ -126,12 +103,8 @@ impl Plan {
             rows.extend(findings.chain([unknown]).map(|it| ("quota", it.to_owned())));
         }
         rows.extend(self.capacity_of_job().map(|it| ("capacity", it)));
-        let cost = format!(
-            "about {} ({}; {})",
-            self.cost(),
-            prices::itemised(&cost::line_items(self)),
-            prices::source()
-        );
+        let cost =
+            format!("about {} ({}; {})", self.cost(), prices::itemised(&cost::line_items(self)), prices::source());
         rows.push(("cost on AWS", cost));
         rows.iter().map(|(label, text)| row(label, text)).collect()
     }
@@ -158,28 +131,18 @@ impl Plan {
             let policy = match self.has_resource_policy {
                 Some(true) => "the table's resource policy does not cover the copy, nor do",
                 Some(false) => "the copy is not covered by",
-                None => {
-                    "the table's resource policy could not be read; it would not cover the copy, nor do"
-                }
+                None => "the table's resource policy could not be read; it would not cover the copy, nor do",
             };
-            gaps.push(format!(
-                "{policy} IAM rules that name the table or its tags"
-            ));
+            gaps.push(format!("{policy} IAM rules that name the table or its tags"));
         }
-        gaps.extend(
-            self.copy_key()
-                .map(|key| format!("the copy is encrypted with {}", key.text())),
-        );
+        gaps.extend(self.copy_key().map(|key| format!("the copy is encrypted with {}", key.text())));
         if let (Some(owner), Some(_)) = (&self.options.bucket_owner, &self.options.bucket) {
-            gaps.push(format!(
-                "the account {owner} owns the bucket, and can read the export"
-            ));
+            gaps.push(format!("the account {owner} owns the bucket, and can read the export"));
         }
         if let ComparedWith::NewExport(_) = self.compared_with {
             let encryption = match (
                 &self.options.export_kms_key,
-                self.source_description
-                    .text("/SSEDescription/KMSMasterKeyArn"),
+                self.source_description.text("/SSEDescription/KMSMasterKeyArn"),
             ) {
                 (Some(key), _) => format!("the export is encrypted with the KMS key {key}"),
                 (None, "") => "the export is encrypted by S3 (AES256)".to_owned(),
@@ -187,9 +150,7 @@ impl Plan {
                     "the export is encrypted by S3 (AES256), NOT with the table's KMS key {key}; --export-kms-key names a key"
                 ),
             };
-            gaps.push(format!(
-                "{encryption}. A versioned bucket keeps it after its deletion"
-            ));
+            gaps.push(format!("{encryption}. A versioned bucket keeps it after its deletion"));
         }
         gaps
     }

@@ -66,11 +66,7 @@ impl Report {
                 @if !self.settings.is_empty() { (self.settings_html()) }
             }
         };
-        document(
-            &format!("Restore drill of {}: Lookback", self.table),
-            include_str!("page.css"),
-            &body,
-        )
+        document(&format!("Restore drill of {}: Lookback", self.table), include_str!("page.css"), &body)
     }
 
     fn settings_html(&self) -> Html {

@@ -16,8 +16,7 @@ impl Report {
         let case = |name: &str, mut status: TestCaseStatus, message: &str| {
             status.set_message(message);
             let mut case = TestCase::new(name, status);
-            case.set_classname(format!("drill.{}", self.table))
-                .set_system_out(message);
+            case.set_classname(format!("drill.{}", self.table)).set_system_out(message);
             case
         };
         let mut checks = TestSuite::new("restore");
@@ -27,9 +26,7 @@ impl Report {
                 Status::Passed => TestCaseStatus::success(),
                 Status::Failed => TestCaseStatus::non_success(NonSuccessKind::Failure),
                 // An unproved (inconclusive) check is an error, because CI systems count a skipped test as green.
-                Status::Unproved | Status::Error => {
-                    TestCaseStatus::non_success(NonSuccessKind::Error)
-                }
+                Status::Unproved | Status::Error => TestCaseStatus::non_success(NonSuccessKind::Error),
             };
             let mut case = case(&check.name, status, &check.detail);
             case.time = self
@@ -46,9 +43,7 @@ impl Report {
             SettingState::Differs { commands, .. } => {
                 skipped(&it.name, format!("not restored: {}", commands.join("; ")))
             }
-            SettingState::NotCompared { reason } => {
-                skipped(&it.name, format!("not compared: {reason}"))
-            }
+            SettingState::NotCompared { reason } => skipped(&it.name, format!("not compared: {reason}")),
         }));
         let mut document = quick_junit::Report::new(format!("lookback drill {}", self.table));
         document.add_test_suites([checks, settings]);

@@ -1,6 +1,6 @@
-//! A running restore drill keeps updating a heartbeat tag on its restored table (the copy). `lookback sweep`, which deletes
-//! leftovers and may run on another machine, uses the tag to tell a running drill from a killed one. A drill whose
-//! folder in S3 may have no copy of its own beside it updates a file there.
+//! A running restore drill keeps updating a heartbeat tag on its restored table (the copy). `lookback sweep`, which
+//! deletes leftovers and may run on another machine, uses the tag to tell a running drill from a killed one. A drill
+//! whose folder in S3 may have no copy of its own beside it updates a file there.
 
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
@@ -18,12 +18,12 @@ use crate::service::Service;
 pub const TAG: &str = "lookback-drill-heartbeat";
 /// The name of the file that stands for the tag.
 const FILE: &str = "heartbeat";
-/// A heartbeat older than this counts as stopped, without waiting for a change. It allows for the skew of two clocks: AWS
-/// rejects requests from clocks that are more than 15 minutes off.
+/// A heartbeat older than this counts as stopped, without waiting for a change. It allows for the skew of two clocks:
+/// AWS rejects requests from clocks that are more than 15 minutes off.
 const STALE_MS: u64 = 31 * 60 * 1_000;
 
-/// Updates the heartbeat periodically, forever. `copy` is the copy's description, once that can be tagged. Only the first failure
-/// prints a warning.
+/// Updates the heartbeat periodically, forever. `copy` is the copy's description, once that can be tagged. Only the
+/// first failure prints a warning.
 pub async fn send_periodically(work: &Work, copy: Option<&Value>) -> Infallible {
     let (plan, options, mut has_warned) = (&work.plan, &work.plan.options, false);
     let own_copy = copy.filter(|_| options.copy.is_none());
@@ -32,15 +32,8 @@ pub async fn send_periodically(work: &Work, copy: Option<&Value>) -> Infallible 
         let (now, mut problem) = (now_ms().to_string(), None);
         if let Some(copy) = own_copy {
             let request = json!({ "ResourceArn": copy.at("/TableArn"), "Tags": [{ "Key": TAG, "Value": now }] });
-            let answer = plan
-                .copy_service
-                .impatient()
-                .send("TagResource", &request)
-                .await;
-            problem = answer.map_or_else(
-                |error| Some(error.0),
-                |it| (!it.is_ok()).then(|| it.outline()),
-            );
+            let answer = plan.copy_service.impatient().send("TagResource", &request).await;
+            problem = answer.map_or_else(|error| Some(error.0), |it| (!it.is_ok()).then(|| it.outline()));
         }
         if let Some(bucket) = options.bucket.as_ref().filter(|_| !is_tag_enough) {
             let written = work.write_file(bucket, FILE, now).await;
@@ -56,19 +49,13 @@ pub async fn send_periodically(work: &Work, copy: Option<&Value>) -> Infallible 
 }
 
 /// Whether the drill that owns `copy` is still running: its heartbeat tag changes within `timeout`.
-pub async fn is_alive(
-    service: &Service,
-    copy: &Value,
-    timeout: Duration,
-) -> Result<bool, CommandError> {
+pub async fn is_alive(service: &Service, copy: &Value, timeout: Duration) -> Result<bool, CommandError> {
     changes(service, timeout, async || read_tag(service, copy).await).await
 }
 
 /// Whether the drill that owns `copy` has had a heartbeat, and it is long past.
 pub async fn has_stopped(service: &Service, copy: &Value) -> Result<bool, CommandError> {
-    Ok(read_tag(service, copy)
-        .await?
-        .is_some_and(|it| is_stale(&it)))
+    Ok(read_tag(service, copy).await?.is_some_and(|it| is_stale(&it)))
 }
 
 async fn read_tag(service: &Service, copy: &Value) -> Result<Option<String>, CommandError> {
@@ -82,12 +69,9 @@ fn is_stale(heartbeat: &str) -> bool {
     at_ms.is_ok_and(|at_ms| now_ms().saturating_sub(at_ms) > STALE_MS)
 }
 
-/// Whether a drill without a copy of its own is still running: the heartbeat file in its folder changes within `timeout`.
-pub async fn is_alive_in(
-    service: &Service,
-    folder: &Folder,
-    timeout: Duration,
-) -> Result<bool, CommandError> {
+/// Whether a drill without a copy of its own is still running: the heartbeat file in its folder changes within
+/// `timeout`.
+pub async fn is_alive_in(service: &Service, folder: &Folder, timeout: Duration) -> Result<bool, CommandError> {
     let read = async || Ok(folder.etags(service, FILE).await?.pop());
     Ok(read().await?.is_some() && changes(service, timeout, read).await?)
 }

@@ -24,21 +24,14 @@ pub async fn start(plan: &Plan, point: &Point) -> Result<(), CommandError> {
                 return Ok(None);
             }
             let requested_s = service.now().await?;
-            plan.checkpoint
-                .save(|state| state.timing.requested_s = requested_s)?;
+            plan.checkpoint.save(|state| state.timing.requested_s = requested_s)?;
         }
         // The time is saved before the request, so that its repetition has the same token and starts no second job.
-        let token = format!(
-            "{}-{}",
-            plan.name(),
-            (plan.checkpoint.get().timing.requested_s * 1e3).round()
-        );
+        let token = format!("{}-{}", plan.name(), (plan.checkpoint.get().timing.requested_s * 1e3).round());
         let request = with_member(request.clone(), "IdempotencyToken", token);
         super::settle(plan, START, service.send(START, &request).await)
     };
-    let started = service
-        .poll("the account's quota to allow the restore job", attempt)
-        .await?;
+    let started = service.poll("the account's quota to allow the restore job", attempt).await?;
     let id = started.text("/RestoreJobId").to_owned();
     plan.checkpoint.save(|state| state.job = Some(id))
 }

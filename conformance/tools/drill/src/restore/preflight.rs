@@ -11,7 +11,8 @@ use crate::plan::ComparedWith;
 use crate::plan::disk::disk_space;
 use crate::service::Service;
 
-/// Checks the disk space, the quota on exports, the right to delete the copy, and that the bucket takes writes and deletions.
+/// Checks the disk space, the quota on exports, the right to delete the copy, and that the bucket takes writes and
+/// deletions.
 pub async fn check(work: &Work) -> Result<(), CommandError> {
     let plan = &work.plan;
     let checks = async {
@@ -23,7 +24,9 @@ pub async fn check(work: &Work) -> Result<(), CommandError> {
         }
         if plan.options.copy.is_none() && !plan.checkpoint.is_resumed {
             let allowed = try_deletion(&plan.copy_service).await;
-            allowed.map_err(|error| format!("the drill could not delete its copy: {error}; correct the policy (docs/tools/drill.md)"))?;
+            allowed.map_err(|error| {
+                format!("the drill could not delete its copy: {error}; correct the policy (docs/tools/drill.md)")
+            })?;
         }
         match &plan.compared_with {
             ComparedWith::NewExport(bucket) => try_bucket(work, bucket).await,
@@ -31,9 +34,7 @@ pub async fn check(work: &Work) -> Result<(), CommandError> {
         }
     };
     checks.await.map_err(|why| {
-        CommandError(format!(
-            "nothing was restored or exported, because {why}. --no-preflight skips this check"
-        ))
+        CommandError(format!("nothing was restored or exported, because {why}. --no-preflight skips this check"))
     })
 }
 
@@ -52,9 +53,7 @@ async fn try_bucket(work: &Work, bucket: &Bucket) -> Result<(), String> {
     let delete = async || {
         let deleted = folder.delete_probe(service).await;
         deleted.map_err(|error| {
-            format!(
-                "the bucket {name} takes no deletions: {error}; correct the policy (docs/tools/drill.md)"
-            )
+            format!("the bucket {name} takes no deletions: {error}; correct the policy (docs/tools/drill.md)")
         })
     };
     let has_files = service.may_have(&folder.resource());

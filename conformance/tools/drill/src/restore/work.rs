@@ -48,10 +48,7 @@ impl Progress {
     }
 
     pub(crate) fn set(&self, description: &str) {
-        *self.step() = Step {
-            description: description.to_owned(),
-            ..Step::default()
-        };
+        *self.step() = Step { description: description.to_owned(), ..Step::default() };
     }
 
     pub(crate) fn set_with_scan(&self, description: &str, scan: &TableScan) {
@@ -66,17 +63,13 @@ impl Progress {
     /// The current step, and how many items it has read.
     pub fn get(&self) -> (String, u64) {
         let step = self.step();
-        (
-            step.description.clone(),
-            step.items_read.load(Ordering::Relaxed),
-        )
+        (step.description.clone(), step.items_read.load(Ordering::Relaxed))
     }
 
     /// How many items the current step has read of how many, if it reads any.
     pub fn items_text(&self) -> Option<String> {
         let step = self.step();
-        let [read, estimate] =
-            [&step.items_read, &step.items_estimate].map(|it| it.load(Ordering::Relaxed));
+        let [read, estimate] = [&step.items_read, &step.items_estimate].map(|it| it.load(Ordering::Relaxed));
         let elapsed = step.begun.filter(|_| read > 0 || estimate > 0)?.elapsed();
         Some(items_text(read, estimate, elapsed))
     }
@@ -89,8 +82,8 @@ pub struct Work {
     pub cancel: Cancel,
     /// Each blocking task holds it for reading.
     blocking_work: Arc<tokio::sync::RwLock<()>>,
-    /// Whether an export request got no response or a server error, so that an export with an unknown ARN may be running.
-    /// Locked while a request that leads to files is in flight, so that the clean-up misses none.
+    /// Whether an export request got no response or a server error, so that an export with an unknown ARN may be
+    /// running. Locked while a request that leads to files is in flight, so that the clean-up misses none.
     has_unknown_export: Arc<tokio::sync::Mutex<bool>>,
 }
 
@@ -151,10 +144,7 @@ impl Work {
     where
         F: Future<Output = Result<T, CommandError>> + Send + 'static,
     {
-        let (service, lock) = (
-            self.plan.service.clone(),
-            Arc::clone(&self.has_unknown_export),
-        );
+        let (service, lock) = (self.plan.service.clone(), Arc::clone(&self.has_unknown_export));
         let lock = lock.lock_owned().await;
         service.adopt(self.plan.folder(bucket).resource());
         let result = tokio::spawn(request(service, lock)).await;
@@ -162,47 +152,27 @@ impl Work {
     }
 
     /// Writes a file into the drill's folder.
-    pub async fn write_file(
-        &self,
-        bucket: &Bucket,
-        name: &str,
-        text: String,
-    ) -> Result<(), CommandError> {
-        let (folder, kms_key) = (
-            self.plan.folder(bucket),
-            self.plan.options.export_kms_key.clone(),
-        );
+    pub async fn write_file(&self, bucket: &Bucket, name: &str, text: String) -> Result<(), CommandError> {
+        let (folder, kms_key) = (self.plan.folder(bucket), self.plan.options.export_kms_key.clone());
         let key = format!("{}{name}", folder.prefix);
         self.request_files(bucket, |service, lock| async move {
             let _lock = lock;
-            let written = service.s3(|s3| {
-                s3.put_encrypted(
-                    &folder.bucket,
-                    &key,
-                    text.clone().into(),
-                    kms_key.as_deref(),
-                )
-            });
+            let written =
+                service.s3(|s3| s3.put_encrypted(&folder.bucket, &key, text.clone().into(), kms_key.as_deref()));
             written.await.map_err(s3_error)
         })
         .await
     }
 
     /// Requests an export, and enters it into the ledger.
-    pub async fn request_export(
-        &self,
-        bucket: &Bucket,
-        request: Value,
-    ) -> Result<Answer, CommandError> {
+    pub async fn request_export(&self, bucket: &Bucket, request: Value) -> Result<Answer, CommandError> {
         self.request_files(bucket, |service, mut has_unknown_export| async move {
             let answer = service.send(EXPORT, &request).await;
             *has_unknown_export |= match &answer {
                 Ok(answer) => answer.is_server_error(),
                 Err(error) => !error.0.contains("AccessDenied"),
             };
-            let arn = answer
-                .iter()
-                .find_map(|it| it.at("/ExportDescription/ExportArn")?.as_str());
+            let arn = answer.iter().find_map(|it| it.at("/ExportDescription/ExportArn")?.as_str());
             if let Some(arn) = arn {
                 service.adopt(Resource::RunningExport(arn.to_owned()));
             }

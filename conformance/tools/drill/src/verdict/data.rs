@@ -1,9 +1,9 @@
 //! Says what a comparison of the copy's items proves.
 //!
-//! A given copy that lacks an expired item, and has time to live enabled, is unproved: the item may have been deleted after the
-//! restore. A copied recovery point has the band of its original; if that is gone, late values are only undecided. For a table
-//! that got its name back, differences are undecided with `--of-backup`, or with an export of another instant. An export with a
-//! filter or a projection neither passes nor fails a copy.
+//! A given copy that lacks an expired item, and has time to live enabled, is unproved: the item may have been deleted
+//! after the restore. A copied recovery point has the band of its original; if that is gone, late values are only
+//! undecided. For a table that got its name back, differences are undecided with `--of-backup`, or with an export of
+//! another instant. An export with a filter or a projection neither passes nor fails a copy.
 
 use lookback_command::counted;
 
@@ -14,10 +14,7 @@ use crate::record::{Check, Data, Report, Status};
 pub fn judge(record: &Report, data: &Data, limits: &Limits) -> Check {
     let (status, detail) = judge_differences(record, data, limits);
     let (status, detail) = match &data.doubt {
-        Some(doubt) => (
-            status.max(Status::Unproved),
-            format!("{detail}, but {doubt}"),
-        ),
+        Some(doubt) => (status.max(Status::Unproved), format!("{detail}, but {doubt}")),
         None => (status, detail),
     };
     Check::new("data", status, detail)
@@ -32,8 +29,7 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> (Status, 
         None => format!("the copy ({items})"),
     };
     if data.items == 0 && data.difference_counts.is_empty() && !scope.is_empty() {
-        let detail =
-            format!("the copy is empty, and no key lies{scope}; run the drill without --shard");
+        let detail = format!("the copy is empty, and no key lies{scope}; run the drill without --shard");
         return (Status::Unproved, detail);
     }
     // A restore that ignores the requested time returns exactly the live table.
@@ -52,9 +48,8 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> (Status, 
         return (status, detail);
     }
     if is_instant_unproved && data.difference_counts.is_empty() {
-        let detail = format!(
-            "{copy} equals {reference}{scope}, which does not show its state at the instant; {advice}"
-        );
+        let detail =
+            format!("{copy} equals {reference}{scope}, which does not show its state at the instant; {advice}");
         return (Status::Unproved, detail);
     }
     if data.difference_counts.is_empty() {
@@ -74,11 +69,8 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> (Status, 
         (data.expired, "not judged, but expired"),
         (data.drifted, "counted as drift"),
     ];
-    let classes: Vec<String> = classes
-        .iter()
-        .filter(|(count, _)| *count > 0)
-        .map(|(count, class)| format!("{count} {class}"))
-        .collect();
+    let classes: Vec<String> =
+        classes.iter().filter(|(count, _)| *count > 0).map(|(count, class)| format!("{count} {class}")).collect();
     let (status, tolerance) = match data.unproved() {
         _ if data.violations > 0 => (Status::Failed, String::new()),
         0 => (Status::Passed, String::new()),
@@ -92,19 +84,12 @@ fn judge_differences(record: &Report, data: &Data, limits: &Limits) -> (Status, 
         _ if data.confirmed_items() == 0 => (Status::Unproved, ", and no item agrees".to_owned()),
         unproved if unproved <= limits.tolerated && unproved >= data.confirmed_items() => (
             Status::Unproved,
-            format!(
-                ", and only {} right; --tolerate needs most keys to agree",
-                data.confirmed_items()
-            ),
+            format!(", and only {} right; --tolerate needs most keys to agree", data.confirmed_items()),
         ),
-        _ if is_instant_unproved => (
-            Status::Unproved,
-            format!("; to prove its state at the instant, {advice}"),
-        ),
-        unproved if unproved <= limits.tolerated => (
-            Status::Passed,
-            format!(", within --tolerate {}", limits.tolerated),
-        ),
+        _ if is_instant_unproved => (Status::Unproved, format!("; to prove its state at the instant, {advice}")),
+        unproved if unproved <= limits.tolerated => {
+            (Status::Passed, format!(", within --tolerate {}", limits.tolerated))
+        }
         _ => (Status::Unproved, String::new()),
     };
     let (counts, classes) = (data.counts_text(), classes.join("; "));

@@ -13,9 +13,7 @@ use lookback_protocol::value::Item;
 use lookback_protocol::wire::Request;
 use lookback_protocol::wire::backup::DeleteBackupInput;
 use lookback_traffic::AdminOperation;
-use lookback_traffic::artefact::{
-    Admin, AdminResponse, has_duplicate_key, items_implied_by_old_images,
-};
+use lookback_traffic::artefact::{Admin, AdminResponse, has_duplicate_key, items_implied_by_old_images};
 use serde_json::json;
 
 use super::export::corrupt_export;
@@ -65,8 +63,7 @@ impl Admin for AdminClient<'_> {
             }
             Request::ExportTableToPointInTime(input) => {
                 let period = input.incremental_export_specification.as_ref();
-                self.is_incremental
-                    .store(period.is_some(), Ordering::Relaxed);
+                self.is_incremental.store(period.is_some(), Ordering::Relaxed);
                 if let Some(end) = period.and_then(|period| period.export_to_time) {
                     self.wait_for_target_time(end.0).await;
                 }
@@ -79,41 +76,27 @@ impl Admin for AdminClient<'_> {
             self.backup_windows.add(now_us);
         }
         let call = Some(call);
-        Ok(AdminResponse {
-            call,
-            ..parse_response(&answer)
-        })
+        Ok(AdminResponse { call, ..parse_response(&answer) })
     }
 
     /// Polls until the response satisfies `wanted`. A backup or a manifest that stays missing is a violation.
-    async fn until(
-        &self,
-        request: Request,
-        wanted: fn(&AdminResponse) -> bool,
-    ) -> Result<AdminResponse, AdminError> {
+    async fn until(&self, request: Request, wanted: fn(&AdminResponse) -> bool) -> Result<AdminResponse, AdminError> {
         let body = serde_json::from_slice(&request_body(&request)).unwrap_or_default();
         let (operation, target) = (request.operation().name(), self.caller.unrecorded());
         let judge = |answer: Result<&Answer, &AdminError>| match answer.map(parse_response) {
             Ok(response) if wanted(&response) => Some(Ok(response)),
-            Ok(response) if response.status.as_deref() == Some("COMPLETED") => {
-                Some(Err(corrupt_export(
-                    "no manifest",
-                    &"it is COMPLETED, and has no ExportManifest (EXPORT-FULL-014)",
-                )))
-            }
-            Err(error) if error.is_rejection("BackupNotFoundException") => {
-                Some(Err(AdminError::Violation(
-                    Cause::new("on-demand-backup", "gone"),
-                    format!("an acknowledged backup is gone: {error}"),
-                )))
-            }
-            Err(error) if error.is_rejection("ExportNotFoundException") => {
-                self.interruption().map(Err)
-            }
+            Ok(response) if response.status.as_deref() == Some("COMPLETED") => Some(Err(corrupt_export(
+                "no manifest",
+                &"it is COMPLETED, and has no ExportManifest (EXPORT-FULL-014)",
+            ))),
+            Err(error) if error.is_rejection("BackupNotFoundException") => Some(Err(AdminError::Violation(
+                Cause::new("on-demand-backup", "gone"),
+                format!("an acknowledged backup is gone: {error}"),
+            ))),
+            Err(error) if error.is_rejection("ExportNotFoundException") => self.interruption().map(Err),
             _ => None,
         };
-        self.give_time_to_read(operation, &body, |answer| judge(answer).is_some())
-            .await;
+        self.give_time_to_read(operation, &body, |answer| judge(answer).is_some()).await;
         let mut visibility = self.visibility_wait();
         loop {
             let missing = match self.poll(operation, &body, judge).await? {
@@ -143,23 +126,16 @@ impl Admin for AdminClient<'_> {
         artefact.anchor_us = artefact.anchor_us.or(self.default_anchor_us);
         let description = self.wait_until_active_unless(restored, || {
             let (interruption, note) = (self.interruption()?, Some(restored.to_owned()));
-            self.caller
-                .recorder
-                .fault("restore-interrupted", artefact.call, note);
+            self.caller.recorder.fault("restore-interrupted", artefact.call, note);
             Some(interruption)
         });
-        self.driver
-            .read(restored, &description.await?, artefact)
-            .await
+        self.driver.read(restored, &description.await?, artefact).await
     }
 
     /// Deletes a backup without recording the call.
     async fn forget(&self, request: DeleteBackupInput) -> Result<(), AdminError> {
         let body = json!({ "BackupArn": request.backup_arn });
-        self.request_unrecorded("DeleteBackup", &body)
-            .await
-            .map(drop)
-            .map_err(AdminError::during_clean_up)
+        self.request_unrecorded("DeleteBackup", &body).await.map(drop).map_err(AdminError::during_clean_up)
     }
 
     /// Reads the records of a completed export.
@@ -180,14 +156,9 @@ impl Admin for AdminClient<'_> {
         self.caller.recorder.artefact(artefact);
     }
 
-    /// Cross-checks an incremental export against `before`, the items of the preceding full export. Returns the items that
-    /// its old images imply, if those differ.
-    fn doubted(
-        &self,
-        _table: &str,
-        before: &[Arc<Item>],
-        changes: &[Change],
-    ) -> Option<Vec<Arc<Item>>> {
+    /// Cross-checks an incremental export against `before`, the items of the preceding full export. Returns the items
+    /// that its old images imply, if those differ.
+    fn doubted(&self, _table: &str, before: &[Arc<Item>], changes: &[Change]) -> Option<Vec<Arc<Item>>> {
         items_implied_by_old_images(before, changes)
     }
 
@@ -214,16 +185,12 @@ impl<'a> AdminClient<'a> {
         }
     }
 
-    /// Decides at random whether to run an export instead of this restore. If so, returns the random number that determines
-    /// the export's parameters.
+    /// Decides at random whether to run an export instead of this restore. If so, returns the random number that
+    /// determines the export's parameters.
     pub(super) fn export_seed(&self, operation: AdminOperation) -> Option<u64> {
         let can_export = self.caller.target.buckets().is_some()
-            && self
-                .require_capability("ExportTableToPointInTime")
-                .and(self.require_capability(EXPORTS))
-                .is_ok();
-        (can_export && operation.draw.is_multiple_of(EXPORT_EVERY))
-            .then_some(operation.draw / EXPORT_EVERY)
+            && self.require_capability("ExportTableToPointInTime").and(self.require_capability(EXPORTS)).is_ok();
+        (can_export && operation.draw.is_multiple_of(EXPORT_EVERY)).then_some(operation.draw / EXPORT_EVERY)
     }
 }
 
@@ -235,9 +202,7 @@ fn parse_response(answer: &Answer) -> AdminResponse {
         "/TableDescription/RestoreSummary",
         "/ExportDescription",
     ];
-    let description = description_paths
-        .into_iter()
-        .find_map(|path| answer.at(path));
+    let description = description_paths.into_iter().find_map(|path| answer.at(path));
     let text = |name: &str| description?.get(name)?.as_str().map(str::to_owned);
     let time_us = |name: &str| description?.get(name)?.as_f64().map(micros);
     AdminResponse {

@@ -1,5 +1,5 @@
-//! Looks at the source before a restore is blamed for its indexes. What the live table gets wrong too is reported as the
-//! defect of the live table.
+//! Looks at the source before a restore is blamed for its indexes. What the live table gets wrong too is reported as
+//! the defect of the live table.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -42,16 +42,11 @@ impl Driver {
     pub(super) async fn record_copy(&self, mut artefact: Artefact, restored: &Value) {
         let request = self.create_request(&artefact.table);
         let live = self.control.descriptions.get(&artefact.table);
-        let descriptions = Descriptions {
-            request: &request,
-            live: live.unwrap_or(&request),
-            restored,
-        };
+        let descriptions = Descriptions { request: &request, live: live.unwrap_or(&request), restored };
         self.record_failure(descriptions.check_indexes(&artefact.kind));
         let mut is_suspect = false;
         for index in &mut artefact.indexes {
-            let is_wrong =
-                |index: &IndexContents| !flaws(index, &request, &artefact.items).is_empty();
+            let is_wrong = |index: &IndexContents| !flaws(index, &request, &artefact.items).is_empty();
             if is_wrong(index) {
                 for member in descriptions.correct(index) {
                     self.record_failure(Err(wrongly_described(member)));
@@ -68,8 +63,8 @@ impl Driver {
         }
     }
 
-    /// Records the copies with wrong index entries, without the indexes whose live ones are wrong in the same way. The load
-    /// must be over.
+    /// Records the copies with wrong index entries, without the indexes whose live ones are wrong in the same way. The
+    /// load must be over.
     pub(super) async fn record_suspects(&self) {
         lock(&self.control.state).is_quiet = true;
         let suspects = std::mem::take(&mut lock(&self.control.state).suspects);
@@ -83,11 +78,7 @@ impl Driver {
                     && read.insert(key.clone())
                     && let Ok(live) = self.live_flaws(&artefact.table, &request, &index).await
                 {
-                    lock(&self.control.state)
-                        .flaws
-                        .entry(key.clone())
-                        .or_default()
-                        .extend(live);
+                    lock(&self.control.state).flaws.entry(key.clone()).or_default().extend(live);
                 }
                 let live = lock(&self.control.state).flaws.get(&key).cloned();
                 if own.is_empty() || !own.is_subset(&live.unwrap_or_default()) {
@@ -96,7 +87,8 @@ impl Driver {
                 }
                 self.record_failure(Err(AdminError::Violation(
                     entries_cause(LIVE_TABLE).of_source(),
-                    "an index of the live table does not match its items, and its copies repeat that (CONSISTENCY-008)".to_owned(),
+                    "an index of the live table does not match its items, and its copies repeat that (CONSISTENCY-008)"
+                        .to_owned(),
                 )));
             }
             self.caller.recorder.artefact(artefact);
@@ -134,8 +126,8 @@ struct Descriptions<'d> {
 }
 
 impl Descriptions<'_> {
-    /// Checks that the copy has every index of its source (RESTORE-017). The checker cannot: it sees only the indexes that
-    /// were read. It reports the first wrong index.
+    /// Checks that the copy has every index of its source (RESTORE-017). The checker cannot: it sees only the indexes
+    /// that were read. It reports the first wrong index.
     fn check_indexes(&self, path: &str) -> Result<(), AdminError> {
         for (field, _) in INDEX_FIELDS {
             for requested in listed_indexes(self.request, field) {
@@ -147,18 +139,16 @@ impl Descriptions<'_> {
                 }
                 let cause = Cause::new(path, format!("wrong {field}"));
                 let name = requested.get("IndexName").and_then(Value::as_str);
-                return Err(
-                    match self.is_index_repeated(field, name.unwrap_or_default()) {
-                        true => wrongly_described(field),
-                        false => AdminError::Violation(
-                            cause,
-                            format!(
-                                "a restored table lacks one of its source's {field}, or has it with other keys or another \
+                return Err(match self.is_index_repeated(field, name.unwrap_or_default()) {
+                    true => wrongly_described(field),
+                    false => AdminError::Violation(
+                        cause,
+                        format!(
+                            "a restored table lacks one of its source's {field}, or has it with other keys or another \
                              projection (RESTORE-017)"
-                            ),
                         ),
-                    },
-                );
+                    ),
+                });
             }
         }
         Ok(())
@@ -166,30 +156,26 @@ impl Descriptions<'_> {
 
     /// Whether the copy has this index as the live table has it, or both lack it.
     fn is_index_repeated(&self, field: &str, name: &str) -> bool {
-        let [live, restored] =
-            [self.live, self.restored].map(|it| index_named(it, field, name).map(Definition::of));
+        let [live, restored] = [self.live, self.restored].map(|it| index_named(it, field, name).map(Definition::of));
         live == restored
     }
 
-    /// Gives a copy's index the requested definition where the live table is described as wrongly, so that its entries can
-    /// be judged. Returns those members of the description.
+    /// Gives a copy's index the requested definition where the live table is described as wrongly, so that its entries
+    /// can be judged. Returns those members of the description.
     fn correct(&self, index: &mut IndexContents) -> Vec<&'static str> {
         let mut members = Vec::new();
-        let [requested, live, restored] =
-            [self.request, self.live, self.restored].map(attribute_types);
+        let [requested, live, restored] = [self.request, self.live, self.restored].map(attribute_types);
         if restored == live && live != requested {
             index.attribute_definitions = raw(self.request, ATTRIBUTES);
             members.push(ATTRIBUTES);
         }
         for (field, _) in INDEX_FIELDS {
-            let [requested, live] =
-                [self.request, self.live].map(|it| index_named(it, field, &index.name));
+            let [requested, live] = [self.request, self.live].map(|it| index_named(it, field, &index.name));
             if let Some((requested, live)) = requested.zip(live)
                 && Definition::of(live) != Definition::of(requested)
                 && self.is_index_repeated(field, &index.name)
             {
-                (index.key_schema, index.projection) =
-                    (raw(requested, "KeySchema"), raw(requested, "Projection"));
+                (index.key_schema, index.projection) = (raw(requested, "KeySchema"), raw(requested, "Projection"));
                 members.push(field);
             }
         }
@@ -198,12 +184,7 @@ impl Descriptions<'_> {
 }
 
 /// Settled entries of a live index, with the definition that the table's `request` has given it.
-pub(super) fn as_requested(
-    request: &Value,
-    name: &str,
-    global: bool,
-    entries: Vec<Box<RawValue>>,
-) -> IndexContents {
+pub(super) fn as_requested(request: &Value, name: &str, global: bool, entries: Vec<Box<RawValue>>) -> IndexContents {
     let mut fields = INDEX_FIELDS.iter();
     let requested = fields.find_map(|(field, _)| index_named(request, field, name));
     let requested = requested.unwrap_or(&Value::Null);
@@ -229,9 +210,7 @@ fn index_named<'t>(table: &'t Value, field: &str, name: &str) -> Option<&'t Valu
 fn attribute_types(table: &Value) -> BTreeSet<[Option<&str>; 2]> {
     let definitions = table.get(ATTRIBUTES).and_then(Value::as_array);
     let definitions = definitions.into_iter().flatten();
-    definitions
-        .map(|it| ["AttributeName", "AttributeType"].map(|member| it.get(member)?.as_str()))
-        .collect()
+    definitions.map(|it| ["AttributeName", "AttributeType"].map(|member| it.get(member)?.as_str())).collect()
 }
 
 /// How the entries of an index differ from the `items` of its table. An index that may not have settled has no flaws.

@@ -17,10 +17,8 @@ use crate::lacks::{BACKUPS, SYSTEM_BACKUPS};
 impl AdminClient<'_> {
     /// Deletes and re-creates a table. If it had point-in-time recovery, restores and reads its SYSTEM backup.
     pub(super) async fn delete(&self, index: usize, table: &str) -> Result<(), AdminError> {
-        let (Some(source), Some(request)) = (
-            self.tables.get(index),
-            self.traffic.tables().into_iter().nth(index),
-        ) else {
+        let (Some(source), Some(request)) = (self.tables.get(index), self.traffic.tables().into_iter().nth(index))
+        else {
             return Ok(());
         };
         let mut earlier_backup_arns = source.system_backups.lock().await;
@@ -32,9 +30,7 @@ impl AdminClient<'_> {
         // Deleting the table discards its point-in-time recovery window, which a concurrent restore or export may need.
         let reset_guard = source.begin_recovery_window_reset();
         let table_name = table.to_owned();
-        let delete_result = self
-            .with_retries(&DeleteTableInput { table_name }.into())
-            .await;
+        let delete_result = self.with_retries(&DeleteTableInput { table_name }.into()).await;
         let delete_result = match delete_result {
             Ok(response) => Ok(response),
             // An earlier attempt, whose response was lost, deleted the table at an unknown time.
@@ -47,13 +43,10 @@ impl AdminClient<'_> {
         };
         source.deleted.store(true, Ordering::SeqCst);
         self.wait_until_deleted(table).await?;
-        let created =
-            create_within(&self.caller, self.client, &request, table, self.wait_s_max).await;
+        let created = create_within(&self.caller, self.client, &request, table, self.wait_s_max).await;
         created
             .map_err(|_| "a deleted table could not be re-created".to_owned())?
-            .map_err(|timed_out| {
-                format!("a re-created table is not ACTIVE {timed_out}; raise --max-wait")
-            })?;
+            .map_err(|timed_out| format!("a re-created table is not ACTIVE {timed_out}; raise --max-wait"))?;
         source.deleted.store(false, Ordering::SeqCst);
         drop((reset_guard, table_guard));
         if !expects_system_backup {
@@ -64,12 +57,11 @@ impl AdminClient<'_> {
         self.require_capability(SYSTEM_BACKUPS)?;
         let answer = delete_result.as_ref().ok().map(|(_, answer)| answer);
         let table_id = answer.and_then(|answer| answer.at("/TableDescription/TableId"));
-        let backup = self
-            .system_backup(table, table_id, &earlier_backup_arns)
-            .await?;
+        let backup = self.system_backup(table, table_id, &earlier_backup_arns).await?;
         earlier_backup_arns.extend(backup.arn.clone());
         drop(earlier_backup_arns);
-        // The history attributes the backup to the DeleteTable call. If that call's id is unknown, the restore is skipped.
+        // The history attributes the backup to the DeleteTable call. If that call's id is unknown, the restore is
+        // skipped.
         let call = Some(delete_result?.0);
         let restored = async {
             until_available(self, backup.arn.as_deref().unwrap_or_default()).await?;
@@ -102,12 +94,7 @@ impl AdminClient<'_> {
         };
         let (target, mut wait) = (self.caller.unrecorded(), self.system_backup_wait());
         loop {
-            if let Some(backup) = self
-                .system_backups(table)
-                .await?
-                .iter()
-                .find_map(match_backup)
-            {
+            if let Some(backup) = self.system_backups(table).await?.iter().find_map(match_backup) {
                 return Ok(backup);
             }
             let paused = wait.pause(&target).await;

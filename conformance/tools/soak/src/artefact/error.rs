@@ -3,8 +3,8 @@
 use lookback_client::Answer;
 use lookback_client::pagination::EndlessListing;
 
-/// Why a backup, restore, export or table deletion failed. Errors are counted by message, so messages must not contain ids
-/// or times.
+/// Why a backup, restore, export or table deletion failed. Errors are counted by message, so messages must not contain
+/// ids or times.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum AdminError {
     #[error("the service does not offer {0}")]
@@ -22,9 +22,7 @@ pub(super) enum AdminError {
     /// An export's files are missing, unreadable or inconsistent with its manifests (EXPORT-FORMAT-017).
     #[error("the files of an export contradict each other: {1}")]
     CorruptExport(Cause, String),
-    #[error(
-        "a table with point-in-time recovery was deleted, and no SYSTEM backup is listed (SYSTEM-BACKUP-001)"
-    )]
+    #[error("a table with point-in-time recovery was deleted, and no SYSTEM backup is listed (SYSTEM-BACKUP-001)")]
     NoSystemBackup,
     /// Any other violation of a guarantee.
     #[error("{1}")]
@@ -44,19 +42,12 @@ pub(super) struct Cause {
 
 impl Cause {
     pub fn new(path: impl Into<String>, kind: impl Into<String>) -> Self {
-        Self {
-            path: path.into(),
-            kind: kind.into(),
-            counts_once: false,
-        }
+        Self { path: path.into(), kind: kind.into(), counts_once: false }
     }
 
     /// This cause, for a defect of a source. It counts once, however many copies repeat it.
     pub fn of_source(self) -> Self {
-        Self {
-            counts_once: true,
-            ..self
-        }
+        Self { counts_once: true, ..self }
     }
 
     fn text(&self) -> String {
@@ -106,16 +97,15 @@ impl AdminError {
     /// The error for a paginated read that does not end. Many pages are legal, but a repeated cursor is not.
     pub fn endless_pagination(operation: &str, cause: EndlessListing) -> Self {
         match cause {
-            EndlessListing::RepeatedCursor(_) => Self::Violation(
-                Cause::new(operation, "repeated cursor"),
-                format!("{operation} repeats a cursor"),
-            ),
+            EndlessListing::RepeatedCursor(_) => {
+                Self::Violation(Cause::new(operation, "repeated cursor"), format!("{operation} repeats a cursor"))
+            }
             _ => Self::Inconclusive(format!("{operation} returns {cause}")),
         }
     }
 
-    /// Downgrades an error of the clean-up to [`Self::Skipped`]. A failed deletion does not affect the outcome, because the
-    /// data has already been read.
+    /// Downgrades an error of the clean-up to [`Self::Skipped`]. A failed deletion does not affect the outcome, because
+    /// the data has already been read.
     pub fn during_clean_up(self) -> Self {
         match self {
             Self::Rejected { .. } | Self::Inconclusive(_) => Self::Skipped(self.to_string()),
@@ -130,8 +120,7 @@ pub(super) fn require_success(operation: &str, answer: Answer) -> Result<Answer,
         return Ok(answer);
     }
     let operation = operation.to_owned();
-    if answer.error() == Some("UnsupportedOperationException") || answer.not_implemented().is_some()
-    {
+    if answer.error() == Some("UnsupportedOperationException") || answer.not_implemented().is_some() {
         return Err(AdminError::Unsupported(operation));
     }
     let status = || format!("HTTP {}", answer.raw.status);

@@ -27,10 +27,7 @@ const OPERATION: &str = "ExportTableToPointInTime";
 
 impl AdminClient<'_> {
     /// Prepares the table and the bucket, and returns a request for a full export.
-    pub(super) async fn export_request(
-        &self,
-        table: &str,
-    ) -> Result<ExportTableToPointInTimeInput, AdminError> {
+    pub(super) async fn export_request(&self, table: &str) -> Result<ExportTableToPointInTimeInput, AdminError> {
         let buckets = self.caller.target.buckets();
         let buckets = buckets.ok_or_else(|| AdminError::Unsupported(OPERATION.to_owned()))?;
         self.require_capability(OPERATION)?;
@@ -48,38 +45,29 @@ impl AdminClient<'_> {
         })
     }
 
-    /// Takes one of three exports at random: a full export of the current state, a full export of a past time, or a full
-    /// export of a past time followed by an incremental export from that time.
-    pub(super) async fn export(
-        &self,
-        operation: AdminOperation,
-        table: &str,
-    ) -> Result<(), AdminError> {
+    /// Takes one of three exports at random: a full export of the current state, a full export of a past time, or a
+    /// full export of a past time followed by an incremental export from that time.
+    pub(super) async fn export(&self, operation: AdminOperation, table: &str) -> Result<(), AdminError> {
         let request = self.export_request(table).await?;
         let (mut from_us, mut to_us) = (None, None);
         // `draw` is the operation's random number. Its remainder modulo 3 selects the kind of export.
         if !operation.draw.is_multiple_of(3) && self.can_window_open(table).await? {
             let begin_us = self.time_to_restore(operation, table).await?;
             from_us = Some(begin_us);
-            // An incremental export covers at least 15 minutes, so it is only taken on a movable clock, where waiting is
-            // free.
+            // An incremental export covers at least 15 minutes, so it is only taken on a movable clock, where waiting
+            // is free.
             let length_us = PERIOD_US_MIN + micros((operation.draw % 600) as f64);
             let is_incremental = self.caller.time.is_movable() && operation.draw % 3 == 2;
             to_us = is_incremental.then_some(begin_us + length_us);
         }
         // The low bits of the random number have already chosen the kind of export and its time, so use a high bit.
         let is_ion = (operation.draw >> 32) % 2 == 1 && self.require_capability(ION).is_ok();
-        let format = if is_ion {
-            Format::Ion
-        } else {
-            Format::DynamoDbJson
-        };
-        self.export_as(format, table, request, (from_us, to_us))
-            .await
+        let format = if is_ion { Format::Ion } else { Format::DynamoDbJson };
+        self.export_as(format, table, request, (from_us, to_us)).await
     }
 
-    /// Takes and records a full export in this format. `period_us.0` is the time to export (`None`: now). If `period_us.1`
-    /// is set, an incremental export follows that covers the period between the two times.
+    /// Takes and records a full export in this format. `period_us.0` is the time to export (`None`: now). If
+    /// `period_us.1` is set, an incremental export follows that covers the period between the two times.
     pub(super) async fn export_as(
         &self,
         format: Format,
@@ -89,10 +77,7 @@ impl AdminClient<'_> {
     ) -> Result<(), AdminError> {
         // JSON is the default, and works on a service that does not know the parameter.
         request.export_format = (format != Format::DynamoDbJson).then(|| format.name().to_owned());
-        let admin = AdminClient {
-            format,
-            ..Self::new(self.driver, self.client)
-        };
+        let admin = AdminClient { format, ..Self::new(self.driver, self.client) };
         let result = export(&admin, table, request, period_us).await;
         result.map_err(|error| error.on_path(&admin.export_path()))
     }
@@ -118,19 +103,14 @@ impl AdminClient<'_> {
     }
 
     /// Reads a completed export and checks its files against their manifest.
-    pub(super) async fn read_export(
-        &self,
-        manifest: &str,
-    ) -> Result<Vec<ExportRecord>, AdminError> {
+    pub(super) async fn read_export(&self, manifest: &str) -> Result<Vec<ExportRecord>, AdminError> {
         let buckets = self.caller.target.buckets();
         let buckets = buckets.ok_or_else(|| AdminError::Unsupported(OPERATION.to_owned()))?;
         let bucket = &self.bucket_name();
         let summary = fetch(buckets, bucket, manifest, &SUMMARY).await?;
-        let summary =
-            Summary::read(&summary).map_err(|error| corrupt_export("invalid summary", &error))?;
+        let summary = Summary::read(&summary).map_err(|error| corrupt_export("invalid summary", &error))?;
         let format = Format::from_name(&summary.output_format);
-        let format =
-            format.ok_or_else(|| corrupt_export("unknown format", &"outputFormat is not known"))?;
+        let format = format.ok_or_else(|| corrupt_export("unknown format", &"outputFormat is not known"))?;
         if format != self.format {
             // The export's items are still checked, but they prove nothing about the requested format.
             self.record_failure(Err(AdminError::Inconclusive(format!(
@@ -139,15 +119,9 @@ impl AdminClient<'_> {
                 format.name()
             ))));
         }
-        let file_manifest = fetch(
-            buckets,
-            bucket,
-            &summary.manifest_files_s3_key,
-            &LIST_OF_FILES,
-        )
-        .await?;
-        let data_files = FileEntry::read_all(&file_manifest)
-            .map_err(|error| corrupt_export("invalid manifest", &error))?;
+        let file_manifest = fetch(buckets, bucket, &summary.manifest_files_s3_key, &LIST_OF_FILES).await?;
+        let data_files =
+            FileEntry::read_all(&file_manifest).map_err(|error| corrupt_export("invalid manifest", &error))?;
         let mut records = Vec::new();
         for file in data_files {
             let bytes = fetch(buckets, bucket, &file.data_file_s3_key, &DATA_FILE).await?;
@@ -156,17 +130,12 @@ impl AdminClient<'_> {
                 records.push(record.map_err(|error| corrupt_export("invalid data file", &error))?);
             }
             let md5 = Md5::of(&bytes).to_base64();
-            if md5 != file.md5_checksum
-                || (records.len() - records_before) as u64 != file.item_count
-            {
+            if md5 != file.md5_checksum || (records.len() - records_before) as u64 != file.item_count {
                 let kind = match (records.len() - records_before) as u64 == file.item_count {
                     true => "wrong checksum",
                     false => "wrong item count",
                 };
-                return Err(corrupt_export(
-                    kind,
-                    &"a data file's checksum or item count differs from the manifest",
-                ));
+                return Err(corrupt_export(kind, &"a data file's checksum or item count differs from the manifest"));
             }
         }
         let is_change = |record: &ExportRecord| matches!(record, ExportRecord::Change(_));
@@ -184,8 +153,7 @@ impl AdminClient<'_> {
         let time = &self.caller.time;
         let remaining_us = at_us - self.caller.target_now_us().unwrap_or(at_us);
         // The extra second covers the error of the clock estimate.
-        time.sleep_until(time.now_us() + remaining_us.max(0) + SECOND_US)
-            .await;
+        time.sleep_until(time.now_us() + remaining_us.max(0) + SECOND_US).await;
     }
 }
 
@@ -219,10 +187,8 @@ const LIST_OF_FILES: MissingFile = MissingFile {
     kind: "no list of files",
     message: "manifest-files.json does not exist, although manifest-summary.json names it",
 };
-const DATA_FILE: MissingFile = MissingFile {
-    kind: "no data file",
-    message: "a data file does not exist, although manifest-files.json lists it",
-};
+const DATA_FILE: MissingFile =
+    MissingFile { kind: "no data file", message: "a data file does not exist, although manifest-files.json lists it" };
 
 async fn fetch(
     buckets: &dyn Buckets,

@@ -66,42 +66,26 @@ impl Driver {
 impl AdminClient<'_> {
     /// Set if a restart has begun since the last job was requested. The job may then have failed, or be absent.
     pub(super) fn interruption(&self) -> Option<AdminError> {
-        let is_interrupted =
-            self.restart_count() > self.restarts_before_job.load(Ordering::Relaxed);
-        is_interrupted
-            .then(|| AdminError::Skipped("a restart has ended a restore or an export".to_owned()))
+        let is_interrupted = self.restart_count() > self.restarts_before_job.load(Ordering::Relaxed);
+        is_interrupted.then(|| AdminError::Skipped("a restart has ended a restore or an export".to_owned()))
     }
 
     /// Sends and records a request, and sometimes a copy of it. The checker judges both responses.
     pub(super) async fn send(&self, request: &Request) -> (u64, Option<Answer>) {
-        self.restarts_before_job
-            .store(self.restart_count(), Ordering::Relaxed);
+        self.restarts_before_job.store(self.restart_count(), Ordering::Relaxed);
         let (repetition, mut request) = (self.repetition(request), request.clone());
         if let (Some(_), Request::ExportTableToPointInTime(input)) = (repetition, &mut request) {
             // As an SDK does, so that the copy starts no second export.
             input.client_token = Some(self.fresh_name("token"));
         }
-        let send = |client| {
-            self.caller
-                .call(client, request.operation().name(), request_body(&request))
-        };
+        let send = |client| self.caller.call(client, request.operation().name(), request_body(&request));
         let (kind, (first, copy)) = match repetition {
             None => return send(self.client).await,
-            Some(Repetition::Retried) => (
-                "retried",
-                (send(self.client).await, send(self.client).await),
-            ),
+            Some(Repetition::Retried) => ("retried", (send(self.client).await, send(self.client).await)),
             // A client of the history has one call at a time, except for this one.
-            Some(Repetition::Concurrent) => (
-                "sent-twice",
-                tokio::join!(send(self.client), send(POLLING_CLIENT)),
-            ),
+            Some(Repetition::Concurrent) => ("sent-twice", tokio::join!(send(self.client), send(POLLING_CLIENT))),
         };
-        self.caller.recorder.fault(
-            kind,
-            Some(copy.0),
-            Some(format!("a copy of call {}", first.0)),
-        );
+        self.caller.recorder.fault(kind, Some(copy.0), Some(format!("a copy of call {}", first.0)));
         // A rejection may only say that the other call has come first.
         std::cmp::min_by_key(first, copy, |(_, answer)| match answer {
             Some(it) if it.is_ok() => 0,

@@ -24,7 +24,8 @@ const MORE_CALLS: usize = 120;
 const FILL_ROUNDS_MAX: u32 = 10;
 
 impl Driver {
-    /// Records a strongly consistent Scan of every table. Returns the tables that are gone although the run did not delete them.
+    /// Records a strongly consistent Scan of every table. Returns the tables that are gone although the run did not
+    /// delete them.
     pub(crate) async fn final_scans(&self) -> Vec<String> {
         let _task = self.caller.time.register_task();
         let admin = AdminClient::new(self, 0);
@@ -38,9 +39,7 @@ impl Driver {
                 Err(AdminError::Unsupported(_) | AdminError::Skipped(_)) => {
                     self.record_inconclusive("the last Scan of a table failed".to_owned())
                 }
-                Ok(_) if self.restart_count() > 0 => {
-                    self.record_failure(admin.compare_live_indexes(name).await)
-                }
+                Ok(_) if self.restart_count() > 0 => self.record_failure(admin.compare_live_indexes(name).await),
                 result => self.record_failure(result.map(drop)),
             }
         }
@@ -68,9 +67,7 @@ impl AdminClient<'_> {
             let (_, answer) = self.with_retries(&input.clone().into()).await?;
             items.extend(Page::of(&answer)?.items);
             let next = cursors.follow(answer.at("/LastEvaluatedKey"), 0);
-            let Some(key) =
-                next.map_err(|reason| AdminError::endless_pagination("Scan", reason))?
-            else {
+            let Some(key) = next.map_err(|reason| AdminError::endless_pagination("Scan", reason))? else {
                 break;
             };
             let key = serde_json::from_value(key);
@@ -81,13 +78,10 @@ impl AdminClient<'_> {
 
     /// Sends the next calls that the load generator yields for this client id, without its pauses.
     async fn send_more_calls(&self) -> Result<(), AdminError> {
-        let calls = self
-            .traffic
-            .client(self.client)
-            .filter_map(|step| match step {
-                Step::Call(call) => Some(call),
-                _ => None,
-            });
+        let calls = self.traffic.client(self.client).filter_map(|step| match step {
+            Step::Call(call) => Some(call),
+            _ => None,
+        });
         let sent = self.final_calls.fetch_add(MORE_CALLS, Ordering::Relaxed);
         let calls = calls.skip(sent).take(MORE_CALLS);
         for call in calls.filter(|call| self.options.lacks.allows(&call.request)) {
@@ -129,10 +123,7 @@ impl AdminClient<'_> {
             self.caller.time.sleep(BOUNDARY_MARGIN).await;
             (None, None)
         };
-        self.record_failure(
-            self.export_as(Format::DynamoDbJson, table, request.clone(), period)
-                .await,
-        );
+        self.record_failure(self.export_as(Format::DynamoDbJson, table, request.clone(), period).await);
         self.require_capability(ION)?;
         self.export_as(Format::Ion, table, request, period).await
     }

@@ -1,4 +1,5 @@
-//! After a restart, compares the indexes of a live table with its items. A service that stores them apart may have lost one write of two.
+//! After a restart, compares the indexes of a live table with its items. A service that stores them apart may have lost
+//! one write of two.
 
 use lookback_checker::trace::{IndexFlaw, TracedIndex};
 use serde_json::Value;
@@ -9,7 +10,8 @@ use super::{AdminClient, AdminError};
 use crate::report::LIVE_TABLE;
 
 impl AdminClient<'_> {
-    /// The load must be over. A global index may lag and a delayed write may still arrive, so a difference counts only if it stays.
+    /// The load must be over. A global index may lag and a delayed write may still arrive, so a difference counts only
+    /// if it stays.
     pub(super) async fn compare_live_indexes(&self, table: &str) -> Result<(), AdminError> {
         let (request, target) = (self.create_request(table), self.caller.unrecorded());
         let mut wait = self.visibility_wait();
@@ -26,23 +28,16 @@ impl AdminClient<'_> {
                 IndexFlaw::Unreadable => "has an entry that cannot be read",
             };
             paused.map_err(|_| {
-                let message =
-                    format!("after a restart, an index of the live table {how} (CONSISTENCY-008)");
+                let message = format!("after a restart, an index of the live table {how} (CONSISTENCY-008)");
                 AdminError::Violation(entries_cause(LIVE_TABLE), message)
             })?;
         }
         Ok(())
     }
 
-    async fn first_flaw(
-        &self,
-        table: &str,
-        request: &Value,
-    ) -> Result<Option<IndexFlaw>, AdminError> {
+    async fn first_flaw(&self, table: &str, request: &Value) -> Result<Option<IndexFlaw>, AdminError> {
         for (field, is_global) in INDEX_FIELDS {
-            for name in
-                listed_indexes(request, field).filter_map(|it| it.get("IndexName")?.as_str())
-            {
+            for name in listed_indexes(request, field).filter_map(|it| it.get("IndexName")?.as_str()) {
                 let entries = self.scan_recorded(table, Some(name), !is_global).await?;
                 let index = as_requested(request, name, is_global, entries);
                 let items = self.scan(table, None, true).await?;

@@ -1,15 +1,15 @@
 //! After the load: an artefact on every path by which items come back, whatever the seed has drawn.
 //!
-//! On a movable clock the run takes every path, long after the last write. On a real clock it takes only those that the load
-//! has missed, and waits up to `--max-wait` for each. A recovery window whose start follows a moved clock never opens, which is
-//! a violation. The run then names no time: it exports the present, and restores the latest time once.
+//! On a movable clock the run takes every path, long after the last write. On a real clock it takes only those that the
+//! load has missed, and waits up to `--max-wait` for each. A recovery window whose start follows a moved clock never
+//! opens, which is a violation. The run then names no time: it exports the present, and restores the latest time once.
 //!
 //! The run can pass without a path in these cases:
 //!
 //! - The service does not offer it: `--lacks pitr`, or UnknownOperationException for one of the path's own operations.
 //! - The contract promises nothing about it: a contract file without `export`.
-//! - The clock is real. There are no incremental exports. An empty backup, restore or export, or a recovery window on AWS that
-//!   has not opened yet, is listed as `skipped`.
+//! - The clock is real. There are no incremental exports. An empty backup, restore or export, or a recovery window on
+//!   AWS that has not opened yet, is listed as `skipped`.
 //! - The file of `--profile` has no operation that leads to it. The path is listed as `skipped`.
 
 use lookback_gate::evidence::{Coverage, LACKS, paths};
@@ -39,46 +39,26 @@ impl Path {
     }
 }
 
-const RESTORES: &[Kind] = &[
-    Kind::RestoreToSecond,
-    Kind::RestoreToMillisecond,
-    Kind::RestoreToLatest,
-];
+const RESTORES: &[Kind] = &[Kind::RestoreToSecond, Kind::RestoreToMillisecond, Kind::RestoreToLatest];
 
-/// Each path with its name, its kinds of artefacts, and the operations of a profile that lead to it. The last one deletes the table.
+/// Each path with its name, its kinds of artefacts, and the operations of a profile that lead to it. The last one
+/// deletes the table.
 const PATHS: [(Path, &str, &[&str], &[Kind]); 4] = [
     (Path::Export, "export", &["export", "export-at"], RESTORES),
-    (
-        Path::PointInTime,
-        "restore to a point in time",
-        &["point-in-time-restore"],
-        RESTORES,
-    ),
-    (
-        Path::Backup,
-        "on-demand backup",
-        &["on-demand-backup"],
-        &[Kind::Backup, Kind::BackupTwice],
-    ),
-    (
-        Path::SystemBackup,
-        "SYSTEM backup",
-        &["system-backup"],
-        &[Kind::DeleteTable],
-    ),
+    (Path::PointInTime, "restore to a point in time", &["point-in-time-restore"], RESTORES),
+    (Path::Backup, "on-demand backup", &["on-demand-backup"], &[Kind::Backup, Kind::BackupTwice]),
+    (Path::SystemBackup, "SYSTEM backup", &["system-backup"], &[Kind::DeleteTable]),
 ];
 
 impl Driver {
-    /// Takes every path, or those that the profile `listed` leads to, and names each that has no artefact with an item. Each gets `wait_us`.
+    /// Takes every path, or those that the profile `listed` leads to, and names each that has no artefact with an item.
+    /// Each gets `wait_us`.
     pub(crate) async fn take_every_path(&self, listed: Option<&Profile>, wait_us: i64) {
         let (time, _task) = (&self.caller.time, self.caller.time.register_task());
         let Some(table) = self.traffic.names().first() else {
             return;
         };
-        let client = lock(&self.free_client_ids)
-            .first()
-            .copied()
-            .unwrap_or_default();
+        let client = lock(&self.free_client_ids).first().copied().unwrap_or_default();
         let admin = AdminClient::new(self, client);
         for (path, name, kinds, operations) in PATHS {
             let recorder = &self.caller.recorder;
@@ -103,38 +83,24 @@ impl Driver {
                 continue;
             }
             self.set_deadline(time.now_us().saturating_add(wait_us));
-            if matches!(path, Path::Export | Path::PointInTime)
-                && admin.is_window_opening(table).await
-            {
-                skip(
-                    ", because the recovery window has not opened yet; run longer",
-                    "--seconds",
-                );
+            if matches!(path, Path::Export | Path::PointInTime) && admin.is_window_opening(table).await {
+                skip(", because the recovery window has not opened yet; run longer", "--seconds");
                 continue;
             }
             let result = admin.take(path, table).await;
-            let explained = result
-                .as_ref()
-                .err()
-                .and_then(|it| self.coverage_by(path, kinds, it));
+            let explained = result.as_ref().err().and_then(|it| self.coverage_by(path, kinds, it));
             self.record_failure(result);
             match (has_items(), explained) {
                 (Some(true), _) => cover(Coverage::Judged),
                 (_, Some(coverage)) => cover(coverage),
                 _ if time.is_stopped() => {}
                 (Some(false), _) if !time.is_movable() => {
-                    skip(
-                        ", because the run is too short for one to hold an item",
-                        "--seconds",
-                    );
+                    skip(", because the run is too short for one to hold an item", "--seconds");
                 }
                 _ => {
                     self.record_inconclusive(note(""));
                     let advice = "see the lines `left out`, raise --max-wait";
-                    cover(
-                        path.subject()
-                            .missing("none has brought back an item", advice),
-                    );
+                    cover(path.subject().missing("none has brought back an item", advice));
                 }
             }
         }
@@ -155,9 +121,7 @@ impl Driver {
                 let lacks = lock(&self.notes).lacks.clone();
                 // The error of an export may be about its second format.
                 let refused = lacks.iter().filter(|it| !declared.contains(&it.as_str()));
-                let is_refused = refused
-                    .map(|it| subject.without(it))
-                    .any(|it| !it.is_missing());
+                let is_refused = refused.map(|it| subject.without(it)).any(|it| !it.is_missing());
                 match declared.contains(&name.as_str()) || declared.contains(&subject.feature) {
                     _ if is_refused => Coverage::NotOffered,
                     true => Coverage::left_out(LACKS),
@@ -180,30 +144,18 @@ impl AdminClient<'_> {
         if time.is_movable() && matches!(path, Path::PointInTime | Path::Backup) {
             time.sleep(BOUNDARY_MARGIN).await;
         }
-        let operation = |kind, draw| AdminOperation {
-            table: 0,
-            kind,
-            draw,
-        };
+        let operation = |kind, draw| AdminOperation { table: 0, kind, draw };
         match path {
             Path::Export if time.is_movable() => self.write_and_export_period(table).await,
             // These draws choose the present for an export, and a recent time for a restore.
-            Path::Export => {
-                self.export(operation(Kind::RestoreToLatest, 0), table)
-                    .await
-            }
-            Path::PointInTime if !self.can_window_open(table).await? => {
-                self.restore_to_present(table).await
-            }
+            Path::Export => self.export(operation(Kind::RestoreToLatest, 0), table).await,
+            Path::PointInTime if !self.can_window_open(table).await? => self.restore_to_present(table).await,
             Path::PointInTime => {
-                let has_items =
-                    || self.caller.recorder.has_items("point-in-time-restore") == Some(true);
+                let has_items = || self.caller.recorder.has_items("point-in-time-restore") == Some(true);
                 let restore = |kind| self.restore_to_point_in_time(operation(kind, 1), table);
                 match restore(Kind::RestoreToSecond).await {
                     // On a real clock, the window may hold no time to name yet, or only one before the writes.
-                    Ok(()) | Err(AdminError::Skipped(_)) if !has_items() => {
-                        restore(Kind::RestoreToLatest).await
-                    }
+                    Ok(()) | Err(AdminError::Skipped(_)) if !has_items() => restore(Kind::RestoreToLatest).await,
                     result => result,
                 }
             }

@@ -5,9 +5,7 @@
 use std::time::Duration;
 
 use lookback_protocol::time::{MILLISECOND_US, SECOND_US};
-use lookback_protocol::wire::continuous_backups::{
-    PointInTimeRecoverySpecification, UpdateContinuousBackupsInput,
-};
+use lookback_protocol::wire::continuous_backups::{PointInTimeRecoverySpecification, UpdateContinuousBackupsInput};
 use lookback_traffic::artefact::{Admin, restore_to_point_in_time};
 use lookback_traffic::{AdminOperation, AdminOperationKind};
 use serde_json::{Value, json};
@@ -27,7 +25,8 @@ struct Window {
 /// The maximum age of a restore time that counts as recent.
 const RECENT_US: i64 = 15 * SECOND_US;
 
-/// How long a window of a single instant is watched, and how far it must have moved then. Its times may be whole seconds.
+/// How long a window of a single instant is watched, and how far it must have moved then. Its times may be whole
+/// seconds.
 const WATCH_TIME: Duration = Duration::from_secs(5);
 const DRIFT_US_MIN: i64 = 3 * SECOND_US;
 
@@ -80,8 +79,7 @@ impl AdminClient<'_> {
         let restore_time_us = if operation.kind == AdminOperationKind::RestoreToLatest {
             // Waiting is free on a movable clock, and needed on AWS, so wait until the window is not empty.
             if self.caller.time.is_movable() || self.is_on_aws() {
-                self.poll_window(table, |window| window.latest_us > window.earliest_us)
-                    .await?;
+                self.poll_window(table, |window| window.latest_us > window.earliest_us).await?;
             }
             None
         } else {
@@ -90,8 +88,8 @@ impl AdminClient<'_> {
         restore_to_point_in_time(self, table, restore_time_us).await
     }
 
-    /// Restores the latest time of a window that never opens. Which instant that is does not matter, because the caller has let
-    /// time pass since the last write.
+    /// Restores the latest time of a window that never opens. Which instant that is does not matter, because the caller
+    /// has let time pass since the last write.
     pub(super) async fn restore_to_present(&self, table: &str) -> Result<(), AdminError> {
         self.require_capability("RestoreTableToPointInTime")?;
         let admin = AdminClient {
@@ -116,9 +114,7 @@ impl AdminClient<'_> {
         }
         self.caller.time.sleep(WATCH_TIME).await;
         let after = self.poll_window(table, |_| true).await?;
-        if after.latest_us > after.earliest_us
-            || after.earliest_us - before.earliest_us < DRIFT_US_MIN
-        {
+        if after.latest_us > after.earliest_us || after.earliest_us - before.earliest_us < DRIFT_US_MIN {
             return Ok(true);
         }
         source.require_no_reset_since(resets)?;
@@ -141,16 +137,11 @@ impl AdminClient<'_> {
     pub(super) async fn is_window_opening(&self, table: &str) -> bool {
         self.is_on_aws()
             && self.set_recovery(table, true).await.is_ok()
-            && (self.poll_window(table, |_| true).await)
-                .is_ok_and(|it| it.latest_us <= it.earliest_us)
+            && (self.poll_window(table, |_| true).await).is_ok_and(|it| it.latest_us <= it.earliest_us)
     }
 
     /// Picks a random time on the target's clock and waits until it is restorable.
-    pub(super) async fn time_to_restore(
-        &self,
-        operation: AdminOperation,
-        table: &str,
-    ) -> Result<i64, AdminError> {
+    pub(super) async fn time_to_restore(&self, operation: AdminOperation, table: &str) -> Result<i64, AdminError> {
         let window = self.poll_window(table, |_| true).await?;
         // On a real clock, waiting for the present to become restorable would take minutes. It is worth that while the
         // window holds no instant of the load.
@@ -161,32 +152,19 @@ impl AdminClient<'_> {
         } else {
             window.latest_us
         };
-        let Some(restore_time_us) = random_restore_time(operation, window.earliest_us, until_us)
-        else {
-            return Err(AdminError::Skipped(
-                "the recovery window is empty".to_owned(),
-            ));
+        let Some(restore_time_us) = random_restore_time(operation, window.earliest_us, until_us) else {
+            return Err(AdminError::Skipped("the recovery window is empty".to_owned()));
         };
         self.wait_until_restorable(table, restore_time_us).await?;
         Ok(restore_time_us)
     }
 
-    pub(super) async fn wait_until_restorable(
-        &self,
-        table: &str,
-        at_us: i64,
-    ) -> Result<(), AdminError> {
-        self.poll_window(table, |window| window.latest_us >= at_us)
-            .await
-            .map(drop)
+    pub(super) async fn wait_until_restorable(&self, table: &str, at_us: i64) -> Result<(), AdminError> {
+        self.poll_window(table, |window| window.latest_us >= at_us).await.map(drop)
     }
 
     /// Polls the recovery window until `wanted` accepts it.
-    async fn poll_window(
-        &self,
-        table: &str,
-        wanted: impl Fn(&Window) -> bool,
-    ) -> Result<Window, AdminError> {
+    async fn poll_window(&self, table: &str, wanted: impl Fn(&Window) -> bool) -> Result<Window, AdminError> {
         let body = json!({ "TableName": table });
         let found = self.poll("DescribeContinuousBackups", &body, |answer| match answer {
             Ok(answer) => {
@@ -194,15 +172,11 @@ impl AdminClient<'_> {
                     let bound = answer.at(&format!("{WINDOW_POINTER}/{name}"));
                     bound.and_then(Value::as_f64).map(micros)
                 };
-                let window = bound_us("EarliestRestorableDateTime")
-                    .zip(bound_us("LatestRestorableDateTime"));
+                let window = bound_us("EarliestRestorableDateTime").zip(bound_us("LatestRestorableDateTime"));
                 match window {
                     None => Some(Err(AdminError::RecoveryDisabled)),
                     Some((earliest_us, latest_us)) => {
-                        let window = Window {
-                            earliest_us,
-                            latest_us,
-                        };
+                        let window = Window { earliest_us, latest_us };
                         wanted(&window).then_some(Ok(window))
                     }
                 }
@@ -214,33 +188,22 @@ impl AdminClient<'_> {
     }
 }
 
-/// Picks a random restore time from a window that includes both ends (PITR-RESTORE-004): a whole second if requested and
-/// possible, else a whole millisecond. `None` if the window contains neither.
+/// Picks a random restore time from a window that includes both ends (PITR-RESTORE-004): a whole second if requested
+/// and possible, else a whole millisecond. `None` if the window contains neither.
 fn random_restore_time(operation: AdminOperation, earliest_us: i64, until_us: i64) -> Option<i64> {
     // `draw` is the operation's random number. Half of the restore times are recent, because the table holds more data
     // late in the window.
-    let from_us = if operation.draw.is_multiple_of(2) {
-        earliest_us
-    } else {
-        earliest_us.max(until_us - RECENT_US)
-    };
+    let from_us = if operation.draw.is_multiple_of(2) { earliest_us } else { earliest_us.max(until_us - RECENT_US) };
     let random_multiple_of = |unit_us: i64| {
         // Divides, rounding up.
         let first_multiple = -(-from_us).div_euclid(unit_us);
         let multiple_count = until_us.div_euclid(unit_us) - first_multiple + 1;
-        let multiple_count = u64::try_from(multiple_count)
-            .ok()
-            .filter(|multiple_count| *multiple_count > 0)?;
-        Some(
-            (first_multiple + i64::try_from(operation.draw / 2 % multiple_count).unwrap_or(0))
-                * unit_us,
-        )
+        let multiple_count = u64::try_from(multiple_count).ok().filter(|multiple_count| *multiple_count > 0)?;
+        Some((first_multiple + i64::try_from(operation.draw / 2 % multiple_count).unwrap_or(0)) * unit_us)
     };
-    let whole_second_us = (operation.kind == AdminOperationKind::RestoreToSecond)
-        .then(|| random_multiple_of(SECOND_US));
-    whole_second_us
-        .flatten()
-        .or_else(|| random_multiple_of(MILLISECOND_US))
+    let whole_second_us =
+        (operation.kind == AdminOperationKind::RestoreToSecond).then(|| random_multiple_of(SECOND_US));
+    whole_second_us.flatten().or_else(|| random_multiple_of(MILLISECOND_US))
 }
 
 #[cfg(test)]
@@ -248,68 +211,38 @@ mod tests {
     use super::*;
 
     fn operation(kind: AdminOperationKind, draw: u64) -> AdminOperation {
-        AdminOperation {
-            table: 0,
-            kind,
-            draw,
-        }
+        AdminOperation { table: 0, kind, draw }
     }
 
     #[test]
     fn restore_time_is_a_whole_second_within_the_window() {
         for draw in 0..200 {
-            let restore_time = random_restore_time(
-                operation(AdminOperationKind::RestoreToSecond, draw),
-                1_500_000,
-                40_000_000,
-            );
+            let restore_time =
+                random_restore_time(operation(AdminOperationKind::RestoreToSecond, draw), 1_500_000, 40_000_000);
             let restore_time_us = restore_time.unwrap();
-            assert!(
-                (2_000_000..=40_000_000).contains(&restore_time_us),
-                "{restore_time_us}"
-            );
+            assert!((2_000_000..=40_000_000).contains(&restore_time_us), "{restore_time_us}");
             assert_eq!(restore_time_us % 1_000_000, 0);
         }
     }
 
     #[test]
     fn odd_random_numbers_give_a_recent_restore_time() {
-        let restore_time = random_restore_time(
-            operation(AdminOperationKind::RestoreToMillisecond, 1),
-            0,
-            40_000_000,
-        );
-        assert!(
-            restore_time.is_some_and(|restore_time_us| restore_time_us >= 40_000_000 - RECENT_US)
-        );
-        let restore_time = random_restore_time(
-            operation(AdminOperationKind::RestoreToMillisecond, 0),
-            0,
-            40_000_000,
-        );
+        let restore_time = random_restore_time(operation(AdminOperationKind::RestoreToMillisecond, 1), 0, 40_000_000);
+        assert!(restore_time.is_some_and(|restore_time_us| restore_time_us >= 40_000_000 - RECENT_US));
+        let restore_time = random_restore_time(operation(AdminOperationKind::RestoreToMillisecond, 0), 0, 40_000_000);
         assert_eq!(restore_time, Some(0));
     }
 
     #[test]
     fn single_instant_window_gives_that_instant() {
-        let restore_time = random_restore_time(
-            operation(AdminOperationKind::RestoreToSecond, 7),
-            5_123_000,
-            5_123_000,
-        );
+        let restore_time = random_restore_time(operation(AdminOperationKind::RestoreToSecond, 7), 5_123_000, 5_123_000);
         assert_eq!(restore_time, Some(5_123_000));
     }
 
     #[test]
     fn empty_or_sub_millisecond_window_gives_no_time() {
         let kind = AdminOperationKind::RestoreToSecond;
-        assert_eq!(
-            random_restore_time(operation(kind, 7), 9_000_000, 5_000_000),
-            None
-        );
-        assert_eq!(
-            random_restore_time(operation(kind, 7), 5_000_200, 5_000_900),
-            None
-        );
+        assert_eq!(random_restore_time(operation(kind, 7), 9_000_000, 5_000_000), None);
+        assert_eq!(random_restore_time(operation(kind, 7), 5_000_200, 5_000_900), None);
     }
 }

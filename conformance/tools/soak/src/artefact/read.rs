@@ -1,7 +1,7 @@
 //! Reads the items and indexes of a restored table into an [`Artefact`].
 //!
-//! A global index is read up to nine times, until two reads agree. If they never do and it differs from its table, the outcome
-//! is unknown. A Scan may take one page for each key of the largest table, and 200 more.
+//! A global index is read up to nine times, until two reads agree. If they never do and it differs from its table, the
+//! outcome is unknown. A Scan may take one page for each key of the largest table, and 200 more.
 
 use std::time::Duration;
 
@@ -20,10 +20,7 @@ use crate::caller::set;
 const RESCANS_MAX: u32 = 8;
 
 /// The members that list a table's indexes, each with whether those are global.
-pub(super) const INDEX_FIELDS: [(&str, bool); 2] = [
-    ("LocalSecondaryIndexes", false),
-    ("GlobalSecondaryIndexes", true),
-];
+pub(super) const INDEX_FIELDS: [(&str, bool); 2] = [("LocalSecondaryIndexes", false), ("GlobalSecondaryIndexes", true)];
 
 /// A page of a Scan, with its items unparsed.
 #[derive(Deserialize)]
@@ -42,12 +39,7 @@ impl Page {
 
 impl Driver {
     /// Records the contents of a restored table in the history entry `artefact`, then deletes the table.
-    pub(super) async fn read(
-        &self,
-        restored: &str,
-        description: &Value,
-        artefact: Artefact,
-    ) -> Result<(), AdminError> {
+    pub(super) async fn read(&self, restored: &str, description: &Value, artefact: Artefact) -> Result<(), AdminError> {
         let items = self.scan(restored, None, true).await?;
         let mut indexes = Vec::new();
         for (field, global) in INDEX_FIELDS {
@@ -57,11 +49,7 @@ impl Driver {
                 self.record_failure(read.map(|index| indexes.push(index)));
             }
         }
-        let artefact = Artefact {
-            items,
-            indexes,
-            ..artefact
-        };
+        let artefact = Artefact { items, indexes, ..artefact };
         self.record_copy(artefact, description).await;
         let table = Resource::Table(Default::default(), restored.to_owned());
         self.remove(&table).await
@@ -75,9 +63,7 @@ impl Driver {
         index: &Value,
         global: bool,
     ) -> Result<IndexContents, AdminError> {
-        let to_raw_json = |value: Option<&Value>| {
-            value.and_then(|value| serde_json::value::to_raw_value(value).ok())
-        };
+        let to_raw_json = |value: Option<&Value>| value.and_then(|value| serde_json::value::to_raw_value(value).ok());
         let (Some(name), Some(key_schema), Some(projection), Some(attribute_definitions)) = (
             index.get("IndexName").and_then(Value::as_str),
             to_raw_json(index.get("KeySchema")),
@@ -98,7 +84,8 @@ impl Driver {
         })
     }
 
-    /// Scans an index: a global one until two consecutive scans agree. Returns the items, and whether they have settled.
+    /// Scans an index: a global one until two consecutive scans agree. Returns the items, and whether they have
+    /// settled.
     pub(super) async fn scan_index(
         &self,
         table: &str,
@@ -154,10 +141,7 @@ impl Driver {
     }
 }
 
-pub(super) fn listed_indexes<'a>(
-    table: &'a Value,
-    field: &str,
-) -> impl Iterator<Item = &'a Value> + use<'a> {
+pub(super) fn listed_indexes<'a>(table: &'a Value, field: &str) -> impl Iterator<Item = &'a Value> + use<'a> {
     let indexes = table.get(field).and_then(Value::as_array);
     indexes.into_iter().flatten()
 }

@@ -12,29 +12,18 @@ const ATTEMPTS_MAX: u32 = 10;
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Temporary errors: a new table cannot be backed up for a few seconds (BACKUP-CREATE-011), and restores have quotas.
-const TRANSIENT_ERRORS: [&str; 3] = [
-    "ContinuousBackupsUnavailableException",
-    "LimitExceededException",
-    "BackupInUseException",
-];
+const TRANSIENT_ERRORS: [&str; 3] =
+    ["ContinuousBackupsUnavailableException", "LimitExceededException", "BackupInUseException"];
 /// Errors that, on a retry, indicate that an earlier attempt took effect.
-const ALREADY_APPLIED_ERRORS: [&str; 4] = [
-    "TableAlreadyExistsException",
-    "TableInUseException",
-    "ResourceInUseException",
-    "ResourceNotFoundException",
-];
+const ALREADY_APPLIED_ERRORS: [&str; 4] =
+    ["TableAlreadyExistsException", "TableInUseException", "ResourceInUseException", "ResourceNotFoundException"];
 /// Substrings of the names of errors that concern the caller's credentials.
-const AUTH_ERROR_SUBSTRINGS: [&str; 4] =
-    ["AccessDenied", "Token", "Signature", "UnrecognizedClient"];
+const AUTH_ERROR_SUBSTRINGS: [&str; 4] = ["AccessDenied", "Token", "Signature", "UnrecognizedClient"];
 
 impl AdminClient<'_> {
-    /// Sends and records a request, and retries temporary failures for up to [`ATTEMPTS_MAX`] attempts. Returns the id and
-    /// the response of the call that succeeded.
-    pub(super) async fn with_retries(
-        &self,
-        request: &Request,
-    ) -> Result<(u64, Answer), AdminError> {
+    /// Sends and records a request, and retries temporary failures for up to [`ATTEMPTS_MAX`] attempts. Returns the id
+    /// and the response of the call that succeeded.
+    pub(super) async fn with_retries(&self, request: &Request) -> Result<(u64, Answer), AdminError> {
         let operation = request.operation().name();
         // A request is not sent if it needs a capability that `--lacks` declares missing.
         if let Some(name) = self.options.lacks.needed_by(request) {
@@ -66,9 +55,7 @@ impl AdminClient<'_> {
             last_error = match require_success(operation, answer) {
                 Ok(answer) => return Ok((id, answer)),
                 Err(AdminError::Unsupported(_)) => {
-                    return Err(AdminError::Unsupported(
-                        required_capability(request).to_owned(),
-                    ));
+                    return Err(AdminError::Unsupported(required_capability(request).to_owned()));
                 }
                 Err(error) => error,
             };
@@ -87,21 +74,15 @@ impl AdminClient<'_> {
             }
         }
         // HTTP 500 on every attempt counts as a permanent failure.
-        Err(if server_errors == ATTEMPTS_MAX {
-            classify_failure(last_error)
-        } else {
-            last_error
-        })
+        Err(if server_errors == ATTEMPTS_MAX { classify_failure(last_error) } else { last_error })
     }
 }
 
-/// The capability to report as missing if the target does not implement this request. Incremental and Ion exports have their
-/// own names, so that the absence of one does not disable all exports.
+/// The capability to report as missing if the target does not implement this request. Incremental and Ion exports have
+/// their own names, so that the absence of one does not disable all exports.
 fn required_capability(request: &Request) -> &'static str {
     match request {
-        Request::ExportTableToPointInTime(input)
-            if input.incremental_export_specification.is_some() =>
-        {
+        Request::ExportTableToPointInTime(input) if input.incremental_export_specification.is_some() => {
             INCREMENTAL_EXPORTS
         }
         Request::ExportTableToPointInTime(input) if input.export_format.is_some() => ION,

@@ -1,4 +1,5 @@
-//! Tracks when the run deletes a table or disables its recovery, so that the service is not blamed for the consequences.
+//! Tracks when the run deletes a table or disables its recovery, so that the service is not blamed for the
+//! consequences.
 //!
 //! Both discard the recovery window.
 
@@ -25,8 +26,8 @@ pub(super) struct SourceTable {
     pub lock: RwLock<()>,
     /// Whether the run has deleted the table and not yet re-created it.
     pub deleted: AtomicBool,
-    /// The ARNs of the SYSTEM backups from earlier deletions. A deletion holds this lock until its own backup is listed, so
-    /// that backup is the only one not in the set.
+    /// The ARNs of the SYSTEM backups from earlier deletions. A deletion holds this lock until its own backup is
+    /// listed, so that backup is the only one not in the set.
     pub system_backups: Mutex<BTreeSet<String>>,
     /// How many resets have begun. A reset discards the recovery window, by deleting the table or disabling recovery.
     resets_begun: AtomicU64,
@@ -58,29 +59,23 @@ impl SourceTable {
     /// Fails with [`AdminError::Skipped`] if the run has discarded the window since the mark.
     pub fn require_no_reset_since(&self, resets_ended: u64) -> Result<(), AdminError> {
         match self.resets_begun.load(Ordering::SeqCst) > resets_ended {
-            true => Err(AdminError::Skipped(
-                "the run reset a recovery window that a restore or export needed".to_owned(),
-            )),
+            true => {
+                Err(AdminError::Skipped("the run reset a recovery window that a restore or export needed".to_owned()))
+            }
             false => Ok(()),
         }
     }
 
-    /// Runs `work`, which needs the recovery window. If the run discarded the window meanwhile, by deleting the table or
-    /// disabling recovery, the errors that this can cause become [`AdminError::Skipped`].
-    pub async fn skip_if_reset(
-        &self,
-        work: impl Future<Output = Result<(), AdminError>>,
-    ) -> Result<(), AdminError> {
+    /// Runs `work`, which needs the recovery window. If the run discarded the window meanwhile, by deleting the table
+    /// or disabling recovery, the errors that this can cause become [`AdminError::Skipped`].
+    pub async fn skip_if_reset(&self, work: impl Future<Output = Result<(), AdminError>>) -> Result<(), AdminError> {
         let resets_ended_before = self.resets_ended();
         match work.await {
             Err(error)
-                if matches!(
-                    error,
-                    AdminError::RecoveryDisabled | AdminError::ExportFailed(_)
-                ) || RESET_ERRORS.iter().any(|name| error.is_rejection(name)) =>
+                if matches!(error, AdminError::RecoveryDisabled | AdminError::ExportFailed(_))
+                    || RESET_ERRORS.iter().any(|name| error.is_rejection(name)) =>
             {
-                self.require_no_reset_since(resets_ended_before)
-                    .and(Err(error))
+                self.require_no_reset_since(resets_ended_before).and(Err(error))
             }
             result => result,
         }

@@ -16,19 +16,13 @@ pub(super) const WAIT_S_MAX: f64 = 120.0;
 ///
 /// # Errors
 /// The request fails, or the table is not ACTIVE in time.
-pub async fn create(
-    caller: &Caller,
-    client: u32,
-    request: &Request,
-    name: &str,
-) -> Result<(), String> {
+pub async fn create(caller: &Caller, client: u32, request: &Request, name: &str) -> Result<(), String> {
     let active = create_within(caller, client, request, name, WAIT_S_MAX).await?;
-    active
-        .map(drop)
-        .map_err(|timed_out| format!("{name} is not ACTIVE {timed_out}"))
+    active.map(drop).map_err(|timed_out| format!("{name} is not ACTIVE {timed_out}"))
 }
 
-/// Like [`create`], and returns the table's description. The inner error means that the table exists, but has not become ACTIVE within `wait_s_max`.
+/// Like [`create`], and returns the table's description. The inner error means that the table exists, but has not
+/// become ACTIVE within `wait_s_max`.
 pub(crate) async fn create_within(
     caller: &Caller,
     client: u32,
@@ -38,9 +32,7 @@ pub(crate) async fn create_within(
 ) -> Result<Result<Value, TimedOut>, String> {
     // While the task is registered, a run that advances the target's clock gives it time to run first.
     let _task = caller.time.register_task();
-    let (_, answer) = caller
-        .call(client, "CreateTable", request_body(request))
-        .await;
+    let (_, answer) = caller.call(client, "CreateTable", request_body(request)).await;
     match answer {
         Some(answer) if answer.is_ok() => {}
         Some(answer) => return Err(format!("CreateTable {name}: {}", answer.outline())),
@@ -70,12 +62,9 @@ impl Driver {
         ledger.add_prefix(&self.prefix.to_lowercase());
         match ledger.remove(&target, resource, &Backoff::default()).await {
             Outcome::Deleted => Ok(()),
-            Outcome::Busy(_)
-            | Outcome::Refused(_)
-            | Outcome::Failing(_)
-            | Outcome::Unreachable(_) => Err(AdminError::Skipped(
-                "a restored table or the bucket could not be deleted at once".to_owned(),
-            )),
+            Outcome::Busy(_) | Outcome::Refused(_) | Outcome::Failing(_) | Outcome::Unreachable(_) => {
+                Err(AdminError::Skipped("a restored table or the bucket could not be deleted at once".to_owned()))
+            }
         }
     }
 }

@@ -16,10 +16,9 @@ const PAUSES_MAX: (Duration, Duration) = (Duration::from_secs(5), Duration::from
 /// How long a new backup may be missing from responses on a real clock. DynamoDB takes up to 10 s (SYSTEM-BACKUP-001).
 const VISIBILITY_REAL: Duration = Duration::from_secs(60);
 /// Like [`VISIBILITY_REAL`] on a movable clock: in virtual time, and then in real time.
-const VISIBILITY_MOVABLE: (Duration, Duration) =
-    (Duration::from_secs(600), Duration::from_secs(10));
-/// How far the clock jumps while a job may not have read its items yet, and how much real time the job then has. Together they
-/// stay within the minute that CONSISTENCY-001 allows.
+const VISIBILITY_MOVABLE: (Duration, Duration) = (Duration::from_secs(600), Duration::from_secs(10));
+/// How far the clock jumps while a job may not have read its items yet, and how much real time the job then has.
+/// Together they stay within the minute that CONSISTENCY-001 allows.
 const READ_TIME: (Duration, Duration) = (Duration::from_secs(40), Duration::from_secs(12));
 
 impl Driver {
@@ -33,8 +32,9 @@ impl Driver {
         tokio::join!(self.caller.time.sleep(time), real);
     }
 
-    /// Keeps the clock from jumping past the minute in which a new backup or export has to read its items, until `has_ended`.
-    /// A thread of the target may read them seconds after the request, when the load would be minutes ahead.
+    /// Keeps the clock from jumping past the minute in which a new backup or export has to read its items, until
+    /// `has_ended`. A thread of the target may read them seconds after the request, when the load would be minutes
+    /// ahead.
     ///
     /// If jobs outlast their real time more often than not, their status follows the clock, and they get none.
     pub(super) async fn give_time_to_read(
@@ -85,8 +85,8 @@ impl Driver {
         })
     }
 
-    /// Like [`Self::visibility_wait`]. Once a SYSTEM backup has stayed missing, the verdict stands, and a further one gets no
-    /// real time on a movable clock.
+    /// Like [`Self::visibility_wait`]. Once a SYSTEM backup has stayed missing, the verdict stands, and a further one
+    /// gets no real time on a movable clock.
     pub(super) fn system_backup_wait(&self) -> Wait {
         let missing = AdminError::NoSystemBackup.to_string();
         let is_settled = lock(&self.notes).contradictions.contains_key(&missing);
@@ -96,8 +96,8 @@ impl Driver {
         }
     }
 
-    /// A wait that lasts until the deadline. On a movable clock it then continues in real time: briefly, if that has been in vain
-    /// for this operation before.
+    /// A wait that lasts until the deadline. On a movable clock it then continues in real time: briefly, if that has
+    /// been in vain for this operation before.
     fn wait_for_deadline(&self, operation: &str) -> Wait {
         let left_us = self.deadline_us.load(Ordering::Relaxed) - self.caller.time.now_us();
         let left = Duration::from_micros(left_us.try_into().unwrap_or(0));
@@ -113,18 +113,11 @@ impl Driver {
 
     fn paced(&self, wait: Wait) -> Wait {
         let is_movable = self.caller.time.is_movable();
-        wait.with_pauses(
-            FIRST_PAUSE,
-            0.5,
-            if is_movable {
-                PAUSES_MAX.1
-            } else {
-                PAUSES_MAX.0
-            },
-        )
+        wait.with_pauses(FIRST_PAUSE, 0.5, if is_movable { PAUSES_MAX.1 } else { PAUSES_MAX.0 })
     }
 
-    /// Polls until `try_finish` returns a value. Fails if the operation is unsupported, the deadline passes or the run stops.
+    /// Polls until `try_finish` returns a value. Fails if the operation is unsupported, the deadline passes or the run
+    /// stops.
     pub(super) async fn poll<T>(
         &self,
         operation: &str,
@@ -139,15 +132,15 @@ impl Driver {
         found
     }
 
-    /// Like [`Self::poll`], for a resource that may not be visible yet. One that stays missing is lost, and no wait brings it back.
+    /// Like [`Self::poll`], for a resource that may not be visible yet. One that stays missing is lost, and no wait
+    /// brings it back.
     pub(super) async fn poll_new_resource<T>(
         &self,
         operation: &str,
         body: &Value,
         read: impl Fn(&Answer) -> Option<T>,
     ) -> Result<T, AdminError> {
-        let visible =
-            self.poll_within(self.visibility_wait(), operation, body, |it| read(it.ok()?));
+        let visible = self.poll_within(self.visibility_wait(), operation, body, |it| read(it.ok()?));
         match visible.await {
             Err(AdminError::Inconclusive(_)) => {}
             result => return result,
@@ -199,11 +192,7 @@ impl Driver {
     ) -> Result<Value, AdminError> {
         let body = json!({ "TableName": table });
         let found = self.poll("DescribeTable", &body, |answer| match answer {
-            Ok(answer) => answer
-                .at("/Table")
-                .filter(|it| is_active(it))
-                .cloned()
-                .map(Ok),
+            Ok(answer) => answer.at("/Table").filter(|it| is_active(it)).cloned().map(Ok),
             Err(error) if error.is_rejection("ResourceNotFoundException") => is_absent().map(Err),
             Err(_) => None,
         });

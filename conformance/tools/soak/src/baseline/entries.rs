@@ -27,10 +27,7 @@ pub(super) fn what_went_right(baseline: &Shown, defect: &Defect) -> String {
     let mut paths = baseline.paths.iter();
     match paths.find(|(path, _)| defect.needs.contains(*path)) {
         Some((path, count)) => {
-            format!(
-                "{path} was read {}, without this defect",
-                counted(*count, "time")
-            )
+            format!("{path} was read {}, without this defect", counted(*count, "time"))
         }
         None => "the same load, without this defect".to_owned(),
     }
@@ -73,7 +70,8 @@ impl Suspects {
         }
     }
 
-    /// What the first run of the change was asked for and has judged. What only the baseline has judged is a suspect instead.
+    /// What the first run of the change was asked for and has judged. What only the baseline has judged is a suspect
+    /// instead.
     pub fn evidence(&self) -> Evidence {
         let ([baseline, change], mut evidence) = (&self.first, Evidence::default());
         evidence.add_judged(LIVE_TABLE, !change.features.is_empty());
@@ -101,10 +99,7 @@ impl Suspects {
 
     /// `None` for a suspect that is not worth a line.
     fn standing(&self, subject: &Subject) -> Option<BaselineStanding> {
-        let standing = self
-            .trial
-            .standing(subject)
-            .unwrap_or(BaselineStanding::Undecided);
+        let standing = self.trial.standing(subject).unwrap_or(BaselineStanding::Undecided);
         match (subject, standing) {
             (Subject::Cause(_), _) => Some(standing),
             // What is missing or incomplete beside a sure defect is as a rule its consequence.
@@ -119,11 +114,8 @@ impl Suspects {
     fn repairs(&self) -> impl Iterator<Item = Entry> {
         let [baseline, change] = &self.first;
         let defects = baseline.defects.iter();
-        let repaired =
-            defects.filter(|(cause, it)| !self.causes[1].contains(*cause) && change.reaches(it));
-        repaired.map(|(cause, it)| {
-            Entry::new(BaselineStanding::Better, cause).with("baseline", &it.example)
-        })
+        let repaired = defects.filter(|(cause, it)| !self.causes[1].contains(*cause) && change.reaches(it));
+        repaired.map(|(cause, it)| Entry::new(BaselineStanding::Better, cause).with("baseline", &it.example))
     }
 
     /// Every difference between the builds, and what could not be compared.
@@ -133,16 +125,11 @@ impl Suspects {
         suspects.retain(|(_, it)| it.defect.incident.is_none());
         suspects.sort_by_key(|(_, it)| Reverse(it.defect.is_grave));
         let mut entries = Vec::from_iter(suspects.into_iter().filter_map(|(subject, it)| {
-            Some(it.entry(
-                subject,
-                self.standing(subject)?,
-                self.trial.evidence(subject),
-            ))
+            Some(it.entry(subject, self.standing(subject)?, self.trial.evidence(subject)))
         }));
         entries.extend(self.repairs());
         let has_recovery = !offers_no_recovery(&baseline.coverage);
-        if has_recovery && self.common_paths().is_empty() && !self.trial.has_confirmed_regression()
-        {
+        if has_recovery && self.common_paths().is_empty() && !self.trial.has_confirmed_regression() {
             let title = "no path brought back an item on both builds";
             entries.push(self.with_reasons(Entry::new(BaselineStanding::Undecided, title)));
         }
@@ -167,10 +154,7 @@ impl Suspects {
                 continue;
             }
             if self.causes[0].contains(cause) && defect.is_lack {
-                entries.push(Entry::new(
-                    BaselineStanding::LeftOut,
-                    format!("{cause} by either build"),
-                ));
+                entries.push(Entry::new(BaselineStanding::LeftOut, format!("{cause} by either build")));
             } else if self.causes[0].contains(cause) {
                 shared.push(cause.as_str());
                 examples.push(format!("{cause}: {}", defect.example.replace('\n', " ")));
@@ -185,11 +169,7 @@ impl Suspects {
         if !shared.is_empty() {
             let title = format!("defects of both builds: {}", shared.join("; "));
             let entry = Entry::new(BaselineStanding::LeftOut, title);
-            entries.push(
-                examples
-                    .iter()
-                    .fold(entry, |it, text| it.with("change", text)),
-            );
+            entries.push(examples.iter().fold(entry, |it, text| it.with("change", text)));
         }
         entries
     }

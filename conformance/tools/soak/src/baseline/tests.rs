@@ -11,11 +11,7 @@ fn run(paths: &[(&str, bool)]) -> Shown {
     shown.features.insert("PutItem".to_owned());
     for (path, is_wrong) in paths {
         shown.paths.insert(path.to_string(), 1);
-        let defect = Defect {
-            is_grave: true,
-            needs: [path.to_string()].into(),
-            ..Defect::default()
-        };
+        let defect = Defect { is_grave: true, needs: [path.to_string()].into(), ..Defect::default() };
         let cause = format!("{path}: wrong items");
         shown.defects.extend(is_wrong.then_some((cause, defect)));
     }
@@ -28,15 +24,9 @@ fn gate(pair: impl Fn(usize) -> [Shown; 2]) -> (u8, usize, Vec<BaselineStanding>
     while let Some(turn) = trial.next_turn() {
         trial.note_turn(&turn, &pair(trial.turn_count + 1));
     }
-    let comparison = Comparison {
-        entries: trial.entries(),
-        ..Comparison::default()
-    }
-    .resting_on(trial.evidence());
+    let comparison = Comparison { entries: trial.entries(), ..Comparison::default() }.resting_on(trial.evidence());
     let standings = comparison.entries.iter().map(|it| it.standing);
-    let standings = standings
-        .filter(|it| *it != BaselineStanding::LeftOut)
-        .collect();
+    let standings = standings.filter(|it| *it != BaselineStanding::LeftOut).collect();
     (comparison.exit_status(), trial.turn_count, standings)
 }
 
@@ -47,10 +37,7 @@ fn backups(wrong: [bool; 2]) -> [Shown; 2] {
 #[test]
 fn the_same_defect_and_a_repair_pass_without_a_turn() {
     assert_eq!(gate(|_| backups([true, true])), (0, 0, vec![]));
-    assert_eq!(
-        gate(|_| backups([true, false])),
-        (0, 0, vec![BaselineStanding::Better])
-    );
+    assert_eq!(gate(|_| backups([true, false])), (0, 0, vec![BaselineStanding::Better]));
 }
 
 #[test]
@@ -71,12 +58,7 @@ fn what_both_show_at_times_passes_and_wrong_data_that_stays_undecided_does_not()
 
 #[test]
 fn what_the_baseline_never_reached_is_newly_visible() {
-    let pair = |_| {
-        [
-            run(&[(BACKUP, false)]),
-            run(&[(BACKUP, false), (RESTORE, true)]),
-        ]
-    };
+    let pair = |_| [run(&[(BACKUP, false)]), run(&[(BACKUP, false), (RESTORE, true)])];
     assert_eq!(gate(pair), (0, 0, vec![BaselineStanding::NewlyVisible]));
 }
 
@@ -103,10 +85,7 @@ fn a_path_that_the_change_no_longer_shows_is_not_judged() {
 #[test]
 fn a_path_without_a_verdict_on_the_baseline_hides_no_wrong_items() {
     let pair = |is_wrong| {
-        let baseline = Shown {
-            unjudged: vec!["a time-out".to_owned()],
-            ..run(&[(BACKUP, false)])
-        };
+        let baseline = Shown { unjudged: vec!["a time-out".to_owned()], ..run(&[(BACKUP, false)]) };
         [baseline, run(&[(BACKUP, false), (RESTORE, is_wrong)])]
     };
     assert_eq!((gate(|_| pair(true)).0, gate(|_| pair(false)).0), (3, 0));

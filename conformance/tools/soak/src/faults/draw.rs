@@ -75,19 +75,14 @@ pub(crate) fn choose_repetition(seed: u64, number: u64) -> Option<Repetition> {
 ///
 /// The last of several ends the load, because further writes would repair what it has damaged.
 pub(crate) fn choose_restart_times_us(seed: u64, load_us: i64) -> Vec<i64> {
-    let (count, mut rng) = (
-        (load_us / MINUTE_US).clamp(1, 3),
-        seeded_rng(!seed, u64::MAX),
-    );
+    let (count, mut rng) = ((load_us / MINUTE_US).clamp(1, 3), seeded_rng(!seed, u64::MAX));
     let drawn_count = (count - 1).max(1);
     let drawn = (0..drawn_count).map(|number| {
         // The first fifth of the load fills the tables.
         let share = 0.2 + 0.7 * (number as f64 + rng.rand_float()) / drawn_count as f64;
         (load_us as f64 * share) as i64
     });
-    drawn
-        .chain((count > 1).then_some(load_us - LAST_RESTART_LEAD_US))
-        .collect()
+    drawn.chain((count > 1).then_some(load_us - LAST_RESTART_LEAD_US)).collect()
 }
 
 fn seeded_rng(seed: u64, stream: u64) -> Rand64 {
@@ -100,11 +95,7 @@ mod tests {
 
     #[test]
     fn faults_are_determined_by_the_seed() {
-        let faults = |seed| {
-            (0..2_000)
-                .map(|call| choose_delivery(seed, call, true))
-                .collect::<Vec<_>>()
-        };
+        let faults = |seed| (0..2_000).map(|call| choose_delivery(seed, call, true)).collect::<Vec<_>>();
         assert_eq!(faults(7), faults(7));
         assert_ne!(faults(7), faults(8));
     }
@@ -112,10 +103,7 @@ mod tests {
     #[test]
     fn every_fault_occurs_and_most_calls_have_none() {
         let count = |predicate: fn(&Delivery) -> bool| {
-            (0..20_000)
-                .map(|call| choose_delivery(7, call, true))
-                .filter(predicate)
-                .count()
+            (0..20_000).map(|call| choose_delivery(7, call, true)).filter(predicate).count()
         };
         assert!(count(|delivery| delivery.fault == Some(Fault::LoseRequest)) > 100);
         assert!(count(|delivery| delivery.fault == Some(Fault::LoseAnswer)) > 100);
@@ -130,10 +118,7 @@ mod tests {
         for (load_s, count) in [(5, 1), (120, 2), (600, 3), (10_000_000, 3)] {
             let load_us = load_s * 1_000_000;
             let [one, other] = [1, 2].map(|seed| choose_restart_times_us(seed, load_us));
-            assert!(
-                one.len() == count && one != other && one.is_sorted(),
-                "{one:?}"
-            );
+            assert!(one.len() == count && one != other && one.is_sorted(), "{one:?}");
             assert!(one.iter().all(|it| (load_us / 5..load_us).contains(it)));
             assert_eq!(one.contains(&(load_us - LAST_RESTART_LEAD_US)), count > 1);
         }

@@ -111,30 +111,21 @@ async fn serve(listener: TcpListener, state: Arc<ProxyState>) {
                 async move { state.handle(request).await }
             });
             // On an error, hyper closes the connection without a response, like a broken network.
-            let _ = hyper::server::conn::http1::Builder::new()
-                .serve_connection(TokioIo::new(stream), service)
-                .await;
+            let _ = hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service).await;
         });
     }
 }
 
 impl ProxyState {
     /// Forwards a request, and injects the fault chosen for it, if any.
-    async fn handle(
-        self: Arc<Self>,
-        request: Request<Incoming>,
-    ) -> Result<Response<Full<Bytes>>, Disconnect> {
+    async fn handle(self: Arc<Self>, request: Request<Incoming>) -> Result<Response<Full<Bytes>>, Disconnect> {
         let header = |name: &str| request.headers().get(name)?.to_str().ok();
         let call: Option<u64> = header(CALL_HEADER).and_then(|id| id.parse().ok());
         let is_write_call = header("x-amz-target").is_some_and(is_write);
         let recorder = lock(&self.recorder).clone();
         let (head, body) = request.into_parts();
-        let body = http_body_util::Limited::new(body, BODY_BYTES_MAX)
-            .collect()
-            .await;
-        let body = body
-            .map_err(|error| Disconnect::Upstream(error.to_string()))?
-            .to_bytes();
+        let body = http_body_util::Limited::new(body, BODY_BYTES_MAX).collect().await;
+        let body = body.map_err(|error| Disconnect::Upstream(error.to_string()))?.to_bytes();
         let request = (head, body);
         let (Some(call), Some(recorder)) = (call, recorder) else {
             return self.forward(&request).await;
@@ -151,10 +142,9 @@ impl ProxyState {
         }
         let answer = match delivery.delay {
             None => self.forward(&request).await?,
-            Some(delay) => self
-                .forward_after(request, delay)
-                .await
-                .map_err(|error| Disconnect::Upstream(error.to_string()))??,
+            Some(delay) => {
+                self.forward_after(request, delay).await.map_err(|error| Disconnect::Upstream(error.to_string()))??
+            }
         };
         if let Some(fault) = delivery.fault {
             if fault.breaks_connection() {
@@ -204,37 +194,21 @@ impl ProxyState {
 
 /// Whether a header applies to one connection only and must not be forwarded.
 fn is_hop_by_hop(name: &str) -> bool {
-    matches!(
-        name,
-        "connection" | "keep-alive" | "transfer-encoding" | "content-length" | "upgrade" | "te"
-    )
+    matches!(name, "connection" | "keep-alive" | "transfer-encoding" | "content-length" | "upgrade" | "te")
 }
 
 /// Whether the operation in an `X-Amz-Target` header can change anything.
 fn is_write(target: &str) -> bool {
     let operation = target.rsplit('.').next().unwrap_or_default();
-    let read_prefixes = [
-        "Get",
-        "BatchGet",
-        "TransactGet",
-        "Query",
-        "Scan",
-        "Describe",
-        "List",
-    ];
-    !read_prefixes
-        .iter()
-        .any(|prefix| operation.starts_with(prefix))
+    let read_prefixes = ["Get", "BatchGet", "TransactGet", "Query", "Scan", "Describe", "List"];
+    !read_prefixes.iter().any(|prefix| operation.starts_with(prefix))
 }
 
 /// The kind and note of a fault's entry in the history.
 fn describe(delivery: &Delivery) -> Option<(&'static str, Option<String>)> {
     let ms = |delay: Duration| Some(format!("{} ms", delay.as_millis()));
     match (&delivery.fault, delivery.delay, delivery.repeat_after) {
-        (Some(Fault::LoseRequest), ..) => Some((
-            "reset",
-            Some("before the request reached the service".to_owned()),
-        )),
+        (Some(Fault::LoseRequest), ..) => Some(("reset", Some("before the request reached the service".to_owned()))),
         (Some(Fault::LoseAnswer), ..) => Some(("answer-dropped", None)),
         (_, Some(delay), _) => Some(("delayed", ms(delay))),
         (&Some(Fault::Slow(delay)), ..) => Some(("answer-delayed", ms(delay))),

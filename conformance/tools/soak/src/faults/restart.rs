@@ -31,11 +31,7 @@ pub struct Restart {
 impl Restart {
     /// `command` is run by `sh -c`.
     pub fn new(command: &str) -> Self {
-        Self {
-            command: command.to_owned(),
-            timeout: COMMAND_TIMEOUT,
-            instance: None,
-        }
+        Self { command: command.to_owned(), timeout: COMMAND_TIMEOUT, instance: None }
     }
 
     pub(crate) fn of_instance(instance: Arc<Instance>) -> Self {
@@ -43,19 +39,13 @@ impl Restart {
             Shutdown::Clean => "SIGTERM, then --start-cmd",
             Shutdown::Kill => "SIGKILL, then --start-cmd",
         };
-        Self {
-            instance: Some(instance),
-            ..Self::new(command)
-        }
+        Self { instance: Some(instance), ..Self::new(command) }
     }
 
     /// Extends the command's time limit to `timeout_s`, if that is longer.
     pub(crate) fn with_timeout_s(self, timeout_s: f64) -> Self {
         let timeout = Duration::try_from_secs_f64(timeout_s).unwrap_or_default();
-        Self {
-            timeout: self.timeout.max(timeout),
-            ..self
-        }
+        Self { timeout: self.timeout.max(timeout), ..self }
     }
 
     pub(crate) fn has_met_outage(&self) -> bool {
@@ -65,10 +55,7 @@ impl Restart {
     /// Restarts the target. The error says why that may not have happened, as a phrase that follows the command.
     async fn run(&self, target: &dyn Target) -> Result<(), String> {
         if let Some(instance) = &self.instance {
-            return instance
-                .crash_and_restart()
-                .await
-                .map_err(|error| format!("failed: {}", error.0));
+            return instance.crash_and_restart().await.map_err(|error| format!("failed: {}", error.0));
         }
         let mut away = std::pin::pin!(until_away(target));
         let mut command = std::pin::pin!(self.run_command());
@@ -105,10 +92,7 @@ impl Restart {
             Ok(Ok(status)) if status.success() => Ok(()),
             Ok(Ok(status)) => Err(describe_exit(status)),
             Ok(Err(error)) => Err(format!("could not be awaited: {error}")),
-            Err(_) => Err(format!(
-                "did not finish within {} s",
-                self.timeout.as_secs()
-            )),
+            Err(_) => Err(format!("did not finish within {} s", self.timeout.as_secs())),
         }
     }
 }
@@ -139,10 +123,7 @@ pub(crate) async fn restart_and_watch(caller: &Caller, restart: &Restart) -> Res
         None => comes_back(caller.target.as_ref()).await,
     };
     if !is_back {
-        let note = format!(
-            "no response within {} s of the restart",
-            START_TIMEOUT.as_secs()
-        );
+        let note = format!("no response within {} s of the restart", START_TIMEOUT.as_secs());
         caller.recorder.fault("unreachable", None, Some(note));
     }
     caller.away.store(false, Ordering::Relaxed);

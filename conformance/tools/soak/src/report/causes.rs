@@ -4,27 +4,31 @@
 //!
 //! These are examples of causes:
 //!
-//! - Wrong items: `on-demand-backup: wrong items`, whether missing, extra or changed; `on-demand-backup: duplicate items`.
+//! - Wrong items: `on-demand-backup: wrong items`, whether missing, extra or changed;
+//!   `on-demand-backup: duplicate items`.
 //! - Another rule: `point-in-time-restore: index-entries`, `live table: read-instant`.
 //! - A clause of the control plane: `control plane: SURVIVAL-001`.
 //! - A path fails: `system-backup: not listed`, `on-demand-backup: cannot be restored`, `export as ION: no data file`,
 //!   `recovery window: never opens`.
 //! - A feature is missing: `ion: not offered`.
-//! - Copies repeat a defect of the live table: `control plane: TABLE-001`, `DescribeTable: wrong AttributeDefinitions`, `live
-//!   table: index-entries`.
+//! - Copies repeat a defect of the live table: `control plane: TABLE-001`, `DescribeTable: wrong AttributeDefinitions`,
+//!   `live table: index-entries`.
 //!
-//! Expectations do not excuse what was not judged. A lost table, a crash or work that never ends always fails the run. If `live table: item-order` is expected,
-//! the outcome is unknown, because the copies of an item cannot be judged while its ordinary reads contradict its writes.
+//! Expectations do not excuse what was not judged. A lost table, a crash or work that never ends always fails the run.
+//! If `live table: item-order` is expected, the outcome is unknown, because the copies of an item cannot be judged
+//! while its ordinary reads contradict its writes.
 //!
-//! Since one violation can hide another from the checker, the history is judged again without the paths that are wrong. These
-//! still stay hidden:
+//! Since one violation can hide another from the checker, the history is judged again without the paths that are wrong.
+//! These still stay hidden:
 //!
 //! - a second defect with the same path and kind, however many items it affects;
 //! - a broken rule across items, such as a torn snapshot, on a path that has wrong items;
-//! - what lies behind an expected failure, such as the items of an export without files, and the incremental export that would
-//!   follow it;
-//! - behind wrong entries of a live index, entries of its copies that are wrong in the same way: missing, extra or repeated;
-//! - behind an expected violation of the live table, further duplicate items, and transactions that fit into no common order.
+//! - what lies behind an expected failure, such as the items of an export without files, and the incremental export
+//!   that would follow it;
+//! - behind wrong entries of a live index, entries of its copies that are wrong in the same way: missing, extra or
+//!   repeated;
+//! - behind an expected violation of the live table, further duplicate items, and transactions that fit into no common
+//!   order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -81,10 +85,7 @@ impl Paths {
     pub fn of(report: &Report) -> Self {
         let paths = report.artefacts().into_iter().map(|it| {
             let path = match it.is_export {
-                true => export_path(
-                    it.kind,
-                    it.format.as_deref().unwrap_or(Format::DynamoDbJson.name()),
-                ),
+                true => export_path(it.kind, it.format.as_deref().unwrap_or(Format::DynamoDbJson.name())),
                 false => it.kind.to_owned(),
             };
             (it.artefact, (path, it.counts))
@@ -106,10 +107,7 @@ impl Paths {
 
     /// The artefacts on these paths.
     fn ids_on(&self, paths: &BTreeSet<&str>) -> BTreeSet<u64> {
-        let artefacts = self
-            .0
-            .iter()
-            .filter(|(_, it)| paths.contains(it.0.as_str()));
+        let artefacts = self.0.iter().filter(|(_, it)| paths.contains(it.0.as_str()));
         artefacts.map(|(id, _)| *id).collect()
     }
 
@@ -119,10 +117,10 @@ impl Paths {
         let is_duplicate = violation.clauses == [DUPLICATE_CLAUSE];
         let is_wrong_data = Harm::of(violation) == Harm::WrongData;
         if is_hidden_by_wrong_items(violation) {
-            // A path that returns wrong items also breaks the rules across items and artefacts, but which of them is chance.
+            // A path that returns wrong items also breaks the rules across items and artefacts, but which of them is
+            // chance.
             for ids in [artefact_ids(violation).collect(), self.ids_on(&paths)] {
-                let causes =
-                    Vec::from_iter(ids.into_iter().flat_map(|id| self.causes_of_items(id)));
+                let causes = Vec::from_iter(ids.into_iter().flat_map(|id| self.causes_of_items(id)));
                 if !causes.is_empty() {
                     return causes;
                 }
@@ -132,9 +130,7 @@ impl Paths {
             _ if is_duplicate => "duplicate items".to_owned(),
             _ if clauses_of_copies(violation).is_some() => SOURCE_CLAUSE.to_owned(),
             // Each of these rules has many clauses.
-            Rule::ItemOrder | Rule::ControlPlane
-                if paths.is_empty() && !violation.clauses.is_empty() =>
-            {
+            Rule::ItemOrder | Rule::ControlPlane if paths.is_empty() && !violation.clauses.is_empty() => {
                 violation.clauses.join(", ")
             }
             rule => rule.name().to_owned(),
@@ -161,14 +157,10 @@ fn clauses_of_copies(violation: &Violation) -> Option<&[String]> {
 }
 
 fn artefact_ids(violation: &Violation) -> impl Iterator<Item = u64> {
-    violation
-        .witness
-        .facts
-        .iter()
-        .filter_map(|fact| match fact.source {
-            Source::Artefact(id) => Some(id),
-            _ => None,
-        })
+    violation.witness.facts.iter().filter_map(|fact| match fact.source {
+        Source::Artefact(id) => Some(id),
+        _ => None,
+    })
 }
 
 impl Report {
@@ -182,8 +174,7 @@ impl Report {
             let wrong = paths.ids_on(&found.iter().flat_map(|it| paths.in_witness(it)).collect());
             let length = history.entries.len();
             // A restore in place explains the reads after it.
-            let is_in_place =
-                |kind: &str| self.contract.promise(kind).is_some_and(|it| it.in_place);
+            let is_in_place = |kind: &str| self.contract.promise(kind).is_some_and(|it| it.in_place);
             history.entries.retain(|entry| match entry {
                 Entry::Artefact(it) => !wrong.contains(&it.id) || is_in_place(&it.kind),
                 _ => true,
@@ -193,13 +184,10 @@ impl Report {
             }
             let causes = BTreeSet::from_iter(found.iter().flat_map(|it| paths.causes(it)));
             let mut rest = judge(&history, &self.contract, &checker_options(search_steps_max));
-            rest.violations
-                .retain(|it| paths.causes(it).iter().any(|it| !causes.contains(it)));
+            rest.violations.retain(|it| paths.causes(it).iter().any(|it| !causes.contains(it)));
             self.verdict.violations.append(&mut rest.violations);
             // Its other unknowns are those of the first verdict, or about the artefacts that were taken out.
-            rest.unknowns.retain(|it| {
-                it.rule == Rule::TransactionInstant && !self.verdict.unknowns.contains(it)
-            });
+            rest.unknowns.retain(|it| it.rule == Rule::TransactionInstant && !self.verdict.unknowns.contains(it));
             self.verdict.unknowns.append(&mut rest.unknowns);
         }
     }
@@ -243,10 +231,7 @@ impl Report {
     pub fn not_counted(&self) -> String {
         match self.expected().len() {
             0 => String::new(),
-            count => format!(
-                "; not counted: {}",
-                lookback_command::counted(count, "expected cause")
-            ),
+            count => format!("; not counted: {}", lookback_command::counted(count, "expected cause")),
         }
     }
 
@@ -313,25 +298,15 @@ impl Report {
         let (verdict, notes) = (&mut self.verdict, &mut self.recorded.notes);
         // The checker does not judge the copies of an item whose ordinary reads contradict its writes.
         let live_cause = format!("{LIVE_TABLE}: {}", Rule::ItemOrder.name());
-        let live = verdict
-            .violations
-            .iter()
-            .filter(|it| paths.causes(it).contains(&live_cause));
+        let live = verdict.violations.iter().filter(|it| paths.causes(it).contains(&live_cause));
         if let count @ 1.. = live.map(|it| 1 + it.also).sum::<u64>() {
             let items = lookback_command::counted(count, "item");
-            self.compared.unjudged.push(format!(
-                "the copies of {items} were not judged, because the live table is wrong"
-            ));
+            self.compared
+                .unjudged
+                .push(format!("the copies of {items} were not judged, because the live table is wrong"));
         }
         verdict.violations.retain(|it| has_new(paths.causes(it)));
-        verdict
-            .differences
-            .retain(|id, _| has_new(paths.causes_of_items(*id)));
-        notes.contradictions.retain(|message, _| {
-            notes
-                .causes
-                .get(message)
-                .is_none_or(|it| !it.is_subset(expected))
-        });
+        verdict.differences.retain(|id, _| has_new(paths.causes_of_items(*id)));
+        notes.contradictions.retain(|message, _| notes.causes.get(message).is_none_or(|it| !it.is_subset(expected)));
     }
 }

@@ -10,8 +10,7 @@ use super::{LIVE_TABLE, Report};
 pub(crate) fn offers_no_recovery(coverage: &BTreeMap<&'static str, Coverage>) -> bool {
     let paths = coverage.iter().filter(|it| *it.0 != RESTARTS);
     let mut paths = paths.map(|it| it.1).peekable();
-    paths.peek().is_some()
-        && paths.all(|it| *it == Coverage::NotOffered || *it == Coverage::left_out(LACKS))
+    paths.peek().is_some() && paths.all(|it| *it == Coverage::NotOffered || *it == Coverage::left_out(LACKS))
 }
 
 impl Report {
@@ -29,13 +28,7 @@ impl Report {
     /// The coverage of `--faults`. The seed draws calm phases too, and a short run may have no other.
     pub fn coverage_of_faults(&self) -> Coverage {
         let mut kinds = self.stats.faults.keys();
-        let of_restarts = [
-            "restart-begun",
-            "restarted",
-            "restore-interrupted",
-            "restart-failed",
-            "unreachable",
-        ];
+        let of_restarts = ["restart-begun", "restarted", "restore-interrupted", "restart-failed", "unreachable"];
         match kinds.any(|it| !of_restarts.contains(&it.as_str())) {
             true => Coverage::Judged,
             false => Coverage::left_out("--seconds"),

@@ -11,11 +11,7 @@ use crate::artefact::{Notes, UNLISTED_SYSTEM_BACKUP};
 
 const MISSING_SYSTEM_BACKUP_CLAUSE: &str = "SYSTEM-BACKUP-001";
 /// The clauses of the control plane whose violation loses a backup.
-const LOST_BACKUP_CLAUSES: [&str; 3] = [
-    "SURVIVAL-001",
-    MISSING_SYSTEM_BACKUP_CLAUSE,
-    "SYSTEM-BACKUP-004",
-];
+const LOST_BACKUP_CLAUSES: [&str; 3] = ["SURVIVAL-001", MISSING_SYSTEM_BACKUP_CLAUSE, "SYSTEM-BACKUP-004"];
 
 /// The kinds of violations in a history, the most harmful first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -78,17 +74,14 @@ impl Report {
         stories
     }
 
-    /// What the run has noticed itself, the most frequent first. It leaves out a missing SYSTEM backup that the history shows too.
+    /// What the run has noticed itself, the most frequent first. It leaves out a missing SYSTEM backup that the history
+    /// shows too.
     fn failures_outside_history(&self) -> Vec<Story> {
         let notes = &self.recorded.notes;
         let mut clauses = self.verdict.violations.iter().flat_map(|it| &it.clauses);
         let shows_missing_backup = clauses.any(|clause| clause == MISSING_SYSTEM_BACKUP_CLAUSE);
         let mut failures = Vec::new();
-        for ((message, count), line) in notes
-            .contradictions
-            .iter()
-            .zip(Notes::lines(&notes.contradictions))
-        {
+        for ((message, count), line) in notes.contradictions.iter().zip(Notes::lines(&notes.contradictions)) {
             let causes = notes.causes.get(message);
             let is_missing_backup = causes.is_some_and(|it| it.contains(UNLISTED_SYSTEM_BACKUP));
             if !(is_missing_backup && shows_missing_backup) {
@@ -99,16 +92,14 @@ impl Report {
         failures.into_iter().map(|(_, story)| story).collect()
     }
 
-    /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the history shows wrong
-    /// data. A failure is at least noticed.
+    /// An outage or a lost table, or else the most frequent failure of a backup, restore, export or read, unless the
+    /// history shows wrong data. A failure is at least noticed.
     pub(super) fn worst_outside_history(&self) -> Option<String> {
         if let Some(outage) = &self.outage {
             return Some(format!("The run ended early: {}", outage.kind));
         }
         if let Some(table) = self.recorded.lost.first() {
-            return Some(format!(
-                "The table {table} is gone, though it was never deleted"
-            ));
+            return Some(format!("The table {table} is gone, though it was never deleted"));
         }
         if self.verdict.violations.first().map(Harm::of) == Some(Harm::WrongData) {
             return None;

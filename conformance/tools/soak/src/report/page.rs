@@ -18,11 +18,7 @@ const VIOLATIONS_MAX: usize = 10;
 /// How many inconclusive checks, and how many backups, restores and exports with wrong items, are listed.
 const LISTED_MAX: usize = 20;
 
-pub(super) fn render(
-    report: &Report,
-    history_file: Option<&str>,
-    comparison: Option<&Comparison>,
-) -> String {
+pub(super) fn render(report: &Report, history_file: Option<&str>, comparison: Option<&Comparison>) -> String {
     let verdict = &report.verdict;
     let (stats, violations) = (&report.stats, &verdict.violations);
     let wrong_items = report.wrong_items();
@@ -31,8 +27,7 @@ pub(super) fn render(
     let faults: u64 = stats.faults.values().sum();
     let (conclusion, teller) = (report.conclusion(), report.teller());
     let failure_count: u32 = report.recorded.notes.contradictions.values().sum();
-    let (violation_count, lost_count) =
-        (violations.len() as u64, report.recorded.lost.len() as u64);
+    let (violation_count, lost_count) = (violations.len() as u64, report.recorded.lost.len() as u64);
     let timeline_label = format!(
         "{}, {} and {}",
         counted(stats.calls, "call"),
@@ -108,9 +103,7 @@ fn headline(report: &Report) -> String {
         Outcome::Pass => "No violation was found",
         Outcome::Unknown => "Not everything could be judged",
     };
-    report
-        .worst()
-        .unwrap_or_else(|| without_violation.to_owned())
+    report.worst().unwrap_or_else(|| without_violation.to_owned())
 }
 
 fn note_list(heading: &str, notes: &BTreeMap<String, u32>) -> Html {
@@ -127,8 +120,8 @@ fn figure(name: &str, count: u64, caption: &str, is_bad: bool) -> Html {
     html! { div { dt { (name) } dd class=[is_bad.then_some("bad")] { (count) } dd.about { (caption) } } }
 }
 
-/// One violation with its witness: the recorded facts that contradict each other. Its clauses are the ids of the violated
-/// clauses.
+/// One violation with its witness: the recorded facts that contradict each other. Its clauses are the ids of the
+/// violated clauses.
 fn violation_section(violation: &Violation, teller: &Teller<'_>) -> Html {
     html! {
         section {
@@ -148,9 +141,8 @@ fn violation_section(violation: &Violation, teller: &Teller<'_>) -> Html {
 fn inconclusive_list(report: &Report) -> Html {
     let notes = &report.recorded.notes;
     let unsupported = notes.lacks.iter();
-    let mut entries: Vec<String> = unsupported
-        .map(|operation| format!("The service does not offer {operation}"))
-        .collect();
+    let mut entries: Vec<String> =
+        unsupported.map(|operation| format!("The service does not offer {operation}")).collect();
     entries.extend(Notes::lines(&notes.oddities));
     entries.extend(report.hints());
     let unknowns = &report.verdict.unknowns;

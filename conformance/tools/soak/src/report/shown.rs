@@ -63,10 +63,7 @@ pub(crate) struct Defect {
 impl Shown {
     /// A run that proves nothing, for this reason.
     pub fn nothing(reason: String) -> Self {
-        Self {
-            unjudged: vec![reason],
-            ..Self::default()
-        }
+        Self { unjudged: vec![reason], ..Self::default() }
     }
 
     /// Its paths, where full exports of the present and of a named time count as one: a run takes either by chance.
@@ -78,9 +75,7 @@ impl Shown {
     /// Whether this run would have had the occasion to show the defect.
     pub(crate) fn reaches(&self, defect: &Defect) -> bool {
         let routes = self.routes();
-        let has = |it: &String| {
-            self.paths.contains_key(it) || routes.contains(it) || self.features.contains(it)
-        };
+        let has = |it: &String| self.paths.contains_key(it) || routes.contains(it) || self.features.contains(it);
         !self.features.is_empty()
             && defect.needs.iter().all(has)
             && !(defect.hidden_by.iter()).any(|it| self.defects.contains_key(it))
@@ -90,8 +85,7 @@ impl Shown {
     pub(crate) fn has_no_verdict_on(&self, defect: &Defect) -> bool {
         let is_open = |need: &String| {
             let is_of_path = |path: &&&str| need.contains(**path);
-            let mut known =
-                (self.paths.keys()).chain(self.defects.values().flat_map(|it| &it.needs));
+            let mut known = (self.paths.keys()).chain(self.defects.values().flat_map(|it| &it.needs));
             (PATHS.iter().find(is_of_path)).is_some_and(|path| !known.any(|it| it.contains(path)))
         };
         !self.unjudged.is_empty() && !self.lacks_a_feature && defect.needs.iter().any(is_open)
@@ -138,11 +132,7 @@ impl Sources<'_> {
         let call = self.calls_of_artefacts.get(&id);
         let features = call.and_then(|it| self.calls.get(it)).copied();
         let path = self.paths.0.get(&id).map(|it| it.0.clone());
-        features
-            .into_iter()
-            .flat_map(features_of)
-            .chain(path)
-            .collect()
+        features.into_iter().flat_map(features_of).chain(path).collect()
     }
 
     fn defect(&self, violation: &Violation) -> Defect {
@@ -166,10 +156,9 @@ impl Sources<'_> {
         let hiding = paths.filter(|_| is_hidden_by_wrong_items(violation));
         let story = self.teller.story(violation);
         Defect {
-            example: story.fact_of("got").map_or_else(
-                || title_of(&story).to_owned(),
-                |got| format!("{}: {got}", title_of(&story)),
-            ),
+            example: story
+                .fact_of("got")
+                .map_or_else(|| title_of(&story).to_owned(), |got| format!("{}: {got}", title_of(&story))),
             story: Some(story),
             is_grave: Harm::of(violation) == Harm::WrongData,
             incident: None,
@@ -195,16 +184,13 @@ impl Report {
                 Entry::Call(call) => drop(sources.calls.insert(call.id, call)),
                 Entry::Return(it) if it.output.is_some() => {
                     let call = sources.calls.get(&it.id).copied();
-                    shown
-                        .features
-                        .extend(call.into_iter().flat_map(features_of));
+                    shown.features.extend(call.into_iter().flat_map(features_of));
                 }
                 Entry::Artefact(it) => {
                     let calls = &mut sources.calls_of_artefacts;
                     calls.extend(it.call.map(|call| (it.id, call)));
                     // An artefact that is wrongly empty has been judged too, and a restore to an unknown time has not.
-                    let is_judged =
-                        !it.items.is_empty() || self.verdict.differences.contains_key(&it.id);
+                    let is_judged = !it.items.is_empty() || self.verdict.differences.contains_key(&it.id);
                     if let Some((path, _)) = sources.paths.0.get(&it.id)
                         && is_judged
                         && (it.anchor_us.is_some() || path != POINT_IN_TIME)

@@ -25,38 +25,25 @@ pub(super) fn from_history(history: &History) -> Timeline {
                 };
                 timeline.count_call(returned.at_us, style);
             }
-            Entry::Fault(fault) => timeline.add(
-                "faults",
-                Bar::new(fault.at_us, fault.at_us, Style::Fault, &fault.kind),
-            ),
+            Entry::Fault(fault) => {
+                timeline.add("faults", Bar::new(fault.at_us, fault.at_us, Style::Fault, &fault.kind))
+            }
             // The bounds of the target's clock minus the recorder's.
             Entry::Estimate(estimate) => {
                 clock_offset_us = Some(estimate.offset_us_min.midpoint(estimate.offset_us_max));
             }
             // The tables of one restored database share a bar.
             Entry::Artefact(artefact) if artefact.call.is_none_or(|id| drawn_calls.insert(id)) => {
-                // The bar of a backup, restore or export runs from the time that its data represents (`anchor_us`, on the
-                // target's clock) to the time of its request.
+                // The bar of a backup, restore or export runs from the time that its data represents (`anchor_us`, on
+                // the target's clock) to the time of its request.
                 let requested_us = artefact.call.and_then(|id| called_us.get(&id)).copied();
                 let captured_us = artefact.anchor_us.zip(clock_offset_us);
-                let captured_us =
-                    captured_us.map(|(anchor_us, offset_us)| anchor_us.saturating_sub(offset_us));
+                let captured_us = captured_us.map(|(anchor_us, offset_us)| anchor_us.saturating_sub(offset_us));
                 if let Some(to_us) = requested_us.or(captured_us) {
                     let (kind, table) = (kinds.of(artefact), &artefact.table);
-                    let tooltip = format!(
-                        "{kind} {} of {table}: {}",
-                        artefact.id,
-                        counted(artefact.items.len(), "item")
-                    );
-                    timeline.add(
-                        kind,
-                        Bar::new(
-                            captured_us.unwrap_or(to_us),
-                            to_us,
-                            Style::Artefact,
-                            &tooltip,
-                        ),
-                    );
+                    let tooltip =
+                        format!("{kind} {} of {table}: {}", artefact.id, counted(artefact.items.len(), "item"));
+                    timeline.add(kind, Bar::new(captured_us.unwrap_or(to_us), to_us, Style::Artefact, &tooltip));
                 }
             }
             _ => {}

@@ -1,6 +1,7 @@
 //! The two forms of libpq's addresses: URLs, and `keyword = value` lists.
 //!
-//! tokio-postgres reads both, but rejects libpq's TLS options and reports neither which options were given nor where a password is.
+//! tokio-postgres reads both, but rejects libpq's TLS options and reports neither which options were given nor where a
+//! password is.
 
 use std::ops::Range;
 
@@ -33,8 +34,7 @@ impl Address {
             _ if !text.contains(['=', ':', '@', '/']) => address.push_encoded("dbname", text),
             _ => address.read_keywords(text),
         };
-        read.map(|()| address)
-            .ok_or_else(|| format!("it cannot be read; {SYNTAX_HINT}"))
+        read.map(|()| address).ok_or_else(|| format!("it cannot be read; {SYNTAX_HINT}"))
     }
 
     fn push_encoded(&mut self, keyword: &str, value: &str) -> Option<()> {
@@ -85,11 +85,7 @@ impl Address {
             let start = text.len() - rest.len();
             let (keyword, after) = rest.split_once('=')?;
             let (value, after) = split_value(after.trim_start())?;
-            self.push(
-                keyword.trim_end().to_owned(),
-                value,
-                start..text.len() - after.len(),
-            )?;
+            self.push(keyword.trim_end().to_owned(), value, start..text.len() - after.len())?;
             rest = after.trim_start();
         }
         Some(())
@@ -99,9 +95,7 @@ impl Address {
         if is_secret(&keyword) {
             self.secrets.push(span);
         }
-        let is_word = keyword
-            .chars()
-            .all(|it| it.is_ascii_alphanumeric() || it == '_');
+        let is_word = keyword.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
         is_word.then(|| self.options.push((keyword, value)))
     }
 }
@@ -111,9 +105,7 @@ impl Address {
 fn end_of_credentials(rest: &str) -> Option<usize> {
     let mut question_marks = rest.match_indices('?').map(|(at, _)| rest.split_at(at));
     let query = question_marks.find(|(before, query)| {
-        let follows_path = before
-            .rsplit_once('@')
-            .is_some_and(|(_, it)| it.contains('/'));
+        let follows_path = before.rsplit_once('@').is_some_and(|(_, it)| it.contains('/'));
         let first = query.trim_start_matches(['?', '&']).split_once('=');
         first.is_some_and(|(keyword, _)| follows_path || is_option(keyword))
     });
@@ -162,7 +154,8 @@ pub fn without_password(text: &str) -> String {
     text
 }
 
-/// The address with its password encoded: libpq would take a part of an unencoded one for the host or port, and print it.
+/// The address with its password encoded: libpq would take a part of an unencoded one for the host or port, and print
+/// it.
 pub fn for_libpq(text: &str) -> String {
     let encoded = || {
         let span = Address::parse(text).ok()?.secrets.into_iter().next()?;
@@ -188,29 +181,14 @@ mod tests {
             ("postgres://u:abc/def@h/d", "abc/def", "postgres://u@h/d"),
             ("postgres://u:123/def@h", "123/def", "postgres://u@h"),
             ("postgres://u:abc?def@h/d", "abc?def", "postgres://u@h/d"),
-            (
-                "postgres://u:a@b?c=d#:@[::1]:1/d",
-                "a@b?c=d#:",
-                "postgres://u@[::1]:1/d",
-            ),
-            (
-                "postgres://u:a%2Fb@h/d?user=x@y",
-                "a/b",
-                "postgres://u@h/d?user=x@y",
-            ),
-            (
-                "postgres://h:1/d?password=a@b c",
-                "a@b c",
-                "postgres://h:1/d?",
-            ),
+            ("postgres://u:a@b?c=d#:@[::1]:1/d", "a@b?c=d#:", "postgres://u@[::1]:1/d"),
+            ("postgres://u:a%2Fb@h/d?user=x@y", "a/b", "postgres://u@h/d?user=x@y"),
+            ("postgres://h:1/d?password=a@b c", "a@b c", "postgres://h:1/d?"),
             ("postgres://h/d?pass%77ord=a", "a", "postgres://h/d?"),
         ] {
             for text in [text, &for_libpq(text)] {
                 let options = Address::parse(text).unwrap().options;
-                assert!(
-                    options.contains(&("password".into(), password.into())),
-                    "{text}"
-                );
+                assert!(options.contains(&("password".into(), password.into())), "{text}");
                 assert_eq!(without_password(text), printed);
             }
         }

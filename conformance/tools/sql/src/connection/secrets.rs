@@ -6,25 +6,20 @@ use regex_lite::Regex;
 
 use super::address::{Address, encode, is_secret};
 
-/// Each pattern matches a password, and captures the text before and after it, which is kept. A value that starts with `$`
-/// names a variable and is no secret.
+/// Each pattern matches a password, and captures the text before and after it, which is kept. A value that starts with
+/// `$` names a variable and is no secret.
 static PATTERNS: LazyLock<Vec<Regex>> = LazyLock::new(|| {
     let patterns = [
         r#"(?i)(password\s*=\s*)(?:'(?:\\.|[^'\\])*'?|"[^$"][^"]*"?|[^\s$&"](?:\\.|[^\s&"])*)()"#,
         r"(://[^\s:/]*:)[^\s$]\S*(@)",
     ];
-    patterns
-        .iter()
-        .filter_map(|it| Regex::new(it).ok())
-        .collect()
+    patterns.iter().filter_map(|it| Regex::new(it).ok()).collect()
 });
 
 /// Masks everything that looks like a password.
 pub fn redact(text: &str) -> String {
     let patterns = PATTERNS.iter();
-    patterns.fold(text.to_owned(), |text, it| {
-        it.replace_all(&text, "${1}***${2}").into_owned()
-    })
+    patterns.fold(text.to_owned(), |text, it| it.replace_all(&text, "${1}***${2}").into_owned())
 }
 
 /// Like [`redact`], and also masks every occurrence of the actual passwords of these addresses.
@@ -53,20 +48,11 @@ mod tests {
         for (text, redacted) in [
             ("+ psql password = 'a b' -q", "+ psql password = *** -q"),
             ("PGPASSWORD=\"a b\" psql", "PGPASSWORD=*** psql"),
-            (
-                "at postgres://u:a/b?c@h/d now",
-                "at postgres://u:***@h/d now",
-            ),
+            ("at postgres://u:a/b?c@h/d now", "at postgres://u:***@h/d now"),
             ("bad: open sesame, open%20sesame", "bad: ***, ***"),
-            (
-                "PGPASSWORD=\"$P\" postgres://h:1/d",
-                "PGPASSWORD=\"$P\" postgres://h:1/d",
-            ),
+            ("PGPASSWORD=\"$P\" postgres://h:1/d", "PGPASSWORD=\"$P\" postgres://h:1/d"),
         ] {
-            assert_eq!(
-                redact_for(text, ["password='open sesame'"].into_iter()),
-                redacted
-            );
+            assert_eq!(redact_for(text, ["password='open sesame'"].into_iter()), redacted);
         }
     }
 }

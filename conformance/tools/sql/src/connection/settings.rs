@@ -60,16 +60,8 @@ const OPTIONS: &[(&str, &str, Handling)] = &[
     ("sslcert", "PGSSLCERT", HandledHere),
     ("sslkey", "PGSSLKEY", HandledHere),
     ("sslsni", "PGSSLSNI", HandledHere),
-    (
-        "ssl_min_protocol_version",
-        "PGSSLMINPROTOCOLVERSION",
-        Only(&["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"]),
-    ),
-    (
-        "ssl_max_protocol_version",
-        "PGSSLMAXPROTOCOLVERSION",
-        Only(&["TLSv1.2", "TLSv1.3"]),
-    ),
+    ("ssl_min_protocol_version", "PGSSLMINPROTOCOLVERSION", Only(&["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"])),
+    ("ssl_max_protocol_version", "PGSSLMAXPROTOCOLVERSION", Only(&["TLSv1.2", "TLSv1.3"])),
     ("sslcertmode", "PGSSLCERTMODE", Only(&["allow"])),
     ("gssencmode", "PGGSSENCMODE", Only(&["disable", "prefer"])),
     ("sslpassword", "", Only(&[])),
@@ -115,8 +107,8 @@ type Options = BTreeMap<String, String>;
 type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 impl Settings {
-    /// Completes the options in `url` from the service file, the environment and the password file. An error never quotes
-    /// a password.
+    /// Completes the options in `url` from the service file, the environment and the password file. An error never
+    /// quotes a password.
     pub fn resolve(url: &str, environment: Environment<'_>) -> Result<Self, String> {
         let options = merge(url, environment)?;
         let common = config(&options)?;
@@ -129,12 +121,9 @@ impl Settings {
             timeout: timeout.unwrap_or(Duration::from_secs(TIMEOUT_S)),
             warning: None,
         };
-        let file = settings
-            .file("passfile", ".pgpass")
-            .filter(|_| common.get_password().is_none());
+        let file = settings.file("passfile", ".pgpass").filter(|_| common.get_password().is_none());
         let passwords = file.map_or(Ok(String::new()), |file| read_password_file(&file));
-        settings.endpoints =
-            settings.build_endpoints(&common, passwords.as_deref().unwrap_or_default())?;
+        settings.endpoints = settings.build_endpoints(&common, passwords.as_deref().unwrap_or_default())?;
         settings.warning = passwords.err();
         Ok(settings)
     }
@@ -152,55 +141,27 @@ impl Settings {
 
     /// One endpoint for each host. `passwords` is the content of the password file.
     fn build_endpoints(&self, common: &Config, passwords: &str) -> Result<Vec<Endpoint>, String> {
-        let list = |keyword| {
-            self.get(keyword)
-                .map_or(Vec::new(), |it| it.split(',').collect())
-        };
+        let list = |keyword| self.get(keyword).map_or(Vec::new(), |it| it.split(',').collect());
         let (hosts, ips, ports) = (list("host"), list("hostaddr"), list("port"));
         let count = hosts.len().max(ips.len()).max(1);
-        if ![0, 1, count].contains(&ports.len())
-            || [&hosts, &ips]
-                .iter()
-                .any(|it| ![0, count].contains(&it.len()))
-        {
+        if ![0, 1, count].contains(&ports.len()) || [&hosts, &ips].iter().any(|it| ![0, count].contains(&it.len())) {
             return Err("host, hostaddr and port list different numbers of servers".to_owned());
         }
-        let user = self
-            .get("user")
-            .map(str::to_owned)
-            .or_else(|| whoami::username().ok())
-            .unwrap_or_default();
+        let user = self.get("user").map(str::to_owned).or_else(|| whoami::username().ok()).unwrap_or_default();
         let mut endpoints = Vec::new();
         for index in 0..count {
-            let given = [
-                hosts.get(index),
-                ips.get(index),
-                ports.get(index).or(ports.first()),
-            ];
+            let given = [hosts.get(index), ips.get(index), ports.get(index).or(ports.first())];
             let [host, ip, port] = given.map(|it| it.copied().filter(|it| !it.is_empty()));
-            let (host, port) = (
-                host.or(ip).unwrap_or(default_host()),
-                port.unwrap_or("5432"),
-            );
+            let (host, port) = (host.or(ip).unwrap_or(default_host()), port.unwrap_or("5432"));
             let mut config = common.clone();
-            config.host(host).port(
-                port.trim()
-                    .parse()
-                    .map_err(|_| "port (PGPORT) is not a port number")?,
-            );
-            // PGHOSTADDR is meant for the source server, and must not redirect a connection to a restored copy's Unix socket.
+            config.host(host).port(port.trim().parse().map_err(|_| "port (PGPORT) is not a port number")?);
+            // PGHOSTADDR is meant for the source server, and must not redirect a connection to a restored copy's Unix
+            // socket.
             let is_socket = host.starts_with('/');
             if let Some(ip) = ip.filter(|_| !is_socket) {
-                config.hostaddr(
-                    ip.parse()
-                        .map_err(|_| "hostaddr (PGHOSTADDR) is not an IP address")?,
-                );
+                config.hostaddr(ip.parse().map_err(|_| "hostaddr (PGHOSTADDR) is not an IP address")?);
             }
-            let name = if host == default_host() {
-                "localhost"
-            } else {
-                host
-            };
+            let name = if host == default_host() { "localhost" } else { host };
             let wanted = [name, port, self.get("dbname").unwrap_or(&user), &user];
             if let Some(password) = passwords.lines().find_map(|line| password_of(line, wanted)) {
                 config.password(password);
@@ -210,8 +171,7 @@ impl Settings {
         if self.get("load_balance_hosts") == Some("random") {
             let order = std::hash::RandomState::new();
             let mut index = 0..;
-            endpoints
-                .sort_by_cached_key(|_| std::hash::BuildHasher::hash_one(&order, index.next()));
+            endpoints.sort_by_cached_key(|_| std::hash::BuildHasher::hash_one(&order, index.next()));
         }
         Ok(endpoints)
     }
@@ -221,45 +181,32 @@ impl Settings {
 /// `/tmp` elsewhere.
 fn default_host() -> &'static str {
     let mut folders = ["/var/run/postgresql", "/tmp"].into_iter();
-    folders
-        .find(|it| cfg!(unix) && Path::new(it).is_dir())
-        .unwrap_or("localhost")
+    folders.find(|it| cfg!(unix) && Path::new(it).is_dir()).unwrap_or("localhost")
 }
 
 /// Combines the options of the address, the service file and the environment.
 fn merge(url: &str, environment: Environment<'_>) -> Result<Options, String> {
     let given = Address::parse(url)?.options;
     let mut options: Options = given.iter().cloned().collect();
-    let service = options
-        .get("service")
-        .cloned()
-        .or_else(|| environment("PGSERVICE"));
+    let service = options.get("service").cloned().or_else(|| environment("PGSERVICE"));
     let service = service.filter(|it| !it.is_empty());
-    let service_options =
-        service.map_or(Ok(Vec::new()), |name| read_service(&name, environment))?;
+    let service_options = service.map_or(Ok(Vec::new()), |name| read_service(&name, environment))?;
     let mut follows_secret = false;
     for (keyword, _) in given.iter().chain(&service_options) {
         match is_option(keyword) {
             true => follows_secret = is_secret(keyword),
             false if follows_secret => {
-                return Err(
-                    "an unknown option follows the password; quote or percent-encode the password"
-                        .to_owned(),
-                );
+                return Err("an unknown option follows the password; quote or percent-encode the password".to_owned());
             }
             false => return Err(format!("the option {keyword:?} is unknown; remove it")),
         }
     }
     if options.contains_key("ssl") || options.get("requiressl").is_some_and(|it| it == "1") {
-        options
-            .entry("sslmode".to_owned())
-            .or_insert("require".to_owned());
+        options.entry("sslmode".to_owned()).or_insert("require".to_owned());
     }
-    let variables = OPTIONS
-        .iter()
-        .filter(|(_, variable, _)| !variable.is_empty());
-    let variables = variables
-        .filter_map(|(keyword, variable, _)| Some(((*keyword).to_owned(), environment(variable)?)));
+    let variables = OPTIONS.iter().filter(|(_, variable, _)| !variable.is_empty());
+    let variables =
+        variables.filter_map(|(keyword, variable, _)| Some(((*keyword).to_owned(), environment(variable)?)));
     for (keyword, value) in service_options.into_iter().chain(variables) {
         options.entry(keyword).or_insert(value);
     }
@@ -272,27 +219,17 @@ fn config(options: &Options) -> Result<Config, String> {
     let mut passed = Vec::new();
     for (keyword, variable, handling) in OPTIONS {
         match (options.get(*keyword), handling) {
-            (Some(value), Forwarded) => passed.push(format!(
-                "{keyword}='{}'",
-                value.replace('\\', r"\\").replace('\'', r"\'")
-            )),
+            (Some(value), Forwarded) => {
+                passed.push(format!("{keyword}='{}'", value.replace('\\', r"\\").replace('\'', r"\'")))
+            }
             (Some(value), Only(values)) if !values.contains(&value.as_str()) => {
-                let or = if variable.is_empty() {
-                    ""
-                } else {
-                    ", or unset "
-                };
-                return Err(format!(
-                    "this setting of {keyword} is not supported; remove it{or}{variable}"
-                ));
+                let or = if variable.is_empty() { "" } else { ", or unset " };
+                return Err(format!("this setting of {keyword} is not supported; remove it{or}{variable}"));
             }
             _ => {}
         }
     }
-    passed
-        .join(" ")
-        .parse()
-        .map_err(|error| crate::store::error_message(&error))
+    passed.join(" ").parse().map_err(|error| crate::store::error_message(&error))
 }
 
 fn mode(options: &Options) -> Result<Mode, String> {
@@ -308,27 +245,21 @@ fn mode(options: &Options) -> Result<Mode, String> {
         Some("allow") => Mode::Allow,
         Some("require") => Mode::Require,
         Some("verify-ca") => Mode::VerifyCa,
-        Some(_) => return Err(
-            "set sslmode (PGSSLMODE) to disable, allow, prefer, require, verify-ca or verify-full"
-                .to_owned(),
-        ),
+        Some(_) => {
+            return Err(
+                "set sslmode (PGSSLMODE) to disable, allow, prefer, require, verify-ca or verify-full".to_owned()
+            );
+        }
     })
 }
 
 /// The options in the section `[name]` of the user's or the system's `pg_service.conf`.
 fn read_service(name: &str, environment: Environment<'_>) -> Result<Vec<(String, String)>, String> {
     let path_in = |variable, file| Some(Path::new(&environment(variable)?).join(file));
-    let user_file = environment("PGSERVICEFILE")
-        .map(PathBuf::from)
-        .or_else(|| path_in("HOME", ".pg_service.conf"));
-    for file in user_file
-        .into_iter()
-        .chain(path_in("PGSYSCONFDIR", "pg_service.conf"))
-    {
+    let user_file = environment("PGSERVICEFILE").map(PathBuf::from).or_else(|| path_in("HOME", ".pg_service.conf"));
+    for file in user_file.into_iter().chain(path_in("PGSYSCONFDIR", "pg_service.conf")) {
         let text = lookback_command::read(&file).unwrap_or_default();
-        let mut lines = (1..)
-            .zip(text.lines().map(str::trim))
-            .filter(|(_, it)| !it.is_empty() && !it.starts_with('#'));
+        let mut lines = (1..).zip(text.lines().map(str::trim)).filter(|(_, it)| !it.is_empty() && !it.starts_with('#'));
         if lines.any(|(_, line)| line == format!("[{name}]")) {
             let section = lines.take_while(|(_, line)| !line.starts_with('['));
             let options = section.map(|(number, line)| match line.split_once('=') {
@@ -338,19 +269,14 @@ fn read_service(name: &str, environment: Environment<'_>) -> Result<Vec<(String,
             return options.collect();
         }
     }
-    Err(format!(
-        "the service {name:?} is not defined; set PGSERVICEFILE to its file"
-    ))
+    Err(format!("the service {name:?} is not defined; set PGSERVICEFILE to its file"))
 }
 
 /// Reads the password file. Like libpq, it rejects one that other users can access.
 fn read_password_file(file: &Path) -> Result<String, String> {
     let ignored = |why: &str| format!("the password file {} is ignored: {why}", file.display());
     #[cfg(unix)]
-    if file
-        .metadata()
-        .is_ok_and(|it| std::os::unix::fs::MetadataExt::mode(&it) & 0o077 != 0)
-    {
+    if file.metadata().is_ok_and(|it| std::os::unix::fs::MetadataExt::mode(&it) & 0o077 != 0) {
         return Err(ignored("other users can access it; run chmod 600 on it"));
     }
     lookback_command::read(file).map_err(|error| ignored(&error.to_string()))
@@ -363,11 +289,7 @@ fn password_of(line: &str, wanted: [&str; 4]) -> Option<String> {
         let is_wildcard = chars.as_str().starts_with("*:");
         let mut text = String::new();
         while let Some(character) = chars.next().filter(|it| *it != ':') {
-            text.push(if character == '\\' {
-                chars.next().unwrap_or(character)
-            } else {
-                character
-            });
+            text.push(if character == '\\' { chars.next().unwrap_or(character) } else { character });
         }
         (is_wildcard, text)
     };
@@ -383,22 +305,14 @@ mod tests {
     use super::*;
 
     fn resolve(url: &str, variables: &[(&str, &str)]) -> Result<Settings, String> {
-        Settings::resolve(url, &|name| {
-            variables
-                .iter()
-                .find(|it| it.0 == name)
-                .map(|it| it.1.to_owned())
-        })
+        Settings::resolve(url, &|name| variables.iter().find(|it| it.0 == name).map(|it| it.1.to_owned()))
     }
 
     #[test]
     fn address_overrides_service_file_which_overrides_environment() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(
-            &file,
-            "[a]\r\nuser=x\r\n[b]\r\n# ours\r\nuser=service\r\ndbname=service\r\n[c]\r\nport=1\r\n",
-        )
-        .unwrap();
+        std::fs::write(&file, "[a]\r\nuser=x\r\n[b]\r\n# ours\r\nuser=service\r\ndbname=service\r\n[c]\r\nport=1\r\n")
+            .unwrap();
         let variables = [
             ("PGSERVICEFILE", file.path().to_str().unwrap()),
             ("PGSERVICE", "b"),
@@ -409,10 +323,7 @@ mod tests {
         ];
         let settings = resolve("postgresql://h/address", &variables).unwrap();
         let config = &settings.endpoints[0].config;
-        assert_eq!(
-            (config.get_dbname(), config.get_user()),
-            (Some("address"), Some("service"))
-        );
+        assert_eq!((config.get_dbname(), config.get_user()), (Some("address"), Some("service")));
         assert_eq!(config.get_ports(), [6000]);
         assert_eq!(config.get_password().unwrap(), br"it's \");
         assert_eq!(settings.mode, Mode::Require);
@@ -421,17 +332,14 @@ mod tests {
     #[test]
     fn each_host_gets_its_first_matching_line_of_the_password_file() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, "#a:*:*:*:no\r\na:2:*:*:no\r\na:1:d:u:x\\:y\\\\\r\n\\:\\:1:5432:*:u:six\r\n*:*:*:*:any\r\n").unwrap();
-        let settings = resolve(
-            "postgresql://u@a:1,[::1],b/d",
-            &[("PGPASSFILE", file.path().to_str().unwrap())],
+        std::fs::write(
+            &file,
+            "#a:*:*:*:no\r\na:2:*:*:no\r\na:1:d:u:x\\:y\\\\\r\n\\:\\:1:5432:*:u:six\r\n*:*:*:*:any\r\n",
         )
         .unwrap();
-        let passwords: Vec<_> = settings
-            .endpoints
-            .iter()
-            .map(|it| it.config.get_password().unwrap())
-            .collect();
+        let settings =
+            resolve("postgresql://u@a:1,[::1],b/d", &[("PGPASSFILE", file.path().to_str().unwrap())]).unwrap();
+        let passwords: Vec<_> = settings.endpoints.iter().map(|it| it.config.get_password().unwrap()).collect();
         assert_eq!(passwords, [r"x:y\", "six", "any"].map(str::as_bytes));
     }
 

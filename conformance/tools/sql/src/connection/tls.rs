@@ -10,10 +10,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{
-    CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
-    version,
-};
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme, version};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use x509_cert::der::oid::db::{rfc4519::CN, rfc5280::ID_CE_SUBJECT_ALT_NAME};
 use x509_cert::der::{Decode, Encode};
@@ -45,12 +42,9 @@ pub fn connector(settings: &Settings) -> Result<MakeRustlsConnect, String> {
         Some(certificate) => {
             let file = settings.file("sslkey", ".postgresql/postgresql.key");
             let file = file.ok_or("the client certificate has no key; set sslkey (PGSSLKEY)")?;
-            let key = PrivateKeyDer::from_pem_slice(read(&file)?.as_bytes())
-                .map_err(|error| unreadable(&file, &error))?;
-            let key = provider
-                .key_provider
-                .load_private_key(key)
-                .map_err(|error| unreadable(&file, &error))?;
+            let key =
+                PrivateKeyDer::from_pem_slice(read(&file)?.as_bytes()).map_err(|error| unreadable(&file, &error))?;
+            let key = provider.key_provider.load_private_key(key).map_err(|error| unreadable(&file, &error))?;
             let identity = CertifiedKey::new(read_pem(&certificate)?, key);
             builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity)))
         }
@@ -62,10 +56,7 @@ pub fn connector(settings: &Settings) -> Result<MakeRustlsConnect, String> {
 }
 
 fn unreadable(file: &Path, error: &dyn std::fmt::Display) -> String {
-    format!(
-        "cannot use {}: {error}; give an unencrypted PEM file",
-        file.display()
-    )
+    format!("cannot use {}: {error}; give an unencrypted PEM file", file.display())
 }
 
 fn read(file: &Path) -> Result<String, String> {
@@ -83,8 +74,8 @@ fn read_pem<T: PemObject>(file: &Path) -> Result<Vec<T>, String> {
 struct Verifier {
     provider: Arc<CryptoProvider>,
     roots: Vec<CertificateDer<'static>>,
-    /// Verifies the certificate chain. `None` if `sslmode` is weaker than `verify-ca` and there are no root certificates:
-    /// libpq then encrypts without authenticating the server.
+    /// Verifies the certificate chain. `None` if `sslmode` is weaker than `verify-ca` and there are no root
+    /// certificates: libpq then encrypts without authenticating the server.
     chain: Option<Arc<WebPkiServerVerifier>>,
     checks_name: bool,
 }
@@ -95,25 +86,24 @@ impl Verifier {
             Some(file) if file == Path::new("system") => Some(rustls_native_certs::load_native_certs().certs),
             Some(file) => Some(read_pem(&file)?),
             None if settings.mode < Mode::VerifyCa => None,
-            None => return Err("this sslmode needs root certificates; set sslrootcert (PGSSLROOTCERT) to a file or to system".to_owned()),
+            None => {
+                return Err(
+                    "this sslmode needs root certificates; set sslrootcert (PGSSLROOTCERT) to a file or to system"
+                        .to_owned(),
+                );
+            }
         };
         let mut chain = None;
         if let Some(roots) = &roots {
             let mut store = RootCertStore::empty();
             store.add_parsable_certificates(roots.iter().cloned());
             let revoked = settings.file("sslcrl", ".postgresql/root.crl");
-            let built =
-                WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone())
-                    .with_crls(revoked.map_or(Ok(Vec::new()), |file| read_pem(&file))?)
-                    .build();
+            let built = WebPkiServerVerifier::builder_with_provider(Arc::new(store), provider.clone())
+                .with_crls(revoked.map_or(Ok(Vec::new()), |file| read_pem(&file))?)
+                .build();
             chain = Some(built.map_err(|error| format!("sslrootcert or sslcrl: {error}"))?);
         }
-        Ok(Self {
-            provider,
-            roots: roots.unwrap_or_default(),
-            chain,
-            checks_name: settings.mode == Mode::VerifyFull,
-        })
+        Ok(Self { provider, roots: roots.unwrap_or_default(), chain, checks_name: settings.mode == Mode::VerifyFull })
     }
 }
 
@@ -122,18 +112,17 @@ fn parse(certificate: &CertificateDer<'_>) -> Result<TbsCertificate, Error> {
     Ok(parsed.tbs_certificate().clone())
 }
 
-/// Whether the certificate has no alternative names and its common name matches `host`. libpq accepts such a certificate.
+/// Whether the certificate has no alternative names and its common name matches `host`. libpq accepts such a
+/// certificate.
 fn has_common_name(certificate: &TbsCertificate, host: &str) -> bool {
     let mut extensions = certificate.extensions().into_iter().flatten();
     let mut attributes = certificate.subject().iter();
-    let wildcard = host
-        .split_once('.')
-        .map(|(_, domain)| format!("*.{domain}"));
+    let wildcard = host.split_once('.').map(|(_, domain)| format!("*.{domain}"));
     let mut accepted = wildcard.as_deref().into_iter().chain([host]);
     !extensions.any(|it| it.extn_id == ID_CE_SUBJECT_ALT_NAME)
-        && attributes.find(|it| it.oid == CN).is_some_and(|name| {
-            accepted.any(|it| name.value.value().eq_ignore_ascii_case(it.as_bytes()))
-        })
+        && attributes
+            .find(|it| it.oid == CN)
+            .is_some_and(|name| accepted.any(|it| name.value.value().eq_ignore_ascii_case(it.as_bytes())))
 }
 
 impl ServerCertVerifier for Verifier {
@@ -151,18 +140,17 @@ impl ServerCertVerifier for Verifier {
         };
         let parsed = parse(certificate)?;
         if parsed.issuer() == parsed.subject() && self.roots.iter().any(|it| it == certificate) {
-            // The certificate is self-signed and is itself a trusted root. Unlike OpenSSL, webpki rejects a CA certificate as
-            // a server's certificate, so its validity period is checked here.
-            let [from, until] = [parsed.validity().not_before, parsed.validity().not_after]
-                .map(|it| it.to_unix_duration().as_secs());
+            // The certificate is self-signed and is itself a trusted root. Unlike OpenSSL, webpki rejects a CA
+            // certificate as a server's certificate, so its validity period is checked here.
+            let [from, until] =
+                [parsed.validity().not_before, parsed.validity().not_after].map(|it| it.to_unix_duration().as_secs());
             if !(from..=until).contains(&now.as_secs()) {
                 return Err(Expired.into());
             }
         } else {
             match chain.verify_server_cert(certificate, intermediates, name, ocsp, now) {
                 // The name is checked last, so the chain is valid.
-                Err(Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. })) => {
-                }
+                Err(Error::InvalidCertificate(NotValidForName | NotValidForNameContext { .. })) => {}
                 verified => return verified,
             }
         }
@@ -178,12 +166,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        crypto::verify_tls12_signature(
-            message,
-            certificate,
-            signed,
-            &self.provider.signature_verification_algorithms,
-        )
+        crypto::verify_tls12_signature(message, certificate, signed, &self.provider.signature_verification_algorithms)
     }
 
     fn verify_tls13_signature(
@@ -193,10 +176,7 @@ impl ServerCertVerifier for Verifier {
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
         // Uses the raw public key: webpki cannot read the version 1 certificates that `openssl x509 -req` writes.
-        let key = parse(certificate)?
-            .subject_public_key_info()
-            .to_der()
-            .map_err(|_| CertificateError::BadEncoding)?;
+        let key = parse(certificate)?.subject_public_key_info().to_der().map_err(|_| CertificateError::BadEncoding)?;
         crypto::verify_tls13_signature_with_raw_key(
             message,
             &key.into(),
@@ -206,9 +186,7 @@ impl ServerCertVerifier for Verifier {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider
-            .signature_verification_algorithms
-            .supported_schemes()
+        self.provider.signature_verification_algorithms.supported_schemes()
     }
 }
 
@@ -221,9 +199,7 @@ mod tests {
     fn params(common_name: &str, names: &[&str]) -> CertificateParams {
         let names: Vec<String> = names.iter().map(|it| (*it).to_owned()).collect();
         let mut params = CertificateParams::new(names).unwrap();
-        params
-            .distinguished_name
-            .push(DnType::CommonName, common_name);
+        params.distinguished_name.push(DnType::CommonName, common_name);
         params
     }
 
@@ -248,34 +224,19 @@ mod tests {
             ("its own root", root, true, true),
             ("expired root", expired_root, false, true),
             ("expired", signed(old), false, true),
-            (
-                "other issuer and name",
-                params("x", &["x"]).self_signed(&key).unwrap(),
-                false,
-                false,
-            ),
+            ("other issuer and name", params("x", &["x"]).self_signed(&key).unwrap(), false, false),
         ] {
             let accepts = |mode: &str| {
                 let url = format!("sslmode={mode} sslrootcert='{}'", file.path().display());
                 let settings = Settings::resolve(&url, &|_| None).unwrap();
                 let verifier = Verifier::new(&settings, provider()).unwrap();
                 verifier
-                    .verify_server_cert(
-                        certificate.der(),
-                        &[],
-                        &"db".try_into().unwrap(),
-                        &[],
-                        UnixTime::now(),
-                    )
+                    .verify_server_cert(certificate.der(), &[], &"db".try_into().unwrap(), &[], UnixTime::now())
                     .is_ok()
             };
             assert_eq!(
                 ["require", "verify-ca", "verify-full"].map(accepts),
-                [
-                    is_chain_valid,
-                    is_chain_valid,
-                    is_chain_valid && name_matches
-                ],
+                [is_chain_valid, is_chain_valid, is_chain_valid && name_matches],
                 "{description}"
             );
         }

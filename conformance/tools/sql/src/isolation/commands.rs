@@ -1,5 +1,5 @@
-//! Reads in a profile's commands whether they isolate their copies. A copy harms its source from its first moment, so this has to
-//! be known before one is started.
+//! Reads in a profile's commands whether they isolate their copies. A copy harms its source from its first moment, so
+//! this has to be known before one is started.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -44,10 +44,7 @@ impl Commands {
 
     fn of_artefact(commands: &ArtefactCommands, profile: &Profile) -> Self {
         let scripts = commands.prepare.iter().chain(&commands.take);
-        Self::of(
-            scripts.chain([&commands.restore]),
-            profile.folder.as_deref(),
-        )
+        Self::of(scripts.chain([&commands.restore]), profile.folder.as_deref())
     }
 
     fn mention(&self, text: &str) -> bool {
@@ -56,8 +53,7 @@ impl Commands {
 
     /// Whether they say that the copies inherit nothing that could harm: by the marker, or by making a new server.
     fn need_no_options(&self) -> bool {
-        self.mention(&format!("$LB_OUT/{ISOLATED_MARKER}"))
-            || self.0.iter().any(|command| runs(command, "initdb"))
+        self.mention(&format!("$LB_OUT/{ISOLATED_MARKER}")) || self.0.iter().any(|command| runs(command, "initdb"))
     }
 
     fn first_harmful(&self) -> Option<&String> {
@@ -98,10 +94,7 @@ fn undo_isolation(options: &str) -> bool {
 }
 
 /// The kinds that restore into another server than the source.
-fn copying<'p>(
-    profile: &'p Profile,
-    contract: &Contract,
-) -> impl Iterator<Item = &'p ArtefactCommands> {
+fn copying<'p>(profile: &'p Profile, contract: &Contract) -> impl Iterator<Item = &'p ArtefactCommands> {
     let is_in_place = |kind: &str| contract.promise(kind).is_some_and(|it| it.in_place);
     let artefacts = profile.artefacts.iter();
     artefacts.filter(move |it| !is_in_place(&it.kind))
@@ -128,7 +121,8 @@ pub fn check_commands(profile: &Profile, contract: &Contract) -> Result<(), Stri
     Ok(())
 }
 
-/// The first kind of which the commands do not show how its copies are isolated, as when a program of the user's starts them.
+/// The first kind of which the commands do not show how its copies are isolated, as when a program of the user's starts
+/// them.
 pub fn first_unclear<'p>(profile: &'p Profile, contract: &Contract) -> Option<&'p str> {
     let mut physical = copying(profile, contract).filter(|it| it.kind != DUMP);
     let unclear = physical.find(|artefact| {
@@ -172,60 +166,28 @@ mod tests {
         }
         for (kind, restore, expected) in [
             ("restore-point", "pg_ctl -D x start", "refused"),
-            (
-                "restore-point",
-                "/opt/bin/pg_ctl start # -o $LB_ISOLATE",
-                "refused",
-            ),
-            (
-                "restore-point",
-                "echo $LB_ISOLATE && pg_ctl start",
-                "refused",
-            ),
-            (
-                "restore-point",
-                "pg_ctl start -o \"$LB_ISOLATE\"\npg_ctl restart -o ''",
-                "refused",
-            ),
-            (
-                "restore-point",
-                "pg_ctl start -o \"$LB_ISOLATE -c archive_mode=on\"",
-                "refused",
-            ),
-            (
-                "restore-point",
-                "pg_ctl start -o \"$LB_ISOLATE --archive-mode=on\"",
-                "refused",
-            ),
+            ("restore-point", "/opt/bin/pg_ctl start # -o $LB_ISOLATE", "refused"),
+            ("restore-point", "echo $LB_ISOLATE && pg_ctl start", "refused"),
+            ("restore-point", "pg_ctl start -o \"$LB_ISOLATE\"\npg_ctl restart -o ''", "refused"),
+            ("restore-point", "pg_ctl start -o \"$LB_ISOLATE -c archive_mode=on\"", "refused"),
+            ("restore-point", "pg_ctl start -o \"$LB_ISOLATE --archive-mode=on\"", "refused"),
             ("restore-point", "./outer", "refused"),
             ("export", "pg_ctlcluster 15 copy start", "refused"),
             ("restore-point", "docker run ours", "unclear"),
             ("restore-point", "postgres -D x &\n# $LB_ISOLATE", "unclear"),
-            (
-                "restore-point",
-                "pg_ctl start \\\n -o \"${LB_ISOLATE} -c fsync=off\"",
-                "fine",
-            ),
+            ("restore-point", "pg_ctl start \\\n -o \"${LB_ISOLATE} -c fsync=off\"", "fine"),
             ("restore-point", "sh good.sh", "fine"),
-            (
-                "restore-point",
-                "touch \"$LB_OUT\"/isolated; pg_ctl start",
-                "fine",
-            ),
+            ("restore-point", "touch \"$LB_OUT\"/isolated; pg_ctl start", "fine"),
             ("export", "initdb x; pg_ctl start -D x", "fine"),
             ("export", "pg_restore x", "fine"),
             ("crash-recovery", "pg_ctl start", "fine"),
         ] {
-            let text = format!(
-                "about = ''\ncontract = ''\n[[artefact]]\nkind = '{kind}'\nrestore = '''\n{restore}\n'''"
-            );
+            let text =
+                format!("about = ''\ncontract = ''\n[[artefact]]\nkind = '{kind}'\nrestore = '''\n{restore}\n'''");
             let mut profile = Profile::read(&text, "profile").unwrap();
             profile.folder = Some(folder.path().to_owned());
             let contract = contract("postgresql");
-            let found = match (
-                check_commands(&profile, &contract),
-                first_unclear(&profile, &contract),
-            ) {
+            let found = match (check_commands(&profile, &contract), first_unclear(&profile, &contract)) {
                 (Err(_), _) => "refused",
                 (Ok(()), Some(_)) => "unclear",
                 (Ok(()), None) => "fine",

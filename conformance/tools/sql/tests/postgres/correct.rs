@@ -28,17 +28,11 @@ async fn correct_restores_and_dumps_pass() {
 async fn a_restore_does_not_hang_if_another_has_just_switched_the_segment() {
     let mut plan = plan(5, 0.5);
     let start = &mut plan.profile.server.as_mut().unwrap().start;
-    *start = start.replace(
-        "segment=$(",
-        "psql \"$LB_URL\" -qAtc 'SELECT pg_switch_wal()'\nsegment=$(",
-    );
+    *start = start.replace("segment=$(", "psql \"$LB_URL\" -qAtc 'SELECT pg_switch_wal()'\nsegment=$(");
     // The only restore follows the last write.
     keep_only_kind(&mut plan, "point-in-time-restore", 1);
     let (verdict, notes) = run_and_judge(&plan).await;
-    assert!(
-        notes == Default::default() && verdict.is_pass(),
-        "{notes:#?}"
-    );
+    assert!(notes == Default::default() && verdict.is_pass(), "{notes:#?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -17,25 +17,14 @@ pub fn plan(seed: u64, seconds: f64) -> Plan {
         profile: Profile::load("postgres").unwrap(),
         contract: Contract::postgresql(),
         urls: Vec::new(),
-        header: Header {
-            version: VERSION,
-            ..Header::default()
-        },
+        header: Header { version: VERSION, ..Header::default() },
         file: None,
     }
 }
 
 /// Keeps only one kind of backup in the profile, to be restored `restore_count` times. Returns its commands.
-pub fn keep_only_kind<'a>(
-    plan: &'a mut Plan,
-    kind: &str,
-    restore_count: u32,
-) -> &'a mut ArtefactCommands {
-    let prepare = plan
-        .profile
-        .artefacts
-        .iter()
-        .find_map(|it| it.prepare.clone());
+pub fn keep_only_kind<'a>(plan: &'a mut Plan, kind: &str, restore_count: u32) -> &'a mut ArtefactCommands {
+    let prepare = plan.profile.artefacts.iter().find_map(|it| it.prepare.clone());
     plan.profile.artefacts.retain(|it| it.kind == kind);
     let commands = &mut plan.profile.artefacts[0];
     commands.times = restore_count;
@@ -56,12 +45,6 @@ pub fn add_server_settings(plan: &mut Plan, settings: &str) {
 pub async fn run_and_judge(plan: &Plan) -> (Verdict, Notes) {
     let recorded = soak(plan, &Progress::default(), std::future::pending()).await;
     let recorded = recorded.unwrap_or_else(|error| panic!("{error}"));
-    let options = Options {
-        threads: 2,
-        ..Options::default()
-    };
-    (
-        judge(&recorded.history, &plan.contract, &options),
-        recorded.notes,
-    )
+    let options = Options { threads: 2, ..Options::default() };
+    (judge(&recorded.history, &plan.contract, &options), recorded.notes)
 }

@@ -1,7 +1,8 @@
-//! Misuses of PostgreSQL whose restores start normally but hold wrong data. Each is the built-in profile with one change.
+//! Misuses of PostgreSQL whose restores start normally but hold wrong data. Each is the built-in profile with one
+//! change.
 //!
-//! Each kind of backup (`artefacts`) has shell scripts: `prepare` runs once, `take` creates a backup, `restore` restores it,
-//! and `drop` removes the restored copy.
+//! Each kind of backup (`artefacts`) has shell scripts: `prepare` runs once, `take` creates a backup, `restore`
+//! restores it, and `drop` removes the restored copy.
 
 use lookback_checker::contract::{Grade, Joint, Scope};
 use lookback_checker::verdict::Rule;
@@ -41,15 +42,16 @@ fn plan_without_fsync(seed: u64, seconds: f64) -> Plan {
 /// Attempts per misuse, because the writes that overlap a restore vary, especially on a loaded machine.
 const RUNS_MAX: u64 = 3;
 
-/// Expects a violation of this rule that names the profile's kind of backup. `evidence` says whether the violated guarantee is
-/// documented or only inferred.
+/// Expects a violation of this rule that names the profile's kind of backup. `evidence` says whether the violated
+/// guarantee is documented or only inferred.
 async fn assert_caught(mut plan: Plan, rule: Rule, evidence: Grade) {
     let kind = plan.profile.artefacts[0].kind.replace('-', " ");
     for run in 1..=RUNS_MAX {
         let (verdict, notes) = run_and_judge(&plan).await;
-        let caught = verdict.violations.iter().find(|it| {
-            it.rule == rule && it.grade == evidence && it.witness.summary.contains(&kind)
-        });
+        let caught = verdict
+            .violations
+            .iter()
+            .find(|it| it.rule == rule && it.grade == evidence && it.witness.summary.contains(&kind));
         if let Some(caught) = caught {
             println!("{}: {}", rule.name(), caught.witness.summary);
             for fact in &caught.witness.facts {
@@ -124,11 +126,7 @@ echo "{\"url\": [\"postgresql:///postgres?$at\", \"postgresql:///second?$at\"]}"
 async fn m03_target_time_truncated_to_seconds_loses_acknowledged_writes() {
     let mut plan = plan_without_fsync(3, 3.0);
     let restore = keep_only_kind(&mut plan, "point-in-time-restore", 3);
-    edit(
-        &mut restore.restore,
-        "$LB_TIME",
-        r#"$(echo "$LB_TIME" | cut -c1-19)+00"#,
-    );
+    edit(&mut restore.restore, "$LB_TIME", r#"$(echo "$LB_TIME" | cut -c1-19)+00"#);
     assert_caught(plan, Rule::ItemOrder, Grade::Documented).await;
 }
 
@@ -168,16 +166,8 @@ async fn m05_base_backup_newer_than_the_target_holds_later_writes() {
     let mut plan = plan_without_fsync(5, 2.0);
     let restore = keep_only_kind(&mut plan, "point-in-time-restore", 2);
     restore.prepare = None;
-    let late_base_backup =
-        r#"rm -rf "$LB_DIR/base"; pg_basebackup -d "$LB_URL" -D "$LB_DIR/base" -c fast"#;
-    restore.restore = [
-        ONE_AT_A_TIME,
-        UNTIL_IDLE,
-        late_base_backup,
-        "\n",
-        &restore.restore,
-    ]
-    .concat();
+    let late_base_backup = r#"rm -rf "$LB_DIR/base"; pg_basebackup -d "$LB_URL" -D "$LB_DIR/base" -c fast"#;
+    restore.restore = [ONE_AT_A_TIME, UNTIL_IDLE, late_base_backup, "\n", &restore.restore].concat();
     assert_caught(plan, Rule::ItemOrder, Grade::Documented).await;
 }
 
@@ -196,11 +186,7 @@ first=$(ls *.backup | head -n 1 | cut -d. -f1)
 rm "$(ls | grep -v '[.]' | sed "1,/$first/d" | sed -n 2p)"
 sh -eu"#,
     );
-    edit(
-        &mut restore.restore,
-        "recovery_target_name = '$LB_NAME'",
-        "",
-    );
+    edit(&mut restore.restore, "recovery_target_name = '$LB_NAME'", "");
     assert_caught(plan, Rule::ItemOrder, Grade::Documented).await;
 }
 
@@ -209,17 +195,9 @@ sh -eu"#,
 async fn m07_test_restore_that_archives_puts_the_next_on_the_wrong_timeline() {
     let mut plan = plan_without_fsync(7, 2.0);
     // The restored copy is written to, and archives into its source's archive.
-    edit(
-        start_script(&mut plan),
-        "$LB_ISOLATE",
-        "$LB_ISOLATE -c archive_mode=on",
-    );
+    edit(start_script(&mut plan), "$LB_ISOLATE", "$LB_ISOLATE -c archive_mode=on");
     // Falsely declares the copy isolated with a marker file. Otherwise the run would stop at the first copy.
-    edit(
-        start_script(&mut plan),
-        "touch ",
-        r#"touch "$LB_OUT/isolated" "#,
-    );
+    edit(start_script(&mut plan), "touch ", r#"touch "$LB_OUT/isolated" "#);
     edit(
         start_script(&mut plan),
         "at=\"host=$LB_OUT&user=lookback\"\n",
@@ -247,11 +225,7 @@ async fn m08_the_largest_transaction_number_is_not_the_last_commit() {
         r#"psql "$LB_URL" -qAtc 'SELECT pg_snapshot_xmax(pg_current_snapshot())::text::bigint - 1' > "$LB_OUT/xid""#
             .to_owned(),
     );
-    edit(
-        &mut restore.restore,
-        "recovery_target_name = '$LB_NAME'",
-        r#"recovery_target_xid = '$(cat "$LB_OUT/xid")'"#,
-    );
+    edit(&mut restore.restore, "recovery_target_name = '$LB_NAME'", r#"recovery_target_xid = '$(cat "$LB_OUT/xid")'"#);
     assert_caught(plan, Rule::ItemOrder, Grade::Documented).await;
 }
 
@@ -259,16 +233,12 @@ async fn m08_the_largest_transaction_number_is_not_the_last_commit() {
 #[ignore = "needs PostgreSQL: apt-get install postgresql"]
 async fn m09_asynchronous_commits_are_lost_in_a_crash() {
     let mut plan = plan_without_fsync(9, 2.0);
-    add_server_settings(
-        &mut plan,
-        "synchronous_commit = off\nwal_writer_delay = 10s",
-    );
+    add_server_settings(&mut plan, "synchronous_commit = off\nwal_writer_delay = 10s");
     let crash = keep_only_kind(&mut plan, "restore-point", 2);
     crash.kind = "crash-recovery".to_owned();
     crash.prepare = None;
     crash.take = Some(
-        r#"pg_ctl stop -m immediate -D "$LB_DIR/data"; pg_ctl start -w -D "$LB_DIR/data" -l "$LB_DIR/log""#
-            .to_owned(),
+        r#"pg_ctl stop -m immediate -D "$LB_DIR/data"; pg_ctl start -w -D "$LB_DIR/data" -l "$LB_DIR/log""#.to_owned(),
     );
     crash.restore = r#"echo "{\"url\": [\"$LB_URL\", \"$LB_URL_2\"]}""#.to_owned();
     crash.drop = None;
@@ -282,11 +252,7 @@ async fn m10_recovery_to_a_time_is_ahead_of_what_readers_saw() {
     // A commit becomes visible 100 ms after its timestamp, as if it waited for a slow disk or a synchronous replica.
     add_server_settings(&mut plan, "commit_delay = 100000\ncommit_siblings = 1");
     keep_only_kind(&mut plan, "point-in-time-restore", 8);
-    let guarantees = plan
-        .contract
-        .artefacts
-        .get_mut("point-in-time-restore")
-        .unwrap();
+    let guarantees = plan.contract.artefacts.get_mut("point-in-time-restore").unwrap();
     // Also requires the restore to agree with what readers saw, a guarantee that is inferred and not documented.
     guarantees.joint = Joint::Inference;
     assert_caught(plan, Rule::ItemOrder, Grade::Inference).await;
@@ -297,10 +263,6 @@ async fn m10_recovery_to_a_time_is_ahead_of_what_readers_saw() {
 async fn m11_a_restore_without_a_target_holds_later_writes() {
     let mut plan = plan_without_fsync(11, 2.0);
     let restore = keep_only_kind(&mut plan, "point-in-time-restore", 3);
-    edit(
-        &mut restore.restore,
-        "recovery_target_time = '$LB_TIME'",
-        "",
-    );
+    edit(&mut restore.restore, "recovery_target_time = '$LB_TIME'", "");
     assert_caught(plan, Rule::ItemOrder, Grade::Documented).await;
 }

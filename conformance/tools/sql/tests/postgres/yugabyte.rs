@@ -1,5 +1,6 @@
-//! Runs the YugabyteDB profile against stubs that reject what YugabyteDB forbids. PostgreSQL carries the load; the stubs
-//! restore no data, so only the order of the commands and the restore times are tested. Those of snapshots do copy the rows.
+//! Runs the YugabyteDB profile against stubs that reject what YugabyteDB forbids. PostgreSQL carries the load; the
+//! stubs restore no data, so only the order of the commands and the restore times are tested. Those of snapshots do
+//! copy the rows.
 
 use lookback_checker::Contract;
 use lookback_sql::Profile;
@@ -44,20 +45,12 @@ async fn restore_times_avoid_those_that_yugabytedb_forbids() {
     let mut plan = plan(1, 0.5);
     add_server_settings(&mut plan, "fsync = off");
     plan.clients = 1;
-    plan.contract = Contract {
-        skew_us: 20_000,
-        ..Contract::yugabytedb()
-    };
+    plan.contract = Contract { skew_us: 20_000, ..Contract::yugabytedb() };
     let server = plan.profile.server.as_mut().unwrap();
-    server.start.insert_str(
-        0,
-        &format!("tee stand-in > \"$LB_CLEANUP\" <<'END'{STUBS}END\n"),
-    );
+    server.start.insert_str(0, &format!("tee stand-in > \"$LB_CLEANUP\" <<'END'{STUBS}END\n"));
     server.stop.push_str("; [ ! -f scheduled ]");
     plan.profile.artefacts = Profile::load("yugabyte").unwrap().artefacts;
-    plan.profile
-        .artefacts
-        .retain(|it| it.kind != "snapshot-restore");
+    plan.profile.artefacts.retain(|it| it.kind != "snapshot-restore");
     for backup in &mut plan.profile.artefacts {
         backup.times = (backup.times / 4).max(2);
         backup.restore = format!(
@@ -108,15 +101,8 @@ async fn a_snapshot_is_taken_under_load_so_a_restore_that_does_nothing_is_caught
         let snapshot = keep_only_kind(&mut plan, "snapshot-restore", 2);
         snapshot.prepare = None;
         let optional = [&mut snapshot.take, &mut snapshot.drop];
-        for script in optional
-            .into_iter()
-            .flatten()
-            .chain([&mut snapshot.restore])
-        {
-            *script = format!(
-                "RESTORES={restores}{SNAPSHOT_STUBS}{}",
-                script.replace("yb-admin", "yb_admin")
-            );
+        for script in optional.into_iter().flatten().chain([&mut snapshot.restore]) {
+            *script = format!("RESTORES={restores}{SNAPSHOT_STUBS}{}", script.replace("yb-admin", "yb_admin"));
         }
         let (verdict, notes) = run_and_judge(&plan).await;
         assert_eq!(notes, Default::default());

@@ -1,7 +1,7 @@
 //! Checks the exports that are not applied, because others cover their periods, against those others.
 //!
-//! A record shows its item at the end of the period and, with an old image, at the start. An export without a record of a key
-//! shows that both states are the same. Correct exports never show two states of an item for one instant.
+//! A record shows its item at the end of the period and, with an old image, at the start. An export without a record of
+//! a key shows that both states are the same. Correct exports never show two states of an item for one instant.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +70,8 @@ impl Agreement {
             let ExportKind::Incremental { from, to, view } = *kind else {
                 continue;
             };
-            // A full export may miss a write just before its time, so earlier periods are compared only with each other.
+            // A full export may miss a write just before its time, so earlier periods are compared only with each
+            // other.
             let is_before_full = full_time.is_some_and(|at| to <= at);
             let mut index_of = |instant| {
                 let next = instants.len();
@@ -86,20 +87,12 @@ impl Agreement {
                 is_redundant: *continuity == Continuity::Redundant,
             });
         }
-        Some(Self {
-            periods,
-            instant_count: instants.len(),
-            starts_with_full: full_time.is_some(),
-        })
+        Some(Self { periods, instant_count: instants.len(), starts_with_full: full_time.is_some() })
     }
 
     /// The first disagreement about one key, of which each export has at most one record.
     pub fn check(&self, records: &[RecordDigests]) -> Option<Disagreement> {
-        let record_of = |export| {
-            records
-                .iter()
-                .find(|it| usize::from(it.spot.export) == export)
-        };
+        let record_of = |export| records.iter().find(|it| usize::from(it.spot.export) == export);
         let (mut changed, mut unchanged) = (Vec::new(), Vec::new());
         for period in &self.periods {
             match record_of(period.export) {
@@ -111,31 +104,18 @@ impl Agreement {
         let disagreement = |exports: [usize; 2], at| {
             let record = exports.into_iter().rev().find_map(record_of);
             let record = record.unwrap_or(any_record).spot;
-            Some(Disagreement {
-                exports,
-                at,
-                record,
-            })
+            Some(Disagreement { exports, at, record })
         };
         let mut states: Vec<Option<State>> = vec![None; self.instant_count];
         if self.starts_with_full {
-            *states.first_mut()? = Some(State {
-                item: record_of(0).and_then(|it| it.new),
-                export: 0,
-                is_redundant: false,
-            });
+            *states.first_mut()? =
+                Some(State { item: record_of(0).and_then(|it| it.new), export: 0, is_redundant: false });
         }
-        let new_images = changed
-            .iter()
-            .map(|(it, record)| (it, it.to, it.end, record.new));
+        let new_images = changed.iter().map(|(it, record)| (it, it.to, it.end, record.new));
         let old_images = changed.iter().filter(|(it, _)| it.has_old_images);
         let old_images = old_images.map(|(it, record)| (it, it.from, it.start, record.old));
         for (period, instant, at, item) in new_images.chain(old_images) {
-            let state = State {
-                item,
-                export: period.export,
-                is_redundant: period.is_redundant,
-            };
+            let state = State { item, export: period.export, is_redundant: period.is_redundant };
             let known = *states.get_mut(instant)?.get_or_insert(state);
             if known.contradicts(state) {
                 return disagreement([known.export, period.export], at);

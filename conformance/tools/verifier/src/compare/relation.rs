@@ -29,8 +29,8 @@ impl PartialEq for Image {
 pub enum Relation {
     /// The first full export, with the incremental exports applied, equals the last full export.
     LaterFull,
-    /// All incremental exports but the last, combined, have the same effect as the last. The view says whether old images are
-    /// compared too.
+    /// All incremental exports but the last, combined, have the same effect as the last. The view says whether old
+    /// images are compared too.
     Composed(View),
 }
 
@@ -45,16 +45,14 @@ impl Relation {
         };
         let between = exports.get(1..exports.len() - 1).unwrap_or_default();
         if between.iter().any(|export| !export.kind.is_incremental()) {
-            return Err(
-                "--incremental wants incremental exports, and one is a full one".to_owned(),
-            );
+            return Err("--incremental wants incremental exports, and one is a full one".to_owned());
         }
         match (first.kind.is_incremental(), last.kind.is_incremental()) {
             (false, false) => Ok(Self::LaterFull),
             (true, true) => {
                 let periods = overlap::classify_periods(&ComparedInputs::of(exports).kinds());
-                let lacks_old_images = exports.iter().any(Export::has_only_new_images)
-                    || periods.contains(&Continuity::Overlapping);
+                let lacks_old_images =
+                    exports.iter().any(Export::has_only_new_images) || periods.contains(&Continuity::Overlapping);
                 Ok(Self::Composed(match lacks_old_images {
                     true => View::NewImage,
                     false => View::NewAndOldImages,
@@ -65,11 +63,11 @@ impl Relation {
                  between as --incremental"
                     .to_owned(),
             ),
-            (true, false) => Err(
-                "an incremental export is compared with an incremental one: give the earlier full export first, \
+            (true, false) => {
+                Err("an incremental export is compared with an incremental one: give the earlier full export first, \
                  and this one as --incremental"
-                    .to_owned(),
-            ),
+                    .to_owned())
+            }
         }
     }
 
@@ -85,28 +83,16 @@ impl Relation {
                 Side::Old => entry.old?,
                 Side::New => entry.new?,
             };
-            Some(Image {
-                digest,
-                position: entry.spot,
-                side,
-            })
+            Some(Image { digest, position: entry.spot, side })
         };
-        let record = |index: usize| {
-            records
-                .iter()
-                .find(|it| usize::from(it.spot.export) == index)
-        };
+        let record = |index: usize| records.iter().find(|it| usize::from(it.spot.export) == index);
         let change = |input_index: usize| {
-            record(input_index).map(|entry| ImageChange {
-                old: image(entry, Side::Old),
-                new: image(entry, Side::New),
-            })
+            record(input_index).map(|entry| ImageChange { old: image(entry, Side::Old), new: image(entry, Side::New) })
         };
         let last = kinds.len().saturating_sub(1);
         match self {
             Self::LaterFull => {
-                let item =
-                    |input_index| record(input_index).and_then(|entry| image(entry, Side::New));
+                let item = |input_index| record(input_index).and_then(|entry| image(entry, Side::New));
                 let changes: Vec<_> = (1..last).map(change).collect();
                 let chain = kinds.iter().zip(continuities).skip(1);
                 // Old images are checked only if the period does not overlap an earlier one (`Adjacent`).
@@ -120,11 +106,7 @@ impl Relation {
             Self::Composed(view) => {
                 let partial_changes: Vec<_> = (0..last).map(change).collect();
                 let overall_change = change(last);
-                composed_key(
-                    view,
-                    partial_changes.iter().map(Option::as_ref),
-                    overall_change.as_ref(),
-                )
+                composed_key(view, partial_changes.iter().map(Option::as_ref), overall_change.as_ref())
             }
         }
     }

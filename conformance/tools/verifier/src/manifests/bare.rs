@@ -1,5 +1,6 @@
-//! Loads a *bare* export: a full export whose data files have no manifests, or only the short ones that other tools write, with
-//! names and counts, or unusable ones. Its records are checked and compared, but it is never sound, because nothing proves them unchanged.
+//! Loads a *bare* export: a full export whose data files have no manifests, or only the short ones that other tools
+//! write, with names and counts, or unusable ones. Its records are checked and compared, but it is never sound, because
+//! nothing proves them unchanged.
 
 use lookback_command::CommandError;
 use lookback_formats::Format;
@@ -61,7 +62,8 @@ impl ManifestLoader<'_> {
         Ok(Some(export))
     }
 
-    /// For a finished export whose manifests have been reported as unusable: the data files of its folder, unless they are incremental.
+    /// For a finished export whose manifests have been reported as unusable: the data files of its folder, unless they
+    /// are incremental.
     pub(super) fn load_despite_manifests(&self) -> Result<Option<Export>, CommandError> {
         let is_finished = self.listed.contains_key(&self.path(SUMMARY_MANIFEST));
         let Some((format, entries)) = self.unlisted_entries().filter(|_| is_finished) else {
@@ -91,10 +93,7 @@ impl ManifestLoader<'_> {
         };
         let summary: Value = serde_json::from_slice(&read(SUMMARY_MANIFEST)?).unwrap_or_default();
         let format = summary.get("outputFormat").and_then(Value::as_str);
-        let is_short = summary
-            .get("exportArn")
-            .or(summary.get("tableArn"))
-            .is_none();
+        let is_short = summary.get("exportArn").or(summary.get("tableArn")).is_none();
         let Some(format) = format.and_then(Format::from_name).filter(|_| is_short) else {
             return Ok(None);
         };
@@ -116,13 +115,11 @@ impl ManifestLoader<'_> {
     fn unlisted_entries(&self) -> Option<(Format, Vec<ShortEntry>)> {
         let format = self.listed.keys().find_map(|it| data_file_format(it))?;
         let paths = self.listed.keys();
-        let entries = paths
-            .filter(|path| path.ends_with(format.suffix()))
-            .map(|path| ShortEntry {
-                item_count: UNKNOWN_COUNT,
-                key: path.clone(),
-                md5_checksum: String::new(),
-            });
+        let entries = paths.filter(|path| path.ends_with(format.suffix())).map(|path| ShortEntry {
+            item_count: UNKNOWN_COUNT,
+            key: path.clone(),
+            md5_checksum: String::new(),
+        });
         Some((format, entries.collect()))
     }
 
@@ -144,21 +141,14 @@ impl ManifestLoader<'_> {
                 etag: String::new(),
                 data_file_s3_key: entry.key,
             };
-            DataFile {
-                path,
-                shown,
-                entry,
-                listed,
-            }
+            DataFile { path, shown, entry, listed }
         };
         Export {
             number: self.number,
             objects: self.objects.clone(),
             folder: self.folder.to_owned(),
             summary: unknown_summary(format),
-            kind: ExportKind::Full {
-                at: ManifestTime(0),
-            },
+            kind: ExportKind::Full { at: ManifestTime(0) },
             format,
             files: (1..).zip(entries).map(data_file).collect(),
         }

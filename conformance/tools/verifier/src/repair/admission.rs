@@ -11,11 +11,7 @@ use crate::extent::Extent;
 ///
 /// # Errors
 /// An export on either side has a filter or a projection.
-pub fn admit(
-    inputs: &ComparedInputs,
-    extras: &Extras,
-    runtime: &Handle,
-) -> Result<Option<String>, CommandError> {
+pub fn admit(inputs: &ComparedInputs, extras: &Extras, runtime: &Handle) -> Result<Option<String>, CommandError> {
     let of_table = inputs.tables().next().map(|(_, it)| &it.scan.target);
     let service = of_table.or(extras.export_service.as_ref());
     let doubt_about = |exports| {

@@ -27,17 +27,11 @@ pub fn put(table: &str, key: &KeyNames, expected: &Item) -> Value {
 
 /// The action that turns the item `found` into `expected`, or deletes it. `None` beyond [`ATTRIBUTES_MAX`].
 ///
-/// A condition cannot demand that an item has no further attribute, only that it lacks those of given names. So it names the
-/// attributes that other items have, and a changed item is updated and not replaced, which keeps an attribute of any other name.
-pub fn change(
-    side: &RepairedSide<'_>,
-    key: &Value,
-    expected: Option<&Item>,
-    found: &Item,
-) -> Option<Value> {
-    let attributes = found
-        .iter()
-        .chain(expected.into_iter().flat_map(Item::iter));
+/// A condition cannot demand that an item has no further attribute, only that it lacks those of given names. So it
+/// names the attributes that other items have, and a changed item is updated and not replaced, which keeps an attribute
+/// of any other name.
+pub fn change(side: &RepairedSide<'_>, key: &Value, expected: Option<&Item>, found: &Item) -> Option<Value> {
+    let attributes = found.iter().chain(expected.into_iter().flat_map(Item::iter));
     let mut attributes = BTreeSet::from_iter(attributes.map(|(name, _)| name.as_str()));
     if attributes.len() > ATTRIBUTES_MAX {
         return None;
@@ -81,8 +75,6 @@ pub fn change(
         return Some(json!({ "Delete": request }));
     }
     let update = Vec::from_iter(sections).join(" ");
-    request
-        .as_object_mut()?
-        .insert("UpdateExpression".to_owned(), update.into());
+    request.as_object_mut()?.insert("UpdateExpression".to_owned(), update.into());
     Some(json!({ "Update": request }))
 }

@@ -31,14 +31,10 @@ impl Paths {
         self.0.insert(path);
         match value {
             AttributeValue::M(members) => {
-                members
-                    .iter()
-                    .for_each(|(name, it)| self.add(path, name, it));
+                members.iter().for_each(|(name, it)| self.add(path, name, it));
             }
             AttributeValue::L(elements) => {
-                (0_usize..)
-                    .zip(elements.iter())
-                    .for_each(|(index, it)| self.add(path, index, it));
+                (0_usize..).zip(elements.iter()).for_each(|(index, it)| self.add(path, index, it));
             }
             _ => {}
         }
@@ -137,9 +133,7 @@ mod tests {
 
     #[test]
     fn a_removal_is_seen_at_any_depth_and_a_new_value_is_none() {
-        let item = |value: Value| {
-            item_from_wire(serde_json::from_value(json!({ "a": value })).unwrap()).unwrap()
-        };
+        let item = |value: Value| item_from_wire(serde_json::from_value(json!({ "a": value })).unwrap()).unwrap();
         let (x, y) = (json!({ "S": "x" }), json!({ "N": "1" }));
         let found = item(json!({ "M": { "b": x, "c": { "L": [x, x] } } }));
         for (members, is_loss) in [

@@ -1,5 +1,5 @@
-//! The table or export of `--against`, as a conditional repair needs it: the comparison has kept only the digests of its items,
-//! and a condition needs their values.
+//! The table or export of `--against`, as a conditional repair needs it: the comparison has kept only the digests of
+//! its items, and a condition needs their values.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -36,11 +36,7 @@ pub struct RepairedSide<'i> {
 }
 
 impl<'i> RepairedSide<'i> {
-    pub fn new(
-        inputs: &'i ComparedInputs,
-        key: &'i KeyNames,
-        temp_dir: Option<&Path>,
-    ) -> Result<Self, CommandError> {
+    pub fn new(inputs: &'i ComparedInputs, key: &'i KeyNames, temp_dir: Option<&Path>) -> Result<Self, CommandError> {
         let input_index = inputs.kinds().len().saturating_sub(1) as u16;
         let table_name = match (inputs.table(input_index), inputs.export(input_index)) {
             (Some(table), _) => Some(table.scan.name.as_str()),
@@ -71,10 +67,7 @@ impl<'i> RepairedSide<'i> {
     }
 
     /// Makes the items at these positions available to [`Self::item`], in one pass over the files of an export.
-    pub fn prepare(
-        &mut self,
-        positions: impl Iterator<Item = RecordPosition>,
-    ) -> Result<(), CommandError> {
+    pub fn prepare(&mut self, positions: impl Iterator<Item = RecordPosition>) -> Result<(), CommandError> {
         if self.inputs.table(self.input_index).is_some() {
             return Ok(());
         }

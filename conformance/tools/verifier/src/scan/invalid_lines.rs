@@ -1,5 +1,5 @@
-//! Holds back the findings about the lines of a data file, until it is known whether any of its lines is valid. If none is, the
-//! file as a whole has the wrong form, which is one finding.
+//! Holds back the findings about the lines of a data file, until it is known whether any of its lines is valid. If none
+//! is, the file as a whole has the wrong form, which is one finding.
 
 use std::collections::BTreeSet;
 
@@ -32,10 +32,7 @@ impl InvalidLines {
             && let Some(mut first) = self.first.pop_first()
         {
             if self.count > 1 {
-                first.what = format!(
-                    "none of its {} lines is a valid record. The first: {}",
-                    self.count, first.what
-                );
+                first.what = format!("none of its {} lines is a valid record. The first: {}", self.count, first.what);
             }
             return findings.add(first);
         }

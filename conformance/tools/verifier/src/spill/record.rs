@@ -39,35 +39,22 @@ impl RecordDigests {
     /// The digests of a record that holds one whole item.
     pub(crate) fn of_item(key: Digest, spot: RecordPosition, item: Digest) -> Self {
         let (old, new) = (None, Some(item));
-        Self {
-            key,
-            spot,
-            old,
-            new,
-        }
+        Self { key, spot, old, new }
     }
-    /// Encodes the record so that byte order is key order, then position order. Image digests are included if `N` allows.
+    /// Encodes the record so that byte order is key order, then position order. Image digests are included if `N`
+    /// allows.
     pub fn to_bytes<const N: usize>(self) -> [u8; N] {
-        let flags = if self.old.is_some() { HAS_OLD } else { 0 }
-            | if self.new.is_some() { HAS_NEW } else { 0 };
+        let flags = if self.old.is_some() { HAS_OLD } else { 0 } | if self.new.is_some() { HAS_NEW } else { 0 };
         let image = |image: Option<Digest>| image.map_or(0, |image| image.0).to_be_bytes();
         // Bytes 16..32: export (2), file (4), line (8), flags (1) and padding (1).
         let position = u128::from(self.spot.export) << 112
             | u128::from(self.spot.file) << 80
             | u128::from(self.spot.line) << 16
             | u128::from(flags) << 8;
-        let words = [
-            self.key.0.to_be_bytes(),
-            position.to_be_bytes(),
-            image(self.old),
-            image(self.new),
-        ];
+        let words = [self.key.0.to_be_bytes(), position.to_be_bytes(), image(self.old), image(self.new)];
         let mut bytes = [0; N];
         let length = N.min(IMAGES_BYTES);
-        bytes
-            .split_at_mut(length)
-            .0
-            .copy_from_slice(words.as_flattened().split_at(length).0);
+        bytes.split_at_mut(length).0.copy_from_slice(words.as_flattened().split_at(length).0);
         bytes
     }
 
@@ -111,22 +98,10 @@ mod tests {
 
     #[test]
     fn encoding_round_trips() {
-        let position = RecordPosition {
-            export: 3,
-            file: 70_000,
-            line: 1 << 40,
-        };
+        let position = RecordPosition { export: 3, file: 70_000, line: 1 << 40 };
         for old in [None, Some(Digest(7))] {
-            let record = RecordDigests {
-                key: Digest(1 << 100),
-                spot: position,
-                old,
-                new: Some(Digest(u128::MAX)),
-            };
-            assert_eq!(
-                RecordDigests::from_bytes(&record.to_bytes::<IMAGES_BYTES>()),
-                record
-            );
+            let record = RecordDigests { key: Digest(1 << 100), spot: position, old, new: Some(Digest(u128::MAX)) };
+            assert_eq!(RecordDigests::from_bytes(&record.to_bytes::<IMAGES_BYTES>()), record);
             let plain = RecordDigests::from_bytes(&record.to_bytes::<PLAIN_BYTES>());
             assert_eq!((plain.key, plain.spot), (record.key, record.spot));
         }

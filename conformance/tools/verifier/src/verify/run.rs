@@ -40,58 +40,37 @@ pub struct Run<'r> {
 
 impl Run<'_> {
     /// Reads all inputs concurrently, adds the digests of their records to `spill`, and returns the statistics of each.
-    fn read<const N: usize>(
-        &mut self,
-        spill: &Spill<N>,
-    ) -> Result<Vec<ExportReport>, CommandError> {
+    fn read<const N: usize>(&mut self, spill: &Spill<N>) -> Result<Vec<ExportReport>, CommandError> {
         let projected = self.find_projected_exports()?;
         let (options, extras, inputs) = (self.options, self.extras, &self.inputs);
-        let mut scan = Scan::new(
-            &inputs.exports,
-            self.key.as_ref(),
-            spill,
-            &self.findings,
-            self.progress_bar,
-        )
-        .for_comparison(inputs.first_export_index(), extras);
+        let mut scan = Scan::new(&inputs.exports, self.key.as_ref(), spill, &self.findings, self.progress_bar)
+            .for_comparison(inputs.first_export_index(), extras);
         scan.projected = projected;
-        // `stores_part` is `Some` in a sharded job, which saves its digests, and `None` in the final run, which loads them.
-        let saved_results_folder = extras
-            .parts
-            .as_deref()
-            .filter(|_| extras.stores_part().is_none());
+        // `stores_part` is `Some` in a sharded job, which saves its digests, and `None` in the final run, which loads
+        // them.
+        let saved_results_folder = extras.parts.as_deref().filter(|_| extras.stores_part().is_none());
         // One job per live table, and one (`None`) for all exports. A final run loads the saved digests instead.
-        let read_jobs = inputs
-            .tables()
-            .map(Some)
-            .chain([None])
-            .filter(|_| saved_results_folder.is_none());
+        let read_jobs = inputs.tables().map(Some).chain([None]).filter(|_| saved_results_folder.is_none());
         extras.cancel.in_parallel(read_jobs, |table| match table {
-            Some((input_index, table)) => {
-                table.read_into(spill, input_index, options.temp_dir.as_deref(), extras)
-            }
+            Some((input_index, table)) => table.read_into(spill, input_index, options.temp_dir.as_deref(), extras),
             None => scan.run(options.threads.get()),
         })?;
-        let reports = inputs
-            .exports
-            .iter()
-            .zip(scan.totals())
-            .map(|(export, totals)| ExportReport {
-                place: export.location(),
-                read: Some(ExportRead {
-                    export_arn: export.summary.export_arn.clone(),
-                    kind: if export.is_bare() {
-                        "full export at an unknown time".to_owned()
-                    } else {
-                        export.kind.to_string()
-                    },
-                    format: export.format.name().to_owned(),
-                    files: export.files.len() as u64,
-                    records: totals.records.load(Ordering::Relaxed),
-                    stored_bytes: totals.stored_bytes.load(Ordering::Relaxed),
-                    plain_bytes: totals.plain_bytes.load(Ordering::Relaxed),
-                }),
-            });
+        let reports = inputs.exports.iter().zip(scan.totals()).map(|(export, totals)| ExportReport {
+            place: export.location(),
+            read: Some(ExportRead {
+                export_arn: export.summary.export_arn.clone(),
+                kind: if export.is_bare() {
+                    "full export at an unknown time".to_owned()
+                } else {
+                    export.kind.to_string()
+                },
+                format: export.format.name().to_owned(),
+                files: export.files.len() as u64,
+                records: totals.records.load(Ordering::Relaxed),
+                stored_bytes: totals.stored_bytes.load(Ordering::Relaxed),
+                plain_bytes: totals.plain_bytes.load(Ordering::Relaxed),
+            }),
+        });
         let mut reports: Vec<ExportReport> = reports.collect();
         for (input_index, table) in inputs.tables() {
             let read = ExportRead {
@@ -104,19 +83,14 @@ impl Run<'_> {
             reports.insert(usize::from(input_index), ExportReport { place, read });
         }
         if let Some(folder) = saved_results_folder {
-            let shard_results = ShardResults {
-                folder,
-                inputs,
-                key: self.key.as_ref(),
-                spill,
-            };
+            let shard_results = ShardResults { folder, inputs, key: self.key.as_ref(), spill };
             shard_results.load_all(&mut reports, &self.findings)?;
         }
         Ok(reports)
     }
 
-    /// Ends a sharded job by saving its digests for the final run. Nothing is saved if a defect was found or some data could
-    /// not be verified, so that the final run cannot pass.
+    /// Ends a sharded job by saving its digests for the final run. Nothing is saved if a defect was found or some data
+    /// could not be verified, so that the final run cannot pass.
     fn save_shard_result<const N: usize>(
         self,
         folder: &std::path::Path,
@@ -125,38 +99,15 @@ impl Run<'_> {
     ) -> Result<Verified, CommandError> {
         let collected_notes = self.findings.take_remarks();
         let (finding_counts, findings) = self.findings.finish();
-        let (sound, shard) = (
-            finding_counts.is_empty() && !collected_notes.is_incomplete,
-            self.extras.shard,
-        );
+        let (sound, shard) = (finding_counts.is_empty() && !collected_notes.is_incomplete, self.extras.shard);
         let mut notes = Vec::from_iter(collected_notes.notes);
         if sound {
-            ShardResults {
-                folder,
-                inputs: &self.inputs,
-                key: self.key.as_ref(),
-                spill,
-            }
-            .save(shard, &exports)?;
+            ShardResults { folder, inputs: &self.inputs, key: self.key.as_ref(), spill }.save(shard, &exports)?;
             notes.push(format!("part {shard} is stored, and nothing is compared yet: after all jobs, run the same command without --shard"));
         }
         let key = self.key.map(|key| key.iter().map(str::to_owned).collect());
-        let report = Report {
-            sound,
-            exports,
-            key,
-            finding_counts,
-            findings,
-            comparison: None,
-            notes,
-        };
-        Ok(Verified {
-            report,
-            inputs: self.inputs,
-            differing: None,
-            keys: 0,
-            circumstances: Circumstances::default(),
-        })
+        let report = Report { sound, exports, key, finding_counts, findings, comparison: None, notes };
+        Ok(Verified { report, inputs: self.inputs, differing: None, keys: 0, circumstances: Circumstances::default() })
     }
 
     /// Reads and compares the inputs. `N` is the encoded size of one record's digests.
@@ -168,8 +119,7 @@ impl Run<'_> {
             return self.save_shard_result(folder, &spill, exports);
         }
         self.progress_bar.set_message("comparing");
-        let differing = (self.extras.keeps_differences || self.extras.repair.is_some())
-            .then(|| Spill::new(folder));
+        let differing = (self.extras.keeps_differences || self.extras.repair.is_some()).then(|| Spill::new(folder));
         let setup = ComparisonSetup {
             inputs: &self.inputs,
             has_key: self.key.is_some(),
@@ -180,13 +130,8 @@ impl Run<'_> {
             Some(_) => self.options.threads.min(TABLE_SORT_THREADS),
             None => self.options.threads,
         };
-        let differences = compare::compare_inputs(
-            setup,
-            &spill,
-            threads,
-            self.options.differences_max,
-            &self.findings,
-        )?;
+        let differences =
+            compare::compare_inputs(setup, &spill, threads, self.options.differences_max, &self.findings)?;
         self.note_undecided(&differences)?;
         let comparison = match self.relation {
             Some(relation) => Some(self.comparison(relation, &differences)?),
@@ -203,28 +148,20 @@ impl Run<'_> {
         let collected_notes = self.findings.take_remarks();
         self.notes.extend(collected_notes.notes);
         let (finding_counts, findings) = self.findings.finish();
-        let holds = comparison
-            .as_ref()
-            .is_none_or(|comparison| comparison.holds);
+        let holds = comparison.as_ref().is_none_or(|comparison| comparison.holds);
         let is_intact = finding_counts.is_empty() && !collected_notes.is_incomplete;
         if let (Some(path), Some(differing)) = (&self.extras.repair, &differing) {
             // A record that could not be read would turn into the deletion of a good item.
             let is_safe = is_intact && !differences.counts.contains_key(&DifferenceKind::OldImage);
             let file = || RepairFile::create(path, self.repair_doubt.as_deref());
-            self.notes
-                .push(match self.key.as_ref().filter(|_| is_safe) {
-                    Some(key) if self.extras.repair_overwrites => {
-                        file()?.write(&self.inputs, key, differing)?
-                    }
-                    Some(key) => {
-                        let side = RepairedSide::new(&self.inputs, key, folder)?;
-                        file()?.write_conditional(side, differing)?
-                    }
-                    None => format!(
-                        "{} was NOT written: the exports are damaged or not fully verified",
-                        path.display()
-                    ),
-                });
+            self.notes.push(match self.key.as_ref().filter(|_| is_safe) {
+                Some(key) if self.extras.repair_overwrites => file()?.write(&self.inputs, key, differing)?,
+                Some(key) => {
+                    let side = RepairedSide::new(&self.inputs, key, folder)?;
+                    file()?.write_conditional(side, differing)?
+                }
+                None => format!("{} was NOT written: the exports are damaged or not fully verified", path.display()),
+            });
         }
         let report = Report {
             sound: is_intact && holds,
@@ -242,18 +179,16 @@ impl Run<'_> {
         );
         Ok(Verified {
             report,
-            circumstances: Circumstances {
-                is_intact,
-                are_times_different,
-            },
+            circumstances: Circumstances { is_intact, are_times_different },
             inputs: self.inputs,
             differing,
             keys: differences.keys,
         })
     }
 
-    /// Finds the exports from which a ProjectionExpression removed the key attributes. If one is a full export, the checks that
-    /// need the key are disabled and the verification cannot pass; in a comparison with a live table, that is an error.
+    /// Finds the exports from which a ProjectionExpression removed the key attributes. If one is a full export, the
+    /// checks that need the key are disabled and the verification cannot pass; in a comparison with a live table, that
+    /// is an error.
     fn find_projected_exports(&mut self) -> Result<Vec<usize>, CommandError> {
         let mut projected = Vec::new();
         let Some(key) = self.key.clone() else {
@@ -266,17 +201,14 @@ impl Run<'_> {
                 continue;
             }
             projected.push(export_index);
-            let cause = format!(
-                "no item of {location} has the key {names:?}, as after a ProjectionExpression without it"
-            );
+            let cause =
+                format!("no item of {location} has the key {names:?}, as after a ProjectionExpression without it");
             if export.kind.is_incremental() {
                 self.findings.note(cause);
                 continue;
             }
             if self.inputs.has_table() {
-                return Err(CommandError(format!(
-                    "{cause}; compare the table with an export that has its key"
-                )));
+                return Err(CommandError(format!("{cause}; compare the table with an export that has its key")));
             }
             self.key = None;
             let consequence = if !self.inputs.has_incremental_export() {
@@ -290,8 +222,8 @@ impl Run<'_> {
         Ok(projected)
     }
 
-    /// Adds a note to the report for each kind of item that the comparison could neither accept nor report as a difference.
-    /// Uncompared and undecided items also keep the verification from passing; repeated items do not.
+    /// Adds a note to the report for each kind of item that the comparison could neither accept nor report as a
+    /// difference. Uncompared and undecided items also keep the verification from passing; repeated items do not.
     fn note_undecided(&self, differences: &Differences) -> Result<(), CommandError> {
         let (repeated, uncompared) = (differences.repeated, differences.uncompared);
         let undecided = differences.undecided;
@@ -308,9 +240,7 @@ impl Run<'_> {
             ));
         }
         if uncompared > 0 {
-            self.findings.unverified(&format!(
-                "{uncompared} equal items are too many to compare without a key"
-            ));
+            self.findings.unverified(&format!("{uncompared} equal items are too many to compare without a key"));
         }
         let first_undecided = differences.undecided_first.into_iter().collect();
         for example in lookup::describe(&self.inputs, self.key.as_ref(), &first_undecided)? {
@@ -324,11 +254,7 @@ impl Run<'_> {
     }
 
     /// The comparison section of the report: the invariant in words, and the differences that violate it.
-    fn comparison(
-        &self,
-        relation: Relation,
-        differences: &Differences,
-    ) -> Result<Comparison, CommandError> {
+    fn comparison(&self, relation: Relation, differences: &Differences) -> Result<Comparison, CommandError> {
         Ok(Comparison {
             law: Invariant::of(relation, &self.inputs).statement(),
             negation: Invariant::of(relation, &self.inputs).negation(),

@@ -1,8 +1,8 @@
 //! The guarantees of PostgreSQL and YugabyteDB for their backups, restores and dumps.
 //!
-//! In PostgreSQL a commit gets its time before readers see it, so a restore may hold a commit that was still waiting for its
-//! disk or for another server. Only the contract `snapshot` reports that. YugabyteDB's `snapshot-restore` is restored in place,
-//! and undoes the writes that clients make during and just after `take`.
+//! In PostgreSQL a commit gets its time before readers see it, so a restore may hold a commit that was still waiting
+//! for its disk or for another server. Only the contract `snapshot` reports that. YugabyteDB's `snapshot-restore` is
+//! restored in place, and undoes the writes that clients make during and just after `take`.
 
 use std::collections::BTreeMap;
 
@@ -12,25 +12,14 @@ use crate::contract::{Anchor, Contract, Grade, Joint, Promise, SECOND_US, Scope,
 impl Contract {
     /// PostgreSQL as it is documented, on one server.
     ///
-    /// Recovery replays the write-ahead log, which all databases share, up to a position. A commit is timestamped before it
-    /// becomes visible, so a recovery may hold commits that no reader had seen by its target time. It is checked against
-    /// the writes only.
+    /// Recovery replays the write-ahead log, which all databases share, up to a position. A commit is timestamped
+    /// before it becomes visible, so a recovery may hold commits that no reader had seen by its target time. It is
+    /// checked against the writes only.
     pub fn postgresql() -> Self {
-        let log_replay = Promise {
-            tied: Scope::Cluster,
-            joint: Joint::No,
-            ..Promise::default()
-        };
-        let at_target_time = Promise {
-            clauses: clauses(&["recovery_target_time"]),
-            ..log_replay.clone()
-        };
+        let log_replay = Promise { tied: Scope::Cluster, joint: Joint::No, ..Promise::default() };
+        let at_target_time = Promise { clauses: clauses(&["recovery_target_time"]), ..log_replay.clone() };
         // The end of a backup, a named restore point and a log position are all written to the log during a call.
-        let during_call = |clause| Promise {
-            anchor: Anchor::Call,
-            clauses: clauses(&[clause]),
-            ..log_replay.clone()
-        };
+        let during_call = |clause| Promise { anchor: Anchor::Call, clauses: clauses(&[clause]), ..log_replay.clone() };
         let dump = Promise {
             anchor: Anchor::Call,
             tied: Scope::Database,
@@ -46,31 +35,16 @@ impl Contract {
             artefacts: BTreeMap::from([
                 ("export".to_owned(), dump),
                 ("point-in-time-restore".to_owned(), at_target_time.clone()),
-                (
-                    "in-place-restore".to_owned(),
-                    Promise {
-                        in_place: true,
-                        ..at_target_time
-                    },
-                ),
-                (
-                    "on-demand-backup".to_owned(),
-                    during_call("recovery_target = immediate"),
-                ),
+                ("in-place-restore".to_owned(), Promise { in_place: true, ..at_target_time }),
+                ("on-demand-backup".to_owned(), during_call("recovery_target = immediate")),
                 ("restore-point".to_owned(), during_call("recovery_target_name")),
-                (
-                    "crash-recovery".to_owned(),
-                    Promise {
-                        in_place: true,
-                        ..during_call("synchronous_commit")
-                    },
-                ),
+                ("crash-recovery".to_owned(), Promise { in_place: true, ..during_call("synchronous_commit") }),
             ]),
         }
     }
 
-    /// YugabyteDB as documented: snapshots, recovery from them and dumps are consistent with reads. Node clocks may differ
-    /// by half a second, so a snapshot may be that much later than its call.
+    /// YugabyteDB as documented: snapshots, recovery from them and dumps are consistent with reads. Node clocks may
+    /// differ by half a second, so a snapshot may be that much later than its call.
     pub fn yugabytedb() -> Self {
         let skew_us = SECOND_US / 2;
         let at_target_time = Promise {
@@ -81,29 +55,14 @@ impl Contract {
             joint: Joint::Documented,
             ..Promise::default()
         };
-        let with_clause = |clause| Promise {
-            clauses: clauses(&[clause]),
-            ..at_target_time.clone()
-        };
+        let with_clause = |clause| Promise { clauses: clauses(&[clause]), ..at_target_time.clone() };
         let snapshot = Promise {
-            margin_us: Some(TimeMargins {
-                before: 0,
-                after: skew_us,
-            }),
+            margin_us: Some(TimeMargins { before: 0, after: skew_us }),
             ..with_clause("create_database_snapshot")
         };
-        let dump = Promise {
-            anchor: Anchor::Call,
-            ..with_clause("ysql_dump")
-        };
-        let rewind = Promise {
-            in_place: true,
-            ..with_clause("restore_snapshot_schedule")
-        };
-        let snapshot_restore = Promise {
-            in_place: true,
-            ..with_clause("restore_snapshot")
-        };
+        let dump = Promise { anchor: Anchor::Call, ..with_clause("ysql_dump") };
+        let rewind = Promise { in_place: true, ..with_clause("restore_snapshot_schedule") };
+        let snapshot_restore = Promise { in_place: true, ..with_clause("restore_snapshot") };
         Self {
             name: "yugabytedb".to_owned(),
             about: "YugabyteDB: each artefact is one snapshot of a database at its time".to_owned(),
@@ -112,10 +71,7 @@ impl Contract {
             artefacts: BTreeMap::from([
                 ("snapshot".to_owned(), snapshot),
                 ("snapshot-restore".to_owned(), snapshot_restore),
-                (
-                    "point-in-time-restore".to_owned(),
-                    with_clause("yb_read_time"),
-                ),
+                ("point-in-time-restore".to_owned(), with_clause("yb_read_time")),
                 ("clone".to_owned(), with_clause("CREATE DATABASE ... AS OF")),
                 ("in-place-restore".to_owned(), rewind),
                 ("export".to_owned(), dump),

@@ -52,22 +52,16 @@ pub struct Truncation {
 #[non_exhaustive]
 pub enum Problem {
     /// The input is empty, or has only blank lines.
-    #[error(
-        r#"nothing to read; a history begins with a line such as {{"history":{{"version":1}}}}"#
-    )]
+    #[error(r#"nothing to read; a history begins with a line such as {{"history":{{"version":1}}}}"#)]
     Empty,
     /// The first line is not a history entry.
-    #[error(
-        r#"not a history ({reason}); a history begins with a line such as {{"history":{{"version":1}}}}"#
-    )]
+    #[error(r#"not a history ({reason}); a history begins with a line such as {{"history":{{"version":1}}}}"#)]
     NoHistory {
         /// What is wrong with the line.
         reason: String,
     },
     /// The first entry is not the header.
-    #[error(
-        r#"`{found}` before the header; a history begins with a line such as {{"history":{{"version":1}}}}"#
-    )]
+    #[error(r#"`{found}` before the header; a history begins with a line such as {{"history":{{"version":1}}}}"#)]
     NoHeader {
         /// The kind of the entry.
         found: &'static str,
@@ -144,9 +138,7 @@ pub enum Problem {
         called_us: i64,
     },
     /// A return has no outcome, or conflicting ones.
-    #[error(
-        "the return of call {id} {has}; give it `out`, `error` (with or without `out`) or `uncertain`"
-    )]
+    #[error("the return of call {id} {has}; give it `out`, `error` (with or without `out`) or `uncertain`")]
     Outcome {
         id: u64,
         /// A description of the defect.
@@ -195,9 +187,7 @@ pub enum Problem {
 }
 
 /// The kinds of entries, as they are written.
-const KINDS: [&str; 9] = [
-    "history", "table", "call", "return", "artefact", "fault", "clock", "estimate", "end",
-];
+const KINDS: [&str; 9] = ["history", "table", "call", "return", "artefact", "fault", "clock", "estimate", "end"];
 
 impl Entry {
     /// The name of the entry's kind, as it is written.
@@ -225,12 +215,7 @@ pub(super) fn classify(line: &[u8], error: &serde_json::Error) -> (u64, Problem)
         return (invalid_offset as u64 + 1, Problem::Json { reason });
     }
     if let Err(error) = serde_json::from_slice::<IgnoredAny>(line) {
-        return (
-            column(&error),
-            Problem::Json {
-                reason: reason(&error),
-            },
-        );
+        return (column(&error), Problem::Json { reason: reason(&error) });
     }
     let (column, reason) = (column(error), reason(error));
     let Some(kind) = only_member(line) else {
@@ -260,8 +245,7 @@ fn reason(error: &serde_json::Error) -> String {
 
 /// The name of an object's only member.
 fn only_member(line: &[u8]) -> Option<String> {
-    let members: std::collections::BTreeMap<String, IgnoredAny> =
-        serde_json::from_slice(line).ok()?;
+    let members: std::collections::BTreeMap<String, IgnoredAny> = serde_json::from_slice(line).ok()?;
     let mut names = members.into_keys();
     names.next().filter(|_| names.next().is_none())
 }

@@ -39,10 +39,7 @@ impl SequenceValidator {
             return Err(Problem::NoHeader { found: entry_kind });
         }
         if let Some(end_line) = self.end_line {
-            return Err(Problem::AfterEnd {
-                found: entry_kind,
-                end_line,
-            });
+            return Err(Problem::AfterEnd { found: entry_kind, end_line });
         }
         match entry {
             Entry::History(_) if self.has_header => Err(Problem::SecondHeader),
@@ -87,17 +84,10 @@ impl SequenceValidator {
             return Err(Problem::Outcome { id, has: defect });
         }
         match self.pending_calls.remove(&id) {
-            Some(called_us) if called_us > at_us => Err(Problem::ReturnBeforeCall {
-                id,
-                at_us,
-                called_us,
-            }),
+            Some(called_us) if called_us > at_us => Err(Problem::ReturnBeforeCall { id, at_us, called_us }),
             Some(_) => Ok(()),
             None if self.calls.contains(id) => Err(Problem::ReturnTwice { id }),
-            None => Err(Problem::NoSuchCall {
-                found: "return",
-                id,
-            }),
+            None => Err(Problem::NoSuchCall { found: "return", id }),
         }
     }
 
@@ -105,11 +95,7 @@ impl SequenceValidator {
     fn check_artefact(&mut self, artefact: &Artefact) -> Result<(), Problem> {
         self.check_call_exists("artefact", artefact.call)?;
         check_range("anchor_us", artefact.anchor_us.unwrap_or_default())?;
-        if self.artefacts.insert(artefact.id) {
-            Ok(())
-        } else {
-            Err(Problem::ArtefactTwice { id: artefact.id })
-        }
+        if self.artefacts.insert(artefact.id) { Ok(()) } else { Err(Problem::ArtefactTwice { id: artefact.id }) }
     }
 
     fn check_fault(&mut self, line: u64, fault: &Fault) -> Result<(), Problem> {
@@ -121,9 +107,7 @@ impl SequenceValidator {
         self.check_time(line, clock.at_us)?;
         check_range("moved_us", clock.moved_us)?;
         if clock.moved_us < 0 {
-            return Err(Problem::ClockBack {
-                moved_us: clock.moved_us,
-            });
+            return Err(Problem::ClockBack { moved_us: clock.moved_us });
         }
         Ok(())
     }
@@ -140,16 +124,9 @@ impl SequenceValidator {
     }
 
     /// Checks that a referenced call exists.
-    fn check_call_exists(
-        &self,
-        entry_kind: &'static str,
-        call: Option<u64>,
-    ) -> Result<(), Problem> {
+    fn check_call_exists(&self, entry_kind: &'static str, call: Option<u64>) -> Result<(), Problem> {
         match call {
-            Some(id) if !self.calls.contains(id) => Err(Problem::NoSuchCall {
-                found: entry_kind,
-                id,
-            }),
+            Some(id) if !self.calls.contains(id) => Err(Problem::NoSuchCall { found: entry_kind, id }),
             _ => Ok(()),
         }
     }
@@ -160,11 +137,7 @@ impl SequenceValidator {
         match self.latest {
             Some((latest_us, latest_line)) if at_us < latest_us => {
                 if at_us < latest_us.saturating_sub(LOGGING_DELAY_US_MAX) {
-                    return Err(Problem::Backwards {
-                        at_us,
-                        latest_us,
-                        latest_line,
-                    });
+                    return Err(Problem::Backwards { at_us, latest_us, latest_line });
                 }
             }
             _ => self.latest = Some((at_us, line)),
@@ -174,9 +147,5 @@ impl SequenceValidator {
 }
 
 fn check_range(member: &'static str, us: i64) -> Result<(), Problem> {
-    if (-TIME_US_MAX..=TIME_US_MAX).contains(&us) {
-        Ok(())
-    } else {
-        Err(Problem::Range { member, us })
-    }
+    if (-TIME_US_MAX..=TIME_US_MAX).contains(&us) { Ok(()) } else { Err(Problem::Range { member, us }) }
 }

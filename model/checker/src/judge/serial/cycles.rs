@@ -16,8 +16,8 @@ use crate::judge::live_writes::LiveWrites;
 use crate::register::{ABSENT, Changes as _, Effect, Op, UNBOUNDED_US, ValueId};
 use crate::trace::{ItemAction, ItemChanges, Trace};
 
-/// A read with more live writes, or more sources, is not judged. Unanswered writes stay live for ever, and comparing them with a
-/// whole item is cheap, so such a read has a higher limit.
+/// A read with more live writes, or more sources, is not judged. Unanswered writes stay live for ever, and comparing
+/// them with a whole item is cheap, so such a read has a higher limit.
 const LIVE_WRITES_MAX: usize = 32;
 const UNANSWERED_WRITES_MAX: usize = 1_024;
 const SOURCES_MAX: usize = 4;
@@ -53,28 +53,15 @@ pub(super) fn find(trace: &Trace, members: &[Member<'_>]) -> Conclusion {
     let (mut ops, numbers) = steps(members);
     // One more step writes the initial values.
     let initial_step = ops.len();
-    ops.push(Op {
-        lo_us: i64::MIN,
-        hi_us: i64::MIN,
-        effect: Effect::Writes(ABSENT),
-        must: true,
-    });
+    ops.push(Op { lo_us: i64::MIN, hi_us: i64::MIN, effect: Effect::Writes(ABSENT), must: true });
     let (mut reads, mut unjudged) = (Vec::new(), Unjudged::default());
     let mut numbers = numbers.into_iter();
     for members in by_item(members) {
         let members: Vec<_> = members.iter().zip(&mut numbers).collect();
         add_reads(trace, &members, initial_step, &mut reads, &mut unjudged);
     }
-    let node = |op| Node {
-        op,
-        successors: Vec::new(),
-        predecessors: Vec::new(),
-    };
-    let mut graph = Graph {
-        nodes: ops.into_iter().map(node).collect(),
-        edges: BTreeSet::new(),
-        has_changed: true,
-    };
+    let node = |op| Node { op, successors: Vec::new(), predecessors: Vec::new() };
+    let mut graph = Graph { nodes: ops.into_iter().map(node).collect(), edges: BTreeSet::new(), has_changed: true };
     for _ in 0..ROUNDS_MAX {
         if !std::mem::take(&mut graph.has_changed) {
             break;
@@ -143,20 +130,13 @@ fn add_reads(
                 break;
             }
             room -= usize::from(is_answered || !shows_item);
-            let (effect, write_step) = write
-                .map_or((Effect::Writes(item.initial), initial_step), |it| {
-                    (it.0.op.effect, it.1)
-                });
+            let (effect, write_step) =
+                write.map_or((Effect::Writes(item.initial), initial_step), |it| (it.0.op.effect, it.1));
             let value = match effect {
                 Effect::Writes(value) | Effect::Sees(value) => Some(value),
                 Effect::Changes(change) => changes.writes(change),
             };
-            live.extend((write_step != *step).then_some(Write {
-                step: write_step,
-                effect,
-                is_answered,
-                value,
-            }));
+            live.extend((write_step != *step).then_some(Write { step: write_step, effect, is_answered, value }));
         }
         if !is_grouped {
             continue;
@@ -165,31 +145,21 @@ fn add_reads(
             unjudged.reads += 1;
             continue;
         }
-        let (mut sources, mut rivals): (Vec<Write>, Vec<Write>) = live
-            .iter()
-            .partition(|it| may_explain(&mut changes, it, effect));
+        let (mut sources, mut rivals): (Vec<Write>, Vec<Write>) =
+            live.iter().partition(|it| may_explain(&mut changes, it, effect));
         let is_update = |it: &Write| it.value.is_none();
-        if shows_item
-            && sources.iter().any(is_update)
-            && !updates_may_explain(&mut changes, &live, effect)
-        {
+        if shows_item && sources.iter().any(is_update) && !updates_may_explain(&mut changes, &live, effect) {
             rivals.extend(sources.extract_if(.., |it| is_update(it)));
         }
         let read = Read {
             step: *step,
             is_blurred: shows_item
                 && sources.iter().any(is_update)
-                && sources
-                    .iter()
-                    .any(|it| it.step != initial_step && is_put(trace, it.effect))
+                && sources.iter().any(|it| it.step != initial_step && is_put(trace, it.effect))
                 && sources.iter().all(|it| !is_update(it) || !it.is_answered),
             sources: sources.iter().map(|it| it.step).collect(),
             // A rival that is left out only gives no dependency.
-            rivals: rivals
-                .iter()
-                .map(|it| it.step)
-                .take(LIVE_WRITES_MAX)
-                .collect(),
+            rivals: rivals.iter().map(|it| it.step).take(LIVE_WRITES_MAX).collect(),
         };
         match read.sources.len() {
             0..=SOURCES_MAX => reads.push(read),
@@ -198,19 +168,15 @@ fn add_reads(
     }
 }
 
-/// Whether some sequence of the live updates may have produced what a read shows. If none of them was answered, the sequence
-/// starts from the value of a live write, since an answered write in between would be live itself.
+/// Whether some sequence of the live updates may have produced what a read shows. If none of them was answered, the
+/// sequence starts from the value of a live write, since an answered write in between would be live itself.
 fn updates_may_explain(changes: &mut ItemChanges<'_>, live: &[Write], read: Effect) -> bool {
     let updates = live.iter().filter(|it| it.value.is_none());
     if updates.clone().any(|it| it.is_answered) {
         return true;
     }
     let expired = changes.may_expire().then_some(ABSENT);
-    let mut newest: Vec<ValueId> = live
-        .iter()
-        .filter_map(|it| it.value)
-        .chain(expired)
-        .collect();
+    let mut newest: Vec<ValueId> = live.iter().filter_map(|it| it.value).chain(expired).collect();
     let mut results = BTreeSet::new();
     // Each round applies one more update. It may be one that was applied before, which only adds values.
     for _ in updates.clone() {
@@ -219,12 +185,8 @@ fn updates_may_explain(changes: &mut ItemChanges<'_>, live: &[Write], read: Effe
                 let Effect::Changes(change) = update.effect else {
                     continue;
                 };
-                let result = changes
-                    .apply(change, value)
-                    .filter(|it| results.insert(*it));
-                if result.is_some_and(|it| accepts(changes, read, it))
-                    || results.len() > RESULTS_MAX
-                {
+                let result = changes.apply(change, value).filter(|it| results.insert(*it));
+                if result.is_some_and(|it| accepts(changes, read, it)) || results.len() > RESULTS_MAX {
                     return true;
                 }
                 newest.extend(result);
@@ -253,9 +215,7 @@ fn accepts(changes: &mut ItemChanges<'_>, read: Effect, value: ValueId) -> bool 
 fn may_explain(changes: &mut ItemChanges<'_>, write: &Write, read: Effect) -> bool {
     match (write.value, write.effect, read) {
         (Some(value), ..) => accepts(changes, read, value),
-        (_, Effect::Changes(change), Effect::Sees(shown)) if shown != ABSENT => {
-            changes.may_produce(change, shown)
-        }
+        (_, Effect::Changes(change), Effect::Sees(shown)) if shown != ABSENT => changes.may_produce(change, shown),
         _ => true,
     }
 }
@@ -268,11 +228,9 @@ impl Graph {
             return Some(());
         }
         let rivals = read.rivals.iter().filter(|it| self.took_effect(**it));
-        let (earlier, others): (Vec<usize>, Vec<usize>) =
-            rivals.partition(|it| self.precedes(**it, step));
-        read.sources.retain(|source| {
-            !self.precedes(step, *source) && !earlier.iter().any(|it| self.precedes(*source, *it))
-        });
+        let (earlier, others): (Vec<usize>, Vec<usize>) = rivals.partition(|it| self.precedes(**it, step));
+        read.sources
+            .retain(|source| !self.precedes(step, *source) && !earlier.iter().any(|it| self.precedes(*source, *it)));
         let first_source = *read.sources.first()?;
         if read.sources.len() == 1 {
             let source = &mut self.nodes.get_mut(first_source)?.op;
@@ -303,9 +261,8 @@ impl Graph {
             return true;
         }
         // Along a path, neither the starts nor the ends of the intervals decrease.
-        let may_lead_there = |it: &Node| {
-            !it.successors.is_empty() && it.op.lo_us <= to.op.lo_us && it.op.hi_us <= to.op.hi_us
-        };
+        let may_lead_there =
+            |it: &Node| !it.successors.is_empty() && it.op.lo_us <= to.op.lo_us && it.op.hi_us <= to.op.hi_us;
         if !may_lead_there(from) || to.predecessors.is_empty() {
             return false;
         }
@@ -315,11 +272,7 @@ impl Graph {
                 return true;
             }
             next += 1;
-            let successors = self
-                .nodes
-                .get(step)
-                .into_iter()
-                .flat_map(|it| &it.successors);
+            let successors = self.nodes.get(step).into_iter().flat_map(|it| &it.successors);
             for successor in successors.take(edges_left) {
                 edges_left -= 1;
                 let is_useful = self.nodes.get(*successor).is_some_and(may_lead_there);

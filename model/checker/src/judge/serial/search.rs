@@ -29,12 +29,7 @@ struct Product<'a, 't> {
 }
 
 /// With `is_guided`, the guided searches follow if the exhaustive one is given up.
-pub(super) fn run(
-    trace: &Trace,
-    members: &[Member<'_>],
-    steps_max: u64,
-    is_guided: bool,
-) -> SearchResult {
+pub(super) fn run(trace: &Trace, members: &[Member<'_>], steps_max: u64, is_guided: bool) -> SearchResult {
     let (mut ops, numbers) = steps(members);
     let mut numbers = numbers.into_iter();
     let mut steps = vec![(true, Vec::new()); ops.len()];
@@ -64,12 +59,7 @@ pub(super) fn run(
             };
             if let Some((lo_us, by_us)) = times_us {
                 steps.push((false, vec![(position, Action::Expire { by_us })]));
-                ops.push(Op {
-                    lo_us,
-                    hi_us: UNBOUNDED_US,
-                    must: false,
-                    ..first.op
-                });
+                ops.push(Op { lo_us, hi_us: UNBOUNDED_US, must: false, ..first.op });
             }
         }
         items.push(changes);
@@ -90,9 +80,7 @@ pub(super) fn run(
         states: [Vec::new(), initial].into_iter().collect(),
     };
     let mut result = search(ABSENT + 1, &ops, &mut product, steps_max);
-    if result.order == Order::Unknown
-        && is_guided
-        && guided_search_succeeds(ABSENT + 1, &ops, &mut product, steps_max)
+    if result.order == Order::Unknown && is_guided && guided_search_succeeds(ABSENT + 1, &ops, &mut product, steps_max)
     {
         result.order = Order::Possible;
     }
@@ -113,9 +101,7 @@ impl Changes for Product<'_, '_> {
                 Action::Expire { by_us } => (changes.expires_us(old)? <= by_us).then_some(ABSENT),
             }?;
             if new != old {
-                *after
-                    .get_or_insert_with(|| before.clone())
-                    .get_mut(*position)? = new;
+                *after.get_or_insert_with(|| before.clone()).get_mut(*position)? = new;
             }
         }
         match after {
@@ -165,11 +151,7 @@ impl Product<'_, '_> {
         let Effect::Changes(step) = step else {
             return Vec::new();
         };
-        let actions = self
-            .steps
-            .get(step as usize)
-            .into_iter()
-            .flat_map(|it| &it.1);
+        let actions = self.steps.get(step as usize).into_iter().flat_map(|it| &it.1);
         let effects = actions.filter_map(|(position, action)| match action {
             Action::Apply(effect) => Some((*position, *effect)),
             Action::Expire { .. } => None,

@@ -5,12 +5,7 @@ use serde_json::{Value, json};
 use super::{Call, DAY_S, after_enabling, create_table, set_recovery, succeeded, violated_clauses};
 
 fn delete_table(at_s: i64) -> Call {
-    succeeded(
-        at_s,
-        "DeleteTable",
-        json!({"TableName": "music"}),
-        json!({}),
-    )
+    succeeded(at_s, "DeleteTable", json!({"TableName": "music"}), json!({}))
 }
 
 fn unanswered((at_ms, op, input, _): Call) -> Call {
@@ -91,11 +86,7 @@ fn a_complete_listing_shows_exactly_the_settled_tables() {
     assert_eq!(after_creation(&[lost, list(2 * DAY_S, &[])]), "");
 
     let first = page(DAY_S, json!({}), json!({"LastEvaluatedTableName": "a"}));
-    let last = page(
-        DAY_S + 9,
-        json!({"ExclusiveStartTableName": "a"}),
-        json!({}),
-    );
+    let last = page(DAY_S + 9, json!({"ExclusiveStartTableName": "a"}), json!({}));
     assert_eq!(after_creation(std::slice::from_ref(&first)), "");
     assert_eq!(after_creation(&[first.clone(), last.clone()]), "TABLE-017");
     assert_eq!(after_creation(&[first, delete_table(DAY_S + 5), last]), "");

@@ -14,12 +14,7 @@ fn listed(age_s: i64, lifetime_days: Option<i64>) -> Call {
         "BackupExpiryDateTime": lifetime_days.map(|days| DELETED_S + days * DAY_S),
     });
     let input = json!({"BackupType": "SYSTEM"});
-    succeeded(
-        DELETED_S + age_s,
-        "ListBackups",
-        input,
-        json!({"BackupSummaries": [backup]}),
-    )
+    succeeded(DELETED_S + age_s, "ListBackups", input, json!({"BackupSummaries": [backup]}))
 }
 
 fn gone(age_s: i64) -> Call {
@@ -32,12 +27,7 @@ fn after_deletion(period_days: i64, calls: &[Call]) -> String {
         create_table(),
         set_recovery(100, Some(3)),
         set_recovery(200, Some(period_days)),
-        succeeded(
-            DELETED_S,
-            "DeleteTable",
-            json!({"TableName": "music"}),
-            json!({}),
-        ),
+        succeeded(DELETED_S, "DeleteTable", json!({"TableName": "music"}), json!({})),
     ];
     violated_clauses(true, &[&before, calls].concat()).join(" ")
 }
@@ -68,10 +58,7 @@ fn no_other_lifetime_becomes_lawful_by_being_reported() {
 fn every_reported_expiry_binds() {
     let calls = [listed(10, Some(7)), listed(20, Some(35)), gone(8 * DAY_S)];
     // The second clause is broken because the two listings differ.
-    assert_eq!(
-        after_deletion(7, &calls),
-        "SYSTEM-BACKUP-005 LIST-BACKUPS-007"
-    );
+    assert_eq!(after_deletion(7, &calls), "SYSTEM-BACKUP-005 LIST-BACKUPS-007");
 }
 
 #[test]

@@ -19,8 +19,8 @@ pub(in crate::picture) struct Arrow {
     pub label: String,
 }
 
-/// Highlights the contradictory facts. Returns the arrows and, if the rule requires a common instant, the instants that all
-/// reads allow.
+/// Highlights the contradictory facts. Returns the arrows and, if the rule requires a common instant, the instants that
+/// all reads allow.
 ///
 /// This only presents the witness. An arrow is drawn only where its meaning is unambiguous.
 pub(super) fn highlight(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Arrow>, Option<Vec<Span>>) {
@@ -28,19 +28,14 @@ pub(super) fn highlight(rule: Rule, lanes: &mut [Lane<'_>]) -> (Vec<Arrow>, Opti
         // The reported time lies outside its call.
         Rule::AnchorInCall => (arrows_to_call(lanes), None),
         // The items of a snapshot, a transaction or an atomic read share no instant.
-        Rule::CommonCut | Rule::TransactionInstant | Rule::ReadInstant => {
-            (Vec::new(), highlight_reads(lanes))
-        }
+        Rule::CommonCut | Rule::TransactionInstant | Rule::ReadInstant => (Vec::new(), highlight_reads(lanes)),
         // The reported time is not the requested one.
         Rule::AnchorAsAsked => (Vec::new(), None),
         Rule::ItemOrder | Rule::ControlPlane | Rule::LogPosition | Rule::IndexEntries => {
             for row in reads(lanes).filter(|row| row.fact.role == Role::ArtefactRead) {
                 row.is_highlighted = row.allowed_spans.is_empty();
-                row.instants_style = if row.is_highlighted {
-                    ReadInstantsStyle::Impossible
-                } else {
-                    ReadInstantsStyle::Allowed
-                };
+                row.instants_style =
+                    if row.is_highlighted { ReadInstantsStyle::Impossible } else { ReadInstantsStyle::Allowed };
             }
             let arrows = if matches!(rule, Rule::ItemOrder | Rule::ControlPlane) {
                 arrows_to_read_interval(lanes)
@@ -68,11 +63,8 @@ fn highlight_reads(lanes: &mut [Lane<'_>]) -> Option<Vec<Span>> {
     for row in reads(lanes) {
         count += 1;
         row.is_highlighted = true;
-        row.instants_style = if row.allowed_spans.is_empty() {
-            ReadInstantsStyle::Impossible
-        } else {
-            ReadInstantsStyle::Allowed
-        };
+        row.instants_style =
+            if row.allowed_spans.is_empty() { ReadInstantsStyle::Impossible } else { ReadInstantsStyle::Allowed };
         common_instants = Some(match common_instants {
             None => row.allowed_spans.clone(),
             Some(left) => intersect_all(&left, &row.allowed_spans),
@@ -91,11 +83,7 @@ fn intersect_all(left: &[Span], right: &[Span]) -> Vec<Span> {
 fn arrows_to_read_interval(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
     let mut arrows: Vec<Arrow> = Vec::new();
     let mut highlighted_rows = Vec::new();
-    for row in lanes
-        .iter()
-        .flat_map(|lane| &lane.rows)
-        .filter(|row| is_read(row))
-    {
+    for row in lanes.iter().flat_map(|lane| &lane.rows).filter(|row| is_read(row)) {
         let same_item = || {
             let rows = lanes.iter().enumerate();
             rows.flat_map(|(lane_index, lane)| lane.rows.iter().map(move |row| (lane_index, row)))
@@ -106,9 +94,7 @@ fn arrows_to_read_interval(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
         }
         let is_artefact_read = row.fact.role == Role::ArtefactRead;
         let allowed = row.allowed_spans.iter().copied();
-        let Some(read_interval) =
-            Span::hull(allowed.chain((!is_artefact_read).then_some(row.call_span)))
-        else {
+        let Some(read_interval) = Span::hull(allowed.chain((!is_artefact_read).then_some(row.call_span))) else {
             continue;
         };
         let found = arrow_from_earlier_write(row, read_interval, same_item())
@@ -116,10 +102,7 @@ fn arrows_to_read_interval(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
         if let Some((arrow, write_row_number)) = found {
             highlighted_rows.extend([row.number, write_row_number]);
             // A second arrow in the same row would cover the first.
-            if arrows
-                .iter()
-                .all(|other| other.row_number != arrow.row_number)
-            {
+            if arrows.iter().all(|other| other.row_number != arrow.row_number) {
                 arrows.push(arrow);
             }
         }
@@ -156,28 +139,14 @@ fn arrow_from_earlier_write<'a>(
     let read_start_us = read_interval.from_us?;
     let (to_us, target_name) = arrow_target(read, read_start_us);
     let acknowledged_before_read_us = |write: &Row<'_>| {
-        let end = write
-            .call_span
-            .to_us
-            .filter(|_| write.fact.role == Role::Write);
+        let end = write.call_span.to_us.filter(|_| write.fact.role == Role::Write);
         end.filter(|end| *end < read_start_us && *end <= to_us)
     };
     let (lane, write, end) = writes
-        .filter_map(|(lane, write)| {
-            acknowledged_before_read_us(write).map(|end| (lane, write, end))
-        })
+        .filter_map(|(lane, write)| acknowledged_before_read_us(write).map(|end| (lane, write, end)))
         .max_by_key(|(_, _, end)| *end)?;
-    let label = format!(
-        "acknowledged {} before {target_name}",
-        duration(to_us.abs_diff(end))
-    );
-    let arrow = Arrow {
-        lane_index: lane,
-        row_number: Some(write.number),
-        from_us: end,
-        to_us,
-        label,
-    };
+    let label = format!("acknowledged {} before {target_name}", duration(to_us.abs_diff(end)));
+    let arrow = Arrow { lane_index: lane, row_number: Some(write.number), from_us: end, to_us, label };
     Some((arrow, write.number))
 }
 
@@ -194,38 +163,22 @@ fn arrow_from_later_write<'a>(
         .filter_map(|(lane, write)| Some((lane, write, write.call_span.from_us?)))
         .filter(|(_, _, begin)| *begin > read_end_us && *begin >= to_us)
         .min_by_key(|(_, _, begin)| *begin)?;
-    let label = format!(
-        "begun {} after {target_name}",
-        duration(begin.abs_diff(to_us))
-    );
-    let arrow = Arrow {
-        lane_index: lane,
-        row_number: Some(write.number),
-        from_us: begin,
-        to_us,
-        label,
-    };
+    let label = format!("begun {} after {target_name}", duration(begin.abs_diff(to_us)));
+    let arrow = Arrow { lane_index: lane, row_number: Some(write.number), from_us: begin, to_us, label };
     Some((arrow, write.number))
 }
 
 /// Arrows from the reported time of a backup, restore or export to the call that should contain it.
 fn arrows_to_call(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
     let mut arrows = Vec::new();
-    for (lane_index, lane) in lanes
-        .iter_mut()
-        .enumerate()
-        .filter(|(_, lane)| lane.is_artefact)
-    {
-        let (Some(nominal_us), Some(call)) = (lane.nominal_times_us.first(), lane.calls.first())
-        else {
+    for (lane_index, lane) in lanes.iter_mut().enumerate().filter(|(_, lane)| lane.is_artefact) {
+        let (Some(nominal_us), Some(call)) = (lane.nominal_times_us.first(), lane.calls.first()) else {
             continue;
         };
         let edge = if *nominal_us < call.low() {
             call.from_us.map(|us| (us, "before the call began"))
         } else {
-            call.to_us
-                .filter(|us| nominal_us > us)
-                .map(|us| (us, "after the call ended"))
+            call.to_us.filter(|us| nominal_us > us).map(|us| (us, "after the call ended"))
         };
         let Some((to_us, relation)) = edge else {
             continue;
@@ -237,9 +190,7 @@ fn arrows_to_call(lanes: &mut [Lane<'_>]) -> Vec<Arrow> {
             to_us,
             label: format!("{} {relation}", duration(to_us.abs_diff(*nominal_us))),
         });
-        lane.rows
-            .iter_mut()
-            .for_each(|row| row.is_highlighted = true);
+        lane.rows.iter_mut().for_each(|row| row.is_highlighted = true);
     }
     arrows
 }

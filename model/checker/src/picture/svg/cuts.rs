@@ -4,9 +4,7 @@
 
 use maud::{Html, html};
 
-use super::{
-    DESCRIPTION_BASELINE, DESCRIPTION_X, Figure, LaneLayout, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT,
-};
+use super::{DESCRIPTION_BASELINE, DESCRIPTION_X, Figure, LaneLayout, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT};
 use crate::picture::scene::{ReadInstantsStyle, Row, Span};
 
 /// The bar of an interval is at least this wide, so that an instant shows.
@@ -18,12 +16,7 @@ const LABEL_HALF_WIDTH: f64 = 140.0;
 
 impl Figure<'_> {
     /// Draws the instants at which one read can have seen its value, around the middle `y` of its row.
-    pub(super) fn draw_read_instants(
-        &self,
-        layout: &LaneLayout<'_>,
-        row: &Row<'_>,
-        y: f64,
-    ) -> Html {
+    pub(super) fn draw_read_instants(&self, layout: &LaneLayout<'_>, row: &Row<'_>, y: f64) -> Html {
         let class = match row.instants_style {
             ReadInstantsStyle::Hidden => return html!(),
             ReadInstantsStyle::Impossible => {
@@ -59,8 +52,7 @@ impl Figure<'_> {
     /// The label of the line from [`Self::empty_interval`], drawn last so that it stays on top.
     pub(super) fn empty_interval_label(&self, within: Option<Span>, y: f64, label: &str) -> Html {
         let (from, to) = self.plot.ends(within.unwrap_or(Span::ALL));
-        let middle = f64::midpoint(from, to)
-            .clamp(PLOT_LEFT + LABEL_HALF_WIDTH, PLOT_RIGHT - LABEL_HALF_WIDTH);
+        let middle = f64::midpoint(from, to).clamp(PLOT_LEFT + LABEL_HALF_WIDTH, PLOT_RIGHT - LABEL_HALF_WIDTH);
         html! {
             text class="verdict halo" text-anchor="middle" x=(Px(middle)) y=(Px(y + 4.5)) { (label) }
         }
@@ -68,11 +60,7 @@ impl Figure<'_> {
 
     /// The smallest interval that contains every lane's permitted interval.
     fn read_intervals_hull(&self) -> Option<Span> {
-        Span::hull(
-            self.lanes
-                .iter()
-                .filter_map(|layout| layout.lane.permitted_interval),
-        )
+        Span::hull(self.lanes.iter().filter_map(|layout| layout.lane.permitted_interval))
     }
 
     /// The background of the row that shows the instants common to all reads.

@@ -40,13 +40,7 @@ impl Figure<'_> {
     pub(super) fn marker_labels(&self) -> Html {
         let y = self.markers_top + MARKERS_HEIGHT / 2.0;
         // Each label is shortened so that it ends before the next marker.
-        let label_ends = self
-            .scene
-            .markers
-            .iter()
-            .skip(1)
-            .map(|marker| self.x(marker.at_us))
-            .chain([PLOT_RIGHT + 8.0]);
+        let label_ends = self.scene.markers.iter().skip(1).map(|marker| self.x(marker.at_us)).chain([PLOT_RIGHT + 8.0]);
         html! {
             @for (marker, end) in self.scene.markers.iter().zip(label_ends) {
                 @let x = self.x(marker.at_us);
@@ -73,32 +67,17 @@ impl Figure<'_> {
         let scene = self.scene;
         let symbols = [
             (scene.has_role(Role::Write), "bar write", "write"),
-            (
-                scene.has_role(Role::UncertainWrite),
-                "bar uncertain",
-                "write, effect unknown",
-            ),
+            (scene.has_role(Role::UncertainWrite), "bar uncertain", "write, effect unknown"),
             (scene.has_role(Role::Read), "bar read", "read"),
             (
-                self.lanes
-                    .iter()
-                    .any(|layout| layout.lane.permitted_interval.is_some()),
+                self.lanes.iter().any(|layout| layout.lane.permitted_interval.is_some()),
                 "band-sign",
                 "permitted interval",
             ),
-            (
-                scene.uses_style(ReadInstantsStyle::Allowed),
-                "cut allowed",
-                "possible instants",
-            ),
-            (
-                scene.uses_style(ReadInstantsStyle::Contradicted),
-                "cut contradicted",
-                "no instant explains it",
-            ),
+            (scene.uses_style(ReadInstantsStyle::Allowed), "cut allowed", "possible instants"),
+            (scene.uses_style(ReadInstantsStyle::Contradicted), "cut contradicted", "no instant explains it"),
         ];
         let drawn = symbols.into_iter().filter(|(is_drawn, ..)| *is_drawn);
-        self.plot
-            .legend(drawn.map(|(_, class, text)| (class, text)))
+        self.plot.legend(drawn.map(|(_, class, text)| (class, text)))
     }
 }

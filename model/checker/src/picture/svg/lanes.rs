@@ -4,8 +4,8 @@
 use maud::{Html, html};
 
 use super::{
-    DESCRIPTION_BASELINE, DESCRIPTION_X, Figure, LABEL_CHAR_WIDTH, LABEL_X, LaneLayout,
-    NOTE_BASELINE, PLOT_LEFT, PLOT_RIGHT, Px, ROW_HEIGHT,
+    DESCRIPTION_BASELINE, DESCRIPTION_X, Figure, LABEL_CHAR_WIDTH, LABEL_X, LaneLayout, NOTE_BASELINE, PLOT_LEFT,
+    PLOT_RIGHT, Px, ROW_HEIGHT,
 };
 use crate::picture::plot::MONOSPACE_WIDTH;
 use crate::picture::scene::{Arrow, ReadInstantsStyle, Row, Span};
@@ -37,12 +37,7 @@ impl Figure<'_> {
     /// The background and name of a lane.
     pub(super) fn panel(&self, layout: &LaneLayout<'_>) -> Html {
         let lane = layout.lane;
-        let baseline = layout.top
-            + if lane.is_artefact {
-                ARTEFACT_NAME_Y
-            } else {
-                CLIENT_NAME_Y
-            };
+        let baseline = layout.top + if lane.is_artefact { ARTEFACT_NAME_Y } else { CLIENT_NAME_Y };
         html! {
             (self.plot.panel(layout.top, layout.height))
             (self.plot.lane_label(lane.name, baseline))
@@ -51,23 +46,14 @@ impl Figure<'_> {
 
     /// Shades the permitted read interval across all lanes, to show which calls lie outside it.
     pub(super) fn shade_read_interval_across_lanes(&self, layout: &LaneLayout<'_>) -> Html {
-        let artefact_count = self
-            .lanes
-            .iter()
-            .filter(|other| other.lane.is_artefact)
-            .count();
-        let Some(permitted_interval) = layout
-            .lane
-            .permitted_interval
-            .filter(|_| artefact_count <= FULL_HEIGHT_INTERVALS_MAX)
+        let artefact_count = self.lanes.iter().filter(|other| other.lane.is_artefact).count();
+        let Some(permitted_interval) =
+            layout.lane.permitted_interval.filter(|_| artefact_count <= FULL_HEIGHT_INTERVALS_MAX)
         else {
             return html!();
         };
         let (from, to) = self.plot.ends(permitted_interval);
-        let (top, bottom) = (
-            self.lanes.first().map_or(self.plot.top, |first| first.top),
-            self.plot.bottom,
-        );
+        let (top, bottom) = (self.lanes.first().map_or(self.plot.top, |first| first.top), self.plot.bottom);
         html! {
             rect class="behind" x=(Px(from)) y=(Px(top)) width=(Px(to - from)) height=(Px(bottom - top)) {}
             @for edge in [permitted_interval.from_us, permitted_interval.to_us].into_iter().flatten() {
@@ -128,9 +114,7 @@ impl Figure<'_> {
     }
 
     fn format_interval(&self, span: Span) -> String {
-        let end = |us: Option<i64>| {
-            us.map_or_else(|| "open".to_owned(), |us| self.scene.time_format.time(us))
-        };
+        let end = |us: Option<i64>| us.map_or_else(|| "open".to_owned(), |us| self.scene.time_format.time(us));
         format!("{} to {}", end(span.from_us), end(span.to_us))
     }
 
@@ -184,26 +168,15 @@ impl Figure<'_> {
 
     /// Draws an arrow that shows by how much time an event misses its permitted interval, with its label.
     pub(super) fn arrow(&self, arrow: &Arrow) -> Html {
-        let Some(layout) = self
-            .lanes
-            .iter()
-            .find(|layout| layout.index == arrow.lane_index)
-        else {
+        let Some(layout) = self.lanes.iter().find(|layout| layout.index == arrow.lane_index) else {
             return html!();
         };
-        let row = layout
-            .lane
-            .rows
-            .iter()
-            .position(|row| Some(row.number) == arrow.row_number);
-        let y = row.map_or(layout.top + CALL_Y, |row| {
-            layout.row_top(row) + ROW_HEIGHT / 2.0
-        });
+        let row = layout.lane.rows.iter().position(|row| Some(row.number) == arrow.row_number);
+        let y = row.map_or(layout.top + CALL_Y, |row| layout.row_top(row) + ROW_HEIGHT / 2.0);
         let (from, to) = (self.x(arrow.from_us), self.x(arrow.to_us));
         let direction = (to - from).signum();
         let length = arrow.label.len() as f64 * ARROW_CHAR_WIDTH;
-        let middle =
-            f64::midpoint(from, to).clamp(PLOT_LEFT + length / 2.0, PLOT_RIGHT - length / 2.0);
+        let middle = f64::midpoint(from, to).clamp(PLOT_LEFT + length / 2.0, PLOT_RIGHT - length / 2.0);
         html! {
             line class="distance" x1=(Px(from)) x2=(Px(to - direction * 7.0)) y1=(Px(y)) y2=(Px(y)) {}
             line class="distance" x1=(Px(from)) x2=(Px(from)) y1=(Px(y - 7.0)) y2=(Px(y + 7.0)) {}
@@ -226,11 +199,7 @@ fn class(row: &Row<'_>) -> &'static str {
 
 /// The circled number of an event. The circle is filled if the event is highlighted as contradictory.
 fn badge(row: &Row<'_>, y: f64) -> Html {
-    let class = if row.is_highlighted {
-        "culprit"
-    } else {
-        "plain"
-    };
+    let class = if row.is_highlighted { "culprit" } else { "plain" };
     html! {
         circle class={ "badge " (class) } cx=(Px(BADGE_X)) cy=(Px(y)) r="10" {}
         text class={ "number " (class) } text-anchor="middle" x=(Px(BADGE_X)) y=(Px(y + NOTE_BASELINE)) { (row.number) }

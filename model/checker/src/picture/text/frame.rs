@@ -31,9 +31,7 @@ impl Drawing<'_> {
         for us in self.scene.ticks_us() {
             let text = self.scene.time_format.time(us);
             let column = self.column(us);
-            let start_column = column
-                .saturating_sub(text.len() / 2)
-                .min(self.width.saturating_sub(text.len()));
+            let start_column = column.saturating_sub(text.len() / 2).min(self.width.saturating_sub(text.len()));
             if labels.is_free(start_column.saturating_sub(1), start_column + text.len()) {
                 labels.write(start_column, &text);
             }
@@ -46,48 +44,25 @@ impl Drawing<'_> {
     pub(super) fn legend(&self, out: &mut String) {
         let (scene, glyphs) = (self.scene, self.glyphs);
         let has_artefact_lane = scene.lanes.iter().any(|lane| lane.is_artefact);
-        let has_calls = scene
-            .lanes
-            .iter()
-            .any(|lane| !lane.is_artefact || !lane.calls.is_empty());
-        let uncertain_write_entry = format!(
-            "[{0}] {0}> it may have taken effect or not",
-            glyphs.uncertain
-        );
+        let has_calls = scene.lanes.iter().any(|lane| !lane.is_artefact || !lane.calls.is_empty());
+        let uncertain_write_entry = format!("[{0}] {0}> it may have taken effect or not", glyphs.uncertain);
         let entries = [
             (has_calls, "[-] call".to_owned()),
             (scene.has_role(Role::UncertainWrite), uncertain_write_entry),
-            (
-                has_artefact_lane,
-                format!("{} permitted interval", glyphs.shade),
-            ),
-            (
-                has_artefact_lane,
-                format!("{} its time", glyphs.nominal_time),
-            ),
-            (
-                scene.uses_style(ReadInstantsStyle::Allowed),
-                format!("{} possible instants", glyphs.allowed),
-            ),
+            (has_artefact_lane, format!("{} permitted interval", glyphs.shade)),
+            (has_artefact_lane, format!("{} its time", glyphs.nominal_time)),
+            (scene.uses_style(ReadInstantsStyle::Allowed), format!("{} possible instants", glyphs.allowed)),
             (
                 scene.uses_style(ReadInstantsStyle::Contradicted),
                 format!("{} no instant explains it", glyphs.contradicted),
             ),
-            (
-                !self.scale.breaks().is_empty(),
-                format!("{} time left out", glyphs.axis_break),
-            ),
+            (!self.scale.breaks().is_empty(), format!("{} time left out", glyphs.axis_break)),
         ];
         // Non-breaking spaces keep a symbol and its label on one line.
         let drawn = entries.into_iter().filter(|(is_drawn, _)| *is_drawn);
         let drawn: Vec<String> = drawn.map(|(_, text)| text.replace(' ', "\u{a0}")).collect();
         let mut legend = String::new();
-        paragraph(
-            &mut legend,
-            self.gutter + self.width,
-            "",
-            &drawn.join("   "),
-        );
+        paragraph(&mut legend, self.gutter + self.width, "", &drawn.join("   "));
         out.push('\n');
         out.push_str(&legend.replace('\u{a0}', " "));
         out.push('\n');

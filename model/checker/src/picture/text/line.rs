@@ -64,11 +64,7 @@ impl Glyphs {
 
     /// Escapes the characters that this character set must not print.
     pub(super) fn escape(self, text: &str) -> String {
-        if self.ascii {
-            escape_non_ascii(text)
-        } else {
-            escape_hidden(text)
-        }
+        if self.ascii { escape_non_ascii(text) } else { escape_hidden(text) }
     }
 }
 
@@ -79,9 +75,7 @@ pub(super) struct Line {
 
 impl Line {
     pub fn new(columns: usize) -> Self {
-        Self {
-            cells: vec![None; columns],
-        }
+        Self { cells: vec![None; columns] }
     }
 
     pub fn put(&mut self, column: usize, glyph: char) {
@@ -114,9 +108,6 @@ impl Line {
     }
 
     pub fn finish(self) -> String {
-        self.cells
-            .into_iter()
-            .map(|cell| cell.unwrap_or(' '))
-            .collect()
+        self.cells.into_iter().map(|cell| cell.unwrap_or(' ')).collect()
     }
 }

@@ -1,7 +1,7 @@
 //! Indexes one item's operations for the linearizability search.
 //!
-//! The starts and ends of the operations form a list of *events* in time order; a *position* is an index into that list.
-//! A search state records which operations are already linearized in a bit set, and this module assigns the bits.
+//! The starts and ends of the operations form a list of *events* in time order; a *position* is an index into that
+//! list. A search state records which operations are already linearized in a bit set, and this module assigns the bits.
 
 use std::collections::BTreeMap;
 
@@ -67,7 +67,8 @@ pub(super) struct Layout {
     /// The indices of the reads of each value, sorted by start. No read's interval contains another's, so they are also
     /// sorted by end.
     pub reads_by_value: indexmap::IndexMap<ValueId, Vec<usize>, FxBuildHasher>,
-    /// The sizes in 64-bit words of the three consecutive sections of a bit set: required writes, reads, optional writes.
+    /// The sizes in 64-bit words of the three consecutive sections of a bit set: required writes, reads, optional
+    /// writes.
     pub write_words: usize,
     pub read_words: usize,
     pub optional_words: usize,
@@ -81,41 +82,26 @@ impl Layout {
             _ if op.must => OpKind::RequiredWrite,
             _ => OpKind::OptionalWrite,
         });
-        let mut slots: Vec<OpSlot> = kinds
-            .map(|kind| OpSlot {
-                kind,
-                start_position: 0,
-                end_position: 0,
-                bit: 0,
-            })
-            .collect();
+        let mut slots: Vec<OpSlot> =
+            kinds.map(|kind| OpSlot { kind, start_position: 0, end_position: 0, bit: 0 }).collect();
         let events = sorted_events(ops, &mut slots);
-        let write_bit_count =
-            assign_bits(&events, &mut slots, 0, |kind| kind == OpKind::RequiredWrite);
+        let write_bit_count = assign_bits(&events, &mut slots, 0, |kind| kind == OpKind::RequiredWrite);
         let write_words = write_bit_count.div_ceil(WORD_BITS);
         let first_bit = write_words * WORD_BITS;
-        let read_bit_count = assign_bits(&events, &mut slots, first_bit, |kind| {
-            matches!(kind, OpKind::Read(_) | OpKind::PartialRead)
-        });
+        let read_bit_count =
+            assign_bits(&events, &mut slots, first_bit, |kind| matches!(kind, OpKind::Read(_) | OpKind::PartialRead));
         let read_words = read_bit_count.div_ceil(WORD_BITS);
         let mut reads_by_value = indexmap::IndexMap::<_, Vec<usize>, FxBuildHasher>::default();
         for event in events.iter().filter(|event| !event.is_end) {
-            if let Some(OpSlot {
-                kind: OpKind::Read(value),
-                ..
-            }) = slots.get(event.op)
-            {
+            if let Some(OpSlot { kind: OpKind::Read(value), .. }) = slots.get(event.op) {
                 reads_by_value.entry(*value).or_default().push(event.op);
             }
         }
         let first_bit = (write_words + read_words) * WORD_BITS;
         let (optional_writes, optional_bit_count) = group_optional_writes(ops, &slots, first_bit);
-        let optional_starts_us = optional_writes
-            .iter()
-            .flat_map(|optional_writes| &optional_writes.starts_us);
-        let optional_start_positions = optional_starts_us
-            .map(|start_us| events.partition_point(|event| event.at_us < *start_us))
-            .collect();
+        let optional_starts_us = optional_writes.iter().flat_map(|optional_writes| &optional_writes.starts_us);
+        let optional_start_positions =
+            optional_starts_us.map(|start_us| events.partition_point(|event| event.at_us < *start_us)).collect();
         Self {
             optional_start_positions,
             events,
@@ -131,32 +117,19 @@ impl Layout {
     /// The number of events between the start of the optional write with this bit and `position`.
     pub fn optional_write_age(&self, bit: usize, position: usize) -> usize {
         let first_bit = (self.write_words + self.read_words) * WORD_BITS;
-        let start_position = self
-            .optional_start_positions
-            .get(bit.wrapping_sub(first_bit));
+        let start_position = self.optional_start_positions.get(bit.wrapping_sub(first_bit));
         start_position.map_or(0, |start_position| position.saturating_sub(*start_position))
     }
 
     /// Clears the bits of optional writes that are too old to be tried again, so that states that differ only in them
     /// become equal.
-    pub fn forget_optional_writes(
-        &self,
-        bits: &mut [u64],
-        position: usize,
-        optional_write_age_max: usize,
-    ) {
-        for (index, word) in bits
-            .iter_mut()
-            .enumerate()
-            .skip(self.write_words + self.read_words)
-        {
+    pub fn forget_optional_writes(&self, bits: &mut [u64], position: usize, optional_write_age_max: usize) {
+        for (index, word) in bits.iter_mut().enumerate().skip(self.write_words + self.read_words) {
             let mut remaining_bits = *word;
             while remaining_bits != 0 {
                 let bit = remaining_bits.trailing_zeros() as usize;
                 remaining_bits &= remaining_bits - 1;
-                if self.optional_write_age(index * WORD_BITS + bit, position)
-                    > optional_write_age_max
-                {
+                if self.optional_write_age(index * WORD_BITS + bit, position) > optional_write_age_max {
                     *word &= !(1 << bit);
                 }
             }
@@ -177,11 +150,7 @@ fn sorted_events(ops: &[Op], slots: &mut [OpSlot]) -> Vec<Event> {
             continue;
         }
         for (at_us, is_end) in [(op.lo_us, false), (op.hi_us, true)] {
-            events.push(Event {
-                at_us,
-                is_end,
-                op: index,
-            });
+            events.push(Event { at_us, is_end, op: index });
         }
     }
     events.sort_unstable_by_key(|event| (event.at_us, event.is_end, event.op));
@@ -207,10 +176,7 @@ fn assign_bits(
     let mut free_bits = Vec::new();
     let mut count = 0;
     for event in events {
-        let Some(slot) = slots
-            .get_mut(event.op)
-            .filter(|slot| is_selected(slot.kind))
-        else {
+        let Some(slot) = slots.get_mut(event.op).filter(|slot| is_selected(slot.kind)) else {
             continue;
         };
         if event.is_end {
@@ -226,11 +192,7 @@ fn assign_bits(
 }
 
 /// Groups the optional writes by effect and assigns them consecutive bits. Returns the groups and the number of bits.
-fn group_optional_writes(
-    ops: &[Op],
-    slots: &[OpSlot],
-    first_bit: usize,
-) -> (Vec<OptionalWrites>, usize) {
+fn group_optional_writes(ops: &[Op], slots: &[OpSlot], first_bit: usize) -> (Vec<OptionalWrites>, usize) {
     // The key is whether the effect is an `Effect::Changes`, and the id of its value or operation.
     let mut by_effect: BTreeMap<(bool, u32), OptionalWrites> = BTreeMap::new();
     for (op, slot) in ops.iter().zip(slots) {

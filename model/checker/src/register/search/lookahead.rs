@@ -1,8 +1,8 @@
 //! Prunes a search state as soon as it is a dead end, instead of only when the search reaches the end of the operation
 //! that the state can no longer satisfy.
 //!
-//! A *feature* is a property of a value, such as "attribute `v` is 7". A write that removes a feature is a dead end if an
-//! outstanding operation requires the feature and no outstanding write can restore it in time. Pruning only discards
+//! A *feature* is a property of a value, such as "attribute `v` is 7". A write that removes a feature is a dead end if
+//! an outstanding operation requires the feature and no outstanding write can restore it in time. Pruning only discards
 //! candidates, so an inexact [`Features`] cannot make an invalid linearization valid.
 
 use std::collections::BTreeMap;
@@ -16,7 +16,8 @@ use crate::register::{Changes, Effect, Op, ValueId};
 pub(crate) struct Feature {
     /// The id of the attribute's name.
     pub attribute: u32,
-    /// The id of the attribute's content. `None` is a wildcard, provided by a write that may give the attribute any content.
+    /// The id of the attribute's content. `None` is a wildcard, provided by a write that may give the attribute any
+    /// content.
     pub content: Option<u32>,
 }
 
@@ -71,23 +72,16 @@ impl Features for NoFeatures<'_> {
     }
 }
 
-/// If only one write can provide a required feature, marks that write as required and ends its interval no later than the
-/// time by which the feature is needed.
-pub(crate) fn require_sole_providers(
-    initial: ValueId,
-    ops: &mut [Op],
-    features: &mut dyn Features,
-) {
+/// If only one write can provide a required feature, marks that write as required and ends its interval no later than
+/// the time by which the feature is needed.
+pub(crate) fn require_sole_providers(initial: ValueId, ops: &mut [Op], features: &mut dyn Features) {
     ops.sort_by_key(|op| op.lo_us);
     // The start time and index of each write that provides a feature.
     let mut providers: BTreeMap<Feature, Vec<(i64, usize)>> = BTreeMap::new();
     let mut deadlines_us: BTreeMap<Feature, i64> = BTreeMap::new();
     for (index, op) in ops.iter().enumerate() {
         for feature in features.provided_by(op.effect) {
-            providers
-                .entry(feature)
-                .or_default()
-                .push((op.lo_us, index));
+            providers.entry(feature).or_default().push((op.lo_us, index));
         }
         if op.must {
             for feature in features.required_by(op.effect) {
@@ -100,12 +94,9 @@ pub(crate) fn require_sole_providers(
         deadlines_us.remove(feature);
     }
     for (feature, deadline_us) in deadlines_us {
-        let provider_lists = feature
-            .satisfied_by()
-            .into_iter()
-            .filter_map(|source| providers.get(&source));
-        let mut timely_providers = provider_lists
-            .flat_map(|list| list.iter().take_while(|(lo_us, _)| *lo_us <= deadline_us));
+        let provider_lists = feature.satisfied_by().into_iter().filter_map(|source| providers.get(&source));
+        let mut timely_providers =
+            provider_lists.flat_map(|list| list.iter().take_while(|(lo_us, _)| *lo_us <= deadline_us));
         if let (Some((_, sole_provider)), None) = (timely_providers.next(), timely_providers.next())
             && let Some(write) = ops.get_mut(*sole_provider)
         {
@@ -127,12 +118,7 @@ struct OpWindow {
 
 impl OpWindow {
     fn new(start_position: usize, end_position: usize, bit: usize) -> Self {
-        Self {
-            start_position,
-            end_position,
-            bit,
-            suffix_start_min: start_position,
-        }
+        Self { start_position, end_position, bit, suffix_start_min: start_position }
     }
 
     /// Whether the operation is not yet linearized. Before the window starts, its bit may belong to another operation.
@@ -163,15 +149,9 @@ impl WindowsByFeature {
         }
     }
 
-    fn windows_not_ended(
-        &self,
-        feature: Feature,
-        position: usize,
-    ) -> impl Iterator<Item = &OpWindow> {
+    fn windows_not_ended(&self, feature: Feature, position: usize) -> impl Iterator<Item = &OpWindow> {
         let windows = self.0.get(&feature).map_or(&[][..], Vec::as_slice);
-        windows
-            .iter()
-            .skip(windows.partition_point(|window| window.end_position < position))
+        windows.iter().skip(windows.partition_point(|window| window.end_position < position))
     }
 }
 
@@ -184,34 +164,20 @@ pub(super) struct Lookahead {
 
 impl Lookahead {
     /// An optional write counts as a provider for `optional_write_age_max` events after its start.
-    pub fn new(
-        ops: &[Op],
-        layout: &Layout,
-        optional_write_age_max: usize,
-        features: &mut dyn Features,
-    ) -> Self {
+    pub fn new(ops: &[Op], layout: &Layout, optional_write_age_max: usize, features: &mut dyn Features) -> Self {
         let mut lookahead = Self::default();
         for (op, slot) in ops.iter().zip(&layout.slots) {
             if slot.kind != OpKind::OptionalWrite {
                 let window = OpWindow::new(slot.start_position, slot.end_position, slot.bit);
-                lookahead
-                    .required
-                    .add(features.required_by(op.effect), window);
-                lookahead
-                    .provided
-                    .add(features.provided_by(op.effect), window);
+                lookahead.required.add(features.required_by(op.effect), window);
+                lookahead.provided.add(features.provided_by(op.effect), window);
             }
         }
         let optional = layout.optional_writes.iter().flat_map(|writes| {
-            (writes.first_bit..writes.first_bit + writes.starts_us.len())
-                .map(|bit| (writes.effect, bit))
+            (writes.first_bit..writes.first_bit + writes.starts_us.len()).map(|bit| (writes.effect, bit))
         });
         for ((effect, bit), start_position) in optional.zip(&layout.optional_start_positions) {
-            let window = OpWindow::new(
-                *start_position,
-                start_position.saturating_add(optional_write_age_max),
-                bit,
-            );
+            let window = OpWindow::new(*start_position, start_position.saturating_add(optional_write_age_max), bit);
             lookahead.provided.add(features.provided_by(effect), window);
         }
         lookahead.required.sort();
@@ -238,8 +204,7 @@ impl Lookahead {
     /// Whether an outstanding operation requires the feature, and no outstanding write can restore it in time.
     fn is_dead_end_after_removing(&self, feature: Feature, position: usize, bits: &[u64]) -> bool {
         let mut required = self.required.windows_not_ended(feature, position);
-        let Some(next_consumer) = required.find(|window| window.is_outstanding(position, bits))
-        else {
+        let Some(next_consumer) = required.find(|window| window.is_outstanding(position, bits)) else {
             return false;
         };
         !feature.satisfied_by().into_iter().any(|source| {
@@ -247,8 +212,7 @@ impl Lookahead {
                 .windows_not_ended(source, position)
                 .take_while(|window| window.suffix_start_min <= next_consumer.end_position)
                 .any(|window| {
-                    window.start_position <= next_consumer.end_position
-                        && window.is_outstanding(position, bits)
+                    window.start_position <= next_consumer.end_position && window.is_outstanding(position, bits)
                 })
         })
     }

@@ -60,22 +60,12 @@ fn write_results(ops: &[Op], changes: &dyn Changes) -> Option<Vec<(ValueId, usiz
     Some(write_results)
 }
 
-/// A read of a value that only one write can have produced proves that the write happened, and bounds its time. If the read
-/// began no later than the write, it adds nothing else and is dropped.
-fn confirm_observed_writes(
-    initial: ValueId,
-    ops: &mut Vec<Op>,
-    write_results: &[(ValueId, usize)],
-) {
+/// A read of a value that only one write can have produced proves that the write happened, and bounds its time. If the
+/// read began no later than the write, it adds nothing else and is dropped.
+fn confirm_observed_writes(initial: ValueId, ops: &mut Vec<Op>, write_results: &[(ValueId, usize)]) {
     let mut keep = vec![true; ops.len()];
     for index in 0..ops.len() {
-        let Some(Op {
-            effect: Effect::Sees(value),
-            lo_us,
-            hi_us,
-            ..
-        }) = ops.get(index).copied()
-        else {
+        let Some(Op { effect: Effect::Sees(value), lo_us, hi_us, .. }) = ops.get(index).copied() else {
             continue;
         };
         // Absence may also result from an expiry.
@@ -112,9 +102,7 @@ fn drop_unread_optional_writes(ops: &mut Vec<Op>, changes: &mut dyn Changes) {
     observed_values.sort_unstable();
     ops.retain(|op| match op.effect {
         Effect::Writes(value) => {
-            op.must
-                || observed_values.binary_search(&value).is_ok()
-                || changes.expires_us(value).is_some()
+            op.must || observed_values.binary_search(&value).is_ok() || changes.expires_us(value).is_some()
         }
         _ => true,
     });
@@ -140,13 +128,10 @@ fn merge_equivalent_values(
     observed_values.sort_unstable();
     change_ids.sort_unstable();
     change_ids.dedup();
-    let mut unobserved_values: Vec<ValueId> =
-        write_results.iter().map(|(value, _)| *value).collect();
+    let mut unobserved_values: Vec<ValueId> = write_results.iter().map(|(value, _)| *value).collect();
     unobserved_values.dedup();
     unobserved_values.retain(|value| observed_values.binary_search(value).is_err());
-    if unobserved_values.len() < 2
-        || unobserved_values.len().saturating_mul(change_ids.len()) > EVALUATIONS_MAX
-    {
+    if unobserved_values.len() < 2 || unobserved_values.len().saturating_mul(change_ids.len()) > EVALUATIONS_MAX {
         return aliases;
     }
     let mut representative_by_results: Map<Vec<Option<ValueId>>, ValueId> = Map::default();
@@ -157,15 +142,9 @@ fn merge_equivalent_values(
         // A read returns its input, so only its success is compared: `ABSENT` stands in for its result.
         let results_per_change = change_ids.iter().map(|change| {
             let after = changes.apply(*change, value)?;
-            Some(if changes.is_read(*change) {
-                ABSENT
-            } else {
-                after
-            })
+            Some(if changes.is_read(*change) { ABSENT } else { after })
         });
-        let representative = *representative_by_results
-            .entry(results_per_change.collect())
-            .or_insert(value);
+        let representative = *representative_by_results.entry(results_per_change.collect()).or_insert(value);
         if representative != value {
             aliases.insert(value, representative);
         }

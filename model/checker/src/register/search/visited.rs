@@ -47,32 +47,22 @@ impl VisitedStates {
 
     /// Adds a state; returns false if a visited state dominates it, that is, can be continued in every way that it can.
     pub fn insert(&mut self, position: usize, value: ValueId, bits: &[u64]) -> bool {
-        let (writes, read_and_optional_bits) =
-            bits.split_at_checked(self.write_words).unwrap_or_default();
+        let (writes, read_and_optional_bits) = bits.split_at_checked(self.write_words).unwrap_or_default();
         let hash = hash(position, value, writes);
-        let Self {
-            entries,
-            latest_by_key,
-            ..
-        } = self;
+        let Self { entries, latest_by_key, .. } = self;
         let all_bits = &self.bits;
         let (words_per_state, write_words) = (self.words_per_state, self.write_words);
         let is_match = |index: &u32| {
             let entry = entries.get(*index as usize);
             entry.is_some_and(|it| it.position == position && it.value == value)
-                && bits_of_entry(all_bits, words_per_state, *index).get(..write_words)
-                    == Some(writes)
+                && bits_of_entry(all_bits, words_per_state, *index).get(..write_words) == Some(writes)
         };
         let found = latest_by_key.find_mut(hash, is_match);
         let mut next = found.as_deref().copied();
         let read_words = self.read_words_end - write_words;
         while let Some(index) = next {
             let visited = bits_of_entry(all_bits, words_per_state, index).get(write_words..);
-            if dominates(
-                visited.unwrap_or_default(),
-                read_and_optional_bits,
-                read_words,
-            ) {
+            if dominates(visited.unwrap_or_default(), read_and_optional_bits, read_words) {
                 return false;
             }
             next = entries.get(index as usize).and_then(|entry| entry.previous);
@@ -92,11 +82,7 @@ impl VisitedStates {
                 None
             }
         };
-        entries.push(Entry {
-            position,
-            value,
-            previous,
-        });
+        entries.push(Entry { position, value, previous });
         self.bits.extend_from_slice(bits);
         true
     }
@@ -117,15 +103,7 @@ fn hash(position: usize, value: ValueId, writes: &[u64]) -> u64 {
 
 /// Whether `visited` has a superset of the reads and a subset of the optional writes of `candidate`.
 fn dominates(visited: &[u64], candidate: &[u64], read_words: usize) -> bool {
-    visited
-        .iter()
-        .zip(candidate)
-        .enumerate()
-        .all(|(word, (visited, candidate))| {
-            if word < read_words {
-                candidate & !visited == 0
-            } else {
-                visited & !candidate == 0
-            }
-        })
+    visited.iter().zip(candidate).enumerate().all(|(word, (visited, candidate))| {
+        if word < read_words { candidate & !visited == 0 } else { visited & !candidate == 0 }
+    })
 }

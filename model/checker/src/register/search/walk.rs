@@ -88,12 +88,7 @@ impl<'a> BestFirstSearch<'a> {
         Self {
             layout,
             problem,
-            lookahead: Lookahead::new(
-                &problem.ops,
-                layout,
-                strategy.optional_write_age_max,
-                features,
-            ),
+            lookahead: Lookahead::new(&problem.ops, layout, strategy.optional_write_age_max, features),
             features,
             pending: PendingOps::default(),
             visited: VisitedStates::new(layout.write_words, layout.read_words, layout.word_count()),
@@ -108,11 +103,7 @@ impl<'a> BestFirstSearch<'a> {
     }
 
     pub fn run(mut self, initial: ValueId) -> SearchResult {
-        let mut state = SearchState {
-            position: 0,
-            value: initial,
-            bits: vec![0; self.layout.word_count()],
-        };
+        let mut state = SearchState { position: 0, value: initial, bits: vec![0; self.layout.word_count()] };
         let order = loop {
             match self.advance(&mut state) {
                 Progress::Finished => break Order::Possible,
@@ -137,19 +128,13 @@ impl<'a> BestFirstSearch<'a> {
 
     fn result(&self, order: Order) -> SearchResult {
         let farthest = self.layout.events.get(self.farthest_position);
-        SearchResult {
-            order,
-            farthest_us: farthest.map_or(i64::MAX, |event| event.at_us),
-            steps: self.steps,
-        }
+        SearchResult { order, farthest_us: farthest.map_or(i64::MAX, |event| event.at_us), steps: self.steps }
     }
 
     /// Loads a stored state; returns whether only its optional writes remain to be tried.
     fn load(&self, state_index: usize, state: &mut SearchState) -> bool {
         let words = state.bits.len();
-        let bits = self
-            .stored_bits
-            .get(state_index * words..(state_index + 1) * words);
+        let bits = self.stored_bits.get(state_index * words..(state_index + 1) * words);
         if let Some(bits) = bits {
             state.bits.copy_from_slice(bits);
         }
@@ -186,10 +171,7 @@ impl<'a> BestFirstSearch<'a> {
                     self.strategy.optional_write_age_max,
                 );
             }
-            if !self
-                .visited
-                .insert(state.position, state.value, &state.bits)
-            {
+            if !self.visited.insert(state.position, state.value, &state.bits) {
                 return Progress::Stopped;
             }
             self.defer_optional_writes(state, event.at_us);
@@ -247,18 +229,11 @@ impl<'a> BestFirstSearch<'a> {
             let Some(stored) = self.stored_states.get(state_index).copied() else {
                 continue;
             };
-            let bits = self
-                .stored_bits
-                .get(state_index * words..(state_index + 1) * words);
+            let bits = self.stored_bits.get(state_index * words..(state_index + 1) * words);
             let bits = bits.unwrap_or_default();
-            let op = self
-                .layout
-                .events
-                .get(stored.position)
-                .map(|event| event.op);
+            let op = self.layout.events.get(stored.position).map(|event| event.op);
             let is_linearized = op.is_some_and(|op| self.is_linearized(op, bits));
-            let optional_writes_used =
-                self.optional_write_count(bits) + u32::from(stored.only_optional_left);
+            let optional_writes_used = self.optional_write_count(bits) + u32::from(stored.only_optional_left);
             let next_slot = op.and_then(|op| self.layout.slots.get(op));
             let similarity = match next_slot.map(|slot| slot.kind) {
                 Some(OpKind::Read(read_value)) if !is_linearized => {
@@ -268,8 +243,7 @@ impl<'a> BestFirstSearch<'a> {
             };
             let rank = (stored.position + usize::from(is_linearized)) as i64
                 - self.strategy.optional_write_penalty * i64::from(optional_writes_used);
-            self.queue
-                .push((rank, similarity, Reverse(optional_writes_used), state_index));
+            self.queue.push((rank, similarity, Reverse(optional_writes_used), state_index));
         }
     }
 
@@ -287,21 +261,13 @@ impl<'a> BestFirstSearch<'a> {
 
     /// Queues the state again with a lower priority, to try its optional writes if nothing else works.
     fn defer_optional_writes(&mut self, state: &SearchState, at_us: i64) {
-        let has_started = |optional_writes: &OptionalWrites| {
-            optional_writes
-                .starts_us
-                .first()
-                .is_some_and(|it| *it <= at_us)
-        };
+        let has_started =
+            |optional_writes: &OptionalWrites| optional_writes.starts_us.first().is_some_and(|it| *it <= at_us);
         if !self.layout.optional_writes.iter().any(has_started) {
             return;
         }
         let state_index = self.stored_states.len();
-        self.stored_states.push(StoredState {
-            position: state.position,
-            value: state.value,
-            only_optional_left: true,
-        });
+        self.stored_states.push(StoredState { position: state.position, value: state.value, only_optional_left: true });
         self.stored_bits.extend_from_slice(&state.bits);
         self.enqueue(state_index);
     }
@@ -315,14 +281,11 @@ impl<'a> BestFirstSearch<'a> {
         self.pending.seek(parent.position, layout);
         let first = self.stored_states.len();
         for optional_writes in &layout.optional_writes {
-            let started_count = optional_writes
-                .starts_us
-                .partition_point(|start_us| *start_us <= event.at_us);
+            let started_count = optional_writes.starts_us.partition_point(|start_us| *start_us <= event.at_us);
             let mut bits = optional_writes.first_bit..optional_writes.first_bit + started_count;
             let is_available = |bit: &usize| {
                 !is_set(&parent.bits, *bit)
-                    && layout.optional_write_age(*bit, parent.position)
-                        <= self.strategy.optional_write_age_max
+                    && layout.optional_write_age(*bit, parent.position) <= self.strategy.optional_write_age_max
             };
             let Some(bit) = bits.find(is_available) else {
                 continue;
@@ -367,14 +330,12 @@ impl<'a> BestFirstSearch<'a> {
         let effect_of = |op: usize| self.problem.ops.get(op).map(|op| op.effect);
         let effect = self.pending.writes.get(index).and_then(|op| effect_of(*op));
         let earlier_ending = self.pending.writes.iter().take(index);
-        earlier_ending
-            .copied()
-            .any(|op| effect_of(op) == effect && !self.is_linearized(op, &parent.bits))
+        earlier_ending.copied().any(|op| effect_of(op) == effect && !self.is_linearized(op, &parent.bits))
     }
 
-    /// Stores a successor and linearizes all pending reads that it satisfies. A successor is dropped if it is a dead end,
-    /// or if it neither changes the value nor applies a required write. `write_bit` is the bit of the write that produces
-    /// `value`; `None` for an expiry.
+    /// Stores a successor and linearizes all pending reads that it satisfies. A successor is dropped if it is a dead
+    /// end, or if it neither changes the value nor applies a required write. `write_bit` is the bit of the write that
+    /// produces `value`; `None` for an expiry.
     fn store_successor(
         &mut self,
         parent: &SearchState,
@@ -387,15 +348,10 @@ impl<'a> BestFirstSearch<'a> {
         let mut makes_progress = is_required_write || value != parent.value;
         if value != parent.value {
             let layout = self.layout;
-            let reads = layout
-                .reads_by_value
-                .get(&value)
-                .map_or(&[][..], Vec::as_slice);
+            let reads = layout.reads_by_value.get(&value).map_or(&[][..], Vec::as_slice);
             let slot = |op: &usize| layout.slots.get(*op);
-            let has_ended =
-                |op: &usize| slot(op).is_none_or(|slot| slot.end_position < parent.position);
-            let has_started =
-                |op: &usize| slot(op).is_some_and(|slot| slot.start_position < parent.position);
+            let has_ended = |op: &usize| slot(op).is_none_or(|slot| slot.end_position < parent.position);
+            let has_started = |op: &usize| slot(op).is_some_and(|slot| slot.start_position < parent.position);
             let first = reads.partition_point(has_ended);
             let pending_reads = reads.iter().skip(first).take_while(|op| has_started(op));
             let bits = self.stored_bits.get_mut(bits_offset..).unwrap_or_default();
@@ -410,10 +366,7 @@ impl<'a> BestFirstSearch<'a> {
                     continue;
                 };
                 if !is_set(&parent.bits, bit) && self.apply_op(op, value).is_some() {
-                    set(
-                        self.stored_bits.get_mut(bits_offset..).unwrap_or_default(),
-                        bit,
-                    );
+                    set(self.stored_bits.get_mut(bits_offset..).unwrap_or_default(), bit);
                     makes_progress = true;
                 }
             }
@@ -423,19 +376,11 @@ impl<'a> BestFirstSearch<'a> {
             set(bits, bit);
         }
         let change = (parent.value, value);
-        if !makes_progress
-            || self
-                .lookahead
-                .is_dead_end(change, parent.position, bits, self.features)
-        {
+        if !makes_progress || self.lookahead.is_dead_end(change, parent.position, bits, self.features) {
             self.stored_bits.truncate(bits_offset);
             return;
         }
-        self.stored_states.push(StoredState {
-            position: parent.position,
-            value,
-            only_optional_left: false,
-        });
+        self.stored_states.push(StoredState { position: parent.position, value, only_optional_left: false });
     }
 }
 

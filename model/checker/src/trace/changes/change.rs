@@ -40,10 +40,7 @@ impl Change {
             ItemAction::Delete => Some(ABSENT),
             // With ALL_NEW the response states the result, whatever the previous value was.
             ItemAction::Update(_) => match self.observed {
-                Observed::Succeeded {
-                    return_values: ReturnValues::AllNew,
-                    attributes,
-                } => attributes,
+                Observed::Succeeded { return_values: ReturnValues::AllNew, attributes } => attributes,
                 _ => None,
             },
             ItemAction::Read => None,
@@ -68,10 +65,7 @@ pub(crate) enum ItemAction {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Observed {
     /// It succeeded, with these `ReturnValues` and returned attributes.
-    Succeeded {
-        return_values: ReturnValues,
-        attributes: Option<ValueId>,
-    },
+    Succeeded { return_values: ReturnValues, attributes: Option<ValueId> },
     /// Its condition failed. `item` is the item in the error, if it was requested.
     ConditionFailed { item: Option<ValueId> },
     /// The outcome is unknown.

@@ -25,40 +25,26 @@ impl ItemChanges<'_> {
             ItemAction::Read => {}
         }
         phrases.extend(condition.map(|it| format!("if {}", shortened_in_the_middle(it))));
-        let describe_value =
-            |reported: Option<ValueId>| reported.map_or("nothing".to_owned(), format_value);
+        let describe_value = |reported: Option<ValueId>| reported.map_or("nothing".to_owned(), format_value);
         match change.observed {
             Observed::ConditionFailed { item: None } => {
                 phrases.push("(its condition did not hold)".to_owned());
             }
             Observed::ConditionFailed { item: Some(item) } => {
                 let reported = describe_value(Some(item));
-                phrases.push(format!(
-                    "(its condition did not hold: there was {reported})"
-                ));
+                phrases.push(format!("(its condition did not hold: there was {reported})"));
             }
-            Observed::Projection(partial_item) => {
-                phrases.push(format!("shows {}", describe_value(partial_item)))
-            }
+            Observed::Projection(partial_item) => phrases.push(format!("shows {}", describe_value(partial_item))),
             Observed::IndexEntry(partial_item) => {
                 phrases.push(format!("shows {} in an index", format_value(partial_item)));
             }
-            Observed::Succeeded {
-                return_values,
-                attributes,
-            } => match return_values {
+            Observed::Succeeded { return_values, attributes } => match return_values {
                 ReturnValues::None => {}
                 ReturnValues::AllOld | ReturnValues::UpdatedOld => {
-                    phrases.push(format!(
-                        "(returned {} before it)",
-                        describe_value(attributes)
-                    ));
+                    phrases.push(format!("(returned {} before it)", describe_value(attributes)));
                 }
                 ReturnValues::AllNew | ReturnValues::UpdatedNew => {
-                    phrases.push(format!(
-                        "(returned {} after it)",
-                        describe_value(attributes)
-                    ));
+                    phrases.push(format!("(returned {} after it)", describe_value(attributes)));
                 }
             },
             Observed::Unknown => {}

@@ -23,9 +23,9 @@ impl Resolver {
                 Some(item) => {
                     confirmed.entry(item).or_insert(duplicate.found_in);
                 }
-                None => self.skip_unchecked(
-                    "one key was returned twice, but its item or table may have changed meanwhile",
-                ),
+                None => {
+                    self.skip_unchecked("one key was returned twice, but its item or table may have changed meanwhile")
+                }
             }
         }
         confirmed
@@ -47,11 +47,7 @@ impl Resolver {
         // If the name was reused with another key schema, the keys may have been extracted with the wrong one.
         let schema = |table: &u32| Some(&self.tables.get(*table as usize)?.rules.as_ref()?.key);
         let table_schema = schema(&table)?;
-        let mut schemas = self
-            .tables_by_name
-            .get(duplicate.name_id as usize)?
-            .iter()
-            .filter_map(schema);
+        let mut schemas = self.tables_by_name.get(duplicate.name_id as usize)?.iter().filter_map(schema);
         if schemas.any(|other| other != table_schema) {
             return None;
         }
@@ -60,17 +56,9 @@ impl Resolver {
             return Some(item);
         };
         // Scan promises no order (ITEM-021), so a write may move an item past the cursor.
-        let mut ops = self
-            .ops
-            .iter()
-            .filter(|it| it.item == item)
-            .map(|it| it.traced.op);
+        let mut ops = self.ops.iter().filter(|it| it.item == item).map(|it| it.traced.op);
         let may_have_moved = !builder.unknown_writes.is_empty()
-            || ops.any(|op| {
-                !is_read(builder, op.effect)
-                    && op.lo_us <= last.interval_us.1
-                    && op.hi_us >= *from_us
-            });
+            || ops.any(|op| !is_read(builder, op.effect) && op.lo_us <= last.interval_us.1 && op.hi_us >= *from_us);
         (!may_have_moved).then_some(item)
     }
 }

@@ -71,20 +71,14 @@ impl Resolver {
 
     /// Adds a read of absence for each key that a complete range read did not return.
     pub(super) fn add_absence_reads(&mut self, builder: &Builder, range_read: &RangeRead) {
-        let Some(table) = self.unique_table(range_read.name_id, range_read.lo_us, range_read.hi_us)
-        else {
-            let overlapping =
-                self.overlapping_tables(range_read.name_id, range_read.lo_us, range_read.hi_us);
+        let Some(table) = self.unique_table(range_read.name_id, range_read.lo_us, range_read.hi_us) else {
+            let overlapping = self.overlapping_tables(range_read.name_id, range_read.lo_us, range_read.hi_us);
             return self.skip_ambiguous_read(&overlapping);
         };
         let Some(lifetime) = self.tables.get(table as usize) else {
             return;
         };
-        let lo_us = if range_read.is_eventually_consistent {
-            lifetime.from_us
-        } else {
-            range_read.lo_us
-        };
+        let lo_us = if range_read.is_eventually_consistent { lifetime.from_us } else { range_read.lo_us };
         for (index, ((item_table, key), initial)) in self.items.iter().enumerate() {
             // An eventually consistent read may always show an initially absent item as absent.
             if *item_table != table || (range_read.is_eventually_consistent && *initial == ABSENT) {
@@ -94,12 +88,7 @@ impl Resolver {
                 self.ops.push(ItemOp {
                     item: to_id(index),
                     traced: TracedOp {
-                        op: Op {
-                            lo_us,
-                            hi_us: range_read.hi_us,
-                            effect: Effect::Sees(ABSENT),
-                            must: true,
-                        },
+                        op: Op { lo_us, hi_us: range_read.hi_us, effect: Effect::Sees(ABSENT), must: true },
                         source: range_read.source,
                         tie: 0,
                     },

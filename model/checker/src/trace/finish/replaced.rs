@@ -21,37 +21,28 @@ struct TableSet {
 }
 
 impl Resolver {
-    /// Assigns the operations of a transaction. It takes effect in tables that exist together, so each set of such tables
-    /// gets an optional copy that is atomic by itself.
+    /// Assigns the operations of a transaction. It takes effect in tables that exist together, so each set of such
+    /// tables gets an optional copy that is atomic by itself.
     pub(super) fn assign_transaction(&mut self, builder: &mut Builder, ops: &[UnresolvedOp]) {
         let is_ambiguous = |op: &UnresolvedOp| self.tables_of(builder, op).len() > 1;
         let needs_copies = ops.iter().any(is_ambiguous);
         // What an acknowledged transaction did to its other tables is certain.
-        let (copied, others): (Vec<UnresolvedOp>, Vec<_>) = ops.iter().partition(|op| {
-            needs_copies && (!op.is_required || is_ambiguous(op) && !is_read(builder, op.effect))
-        });
+        let (copied, others): (Vec<UnresolvedOp>, Vec<_>) = ops
+            .iter()
+            .partition(|op| needs_copies && (!op.is_required || is_ambiguous(op) && !is_read(builder, op.effect)));
         for op in others {
             self.assign_to_item(builder, op);
         }
         let Some(first) = copied.first() else { return };
         let Some(sets) = self.table_sets(builder, &copied) else {
             self.skip_unchecked("a transaction that may have met too many tables of one name");
-            return copied
-                .iter()
-                .for_each(|op| self.assign_to_item(builder, *op));
+            return copied.iter().for_each(|op| self.assign_to_item(builder, *op));
         };
         for set in sets {
             let atomic_group = builder.new_atomic_group(Rule::TransactionInstant, first.source);
             for op in &copied {
-                let table = builder
-                    .name_id_of(op.key)
-                    .and_then(|it| set.tables_by_name.get(&it));
-                let copy = UnresolvedOp {
-                    lo_us: set.from_us,
-                    is_required: false,
-                    atomic_group,
-                    ..*op
-                };
+                let table = builder.name_id_of(op.key).and_then(|it| set.tables_by_name.get(&it));
+                let copy = UnresolvedOp { lo_us: set.from_us, is_required: false, atomic_group, ..*op };
                 table.into_iter().for_each(|it| self.add_op(*it, copy));
             }
         }
@@ -60,11 +51,7 @@ impl Resolver {
     /// The sets of tables that simultaneous operations may have met; `None` if there are too many.
     fn table_sets(&self, builder: &Builder, ops: &[UnresolvedOp]) -> Option<Vec<TableSet>> {
         let first = ops.first()?;
-        let mut sets = vec![TableSet {
-            tables_by_name: BTreeMap::new(),
-            from_us: first.lo_us,
-            to_us: first.hi_us,
-        }];
+        let mut sets = vec![TableSet { tables_by_name: BTreeMap::new(), from_us: first.lo_us, to_us: first.hi_us }];
         let name_ids = ops.iter().filter_map(|op| builder.name_id_of(op.key));
         for name_id in BTreeSet::from_iter(name_ids) {
             for set in std::mem::take(&mut sets) {
@@ -83,7 +70,8 @@ impl Resolver {
         Some(sets)
     }
 
-    /// Assigns each read that overlaps several tables to the only one that can explain it, or to the newest if none can.
+    /// Assigns each read that overlaps several tables to the only one that can explain it, or to the newest if none
+    /// can.
     pub(super) fn assign_ambiguous_reads(&mut self, builder: &Builder) {
         let reads = std::mem::take(&mut self.ambiguous_reads);
         let mut effects_by_key: BTreeMap<u32, Vec<(u32, Effect)>> =
@@ -113,13 +101,7 @@ impl Resolver {
                 _ => true,
             });
             match (explaining.next().or(tables.last()), explaining.next()) {
-                (Some(table), None) => self.add_op(
-                    *table,
-                    UnresolvedOp {
-                        atomic_group: 0,
-                        ..read
-                    },
-                ),
+                (Some(table), None) => self.add_op(*table, UnresolvedOp { atomic_group: 0, ..read }),
                 _ => self.skip_ambiguous_read(&tables),
             }
         }
@@ -130,9 +112,6 @@ fn may_write(builder: &Builder, effect: Effect, value: ValueId) -> bool {
     match effect {
         Effect::Sees(_) => false,
         Effect::Writes(written) => written == value,
-        Effect::Changes(change) => builder
-            .changes
-            .get_index(change as usize)
-            .is_some_and(|it| it.may_write(value)),
+        Effect::Changes(change) => builder.changes.get_index(change as usize).is_some_and(|it| it.may_write(value)),
     }
 }

@@ -22,34 +22,28 @@ pub(super) fn confirm_transactions(
             if traced.op.must || traced.tie == 0 || value == item.initial || value == ABSENT {
                 continue;
             }
-            let reads = ops.iter().filter(|other| {
-                other.op.effect == Effect::Sees(value) && matches!(other.source, OpSource::Call(_))
-            });
+            let reads = ops
+                .iter()
+                .filter(|other| other.op.effect == Effect::Sees(value) && matches!(other.source, OpSource::Call(_)));
             let Some(first_read_end_us) = reads.map(|read| read.op.hi_us).min() else {
                 continue;
             };
-            let mut others = ops.iter().filter(|other| {
-                !std::ptr::eq(*other, traced) && other.op.lo_us <= first_read_end_us
-            });
+            let mut others =
+                ops.iter().filter(|other| !std::ptr::eq(*other, traced) && other.op.lo_us <= first_read_end_us);
             let has_other_source = others.any(|other| match other.op.effect {
                 Effect::Writes(written) => written == value,
                 // An update or a conditional write.
-                Effect::Changes(change) => changes
-                    .get(change as usize)
-                    .is_some_and(|change| change.may_write(value)),
+                Effect::Changes(change) => changes.get(change as usize).is_some_and(|change| change.may_write(value)),
                 Effect::Sees(_) => false,
             });
-            if !has_other_source
-                && let Some(confirmed_us) = confirmed_us.get_mut(traced.tie as usize)
-            {
+            if !has_other_source && let Some(confirmed_us) = confirmed_us.get_mut(traced.tie as usize) {
                 *confirmed_us = (*confirmed_us).min(first_read_end_us);
             }
         }
     }
     for traced in ops {
         let confirmed_us = confirmed_us.get(traced.tie as usize).copied();
-        if let Some(confirmed_us) = confirmed_us.filter(|it| traced.tie != 0 && *it < UNBOUNDED_US)
-        {
+        if let Some(confirmed_us) = confirmed_us.filter(|it| traced.tie != 0 && *it < UNBOUNDED_US) {
             traced.op.must = true;
             traced.op.hi_us = traced.op.hi_us.min(confirmed_us);
         }

@@ -6,14 +6,7 @@ use super::{CallSummary, string_at, summarise_call};
 use crate::trace::builder::{CompletedCall, Outcome};
 
 /// Substrings of the names of errors that go away if the caller waits or picks another target table name.
-const TRANSIENT_ERRORS: [&str; 6] = [
-    "InUse",
-    "AlreadyExists",
-    "Exceeded",
-    "Throttl",
-    "TooMany",
-    "Unavailable",
-];
+const TRANSIENT_ERRORS: [&str; 6] = ["InUse", "AlreadyExists", "Exceeded", "Throttl", "TooMany", "Unavailable"];
 
 /// Substrings of the names of errors about the caller's credentials, permissions or encryption keys, or about an
 /// operation that the service does not offer. They say nothing about the backup.
@@ -58,28 +51,18 @@ pub(super) struct RestoreAttempts {
 
 impl RestoreAttempts {
     /// Records an attempt that failed or went unanswered. `should_succeed`: the backup existed and the target did not.
-    pub fn record_failure(
-        &mut self,
-        completed: &CompletedCall<'_>,
-        input: &Value,
-        should_succeed: bool,
-    ) {
+    pub fn record_failure(&mut self, completed: &CompletedCall<'_>, input: &Value, should_succeed: bool) {
         let should_succeed = should_succeed && is_valid_without_overrides(input);
         match (completed.outcome, completed.error) {
             (Outcome::Rejected(error, body), _) => {
-                // After an internal error, a transient one (such as a name conflict) may mean that the restore did start.
-                if TRANSIENT_ERRORS
-                    .iter()
-                    .any(|substring| error.contains(substring))
-                {
+                // After an internal error, a transient one (such as a name conflict) may mean that the restore did
+                // start.
+                if TRANSIENT_ERRORS.iter().any(|substring| error.contains(substring)) {
                     self.may_have_started |= self.internal_error_streak.1 > 0;
                 } else if !error.ends_with("NotFoundException") {
                     self.was_rejected = true;
-                    if should_succeed
-                        && !is_unrelated_to_the_backup(error, body.unwrap_or_default())
-                    {
-                        self.rejection
-                            .get_or_insert((summarise_call(completed), error.to_owned()));
+                    if should_succeed && !is_unrelated_to_the_backup(error, body.unwrap_or_default()) {
+                        self.rejection.get_or_insert((summarise_call(completed), error.to_owned()));
                     }
                 }
             }
@@ -90,28 +73,24 @@ impl RestoreAttempts {
                     self.internal_error_streak = (target.to_owned(), 0);
                 }
                 self.internal_error_streak.1 += 1;
-                if self.internal_error_streak.1 == INTERNAL_ERROR_FAILURE_THRESHOLD
-                    && is_valid_without_overrides(input)
+                if self.internal_error_streak.1 == INTERNAL_ERROR_FAILURE_THRESHOLD && is_valid_without_overrides(input)
                 {
-                    self.repeated_internal_error =
-                        Some((summarise_call(completed), error.to_owned()));
+                    self.repeated_internal_error = Some((summarise_call(completed), error.to_owned()));
                 }
             }
             _ => self.may_have_started = true,
         }
     }
 
-    /// Stops internal errors from counting as the service's fault, because injected faults can cause any number of them.
+    /// Stops internal errors from counting as the service's fault, because injected faults can cause any number of
+    /// them.
     pub fn excuse_internal_errors(&mut self) {
         self.may_have_started |= self.internal_error_streak.1 > 0;
     }
 
     /// The attempt that shows that the service cannot restore the backup, and its error.
     pub fn failure(&self) -> Option<&(CallSummary, String)> {
-        let failure = self
-            .rejection
-            .as_ref()
-            .or(self.repeated_internal_error.as_ref());
+        let failure = self.rejection.as_ref().or(self.repeated_internal_error.as_ref());
         failure.filter(|_| !self.was_accepted && !self.may_have_started)
     }
 }
@@ -126,10 +105,7 @@ fn is_valid_without_overrides(input: &Value) -> bool {
 }
 
 fn is_valid_table_name(name: &str) -> bool {
-    (3..=255).contains(&name.len())
-        && name
-            .bytes()
-            .all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte))
+    (3..=255).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte))
 }
 
 fn is_unrelated_to_the_backup(error: &str, body: &str) -> bool {
@@ -137,9 +113,7 @@ fn is_unrelated_to_the_backup(error: &str, body: &str) -> bool {
     let is_bare_status = error.parse::<u16>().is_ok();
     // A history does not record the caller's region, and a cross-region restore needs an override (RESTORE-027).
     is_bare_status
-        || ACCESS_ERRORS
-            .iter()
-            .any(|substring| error.contains(substring))
+        || ACCESS_ERRORS.iter().any(|substring| error.contains(substring))
         || body.contains("cross-region")
         || body.contains("kms")
 }

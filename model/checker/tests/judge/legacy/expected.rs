@@ -3,8 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{
-    CONDITION_FAILED, add_strong_read, assert_clean_pass, assert_one_violation, script_with_item,
-    update, with_key,
+    CONDITION_FAILED, add_strong_read, assert_clean_pass, assert_one_violation, script_with_item, update, with_key,
 };
 use crate::script::{Script, item, key};
 
@@ -61,10 +60,7 @@ fn assert_fails_for_item(before: Value, expected: Value) {
 
 #[test]
 fn an_expected_value_must_match() {
-    for expected in [
-        json!({"v": {"Value": {"N": "1"}}}),
-        json!({"v": {"Value": {"N": "1.0"}, "Exists": true}}),
-    ] {
+    for expected in [json!({"v": {"Value": {"N": "1"}}}), json!({"v": {"Value": {"N": "1.0"}, "Exists": true}})] {
         assert_holds_for_item(json!({"v": {"N": "1"}}), expected.clone());
         assert_fails_for_item(json!({"v": {"N": "2"}}), expected.clone());
         assert_fails_for_item(json!({"w": {"N": "1"}}), expected.clone());

@@ -2,9 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{
-    add_one, add_strong_read, assert_clean_pass, assert_one_violation, script_with_item, update,
-};
+use super::{add_one, add_strong_read, assert_clean_pass, assert_one_violation, script_with_item, update};
 use crate::script::{Script, item, key};
 
 /// Requests that must be rejected, each for a different reason (ITEM-014, ITEM-015).
@@ -24,26 +22,16 @@ fn invalid_requests() -> Vec<(&'static str, Value)> {
     with_conditional_operator["ConditionalOperator"] = json!("OR");
     vec![
         ("UpdateItem", update(json!({"v": {"Action": "PUT"}}))),
-        (
-            "UpdateItem",
-            update(json!({"v": {"Action": "ADD", "Value": {"BOOL": true}}})),
-        ),
-        (
-            "UpdateItem",
-            update(json!({"v": {"Action": "DELETE", "Value": {"N": "1"}}})),
-        ),
+        ("UpdateItem", update(json!({"v": {"Action": "ADD", "Value": {"BOOL": true}}}))),
+        ("UpdateItem", update(json!({"v": {"Action": "DELETE", "Value": {"N": "1"}}}))),
         ("UpdateItem", with_update_expression),
         ("UpdateItem", with_condition_expression),
         ("UpdateItem", with_conditional_operator),
         put(json!({"ConditionalOperator": "AND"})),
         put(json!({"ConditionalOperator": "OR", "Expected": {"v": {"Exists": false}}})),
         put(json!({"Expected": {"v": {"Exists": true}}})),
-        put(
-            json!({"Expected": {"v": {"Exists": false}}, "ConditionExpression": "attribute_exists(pk)"}),
-        ),
-        put(
-            json!({"Expected": {"v": {"ComparisonOperator": "BETWEEN", "AttributeValueList": [{"N": "1"}]}}}),
-        ),
+        put(json!({"Expected": {"v": {"Exists": false}}, "ConditionExpression": "attribute_exists(pk)"})),
+        put(json!({"Expected": {"v": {"ComparisonOperator": "BETWEEN", "AttributeValueList": [{"N": "1"}]}}})),
     ]
 }
 
@@ -52,14 +40,7 @@ fn a_rejected_write_has_no_effect() {
     for (name, input) in invalid_requests() {
         for (observed, is_legal) in [(1, true), (9, false)] {
             let mut script = script_with_item(json!({"v": {"N": "1"}}));
-            script.rejected(
-                10,
-                20,
-                name,
-                input.clone(),
-                "ValidationException",
-                json!({}),
-            );
+            script.rejected(10, 20, name, input.clone(), "ValidationException", json!({}));
             script.get(30, 40, "a", Some(observed));
             if is_legal {
                 assert_clean_pass(&script);
@@ -95,14 +76,7 @@ fn an_unanswered_invalid_write_has_no_effect() {
 fn a_rejected_update_of_the_key_leaves_the_item_unchanged() {
     let mut script = script_with_item(json!({"v": {"N": "1"}}));
     let input = update(json!({"pk": {"Value": {"S": "b"}}, "v": {"Action": "DELETE"}}));
-    script.rejected(
-        10,
-        20,
-        "UpdateItem",
-        input,
-        "ValidationException",
-        json!({}),
-    );
+    script.rejected(10, 20, "UpdateItem", input, "ValidationException", json!({}));
     add_strong_read(&mut script, 30, Some(json!({"v": {"N": "1"}})));
     assert_clean_pass(&script);
 }
@@ -110,14 +84,7 @@ fn a_rejected_update_of_the_key_leaves_the_item_unchanged() {
 #[test]
 fn adding_to_a_string_cannot_succeed() {
     let mut rejected = script_with_item(json!({"v": {"S": "x"}}));
-    rejected.rejected(
-        10,
-        20,
-        "UpdateItem",
-        add_one(),
-        "ValidationException",
-        json!({}),
-    );
+    rejected.rejected(10, 20, "UpdateItem", add_one(), "ValidationException", json!({}));
     add_strong_read(&mut rejected, 30, Some(json!({"v": {"S": "x"}})));
     assert_clean_pass(&rejected);
     let mut succeeded = script_with_item(json!({"v": {"S": "x"}}));

@@ -13,16 +13,11 @@ fn get_item_script(input: Value, out: Value) -> Script {
 
 #[test]
 fn attributes_to_get_is_checked_as_a_projection() {
-    let request_for = |names: Value| json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true, "AttributesToGet": names});
+    let request_for =
+        |names: Value| json!({"TableName": "t", "Key": key("a"), "ConsistentRead": true, "AttributesToGet": names});
     let request_w = request_for(json!(["w", "never-there"]));
-    assert_clean_pass(&get_item_script(
-        request_w.clone(),
-        json!({"Item": {"w": {"N": "2"}}}),
-    ));
-    assert_one_violation(&get_item_script(
-        request_w.clone(),
-        json!({"Item": {"w": {"N": "3"}}}),
-    ));
+    assert_clean_pass(&get_item_script(request_w.clone(), json!({"Item": {"w": {"N": "2"}}})));
+    assert_one_violation(&get_item_script(request_w.clone(), json!({"Item": {"w": {"N": "3"}}})));
     assert_one_violation(&get_item_script(request_w.clone(), json!({"Item": {}})));
     assert_one_violation(&get_item_script(request_w, json!({})));
     let request_missing = request_for(json!(["never-there"]));
@@ -43,13 +38,7 @@ fn query_script(operator: &str, items: &[Value]) -> Script {
         "TableName": "t", "ConsistentRead": true,
         "KeyConditions": {"pk": {"ComparisonOperator": operator, "AttributeValueList": [{"S": "a"}]}},
     });
-    script.call(
-        30,
-        40,
-        "Query",
-        input,
-        json!({"Items": items, "Count": items.len()}),
-    );
+    script.call(30, 40, "Query", input, json!({"Items": items, "Count": items.len()}));
     script
 }
 

@@ -17,12 +17,7 @@ fn assert_update(before: Option<Value>, updates: Value, after: Option<Value>) {
     };
     assert_clean_pass(&history(after.clone()));
     let unrelated_attributes = json!({"other": {"S": "x"}});
-    for wrong in [
-        before.clone(),
-        None,
-        Some(json!({})),
-        Some(unrelated_attributes),
-    ] {
+    for wrong in [before.clone(), None, Some(json!({})), Some(unrelated_attributes)] {
         if wrong != after {
             assert_one_violation(&history(wrong));
         }
@@ -32,20 +27,12 @@ fn assert_update(before: Option<Value>, updates: Value, after: Option<Value>) {
 #[test]
 fn an_update_without_changes_stores_at_least_the_key() {
     assert_update(None, json!({}), Some(json!({})));
-    assert_update(
-        Some(json!({"v": {"N": "1"}})),
-        json!({}),
-        Some(json!({"v": {"N": "1"}})),
-    );
+    assert_update(Some(json!({"v": {"N": "1"}})), json!({}), Some(json!({"v": {"N": "1"}})));
 }
 
 #[test]
 fn an_update_that_only_deletes_creates_no_item() {
-    assert_update(
-        None,
-        json!({"v": {"Action": "DELETE"}, "w": {"Action": "DELETE", "Value": {"SS": ["x"]}}}),
-        None,
-    );
+    assert_update(None, json!({"v": {"Action": "DELETE"}, "w": {"Action": "DELETE", "Value": {"SS": ["x"]}}}), None);
 }
 
 #[test]

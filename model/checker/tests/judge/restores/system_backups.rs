@@ -23,7 +23,8 @@ fn deleted_with_pitr() -> CallLog {
 }
 
 impl CallLog {
-    /// Asserts the outcome without other clients. With them, a missing backup proves nothing: one may have disabled recovery.
+    /// Asserts the outcome without other clients. With them, a missing backup proves nothing: one may have disabled
+    /// recovery.
     #[track_caller]
     fn assert_exclusive_outcome(&self, outcome: Outcome) {
         let verdict = self.0.judge("dynamodb-exclusive");
@@ -36,41 +37,23 @@ impl CallLog {
     }
 
     fn delete_table(&mut self) -> &mut Self {
-        self.call(
-            "DeleteTable",
-            json!({"TableName": "t"}),
-            json!({"TableDescription": {"TableId": "1"}}),
-        )
+        self.call("DeleteTable", json!({"TableName": "t"}), json!({"TableDescription": {"TableId": "1"}}))
     }
 
     fn list_backups(&mut self, backups: &[Value]) -> &mut Self {
-        self.call(
-            "ListBackups",
-            json!({"BackupType": "ALL"}),
-            json!({"BackupSummaries": backups}),
-        )
+        self.call("ListBackups", json!({"BackupType": "ALL"}), json!({"BackupSummaries": backups}))
     }
 }
 
 #[test]
 fn a_system_backup_that_is_never_listed_is_a_violation() {
+    deleted_with_pitr().list_backups(&[]).assert_exclusive_outcome(Violation);
     deleted_with_pitr()
-        .list_backups(&[])
+        .list_backups(&[backup_summary("USER", "1"), backup_summary("SYSTEM", "earlier")])
         .assert_exclusive_outcome(Violation);
-    deleted_with_pitr()
-        .list_backups(&[
-            backup_summary("USER", "1"),
-            backup_summary("SYSTEM", "earlier"),
-        ])
-        .assert_exclusive_outcome(Violation);
-    let status =
-        json!({"PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "ENABLED"}});
+    let status = json!({"PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "ENABLED"}});
     CallLog::new()
-        .call(
-            "DescribeContinuousBackups",
-            json!({"TableName": "t"}),
-            json!({"ContinuousBackupsDescription": status}),
-        )
+        .call("DescribeContinuousBackups", json!({"TableName": "t"}), json!({"ContinuousBackupsDescription": status}))
         .delete_table()
         .list_backups(&[])
         .assert_exclusive_outcome(Violation);
@@ -78,20 +61,11 @@ fn a_system_backup_that_is_never_listed_is_a_violation() {
 
 #[test]
 fn a_system_backup_may_be_listed_late_or_without_a_table_id() {
+    deleted_with_pitr().list_backups(&[]).list_backups(&[backup_summary("SYSTEM", "1")]).assert_exclusive_outcome(Pass);
+    deleted_with_pitr().list_backups(&[json!({"BackupArn": "1", "TableName": "t"})]).assert_exclusive_outcome(Pass);
     deleted_with_pitr()
         .list_backups(&[])
-        .list_backups(&[backup_summary("SYSTEM", "1")])
-        .assert_exclusive_outcome(Pass);
-    deleted_with_pitr()
-        .list_backups(&[json!({"BackupArn": "1", "TableName": "t"})])
-        .assert_exclusive_outcome(Pass);
-    deleted_with_pitr()
-        .list_backups(&[])
-        .call(
-            "DescribeTable",
-            json!({"TableName": "t"}),
-            json!({"Table": {"TableStatus": "DELETING"}}),
-        )
+        .call("DescribeTable", json!({"TableName": "t"}), json!({"Table": {"TableStatus": "DELETING"}}))
         .assert_exclusive_outcome(Pass);
 }
 
@@ -104,19 +78,12 @@ fn only_a_complete_listing_within_the_retention_period_proves_a_system_backup_mi
         json!({"BackupType": "SYSTEM", "TimeRangeUpperBound": 1}),
         second_page.clone(),
     ] {
-        deleted_with_pitr()
-            .call("ListBackups", input, json!({}))
-            .assert_exclusive_outcome(Pass);
+        deleted_with_pitr().call("ListBackups", input, json!({})).assert_exclusive_outcome(Pass);
     }
     let mut log = deleted_with_pitr();
-    log.call(
-        "ListBackups",
-        json!({"BackupType": "SYSTEM"}),
-        json!({"LastEvaluatedBackupArn": "x"}),
-    )
-    .assert_exclusive_outcome(Pass);
-    log.call("ListBackups", second_page, json!({}))
-        .assert_exclusive_outcome(Violation);
+    log.call("ListBackups", json!({"BackupType": "SYSTEM"}), json!({"LastEvaluatedBackupArn": "x"}))
+        .assert_exclusive_outcome(Pass);
+    log.call("ListBackups", second_page, json!({})).assert_exclusive_outcome(Violation);
     for (after_s, outcome) in [(59, Pass), (61, Violation), (36 * 86_400, Pass)] {
         let mut log = deleted_with_pitr();
         // Shift the time of the latest call, so that the next one comes `after_s` after the deletion, not 600 s.
@@ -130,8 +97,7 @@ fn deleted_with_short_period() -> CallLog {
     let mut request = pitr_request(true);
     request["PointInTimeRecoverySpecification"]["RecoveryPeriodInDays"] = json!(1);
     let mut log = CallLog::new();
-    log.call("UpdateContinuousBackups", request, json!({}))
-        .delete_table();
+    log.call("UpdateContinuousBackups", request, json!({})).delete_table();
     log
 }
 
@@ -146,9 +112,7 @@ fn a_listing_after_a_short_period_proves_no_system_backup_missing() {
 
 #[test]
 fn a_system_backup_must_be_restorable_until_the_expiry_that_it_reports() {
-    for (lifetime_days, after_hours, outcome) in
-        [(1, 22, Violation), (1, 25, Pass), (35, 25, Violation)]
-    {
+    for (lifetime_days, after_hours, outcome) in [(1, 22, Violation), (1, 25, Pass), (35, 25, Violation)] {
         let mut log = deleted_with_short_period();
         let mut summary = backup_summary("SYSTEM", "1");
         let created_s = log.1 / 1_000;
@@ -163,32 +127,16 @@ fn a_system_backup_must_be_restorable_until_the_expiry_that_it_reports() {
 
 #[test]
 fn no_system_backup_is_due_if_pitr_may_have_been_off() {
-    CallLog::new()
-        .delete_table()
-        .list_backups(&[])
-        .assert_exclusive_outcome(Pass);
-    CallLog::new()
-        .set_pitr(true)
-        .set_pitr(false)
-        .delete_table()
-        .list_backups(&[])
-        .assert_exclusive_outcome(Pass);
-    deleted_with_pitr()
-        .set_pitr(false)
-        .list_backups(&[])
-        .assert_exclusive_outcome(Pass);
+    CallLog::new().delete_table().list_backups(&[]).assert_exclusive_outcome(Pass);
+    CallLog::new().set_pitr(true).set_pitr(false).delete_table().list_backups(&[]).assert_exclusive_outcome(Pass);
+    deleted_with_pitr().set_pitr(false).list_backups(&[]).assert_exclusive_outcome(Pass);
     let mut unanswered = deleted_with_pitr();
-    unanswered
-        .0
-        .timed_out(1, 2, "UpdateContinuousBackups", pitr_request(false));
+    unanswered.0.timed_out(1, 2, "UpdateContinuousBackups", pitr_request(false));
     unanswered.list_backups(&[]).assert_exclusive_outcome(Pass);
     let mut recreated = CallLog::new();
     recreated.set_pitr(true);
     recreated.0.table("t", recreated.1 + 2, &[]);
-    recreated
-        .delete_table()
-        .list_backups(&[])
-        .assert_exclusive_outcome(Pass);
+    recreated.delete_table().list_backups(&[]).assert_exclusive_outcome(Pass);
 }
 
 #[test]
@@ -208,11 +156,7 @@ fn a_missing_system_backup_is_shown_with_the_poller_and_one_move_of_the_clock() 
             call.client = POLLING_CLIENT;
         }
     }
-    let verdict = judge(
-        &history,
-        &Contract::dynamodb_exclusive(),
-        &Default::default(),
-    );
+    let verdict = judge(&history, &Contract::dynamodb_exclusive(), &Default::default());
     let violation = &verdict.violations[0];
     assert_eq!(violation.rule.title(), "control-plane");
     let Witness { facts, context, .. } = &violation.witness;

@@ -1,7 +1,7 @@
 //! Digests of an item in DynamoDB JSON, computed without building the item.
 //!
-//! Strings without escapes, numbers, Booleans and shallow documents are hashed in place. Every other attribute goes through the
-//! full parser, which also decides what is invalid.
+//! Strings without escapes, numbers, Booleans and shallow documents are hashed in place. Every other attribute goes
+//! through the full parser, which also decides what is invalid.
 
 use std::borrow::Cow;
 
@@ -12,9 +12,7 @@ use lookback_protocol::wire::{WireValue, item_from_wire};
 use serde_json::{Map, Value};
 
 use super::tokens::Tokens;
-use super::{
-    Digest, HashSeed, combine_ordered, combine_unordered, hash_bytes, hash_number, hash_value,
-};
+use super::{Digest, HashSeed, combine_ordered, combine_unordered, hash_bytes, hash_number, hash_value};
 use crate::laws::KeyNames;
 use crate::verify::KeyKinds;
 
@@ -123,10 +121,7 @@ impl<'t> JsonItem<'t> {
             return Some((Digest::of_attributes([hash.digest]), [hash_kind, None]));
         };
         let range = self.get(range)?;
-        Some((
-            Digest::of_attributes([hash.digest, range.digest]),
-            [hash_kind, Some(range.key_shape?.0)],
-        ))
+        Some((Digest::of_attributes([hash.digest, range.digest]), [hash_kind, Some(range.key_shape?.0)]))
     }
 
     /// Appends the key as DynamoDB JSON.
@@ -158,12 +153,7 @@ impl<'t> Tokens<'t> {
             }
         };
         let text = self.text_since(start)?;
-        Some(JsonAttribute {
-            name,
-            text,
-            digest: Digest(digest),
-            key_shape,
-        })
+        Some(JsonAttribute { name, text, digest: Digest(digest), key_shape })
     }
 
     /// The slow path: reads an attribute with the full parser.
@@ -184,9 +174,7 @@ impl<'t> Tokens<'t> {
 
     /// The fast path: hashes an attribute in place. Returns `None` if it needs the full parser.
     fn hash_attribute_in_place(&mut self, depth: usize) -> Option<(&'t str, u128, KeyShape)> {
-        let name = self
-            .unescaped_string()
-            .filter(|name| (1..=NAME_BYTES_MAX).contains(&name.len()))?;
+        let name = self.unescaped_string().filter(|name| (1..=NAME_BYTES_MAX).contains(&name.len()))?;
         // Strings are the commonest values, and services write them without white space.
         let (digest, key_shape) = if self.accept(br#":{"S":"#) {
             let string = self.string_value()?;
@@ -207,10 +195,7 @@ impl<'t> Tokens<'t> {
             b"S" => self.string_value()?,
             b"N" => {
                 let parsed = Number::parse(self.unescaped_string()?).ok()?;
-                (
-                    hash_number(&parsed),
-                    Some((KeyType::N, parsed.size_bytes())),
-                )
+                (hash_number(&parsed), Some((KeyType::N, parsed.size_bytes())))
             }
             b"BOOL" => (hash_value(&AttributeValue::Bool(self.deserialize()?)), None),
             b"M" if depth < DEPTH_MAX => (self.hash_map_in_place(depth + 1)?, None),
@@ -237,19 +222,14 @@ impl<'t> Tokens<'t> {
         })?;
         members.sort_unstable_by_key(|(name, ..)| *name);
         let are_distinct = members.is_sorted_by(|previous, next| previous.0 < next.0);
-        are_distinct
-            .then(|| combine_unordered(HashSeed::Map, members.iter().map(|member| member.1)))
+        are_distinct.then(|| combine_unordered(HashSeed::Map, members.iter().map(|member| member.1)))
     }
 
     fn hash_list_in_place(&mut self, depth: usize) -> Option<u128> {
         let mut digest = hash_bytes(HashSeed::List, &[]);
         self.expect(b'[')?;
         self.members(b']', |reader| {
-            digest = combine_ordered(
-                HashSeed::ListElement,
-                digest,
-                reader.hash_value_in_place(depth)?.0,
-            );
+            digest = combine_ordered(HashSeed::ListElement, digest, reader.hash_value_in_place(depth)?.0);
             Some(())
         })?;
         Some(digest)
@@ -263,41 +243,16 @@ mod tests {
     const ITEM: &str = r#"{"id":{"S":"é x"}, "n":{"N":"-1.50e3"},"a\n":{"S":"\""},"bin":{"B":"MQ=="},"set":{"NS":["1","2"]},"doc":{"M":{"k":{"L":[{"BOOL":true},{"S":""},{"M":{}},{"L":[]}]},"1":{"N":"0"}}},"null":{"NULL":true}}"#;
 
     fn digest_by_full_parser(text: &str) -> Option<Digest> {
-        Some(Digest::of(
-            &item_from_wire(serde_json::from_str(text).ok()?).ok()?,
-        ))
+        Some(Digest::of(&item_from_wire(serde_json::from_str(text).ok()?).ok()?))
     }
 
     #[test]
     fn the_fast_path_agrees_with_the_full_parser_on_every_single_character_edit() {
         assert!(digest_by_full_parser(ITEM).is_some());
         for (position, old) in ITEM.char_indices() {
-            for new in [
-                "",
-                " ",
-                "\n",
-                "\"",
-                "\\",
-                ",",
-                ":",
-                "{",
-                "}",
-                "]",
-                "1",
-                "S",
-                "N",
-                &old.to_string(),
-            ] {
-                let text = format!(
-                    "{}{new}{}",
-                    &ITEM[..position],
-                    &ITEM[position + old.len_utf8()..]
-                );
-                assert_eq!(
-                    JsonItem::read(&text).map(|item| item.digest()),
-                    digest_by_full_parser(&text),
-                    "{text}"
-                );
+            for new in ["", " ", "\n", "\"", "\\", ",", ":", "{", "}", "]", "1", "S", "N", &old.to_string()] {
+                let text = format!("{}{new}{}", &ITEM[..position], &ITEM[position + old.len_utf8()..]);
+                assert_eq!(JsonItem::read(&text).map(|item| item.digest()), digest_by_full_parser(&text), "{text}");
             }
         }
     }
@@ -305,16 +260,8 @@ mod tests {
     #[test]
     fn depth_is_limited_as_in_the_full_parser() {
         for depth in 0..40 {
-            let text = format!(
-                r#"{{"a":{}{{"N":"1"}}{}}}"#,
-                r#"{"L":["#.repeat(depth),
-                "]}".repeat(depth)
-            );
-            assert_eq!(
-                JsonItem::read(&text).map(|item| item.digest()),
-                digest_by_full_parser(&text),
-                "{depth}"
-            );
+            let text = format!(r#"{{"a":{}{{"N":"1"}}{}}}"#, r#"{"L":["#.repeat(depth), "]}".repeat(depth));
+            assert_eq!(JsonItem::read(&text).map(|item| item.digest()), digest_by_full_parser(&text), "{depth}");
         }
     }
 

@@ -52,11 +52,7 @@ impl<'t> Tokens<'t> {
     }
 
     /// Reads comma-separated members up to and including `end`.
-    pub fn members(
-        &mut self,
-        end: u8,
-        mut read_member: impl FnMut(&mut Self) -> Option<()>,
-    ) -> Option<()> {
+    pub fn members(&mut self, end: u8, mut read_member: impl FnMut(&mut Self) -> Option<()>) -> Option<()> {
         if self.expect(end).is_some() {
             return Some(());
         }
@@ -121,10 +117,7 @@ mod tests {
             for (byte, index) in (0..=u8::MAX).flat_map(|byte| (0..19).map(move |at| (byte, at))) {
                 let mut bytes = [filler; 19];
                 bytes[index] = byte;
-                assert_eq!(
-                    unescaped_length(&bytes),
-                    bytes.iter().position(is_quote_backslash_or_control)
-                );
+                assert_eq!(unescaped_length(&bytes), bytes.iter().position(is_quote_backslash_or_control));
             }
         }
     }

@@ -29,21 +29,11 @@ fn contract() -> Contract {
         // When the items may be read, which of them at one instant, and whether they must agree with ordinary reads.
         let guarantees = Promise {
             band_us: TimeMargins::both(tiny::SECOND_US),
-            tied: if mode.is_atomic() {
-                Scope::Table
-            } else {
-                Scope::Item
-            },
-            joint: if mode.is_writes_only() {
-                Joint::No
-            } else {
-                Joint::Documented
-            },
+            tied: if mode.is_atomic() { Scope::Table } else { Scope::Item },
+            joint: if mode.is_writes_only() { Joint::No } else { Joint::Documented },
             ..Promise::default()
         };
-        contract
-            .artefacts
-            .insert(mode.kind().to_owned(), guarantees);
+        contract.artefacts.insert(mode.kind().to_owned(), guarantees);
     }
     contract
 }
@@ -73,11 +63,7 @@ fn compare_with_oracle(first_seed: u64) -> Tally {
             panic!("{reason}: {}", describe());
         }
         // With so few steps the exhaustive search often gives up, and the checker falls back on its heuristic searches.
-        let few_steps = Options {
-            steps_max: 1 + seed % 12,
-            witnesses_max: 1,
-            ..Options::default()
-        };
+        let few_steps = Options { steps_max: 1 + seed % 12, witnesses_max: 1, ..Options::default() };
         let limited_outcome = judge_trace(&trace, &contract, &few_steps).outcome();
         assert!(
             [verdict.outcome(), Outcome::Unknown].contains(&limited_outcome),
@@ -100,10 +86,7 @@ fn compare_with_oracle(first_seed: u64) -> Tally {
     assert!(tally.illegal > HISTORIES / 8, "{tally:?}");
     assert!(tally.without_single_order > HISTORIES / 1_000, "{tally:?}");
     let legacy_count_min = HISTORIES / 25;
-    assert!(
-        tally.legacy.iter().all(|it| *it > legacy_count_min),
-        "{tally:?}"
-    );
+    assert!(tally.legacy.iter().all(|it| *it > legacy_count_min), "{tally:?}");
     tally
 }
 

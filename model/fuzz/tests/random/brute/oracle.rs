@@ -31,12 +31,9 @@ struct Step {
 
 impl Step {
     fn is_write(&self) -> bool {
-        self.effects.iter().any(|(_, effect)| {
-            matches!(
-                effect,
-                ItemEffect::Writes(_) | ItemEffect::Adds(_) | ItemEffect::PutsIf(..)
-            )
-        })
+        self.effects
+            .iter()
+            .any(|(_, effect)| matches!(effect, ItemEffect::Writes(_) | ItemEffect::Adds(_) | ItemEffect::PutsIf(..)))
     }
 
     /// The items after the step; `None` if it is impossible in this state.
@@ -49,16 +46,10 @@ impl Step {
                 ItemEffect::Writes(written) => written,
                 ItemEffect::Adds(returned) => {
                     let sum = state.unwrap_or(0) + 1;
-                    returned
-                        .is_none_or(|returned| returned == sum)
-                        .then_some(Some(sum))?
+                    returned.is_none_or(|returned| returned == sum).then_some(Some(sum))?
                 }
-                ItemEffect::PutsIf(put_condition, written) => {
-                    put_condition.holds(state).then_some(Some(written))?
-                }
-                ItemEffect::Fails(put_condition) => {
-                    (!put_condition.holds(state)).then_some(state)?
-                }
+                ItemEffect::PutsIf(put_condition, written) => put_condition.holds(state).then_some(Some(written))?,
+                ItemEffect::Fails(put_condition) => (!put_condition.holds(state)).then_some(state)?,
             };
         }
         Some(after)
@@ -82,54 +73,20 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
             effects,
         };
         match &op.operation {
-            Operation::Write {
-                item,
-                written,
-                unanswered,
-            } => {
-                shared_steps.push(step(
-                    *unanswered,
-                    vec![(*item, ItemEffect::Writes(*written))],
-                ));
+            Operation::Write { item, written, unanswered } => {
+                shared_steps.push(step(*unanswered, vec![(*item, ItemEffect::Writes(*written))]));
             }
-            Operation::Add {
-                item,
-                unanswered,
-                returned,
-            } => {
-                shared_steps.push(step(
-                    *unanswered,
-                    vec![(*item, ItemEffect::Adds(*returned))],
-                ));
+            Operation::Add { item, unanswered, returned } => {
+                shared_steps.push(step(*unanswered, vec![(*item, ItemEffect::Adds(*returned))]));
             }
-            Operation::ConditionalPut {
-                item,
-                put_condition,
-                put_outcome: PutOutcome::Rejected,
-                ..
-            } => {
-                shared_steps.push(step(
-                    false,
-                    vec![(*item, ItemEffect::Fails(*put_condition))],
-                ));
+            Operation::ConditionalPut { item, put_condition, put_outcome: PutOutcome::Rejected, .. } => {
+                shared_steps.push(step(false, vec![(*item, ItemEffect::Fails(*put_condition))]));
             }
-            Operation::ConditionalPut {
-                item,
-                written,
-                put_condition,
-                put_outcome,
-            } => {
+            Operation::ConditionalPut { item, written, put_condition, put_outcome } => {
                 let conditional_put = ItemEffect::PutsIf(*put_condition, *written);
-                shared_steps.push(step(
-                    *put_outcome == PutOutcome::Unanswered,
-                    vec![(*item, conditional_put)],
-                ));
+                shared_steps.push(step(*put_outcome == PutOutcome::Unanswered, vec![(*item, conditional_put)]));
             }
-            Operation::TransactWrite {
-                writes,
-                check,
-                unanswered,
-            } => {
+            Operation::TransactWrite { writes, check, unanswered } => {
                 let effects = writes
                     .iter()
                     .map(|(item, written)| (*item, ItemEffect::Writes(*written)))
@@ -139,25 +96,16 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
                     ..step(*unanswered, effects.collect())
                 });
             }
-            Operation::Get {
-                item,
-                observed,
-                strong,
-            } => shared_steps.push(Step {
+            Operation::Get { item, observed, strong } => shared_steps.push(Step {
                 from_s: if *strong { from_s } else { 0 },
                 ..step(false, vec![(*item, ItemEffect::Reads(*observed))])
             }),
             Operation::TransactGet { observed } => {
-                let effects = observed
-                    .iter()
-                    .map(|(item, observed)| (*item, ItemEffect::Reads(*observed)));
+                let effects = observed.iter().map(|(item, observed)| (*item, ItemEffect::Reads(*observed)));
                 shared_steps.push(step(false, effects.collect()));
             }
             Operation::Artefact { mode, observed } => {
-                let accesses = observed
-                    .iter()
-                    .enumerate()
-                    .map(|(item, observed)| (item, ItemEffect::Reads(*observed)));
+                let accesses = observed.iter().enumerate().map(|(item, observed)| (item, ItemEffect::Reads(*observed)));
                 let artefact_step = |effects: Vec<(usize, ItemEffect)>| Step {
                     from_s: from_s - 1,
                     to_s: from_s + 1,
@@ -182,12 +130,7 @@ pub fn is_legal(tiny: &TinyHistory) -> bool {
         .map(|step| Step {
             to_s: step.confirmed_by_s.unwrap_or(step.to_s),
             is_required: step.is_required || step.confirmed_by_s.is_some(),
-            effects: step
-                .effects
-                .iter()
-                .copied()
-                .filter(|it| !matches!(it.1, ItemEffect::Reads(_)))
-                .collect(),
+            effects: step.effects.iter().copied().filter(|it| !matches!(it.1, ItemEffect::Reads(_))).collect(),
             ..step.clone()
         })
         .collect();
@@ -204,33 +147,23 @@ fn confirmed_by_s(tiny: &TinyHistory, writes: &[(usize, ItemState)]) -> Option<i
         let mut sources = usize::from(tiny.initial[item_index] == state);
         for op in &tiny.ops {
             sources += match &op.operation {
-                Operation::Write { item, written, .. } => {
-                    usize::from((*item, *written) == (item_index, state))
-                }
+                Operation::Write { item, written, .. } => usize::from((*item, *written) == (item_index, state)),
                 Operation::ConditionalPut { item, written, .. } => {
                     usize::from((*item, Some(*written)) == (item_index, state))
                 }
                 // An addition may produce any value.
                 Operation::Add { item, .. } => 2 * usize::from(*item == item_index),
-                Operation::TransactWrite { writes, .. } => {
-                    usize::from(writes.contains(&(item_index, state)))
-                }
+                Operation::TransactWrite { writes, .. } => usize::from(writes.contains(&(item_index, state))),
                 _ => 0,
             };
         }
         state.is_some() && sources == 1
     };
     let is_unique = |write: &(usize, ItemState)| has_one_source(write.0, write.1);
-    let unique_writes: Vec<_> = writes
-        .iter()
-        .filter(|write| is_unique(write))
-        .copied()
-        .collect();
+    let unique_writes: Vec<_> = writes.iter().filter(|write| is_unique(write)).copied().collect();
     let reads_unique_write = |op: &TinyOp| match &op.operation {
         Operation::Get { item, observed, .. } => unique_writes.contains(&(*item, *observed)),
-        Operation::TransactGet { observed } => observed
-            .iter()
-            .any(|observed| unique_writes.contains(observed)),
+        Operation::TransactGet { observed } => observed.iter().any(|observed| unique_writes.contains(observed)),
         _ => false,
     };
     let confirming_reads = tiny.ops.iter().filter(|op| reads_unique_write(op));
@@ -243,11 +176,7 @@ fn is_linearizable(tiny: &TinyHistory, steps: &[Step]) -> bool {
     let mut stack = vec![(0_u32, tiny.initial.clone(), i64::MIN)];
     while let Some((applied_steps, items, now_s)) = stack.pop() {
         let is_pending = |index: usize| applied_steps & (1 << index) == 0;
-        if steps
-            .iter()
-            .enumerate()
-            .all(|(index, step)| !step.is_required || !is_pending(index))
-        {
+        if steps.iter().enumerate().all(|(index, step)| !step.is_required || !is_pending(index)) {
             return true;
         }
         if !visited.insert((applied_steps, items.clone(), now_s)) {

@@ -59,12 +59,7 @@ pub enum ArtefactMode {
 }
 
 impl ArtefactMode {
-    pub const ALL: [Self; 4] = [
-        Self::PerItem,
-        Self::Atomic,
-        Self::WritesOnly,
-        Self::AtomicWritesOnly,
-    ];
+    pub const ALL: [Self; 4] = [Self::PerItem, Self::Atomic, Self::WritesOnly, Self::AtomicWritesOnly];
 
     /// The name of this mode in the test's contract.
     pub fn kind(self) -> &'static str {
@@ -175,12 +170,7 @@ impl TinyHistory {
                     (false, _) => (rng.between(0, LAST_S - 3), 0),
                 };
                 let to_s = from_s + rng.between(duration_s_min, 5);
-                TinyOp {
-                    from_s,
-                    to_s,
-                    legacy: rng.one_in(2),
-                    operation: generator.operation(rng, from_s),
-                }
+                TinyOp { from_s, to_s, legacy: rng.one_in(2), operation: generator.operation(rng, from_s) }
             })
             .collect();
         execute(&initial, &mut ops, generator.expires, rng);
@@ -188,21 +178,13 @@ impl TinyHistory {
             let corrupted = rng.below(ops.len());
             corrupt_response(&mut ops[corrupted].operation, &mut generator, rng);
         }
-        Self {
-            initial,
-            ops,
-            expires: generator.expires,
-        }
+        Self { initial, ops, expires: generator.expires }
     }
 
     /// Whether any write uses legacy parameters.
     pub fn has_legacy_writes(&self) -> bool {
-        let has_legacy_form = |op: &TinyOp| {
-            matches!(
-                op.operation,
-                Operation::Add { .. } | Operation::ConditionalPut { .. }
-            )
-        };
+        let has_legacy_form =
+            |op: &TinyOp| matches!(op.operation, Operation::Add { .. } | Operation::ConditionalPut { .. });
         self.ops.iter().any(|op| op.legacy && has_legacy_form(op))
     }
 }

@@ -6,14 +6,12 @@
 //! identifies snapshots by it instead of by time.
 
 use super::facts::{
-    ended_before, is_fully_checkable, is_impossible, is_never_replaced, item_writes, keys, sources,
-    states, writers,
+    ended_before, is_fully_checkable, is_impossible, is_never_replaced, item_writes, keys, sources, states, writers,
 };
 use super::{add_successful_call, pick};
 use crate::rng::Rng;
 use crate::store::{
-    Action, Artefact, ItemBody, ItemState, ItemWrite, Key, Operation, RecordedCall, Returns,
-    SECOND_US, Scenario,
+    Action, Artefact, ItemBody, ItemState, ItemWrite, Key, Operation, RecordedCall, Returns, SECOND_US, Scenario,
 };
 
 /// Replaces one item of a backup, restore or export by an impossible state from `alternatives`.
@@ -36,8 +34,7 @@ fn replace_item(
         let (lo_us, hi_us) = artefact.read_interval_us;
         let observed = artefact.items.get(&key).copied();
         let mut alternatives = alternatives(scenario, artefact, key, observed);
-        alternatives
-            .retain(|it| *it != observed && is_impossible(scenario, key, *it, lo_us, hi_us));
+        alternatives.retain(|it| *it != observed && is_impossible(scenario, key, *it, lo_us, hi_us));
         if let Some(replacement) = pick(rng, &alternatives) {
             set_item(&mut scenario.artefacts[index], key, replacement);
             return Some(());
@@ -57,9 +54,7 @@ pub fn set_item(artefact: &mut Artefact, key: Key, state: ItemState) {
 
 /// Whether some write that can have produced `state` had begun by `at_us`.
 fn write_began_by(scenario: &Scenario, key: Key, state: ItemState, at_us: i64) -> bool {
-    sources(scenario, key, state)
-        .iter()
-        .any(|it| it.lo_us <= at_us)
+    sources(scenario, key, state).iter().any(|it| it.lo_us <= at_us)
 }
 
 /// An item has a value that was overwritten before the permitted read interval.
@@ -67,9 +62,7 @@ pub fn too_old(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_item(scenario, rng, |scenario, artefact, key, observed| {
         let mut older = states(scenario, key);
         older.retain(|it| {
-            it.is_some()
-                && observed.is_some()
-                && write_began_by(scenario, key, *it, artefact.read_interval_us.0)
+            it.is_some() && observed.is_some() && write_began_by(scenario, key, *it, artefact.read_interval_us.0)
         });
         older
     })
@@ -79,9 +72,7 @@ pub fn too_old(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 pub fn too_new(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_item(scenario, rng, |scenario, artefact, key, _| {
         let mut newer = states(scenario, key);
-        newer.retain(|it| {
-            it.is_some() && !write_began_by(scenario, key, *it, artefact.read_interval_us.1)
-        });
+        newer.retain(|it| it.is_some() && !write_began_by(scenario, key, *it, artefact.read_interval_us.1));
         newer
     })
 }
@@ -96,9 +87,7 @@ pub fn resurrected(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_item(scenario, rng, |scenario, artefact, key, observed| {
         let mut older = states(scenario, key);
         older.retain(|it| {
-            it.is_some()
-                && observed.is_none()
-                && write_began_by(scenario, key, *it, artefact.read_interval_us.0)
+            it.is_some() && observed.is_none() && write_began_by(scenario, key, *it, artefact.read_interval_us.0)
         });
         older
     })
@@ -106,22 +95,16 @@ pub fn resurrected(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 
 /// An item has a value that no call wrote.
 pub fn never_written(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
-    replace_item(scenario, rng, |_, _, _, _| {
-        vec![Some(ItemBody::with_value(777_777))]
-    })
+    replace_item(scenario, rng, |_, _, _, _| vec![Some(ItemBody::with_value(777_777))])
 }
 
 /// An item combines attributes of two different writes.
 pub fn mixed_versions(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     replace_item(scenario, rng, |scenario, _, key, _| {
         let versions: Vec<ItemBody> = states(scenario, key).into_iter().flatten().collect();
-        let pairs = versions
-            .iter()
-            .flat_map(|a| versions.iter().map(move |b| (a, b)));
+        let pairs = versions.iter().flat_map(|a| versions.iter().map(move |b| (a, b)));
         let different_pairs = pairs.filter(|(a, b)| a.v != b.v);
-        different_pairs
-            .map(|(a, b)| Some(ItemBody { w: b.w, ..*a }))
-            .collect()
+        different_pairs.map(|(a, b)| Some(ItemBody { w: b.w, ..*a })).collect()
     })
 }
 
@@ -135,10 +118,7 @@ pub fn swapped_items(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         let (lo_us, hi_us) = artefact.read_interval_us;
         for (a, body_a) in &artefact.items {
             for (b, body_b) in &artefact.items {
-                if a < b
-                    && body_a != body_b
-                    && is_impossible(scenario, *a, Some(*body_b), lo_us, hi_us)
-                {
+                if a < b && body_a != body_b && is_impossible(scenario, *a, Some(*body_b), lo_us, hi_us) {
                     candidates.push((index, (*a, *body_b), (*b, *body_a)));
                 }
             }
@@ -170,63 +150,30 @@ pub fn counter_too_high(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         }
     }
     let (index, key) = pick(rng, &candidates)?;
-    set_item(
-        &mut scenario.artefacts[index],
-        key,
-        Some(ItemBody {
-            n: Some(10_000),
-            ..ItemBody::default()
-        }),
-    );
+    set_item(&mut scenario.artefacts[index], key, Some(ItemBody { n: Some(10_000), ..ItemBody::default() }));
     Some(())
 }
 
 /// The creation time that the service reports lies outside the call that requested the backup or export.
 pub fn creation_time_outside_call(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
-    let service_chooses_time =
-        |artefact: &&mut Artefact| matches!(artefact.kind, "on-demand-backup" | "export");
-    let mut artefacts: Vec<&mut Artefact> = scenario
-        .artefacts
-        .iter_mut()
-        .filter(service_chooses_time)
-        .collect();
+    let service_chooses_time = |artefact: &&mut Artefact| matches!(artefact.kind, "on-demand-backup" | "export");
+    let mut artefacts: Vec<&mut Artefact> = scenario.artefacts.iter_mut().filter(service_chooses_time).collect();
     let count = artefacts.len().max(1);
     let artefact = artefacts.get_mut(rng.below(count))?;
-    let call = scenario
-        .calls
-        .iter()
-        .find(|call| Some(call.id) == artefact.call)?;
+    let call = scenario.calls.iter().find(|call| Some(call.id) == artefact.call)?;
     // Large enough that neither the band, nor clock uncertainty, nor drift can explain it.
     let deviation_us = 2 * SECOND_US
         + 4 * scenario.clocks.uncertainty_us
         + scenario.clocks.estimate_period_us / 500
         + rng.between(0, SECOND_US);
-    let at_us = if rng.one_in(2) {
-        call.from_us - deviation_us
-    } else {
-        call.to_us + deviation_us
-    };
+    let at_us = if rng.one_in(2) { call.from_us - deviation_us } else { call.to_us + deviation_us };
     artefact.anchor_us = Some(scenario.clocks.target_time_us(at_us));
     Some(())
 }
 
-fn add_put(
-    scenario: &mut Scenario,
-    from_us: i64,
-    to_us: i64,
-    key: Key,
-    body: ItemBody,
-) -> &mut RecordedCall {
-    let item_write = ItemWrite {
-        key,
-        action: Action::Put(body),
-        condition: None,
-    };
-    let operation = Operation::Write {
-        item_write,
-        returns: Returns::Nothing,
-        item_on_failure: false,
-    };
+fn add_put(scenario: &mut Scenario, from_us: i64, to_us: i64, key: Key, body: ItemBody) -> &mut RecordedCall {
+    let item_write = ItemWrite { key, action: Action::Put(body), condition: None };
+    let operation = Operation::Write { item_write, returns: Returns::Nothing, item_on_failure: false };
     add_successful_call(scenario, from_us, to_us, operation)
 }
 
@@ -235,26 +182,17 @@ pub fn contradicting_snapshots(scenario: &mut Scenario, rng: &mut Rng) -> Option
     let mut candidates = Vec::new();
     for (first, a) in scenario.artefacts.iter().enumerate() {
         for (second, b) in scenario.artefacts.iter().enumerate() {
-            let are_snapshots_of_one_table =
-                a.kind == "snapshot" && b.kind == "snapshot" && a.table == b.table;
+            let are_snapshots_of_one_table = a.kind == "snapshot" && b.kind == "snapshot" && a.table == b.table;
             if !are_snapshots_of_one_table
                 || a.read_interval_us.1 >= b.read_interval_us.0
                 || !is_never_replaced(scenario, a.table)
             {
                 continue;
             }
-            for key in keys(scenario)
-                .into_iter()
-                .filter(|key| key.table == a.table)
-            {
+            for key in keys(scenario).into_iter().filter(|key| key.table == a.table) {
                 let observed = b.items.get(&key).copied();
                 if ended_before(scenario, key, observed, a.read_interval_us.0) {
-                    candidates.push((
-                        first,
-                        second,
-                        key,
-                        (a.read_interval_us.0, b.read_interval_us.1),
-                    ));
+                    candidates.push((first, second, key, (a.read_interval_us.0, b.read_interval_us.1)));
                 }
             }
         }
@@ -267,11 +205,8 @@ pub fn contradicting_snapshots(scenario: &mut Scenario, rng: &mut Rng) -> Option
     for removed_index in [first, second] {
         let mut single_snapshot = scenario.clone();
         single_snapshot.artefacts.remove(removed_index);
-        let verdict = lookback_checker::judge(
-            &single_snapshot.history(),
-            &scenario.store_kind.contract(),
-            &Default::default(),
-        );
+        let verdict =
+            lookback_checker::judge(&single_snapshot.history(), &scenario.store_kind.contract(), &Default::default());
         if !verdict.is_pass() {
             return None;
         }
@@ -284,63 +219,32 @@ pub fn torn_statement(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
     for (index, artefact) in scenario.artefacts.iter().enumerate() {
         let (from_us, to_us) = artefact.read_interval_us;
-        if artefact.kind != "snapshot"
-            || to_us - from_us < 8
-            || !is_never_replaced(scenario, artefact.table)
-        {
+        if artefact.kind != "snapshot" || to_us - from_us < 8 || !is_never_replaced(scenario, artefact.table) {
             continue;
         }
-        let keys: Vec<Key> = keys(scenario)
-            .into_iter()
-            .filter(|key| key.table == artefact.table)
-            .collect();
+        let keys: Vec<Key> = keys(scenario).into_iter().filter(|key| key.table == artefact.table).collect();
         for a in &keys {
             let observed = artefact.items.get(a).copied();
-            if is_fully_checkable(scenario, *a, observed)
-                && ended_before(scenario, *a, observed, from_us)
-            {
+            if is_fully_checkable(scenario, *a, observed) && ended_before(scenario, *a, observed, from_us) {
                 candidates.extend(
                     keys.iter()
-                        .filter(|b| {
-                            a != *b
-                                && is_fully_checkable(scenario, **b, artefact.items.get(b).copied())
-                        })
+                        .filter(|b| a != *b && is_fully_checkable(scenario, **b, artefact.items.get(b).copied()))
                         .map(|b| (index, *a, *b, from_us)),
                 );
             }
         }
     }
     let (index, a, b, from_us) = pick(rng, &candidates)?;
-    add_put(
-        scenario,
-        from_us + 1,
-        from_us + 2,
-        a,
-        ItemBody::with_value(666_666),
-    );
-    add_put(
-        scenario,
-        from_us + 4,
-        from_us + 5,
-        b,
-        ItemBody::with_value(666_667),
-    );
-    set_item(
-        &mut scenario.artefacts[index],
-        b,
-        Some(ItemBody::with_value(666_667)),
-    );
+    add_put(scenario, from_us + 1, from_us + 2, a, ItemBody::with_value(666_666));
+    add_put(scenario, from_us + 4, from_us + 5, b, ItemBody::with_value(666_667));
+    set_item(&mut scenario.artefacts[index], b, Some(ItemBody::with_value(666_667)));
     Some(())
 }
 
 /// Changes a value in the first non-empty global (or local) index that has caught up with its table.
 fn corrupt_index(scenario: &mut Scenario, global: bool) -> Option<()> {
-    let indexes = scenario
-        .artefacts
-        .iter_mut()
-        .flat_map(|artefact| &mut artefact.indexes);
-    let mut indexes = indexes
-        .filter(|index| index.global == global && index.settled && !index.entries.is_empty());
+    let indexes = scenario.artefacts.iter_mut().flat_map(|artefact| &mut artefact.indexes);
+    let mut indexes = indexes.filter(|index| index.global == global && index.settled && !index.entries.is_empty());
     let index = indexes.next()?;
     let (_, body) = index.entries.iter_mut().next()?;
     body.v = body.v.map(|v| v + 500_000);
@@ -360,10 +264,7 @@ pub fn stale_global_index(scenario: &mut Scenario, _: &mut Rng) -> Option<()> {
 fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, ItemState)>> {
     let mut log = Vec::new();
     for call in &scenario.calls {
-        for item_write in item_writes(call)
-            .iter()
-            .filter(|item_write| item_write.key == key)
-        {
+        for item_write in item_writes(call).iter().filter(|item_write| item_write.key == key) {
             let value = match item_write.action {
                 Action::Put(body) => Some(body),
                 Action::Delete => None,
@@ -371,9 +272,7 @@ fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, ItemState)>> {
             };
             match (call.succeeded() && !call.duplicated, call.position) {
                 (true, Some(position)) => log.push((position, value)),
-                (false, _)
-                    if matches!(call.outcome, crate::store::Outcome::Cancelled(_))
-                        && !call.duplicated => {}
+                (false, _) if matches!(call.outcome, crate::store::Outcome::Cancelled(_)) && !call.duplicated => {}
                 _ => return None,
             }
         }
@@ -388,16 +287,10 @@ fn log_of(scenario: &Scenario, key: Key) -> Option<Vec<(u64, ItemState)>> {
 fn replace_from_log(scenario: &mut Scenario, rng: &mut Rng, use_later_write: bool) -> Option<()> {
     let mut candidates = Vec::new();
     for (index, artefact) in scenario.artefacts.iter().enumerate() {
-        let Some(position) = artefact
-            .position
-            .filter(|_| is_never_replaced(scenario, artefact.table))
-        else {
+        let Some(position) = artefact.position.filter(|_| is_never_replaced(scenario, artefact.table)) else {
             continue;
         };
-        for key in keys(scenario)
-            .into_iter()
-            .filter(|key| key.table == artefact.table)
-        {
+        for key in keys(scenario).into_iter().filter(|key| key.table == artefact.table) {
             let observed = artefact.items.get(&key).copied();
             let log = log_of(scenario, key).unwrap_or_default();
             let alternatives = log.iter().filter(|(write_position, state)| {

@@ -28,9 +28,7 @@ fn replace_result(
             continue;
         }
         let mut alternatives = alternatives(scenario, call, key, observed);
-        alternatives.retain(|it| {
-            *it != observed && is_impossible(scenario, key, *it, call.from_us, call.to_us)
-        });
+        alternatives.retain(|it| *it != observed && is_impossible(scenario, key, *it, call.from_us, call.to_us));
         if let Some(replacement) = pick(rng, &alternatives) {
             scenario.calls[index].observed[item_index].1 = replacement;
             return Some(());
@@ -40,39 +38,20 @@ fn replace_result(
 }
 
 fn is_strong_get(call: &RecordedCall) -> bool {
-    matches!(
-        call.operation,
-        Operation::Get {
-            strong: true,
-            projected: false,
-            ..
-        }
-    )
+    matches!(call.operation, Operation::Get { strong: true, projected: false, .. })
 }
 
 fn write_began_by(scenario: &Scenario, key: Key, state: ItemState, at_us: i64) -> bool {
-    sources(scenario, key, state)
-        .iter()
-        .any(|it| it.lo_us <= at_us)
+    sources(scenario, key, state).iter().any(|it| it.lo_us <= at_us)
 }
 
-fn older_states(
-    scenario: &Scenario,
-    call: &RecordedCall,
-    key: Key,
-    _: ItemState,
-) -> Vec<ItemState> {
+fn older_states(scenario: &Scenario, call: &RecordedCall, key: Key, _: ItemState) -> Vec<ItemState> {
     let mut older_states = states(scenario, key);
     older_states.retain(|it| it.is_some() && write_began_by(scenario, key, *it, call.from_us));
     older_states
 }
 
-fn newer_states(
-    scenario: &Scenario,
-    call: &RecordedCall,
-    key: Key,
-    _: ItemState,
-) -> Vec<ItemState> {
+fn newer_states(scenario: &Scenario, call: &RecordedCall, key: Key, _: ItemState) -> Vec<ItemState> {
     let mut newer_states = states(scenario, key);
     newer_states.retain(|it| it.is_some() && !write_began_by(scenario, key, *it, call.to_us));
     newer_states
@@ -93,32 +72,19 @@ pub fn missing_item(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 }
 
 pub fn never_written(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
-    replace_result(scenario, rng, is_strong_get, |_, _, _, _| {
-        vec![Some(ItemBody::with_value(777_777))]
-    })
+    replace_result(scenario, rng, is_strong_get, |_, _, _, _| vec![Some(ItemBody::with_value(777_777))])
 }
 
 /// An eventually consistent read returns a value that was written only later.
 pub fn eventual_future(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
-    let is_eventual_get = |call: &RecordedCall| {
-        matches!(
-            call.operation,
-            Operation::Get {
-                strong: false,
-                projected: false,
-                ..
-            }
-        )
-    };
+    let is_eventual_get =
+        |call: &RecordedCall| matches!(call.operation, Operation::Get { strong: false, projected: false, .. });
     replace_result(scenario, rng, is_eventual_get, newer_states)
 }
 
 pub fn stale_in_multi_item_read(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let is_multi_item_read = |call: &RecordedCall| {
-        matches!(
-            call.operation,
-            Operation::BatchGet { strong: true, .. } | Operation::TransactGet { .. }
-        )
+        matches!(call.operation, Operation::BatchGet { strong: true, .. } | Operation::TransactGet { .. })
     };
     replace_result(scenario, rng, is_multi_item_read, older_states)
 }
@@ -130,8 +96,7 @@ fn is_strong_page(call: &RecordedCall, is_query: bool) -> bool {
 
 /// Whether a page is both the first and the last of its Scan or Query.
 fn is_only_page(call: &RecordedCall) -> bool {
-    matches!(call.operation, Operation::Page { start: None, .. })
-        && call.last_evaluated_key.is_none()
+    matches!(call.operation, Operation::Page { start: None, .. }) && call.last_evaluated_key.is_none()
 }
 
 /// Removes an item that must have existed from a single-page Query (if `is_query`) or Scan.
@@ -142,9 +107,7 @@ fn drop_from_page(scenario: &mut Scenario, rng: &mut Rng, is_query: bool) -> Opt
             continue;
         }
         for (item_index, (key, _)) in call.observed.iter().enumerate() {
-            if is_never_replaced(scenario, key.table)
-                && is_impossible(scenario, *key, None, call.from_us, call.to_us)
-            {
+            if is_never_replaced(scenario, key.table) && is_impossible(scenario, *key, None, call.from_us, call.to_us) {
                 candidates.push((index, item_index));
             }
         }
@@ -163,25 +126,14 @@ pub fn missing_in_query(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 }
 
 pub fn stale_in_page(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
-    replace_result(
-        scenario,
-        rng,
-        |call| is_strong_page(call, false) || is_strong_page(call, true),
-        older_states,
-    )
+    replace_result(scenario, rng, |call| is_strong_page(call, false) || is_strong_page(call, true), older_states)
 }
 
 /// A Scan or Query page gains an item with a value that had been deleted or overwritten.
 pub fn resurrected_in_page(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
     for (index, call) in scenario.calls.iter().enumerate() {
-        let Operation::Page {
-            table,
-            pk,
-            strong: true,
-            ..
-        } = call.operation
-        else {
+        let Operation::Page { table, pk, strong: true, .. } = call.operation else {
             continue;
         };
         if !call.succeeded() || !is_only_page(call) || !is_never_replaced(scenario, table) {
@@ -189,12 +141,7 @@ pub fn resurrected_in_page(scenario: &mut Scenario, rng: &mut Rng) -> Option<()>
         }
         for key in keys(scenario) {
             let is_in_range = key.table == table && pk.is_none_or(|pk| key.pk == pk);
-            if !is_in_range
-                || call
-                    .observed
-                    .iter()
-                    .any(|(returned_key, _)| *returned_key == key)
-            {
+            if !is_in_range || call.observed.iter().any(|(returned_key, _)| *returned_key == key) {
                 continue;
             }
             for state in older_states(scenario, call, key, None) {

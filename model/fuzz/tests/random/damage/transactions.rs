@@ -2,15 +2,13 @@
 
 use super::artefacts::set_item;
 use super::facts::{
-    ended_before, happened_once, is_fully_checkable, is_fully_checkable_with_conditions,
-    is_never_replaced, item_writes, sources,
+    ended_before, happened_once, is_fully_checkable, is_fully_checkable_with_conditions, is_never_replaced,
+    item_writes, sources,
 };
 use super::writes::add_strong_read;
 use super::{add_successful_call, pick};
 use crate::rng::Rng;
-use crate::store::{
-    Action, ItemBody, ItemState, ItemWrite, Key, Operation, Outcome, Returns, Scenario,
-};
+use crate::store::{Action, ItemBody, ItemState, ItemWrite, Key, Operation, Outcome, Returns, Scenario};
 
 /// Two puts of one transaction, with the interval of its call.
 #[derive(Clone, Debug)]
@@ -30,12 +28,7 @@ fn put_pairs(scenario: &Scenario, answered: bool, duration_us_min: i64) -> Vec<P
 
 /// Like [`put_pairs`]. With `with_conditions`, it selects conditional transactions and allows other conditional writes
 /// to their items.
-fn find_put_pairs(
-    scenario: &Scenario,
-    answered: bool,
-    duration_us_min: i64,
-    with_conditions: bool,
-) -> Vec<PutPair> {
+fn find_put_pairs(scenario: &Scenario, answered: bool, duration_us_min: i64, with_conditions: bool) -> Vec<PutPair> {
     let can_be_fully_checked = match with_conditions {
         true => is_fully_checkable_with_conditions,
         false => is_fully_checkable,
@@ -49,28 +42,20 @@ fn find_put_pairs(
             true => happened_once(scenario, call),
             false => call.outcome == Outcome::Unanswered && !call.duplicated && token.is_none(),
         };
-        let conditional = item_writes(call)
-            .iter()
-            .any(|item_write| item_write.condition.is_some());
-        if !has_wanted_outcome
-            || call.to_us - call.from_us < duration_us_min
-            || with_conditions && !conditional
-        {
+        let conditional = item_writes(call).iter().any(|item_write| item_write.condition.is_some());
+        if !has_wanted_outcome || call.to_us - call.from_us < duration_us_min || with_conditions && !conditional {
             continue;
         }
         // Keep only the puts whose value no other write can have produced.
-        let puts = item_writes(call).iter().filter_map(|item_write| {
-            match (item_write.action, item_write.condition) {
-                (Action::Put(body), condition)
-                    if body.ttl_s.is_none()
-                        && (with_conditions || condition.is_none())
-                        && is_never_replaced(scenario, item_write.key.table) =>
-                {
-                    (sources(scenario, item_write.key, Some(body)).len() == 1)
-                        .then_some((item_write.key, body))
-                }
-                _ => None,
+        let puts = item_writes(call).iter().filter_map(|item_write| match (item_write.action, item_write.condition) {
+            (Action::Put(body), condition)
+                if body.ttl_s.is_none()
+                    && (with_conditions || condition.is_none())
+                    && is_never_replaced(scenario, item_write.key.table) =>
+            {
+                (sources(scenario, item_write.key, Some(body)).len() == 1).then_some((item_write.key, body))
             }
+            _ => None,
         });
         let puts: Vec<(Key, ItemBody)> = puts.collect();
         for first in &puts {
@@ -100,20 +85,8 @@ fn find_put_pairs(
 /// One read shows the transaction's first item as written; a later read shows its second item as unwritten.
 pub fn split_in_reads(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let pair = pick(rng, &put_pairs(scenario, true, 3))?;
-    add_strong_read(
-        scenario,
-        pair.from_us,
-        pair.from_us + 1,
-        pair.first.0,
-        Some(pair.first.1),
-    );
-    add_strong_read(
-        scenario,
-        pair.from_us + 2,
-        pair.from_us + 3,
-        pair.second.0,
-        pair.second_old_state,
-    );
+    add_strong_read(scenario, pair.from_us, pair.from_us + 1, pair.first.0, Some(pair.first.1));
+    add_strong_read(scenario, pair.from_us + 2, pair.from_us + 3, pair.second.0, pair.second_old_state);
     Some(())
 }
 
@@ -131,16 +104,8 @@ pub fn split_conditional_transaction(scenario: &mut Scenario, rng: &mut Rng) -> 
 
 fn add_torn_transact_get(scenario: &mut Scenario, pair: &PutPair) -> Option<()> {
     let keys = vec![pair.first.0, pair.second.0];
-    let read = add_successful_call(
-        scenario,
-        pair.from_us,
-        pair.to_us,
-        Operation::TransactGet { keys },
-    );
-    read.observed = vec![
-        (pair.first.0, Some(pair.first.1)),
-        (pair.second.0, pair.second_old_state),
-    ];
+    let read = add_successful_call(scenario, pair.from_us, pair.to_us, Operation::TransactGet { keys });
+    read.observed = vec![(pair.first.0, Some(pair.first.1)), (pair.second.0, pair.second_old_state)];
     Some(())
 }
 
@@ -149,8 +114,7 @@ pub fn split_in_snapshot(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
     for pair in put_pairs(scenario, true, 0) {
         for (index, artefact) in scenario.artefacts.iter().enumerate() {
-            let is_same_table =
-                pair.first.0.table == artefact.table && pair.second.0.table == artefact.table;
+            let is_same_table = pair.first.0.table == artefact.table && pair.second.0.table == artefact.table;
             if is_same_table && artefact.kind == "snapshot" {
                 candidates.push((index, pair.clone()));
             }
@@ -170,51 +134,20 @@ pub fn split_in_snapshot(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 /// transaction overwrites that put.
 pub fn items_commit_at_different_times(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let pair = pick(rng, &put_pairs(scenario, true, 5))?;
-    add_strong_read(
-        scenario,
-        pair.from_us,
-        pair.from_us + 1,
-        pair.first.0,
-        Some(pair.first.1),
-    );
-    let item_write = ItemWrite {
-        key: pair.second.0,
-        action: Action::Put(ItemBody::with_value(666_666)),
-        condition: None,
-    };
-    let put = Operation::Write {
-        item_write,
-        returns: Returns::Nothing,
-        item_on_failure: false,
-    };
+    add_strong_read(scenario, pair.from_us, pair.from_us + 1, pair.first.0, Some(pair.first.1));
+    let item_write =
+        ItemWrite { key: pair.second.0, action: Action::Put(ItemBody::with_value(666_666)), condition: None };
+    let put = Operation::Write { item_write, returns: Returns::Nothing, item_on_failure: false };
     add_successful_call(scenario, pair.from_us + 3, pair.from_us + 4, put);
-    add_strong_read(
-        scenario,
-        pair.to_us + 1,
-        pair.to_us + 2,
-        pair.second.0,
-        Some(pair.second.1),
-    );
+    add_strong_read(scenario, pair.to_us + 1, pair.to_us + 2, pair.second.0, Some(pair.second.1));
     Some(())
 }
 
 /// Of an unanswered transaction, one put takes effect and another never does.
 pub fn half_applied(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let pair = pick(rng, &put_pairs(scenario, false, 0))?;
-    add_strong_read(
-        scenario,
-        pair.to_us + 1,
-        pair.to_us + 2,
-        pair.first.0,
-        Some(pair.first.1),
-    );
+    add_strong_read(scenario, pair.to_us + 1, pair.to_us + 2, pair.first.0, Some(pair.first.1));
     let end_us = scenario.end_us;
-    add_strong_read(
-        scenario,
-        end_us,
-        end_us + 1,
-        pair.second.0,
-        pair.second_old_state,
-    );
+    add_strong_read(scenario, end_us, end_us + 1, pair.second.0, pair.second_old_state);
     Some(())
 }

@@ -3,62 +3,32 @@
 //! Each corruption returns `None` if it cannot be applied to the scenario. Sort keys from 90 on are counters.
 
 use super::facts::{
-    ended_before, happened_once, is_impossible, is_never_replaced, item_writes, keys, sources,
-    states, writers,
+    ended_before, happened_once, is_impossible, is_never_replaced, item_writes, keys, sources, states, writers,
 };
 use super::{add_successful_call, pick};
 use crate::rng::Rng;
 use crate::store::{
-    Action, Condition, ItemBody, ItemState, ItemWrite, Key, Operation, Outcome, RecordedCall,
-    Returns, Scenario,
+    Action, Condition, ItemBody, ItemState, ItemWrite, Key, Operation, Outcome, RecordedCall, Returns, Scenario,
 };
 
 /// Adds a strongly consistent read that returns this state.
-pub fn add_strong_read(
-    scenario: &mut Scenario,
-    from_us: i64,
-    to_us: i64,
-    key: Key,
-    state: ItemState,
-) {
-    let operation = Operation::Get {
-        key,
-        strong: true,
-        projected: false,
-    };
+pub fn add_strong_read(scenario: &mut Scenario, from_us: i64, to_us: i64, key: Key, state: ItemState) {
+    let operation = Operation::Get { key, strong: true, projected: false };
     add_successful_call(scenario, from_us, to_us, operation).observed = vec![(key, state)];
 }
 
 /// The sum that was certainly added to a counter before an instant.
 fn certainly_added_sum(scenario: &Scenario, key: Key, at_us: i64) -> i64 {
-    let certain = scenario
-        .calls
-        .iter()
-        .filter(|call| call.to_us < at_us && happened_once(scenario, call));
-    let item_writes = certain
-        .flat_map(item_writes)
-        .filter(|item_write| item_write.key == key);
-    item_writes
-        .map(|item_write| {
-            if let Action::Add(by) = item_write.action {
-                by
-            } else {
-                0
-            }
-        })
-        .sum()
+    let certain = scenario.calls.iter().filter(|call| call.to_us < at_us && happened_once(scenario, call));
+    let item_writes = certain.flat_map(item_writes).filter(|item_write| item_write.key == key);
+    item_writes.map(|item_write| if let Action::Add(by) = item_write.action { by } else { 0 }).sum()
 }
 
 /// A read returns less than the sum of the increments that were acknowledged before it.
 pub fn counter_too_low(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
     for (index, call) in scenario.calls.iter().enumerate() {
-        let Operation::Get {
-            key,
-            strong: true,
-            projected: false,
-        } = call.operation
-        else {
+        let Operation::Get { key, strong: true, projected: false } = call.operation else {
             continue;
         };
         let added = certainly_added_sum(scenario, key, call.from_us);
@@ -67,47 +37,28 @@ pub fn counter_too_low(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
         }
     }
     let (index, n) = pick(rng, &candidates)?;
-    scenario.calls[index].observed[0].1 = (n > 0).then(|| ItemBody {
-        n: Some(n),
-        ..ItemBody::default()
-    });
+    scenario.calls[index].observed[0].1 = (n > 0).then(|| ItemBody { n: Some(n), ..ItemBody::default() });
     Some(())
 }
 
 /// The counter updates that return the new value, each as its index in `scenario.calls` and its key.
 fn additions_returning_new(scenario: &Scenario) -> Vec<(usize, Key)> {
-    let returning = scenario
-        .calls
-        .iter()
-        .enumerate()
-        .filter_map(|(index, call)| match call.operation {
-            Operation::Write {
-                item_write:
-                    ItemWrite {
-                        key,
-                        action: Action::Add(_),
-                        ..
-                    },
-                returns: Returns::AllNew,
-                ..
-            } if call.succeeded() && key.sk >= 90 && is_never_replaced(scenario, key.table) => {
-                Some((index, key))
-            }
-            _ => None,
-        });
+    let returning = scenario.calls.iter().enumerate().filter_map(|(index, call)| match call.operation {
+        Operation::Write {
+            item_write: ItemWrite { key, action: Action::Add(_), .. },
+            returns: Returns::AllNew,
+            ..
+        } if call.succeeded() && key.sk >= 90 && is_never_replaced(scenario, key.table) => Some((index, key)),
+        _ => None,
+    });
     returning.collect()
 }
 
 /// Two increments of one counter return the same result.
 pub fn lost_update(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let returning = additions_returning_new(scenario);
-    let pairs = returning
-        .iter()
-        .flat_map(|a| returning.iter().map(move |b| (a, b)));
-    let pairs: Vec<(usize, usize)> = pairs
-        .filter(|(a, b)| a.0 < b.0 && a.1 == b.1)
-        .map(|(a, b)| (a.0, b.0))
-        .collect();
+    let pairs = returning.iter().flat_map(|a| returning.iter().map(move |b| (a, b)));
+    let pairs: Vec<(usize, usize)> = pairs.filter(|(a, b)| a.0 < b.0 && a.1 == b.1).map(|(a, b)| (a.0, b.0)).collect();
     let (a, b) = pick(rng, &pairs)?;
     scenario.calls[b].before_and_after = scenario.calls[a].before_and_after;
     Some(())
@@ -116,10 +67,7 @@ pub fn lost_update(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 /// An increment with `ReturnValues: ALL_NEW` returns an impossible sum.
 pub fn wrong_all_new(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let (index, _) = pick(rng, &additions_returning_new(scenario))?;
-    let wrong = ItemBody {
-        n: Some(10_000),
-        ..ItemBody::default()
-    };
+    let wrong = ItemBody { n: Some(10_000), ..ItemBody::default() };
     scenario.calls[index].before_and_after = Some((None, Some(wrong)));
     Some(())
 }
@@ -128,18 +76,10 @@ pub fn wrong_all_new(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 pub fn wrong_all_old(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
     for (index, call) in scenario.calls.iter().enumerate() {
-        let Operation::Write {
-            item_write,
-            returns: Returns::AllOld,
-            ..
-        } = &call.operation
-        else {
+        let Operation::Write { item_write, returns: Returns::AllOld, .. } = &call.operation else {
             continue;
         };
-        if !call.succeeded()
-            || !is_never_replaced(scenario, item_write.key.table)
-            || item_write.key.sk >= 90
-        {
+        if !call.succeeded() || !is_never_replaced(scenario, item_write.key.table) || item_write.key.sk >= 90 {
             continue;
         }
         for state in states(scenario, item_write.key) {
@@ -156,24 +96,13 @@ pub fn wrong_all_old(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
 
 /// The puts with the condition that the item does not exist, each as its index in `scenario.calls`, key and value.
 fn puts_if_absent(scenario: &Scenario) -> Vec<(usize, Key, ItemBody)> {
-    let puts = scenario
-        .calls
-        .iter()
-        .enumerate()
-        .filter_map(|(index, call)| match call.operation {
-            Operation::Write {
-                item_write:
-                    ItemWrite {
-                        key,
-                        action: Action::Put(body),
-                        condition: Some(Condition::Absent),
-                    },
-                ..
-            } if !call.duplicated && is_never_replaced(scenario, key.table) => {
-                Some((index, key, body))
-            }
-            _ => None,
-        });
+    let puts = scenario.calls.iter().enumerate().filter_map(|(index, call)| match call.operation {
+        Operation::Write {
+            item_write: ItemWrite { key, action: Action::Put(body), condition: Some(Condition::Absent) },
+            ..
+        } if !call.duplicated && is_never_replaced(scenario, key.table) => Some((index, key, body)),
+        _ => None,
+    });
     puts.collect()
 }
 
@@ -182,8 +111,7 @@ pub fn put_if_absent_overwrites_item(scenario: &mut Scenario, rng: &mut Rng) -> 
     let mut rejected_puts = puts_if_absent(scenario);
     rejected_puts.retain(|(index, key, _)| {
         let call = &scenario.calls[*index];
-        matches!(call.outcome, Outcome::Cancelled(_))
-            && is_impossible(scenario, *key, None, call.from_us, call.to_us)
+        matches!(call.outcome, Outcome::Cancelled(_)) && is_impossible(scenario, *key, None, call.from_us, call.to_us)
     });
     let (index, _, body) = pick(rng, &rejected_puts)?;
     scenario.calls[index].outcome = Outcome::Done;
@@ -198,12 +126,8 @@ pub fn spurious_condition_failure(scenario: &mut Scenario, rng: &mut Rng) -> Opt
         let call = &scenario.calls[*index];
         let other_writers = || {
             let writers = writers(scenario, *key);
-            let is_own_write =
-                move |lo_us: i64, hi_us: i64| lo_us == call.from_us && hi_us == call.to_us;
-            writers
-                .iter()
-                .copied()
-                .filter(move |it| !is_own_write(it.lo_us, it.hi_us))
+            let is_own_write = move |lo_us: i64, hi_us: i64| lo_us == call.from_us && hi_us == call.to_us;
+            writers.iter().copied().filter(move |it| !is_own_write(it.lo_us, it.hi_us))
         };
         let may_create = |value: Option<ItemState>| value != Some(None);
         let proves_absence = |deletion: super::facts::Writer| {
@@ -215,9 +139,7 @@ pub fn spurious_condition_failure(scenario: &mut Scenario, rng: &mut Rng) -> Opt
                     .all(|it| it.hi_us < deletion.lo_us || it.lo_us > call.to_us)
         };
         // An item that has never existed is absent without a deletion.
-        let never_existed = other_writers()
-            .filter(|it| may_create(it.value))
-            .all(|it| it.lo_us > call.to_us);
+        let never_existed = other_writers().filter(|it| may_create(it.value)).all(|it| it.lo_us > call.to_us);
         call.succeeded() && (never_existed || other_writers().any(proves_absence))
     });
     let (index, ..) = pick(rng, &successful_puts)?;
@@ -250,11 +172,7 @@ pub fn visible_rejected_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<
 /// An acknowledged put is lost: the reads and backups that showed it, and an added final read, show an older state.
 pub fn lost_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
     let mut candidates = Vec::new();
-    for call in scenario
-        .calls
-        .iter()
-        .filter(|call| happened_once(scenario, call))
-    {
+    for call in scenario.calls.iter().filter(|call| happened_once(scenario, call)) {
         for item_write in item_writes(call) {
             let Action::Put(body) = item_write.action else {
                 continue;
@@ -265,9 +183,7 @@ pub fn lost_write(scenario: &mut Scenario, rng: &mut Rng) -> Option<()> {
                 continue;
             }
             for before in states(scenario, item_write.key) {
-                if before != Some(body)
-                    && ended_before(scenario, item_write.key, before, call.from_us)
-                {
+                if before != Some(body) && ended_before(scenario, item_write.key, before, call.from_us) {
                     candidates.push((item_write.key, body, before));
                 }
             }

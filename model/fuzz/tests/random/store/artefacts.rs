@@ -21,18 +21,10 @@ pub fn take_all_requested(run: &mut Simulation) {
 
 /// Backs up the final state of the deleted table.
 fn take_system_backup(run: &mut Simulation, call: u64, read_interval_us: (i64, i64)) {
-    let is_deleted =
-        |lifetime: &super::run::TableLifetime| lifetime.table == 0 && lifetime.deleted_us.is_some();
+    let is_deleted = |lifetime: &super::run::TableLifetime| lifetime.table == 0 && lifetime.deleted_us.is_some();
     if let Some(lifetime_index) = run.lifetimes.iter().position(is_deleted) {
         let items = run.items_at(lifetime_index, run.commit_times.len());
-        add_artefact(
-            run,
-            "system-backup",
-            (0, Some(call)),
-            None,
-            items,
-            read_interval_us,
-        );
+        add_artefact(run, "system-backup", (0, Some(call)), None, items, read_interval_us);
     }
 }
 
@@ -67,11 +59,7 @@ fn add_artefact(
 
 /// A local and a global index; the global one may lag behind.
 fn indexes(run: &mut Simulation, items: &Items) -> Vec<Index> {
-    let entries: Items = items
-        .iter()
-        .filter(|(_, body)| body.v.is_some())
-        .map(|(key, body)| (*key, *body))
-        .collect();
+    let entries: Items = items.iter().filter(|(_, body)| body.v.is_some()).map(|(key, body)| (*key, *body)).collect();
     let projects_all = run.rng.one_in(2);
     // Whether the global index has caught up with its table.
     let settled = run.rng.one_in(2);
@@ -80,37 +68,19 @@ fn indexes(run: &mut Simulation, items: &Items) -> Vec<Index> {
         lagging_entries.pop_first();
     }
     vec![
-        Index {
-            global: false,
-            settled: true,
-            projects_all,
-            entries,
-        },
-        Index {
-            global: true,
-            settled,
-            projects_all: !projects_all,
-            entries: lagging_entries,
-        },
+        Index { global: false, settled: true, projects_all, entries },
+        Index { global: true, settled, projects_all: !projects_all, entries: lagging_entries },
     ]
 }
 
 /// Takes the backup, restore or export that a call requested. Stores with consistent snapshots sometimes include the
 /// other table in the same snapshot.
-fn take_artefact(
-    run: &mut Simulation,
-    call: u64,
-    call_us: (i64, i64),
-    kind: &'static str,
-    table: u8,
-) {
+fn take_artefact(run: &mut Simulation, call: u64, call_us: (i64, i64), kind: &'static str, table: u8) {
     let at_us = run.rng.between(call_us.0, call_us.1);
     let is_alive = |lifetime: &super::run::TableLifetime| {
         lifetime.table == table
             && lifetime.creation.effective_us <= at_us
-            && lifetime
-                .deleted_us
-                .is_none_or(|deleted_us| at_us < deleted_us)
+            && lifetime.deleted_us.is_none_or(|deleted_us| at_us < deleted_us)
     };
     let Some(lifetime_index) = run.lifetimes.iter().position(is_alive) else {
         return;
@@ -133,34 +103,17 @@ fn take_artefact(
         StoreKind::SqlStatement => call_us,
         _ => (nominal_us - slack_us, nominal_us + slack_us),
     };
-    let reported_us =
-        (run.store_kind != StoreKind::LogPosition).then(|| run.clocks.target_time_us(nominal_us));
+    let reported_us = (run.store_kind != StoreKind::LogPosition).then(|| run.clocks.target_time_us(nominal_us));
     let items = run.items_at(lifetime_index, log_length);
-    add_artefact(
-        run,
-        kind,
-        (table, Some(call)),
-        reported_us,
-        items,
-        read_interval_us,
-    );
+    add_artefact(run, kind, (table, Some(call)), reported_us, items, read_interval_us);
     let other_lifetime_index = run.lifetimes.iter().position(|lifetime| {
-        lifetime.table != table
-            && lifetime.deleted_us.is_none()
-            && lifetime.creation.effective_us <= nominal_us
+        lifetime.table != table && lifetime.deleted_us.is_none() && lifetime.creation.effective_us <= nominal_us
     });
     if let Some(other_lifetime_index) = other_lifetime_index.filter(|_| run.rng.one_in(2))
         && overlapping_lifetime_count(run, 1 - table, call_us) == 1
     {
         let items = run.items_at(other_lifetime_index, log_length);
-        add_artefact(
-            run,
-            kind,
-            (1 - table, Some(call)),
-            reported_us,
-            items,
-            read_interval_us,
-        );
+        add_artefact(run, kind, (1 - table, Some(call)), reported_us, items, read_interval_us);
     }
     for artefact in &mut run.artefacts[first_added_index..] {
         artefact.group = Some(call);
@@ -173,16 +126,8 @@ fn take_artefact(
 /// How many lifetimes of this table overlap the interval. Each counts from the start of its creation until the next
 /// creation is acknowledged.
 fn overlapping_lifetime_count(run: &Simulation, table: u8, (from_us, to_us): (i64, i64)) -> usize {
-    let lifetimes: Vec<_> = run
-        .lifetimes
-        .iter()
-        .filter(|lifetime| lifetime.table == table)
-        .collect();
-    let ends = lifetimes
-        .iter()
-        .skip(1)
-        .map(|lifetime| lifetime.creation.acknowledged_us)
-        .chain([i64::MAX]);
+    let lifetimes: Vec<_> = run.lifetimes.iter().filter(|lifetime| lifetime.table == table).collect();
+    let ends = lifetimes.iter().skip(1).map(|lifetime| lifetime.creation.acknowledged_us).chain([i64::MAX]);
     let overlapping = lifetimes
         .iter()
         .zip(ends)
@@ -195,9 +140,7 @@ pub fn clock_slack_us(run: &Simulation) -> i64 {
     let clocks = &run.clocks;
     match clocks.estimate_period_us {
         0 => 0,
-        period_us => {
-            2 * clocks.uncertainty_us + 4 * period_us * clocks.drift_ppm.abs() / 1_000_000 + 4
-        }
+        period_us => 2 * clocks.uncertainty_us + 4 * period_us * clocks.drift_ppm.abs() / 1_000_000 + 4,
     }
 }
 
@@ -230,9 +173,7 @@ fn take_dynamodb_artefact(
         let at_us = match (reads_all_at_nominal_time, run.rng.below(4)) {
             (false, 0) => nominal_us - tolerance_us,
             (false, 1) => nominal_us + tolerance_us,
-            (false, _) => run
-                .rng
-                .between(nominal_us - tolerance_us, nominal_us + tolerance_us),
+            (false, _) => run.rng.between(nominal_us - tolerance_us, nominal_us + tolerance_us),
             (true, _) => nominal_us,
         };
         let log_length = run.log_length_at(at_us);
@@ -241,16 +182,6 @@ fn take_dynamodb_artefact(
         }
     }
     let slack_us = clock_slack_us(run) + 1_000;
-    let read_interval_us = (
-        nominal_us - tolerance_us - slack_us,
-        nominal_us + tolerance_us + slack_us,
-    );
-    add_artefact(
-        run,
-        kind,
-        (table, Some(call)),
-        Some(reported_us),
-        items,
-        read_interval_us,
-    );
+    let read_interval_us = (nominal_us - tolerance_us - slack_us, nominal_us + tolerance_us + slack_us);
+    add_artefact(run, kind, (table, Some(call)), Some(reported_us), items, read_interval_us);
 }

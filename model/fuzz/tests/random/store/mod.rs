@@ -2,8 +2,8 @@
 //! each backup, restore or export is read at any instant that its contract permits, so its histories are legal by
 //! construction.
 //!
-//! [`plan`] picks calls, [`run`] executes the writes, [`reads`] serves reads from the log, [`artefacts`] takes backups and
-//! exports, and [`wire`] serialises the history.
+//! [`plan`] picks calls, [`run`] executes the writes, [`reads`] serves reads from the log, [`artefacts`] takes backups
+//! and exports, and [`wire`] serialises the history.
 
 mod artefacts;
 mod plan;
@@ -47,10 +47,7 @@ impl StoreKind {
         match self {
             Self::Dynamodb => Contract::dynamodb(),
             Self::DynamodbObserved => Contract::dynamodb_observed(),
-            Self::DynamodbSkewed => Contract {
-                skew_us: self.skew_us(),
-                ..Contract::dynamodb()
-            },
+            Self::DynamodbSkewed => Contract { skew_us: self.skew_us(), ..Contract::dynamodb() },
             Self::Snapshot => Contract::snapshot(),
             Self::LogPrefix => Contract::log_prefix(),
             Self::LogPosition => {
@@ -70,10 +67,7 @@ impl StoreKind {
     }
 
     pub fn is_dynamodb(self) -> bool {
-        matches!(
-            self,
-            Self::Dynamodb | Self::DynamodbObserved | Self::DynamodbSkewed
-        )
+        matches!(self, Self::Dynamodb | Self::DynamodbObserved | Self::DynamodbSkewed)
     }
 }
 
@@ -99,11 +93,7 @@ pub struct ItemBody {
 
 impl ItemBody {
     pub fn with_value(value: i64) -> Self {
-        Self {
-            v: Some(value),
-            w: Some(value),
-            ..Self::default()
-        }
+        Self { v: Some(value), w: Some(value), ..Self::default() }
     }
 }
 

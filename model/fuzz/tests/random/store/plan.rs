@@ -1,9 +1,7 @@
 //! Plans the calls of a random history. Each has its own seed, so that shrinking can remove one without changing
 //! the others.
 
-use super::{
-    Action, Condition, ItemBody, ItemWrite, Key, Operation, Returns, SECOND_US, StoreKind,
-};
+use super::{Action, Condition, ItemBody, ItemWrite, Key, Operation, Returns, SECOND_US, StoreKind};
 use crate::rng::Rng;
 
 /// The seeds of a history.
@@ -18,10 +16,7 @@ pub struct Plan {
 impl Plan {
     pub fn generate(rng: &mut Rng) -> Self {
         let count = 10 + rng.below(70);
-        Self {
-            workload: rng.next_u64(),
-            calls: (0..count).map(|_| rng.next_u64()).collect(),
-        }
+        Self { workload: rng.next_u64(), calls: (0..count).map(|_| rng.next_u64()).collect() }
     }
 }
 
@@ -50,11 +45,8 @@ impl Workload {
     pub fn generate(seed: u64, store_kind: StoreKind) -> Self {
         let mut rng = Rng::new(seed);
         let count = 2 + rng.below(6);
-        let keys = (0..count).map(|index| Key {
-            table: u8::from(index % 3 == 2),
-            pk: (index / 3 % 2) as u8,
-            sk: index as u8,
-        });
+        let keys =
+            (0..count).map(|index| Key { table: u8::from(index % 3 == 2), pk: (index / 3 % 2) as u8, sk: index as u8 });
         let last_us = match store_kind.is_dynamodb() {
             true => 400 * SECOND_US,
             false => *rng.choose(&[100, 20_000, 30 * SECOND_US]),
@@ -62,18 +54,7 @@ impl Workload {
         Self {
             store_kind,
             keys: keys.collect(),
-            counters: vec![
-                Key {
-                    table: 0,
-                    pk: 0,
-                    sk: 90,
-                },
-                Key {
-                    table: 1,
-                    pk: 1,
-                    sk: 91,
-                },
-            ],
+            counters: vec![Key { table: 0, pk: 0, sk: 90 }, Key { table: 1, pk: 1, sk: 91 }],
             last_us,
             resolution_us: *rng.choose(&[1, last_us / 400 + 1, last_us / 40]),
             duration_us_max: *rng.choose(&[0, last_us / 1_000 + 1, last_us / 40, last_us / 8]),
@@ -109,10 +90,7 @@ impl Workload {
             false => unique_value,
         };
         let expires = self.expires && rng.one_in(3);
-        ItemBody {
-            ttl_s: expires.then(|| rng.between(0, self.last_us / SECOND_US + 1)),
-            ..ItemBody::with_value(value)
-        }
+        ItemBody { ttl_s: expires.then(|| rng.between(0, self.last_us / SECOND_US + 1)), ..ItemBody::with_value(value) }
     }
 
     fn condition(&self, rng: &mut Rng) -> Option<Condition> {
@@ -138,16 +116,8 @@ impl Workload {
             2 if conditional && self.has_repeated_values => Action::Add(rng.between(-1, 2)),
             _ => Action::Put(self.body(rng, unique_value)),
         };
-        let condition = if conditional {
-            self.condition(rng)
-        } else {
-            None
-        };
-        ItemWrite {
-            key: self.key(rng),
-            action,
-            condition,
-        }
+        let condition = if conditional { self.condition(rng) } else { None };
+        ItemWrite { key: self.key(rng), action, condition }
     }
 
     /// Generates the item writes of one call, with distinct keys.
@@ -155,10 +125,7 @@ impl Workload {
         let mut item_writes: Vec<ItemWrite> = Vec::new();
         for index in 0..2 + rng.below(2) {
             let item_write = self.item_write(rng, unique_value + index as i64, conditional);
-            if item_writes
-                .iter()
-                .all(|existing| existing.key != item_write.key)
-            {
+            if item_writes.iter().all(|existing| existing.key != item_write.key) {
                 item_writes.push(item_write);
             }
         }
@@ -176,15 +143,9 @@ impl Workload {
                     (0 | 1, _) => Returns::AllOld,
                     _ => Returns::Nothing,
                 };
-                Operation::Write {
-                    item_write,
-                    returns,
-                    item_on_failure: rng.one_in(2),
-                }
+                Operation::Write { item_write, returns, item_on_failure: rng.one_in(2) }
             }
-            9 | 10 => Operation::Batch {
-                item_writes: self.item_writes(rng, unique_value, false),
-            },
+            9 | 10 => Operation::Batch { item_writes: self.item_writes(rng, unique_value, false) },
             11..=13 => {
                 let conditional = rng.one_in(2);
                 let mut item_writes = self.item_writes(rng, unique_value, conditional);
@@ -193,73 +154,36 @@ impl Workload {
                     if let Some(condition) = self.condition(rng)
                         && item_writes.iter().all(|item_write| item_write.key != key)
                     {
-                        item_writes.push(ItemWrite {
-                            key,
-                            action: Action::Check,
-                            condition: Some(condition),
-                        });
+                        item_writes.push(ItemWrite { key, action: Action::Check, condition: Some(condition) });
                     }
                 }
                 let token = rng.one_in(3).then_some(unique_value as u64);
-                Operation::Transact {
-                    item_writes,
-                    token,
-                    item_on_failure: rng.one_in(2),
-                }
+                Operation::Transact { item_writes, token, item_on_failure: rng.one_in(2) }
             }
             14..=18 => {
-                let key = if rng.one_in(4) {
-                    *rng.choose(&self.counters)
-                } else {
-                    self.key(rng)
-                };
-                Operation::Get {
-                    key,
-                    strong,
-                    projected: rng.one_in(5),
-                }
+                let key = if rng.one_in(4) { *rng.choose(&self.counters) } else { self.key(rng) };
+                Operation::Get { key, strong, projected: rng.one_in(5) }
             }
-            19 => Operation::BatchGet {
-                keys: self.some_keys(rng),
-                strong,
-            },
-            20 | 21 => Operation::TransactGet {
-                keys: self.some_keys(rng),
-            },
+            19 => Operation::BatchGet { keys: self.some_keys(rng), strong },
+            20 | 21 => Operation::TransactGet { keys: self.some_keys(rng) },
             22 | 23 => {
                 let table = u8::from(rng.one_in(3));
                 let pk = rng.one_in(2).then(|| rng.below(2) as u8);
-                Operation::Page {
-                    table,
-                    pk,
-                    strong,
-                    limit: 1 + rng.below(6),
-                    start: None,
-                }
+                Operation::Page { table, pk, strong, limit: 1 + rng.below(6), start: None }
             }
-            24 => Operation::IndexQuery {
-                v: rng.between(1, 3),
-            },
-            _ => Operation::RequestArtefact {
-                kind: self.artefact_kind(rng),
-                table: u8::from(rng.one_in(4)),
-            },
+            24 => Operation::IndexQuery { v: rng.between(1, 3) },
+            _ => Operation::RequestArtefact { kind: self.artefact_kind(rng), table: u8::from(rng.one_in(4)) },
         }
     }
 
     /// Generates a kind of backup, restore or export that the store supports.
     fn artefact_kind(&self, rng: &mut Rng) -> &'static str {
         let kinds: &[&'static str] = match self.store_kind {
-            StoreKind::Dynamodb | StoreKind::DynamodbObserved | StoreKind::DynamodbSkewed => &[
-                "on-demand-backup",
-                "export",
-                "export-at",
-                "point-in-time-restore",
-            ],
-            StoreKind::LogPosition | StoreKind::SqlStatement => &["snapshot"],
-            StoreKind::Snapshot | StoreKind::LogPrefix => {
-                &["snapshot", "snapshot", "export-at", "in-place-restore"]
+            StoreKind::Dynamodb | StoreKind::DynamodbObserved | StoreKind::DynamodbSkewed => {
+                &["on-demand-backup", "export", "export-at", "point-in-time-restore"]
             }
+            StoreKind::LogPosition | StoreKind::SqlStatement => &["snapshot"],
+            StoreKind::Snapshot | StoreKind::LogPrefix => &["snapshot", "snapshot", "export-at", "in-place-restore"],
         };
         kinds[rng.below(kinds.len())]
     }

@@ -20,14 +20,7 @@ pub fn answer(run: &mut Simulation) {
         let log_length = run.visible_length_at(at_us);
         let mut observed = Vec::new();
         for key in keys {
-            match read_item(
-                run,
-                key,
-                (from_us, to_us),
-                at_us,
-                strong,
-                is_atomic.then_some(log_length),
-            ) {
+            match read_item(run, key, (from_us, to_us), at_us, strong, is_atomic.then_some(log_length)) {
                 Some(state) => observed.push((key, state)),
                 None => run.calls[call].outcome = Outcome::Rejected("ResourceNotFoundException"),
             }
@@ -55,20 +48,14 @@ fn read_item(
     let lifetime_index = run.lifetimes.iter().position(|lifetime| {
         lifetime.table == key.table
             && lifetime.creation.effective_us <= at_us
-            && lifetime
-                .deleted_us
-                .is_none_or(|deleted_us| at_us < deleted_us)
+            && lifetime.deleted_us.is_none_or(|deleted_us| at_us < deleted_us)
     })?;
     let log_length = log_length.unwrap_or_else(|| {
         let (created_us, deleted_us) = (
             run.lifetimes[lifetime_index].creation.effective_us,
             run.lifetimes[lifetime_index].deleted_us.unwrap_or(i64::MAX),
         );
-        let first_us = if strong {
-            from_us.max(created_us)
-        } else {
-            created_us
-        };
+        let first_us = if strong { from_us.max(created_us) } else { created_us };
         let at_us = run.rng.between(first_us, to_us.min(deleted_us));
         run.visible_length_at(at_us)
     });
@@ -84,14 +71,7 @@ fn answer_pages(run: &mut Simulation, page_calls: &[usize]) {
             run.omitted_calls.insert(*call);
             continue;
         }
-        let Operation::Page {
-            table,
-            pk,
-            strong,
-            limit,
-            ..
-        } = run.calls[*call].operation
-        else {
+        let Operation::Page { table, pk, strong, limit, .. } = run.calls[*call].operation else {
             unreachable!("a paginated read consists only of page calls");
         };
         let interval = (run.calls[*call].from_us, run.calls[*call].to_us);

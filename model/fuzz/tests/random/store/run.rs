@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::plan::{Plan, Workload};
 use super::{
-    Artefact, Clocks, ItemBody, ItemState, Items, Key, Operation, Outcome, RecordedCall, SECOND_US,
-    StoreKind,
+    Artefact, Clocks, ItemBody, ItemState, Items, Key, Operation, Outcome, RecordedCall, SECOND_US, StoreKind,
 };
 use crate::rng::Rng;
 
@@ -123,8 +122,7 @@ impl Simulation {
         let mut initial = [Items::new(), Items::new()];
         for (index, key) in workload.keys.iter().enumerate() {
             if rng.one_in(2) {
-                initial[usize::from(key.table)]
-                    .insert(*key, ItemBody::with_value(900_000 + index as i64));
+                initial[usize::from(key.table)].insert(*key, ItemBody::with_value(900_000 + index as i64));
             }
         }
         let mut run = Self {
@@ -148,12 +146,7 @@ impl Simulation {
             workload,
         };
         for (table, items) in initial.into_iter().enumerate() {
-            run.begin_lifetime(
-                table as u8,
-                CreationTimes::default(),
-                items,
-                run.workload.expires,
-            );
+            run.begin_lifetime(table as u8, CreationTimes::default(), items, run.workload.expires);
         }
         if run.workload.expires {
             for client in [5_001, 5_002] {
@@ -167,13 +160,7 @@ impl Simulation {
         run
     }
 
-    fn add_call(
-        &mut self,
-        client: u64,
-        (from_us, to_us): (i64, i64),
-        operation: Operation,
-        outcome: Outcome,
-    ) -> usize {
+    fn add_call(&mut self, client: u64, (from_us, to_us): (i64, i64), operation: Operation, outcome: Outcome) -> usize {
         self.calls.push(RecordedCall {
             id: self.calls.len() as u64 + 1,
             client,
@@ -195,21 +182,9 @@ impl Simulation {
         let order = (at_us, self.rng.next_u64(), self.queue.len());
         self.queue.insert(order, event);
     }
-    fn begin_lifetime(
-        &mut self,
-        table: u8,
-        creation: CreationTimes,
-        initial: Items,
-        expires: bool,
-    ) {
+    fn begin_lifetime(&mut self, table: u8, creation: CreationTimes, initial: Items, expires: bool) {
         let lifetime_index = self.lifetimes.len();
-        self.lifetimes.push(TableLifetime {
-            table,
-            creation,
-            deleted_us: None,
-            initial: initial.clone(),
-            expires,
-        });
+        self.lifetimes.push(TableLifetime { table, creation, deleted_us: None, initial: initial.clone(), expires });
         self.current_lifetimes[usize::from(table)] = Some(lifetime_index);
         self.live_items.retain(|key, _| key.table != table);
         for (key, body) in initial {
@@ -226,22 +201,12 @@ impl Simulation {
             return;
         };
         self.live_items.insert(key, (body, version));
-        if let Some(ttl_s) = body
-            .ttl_s
-            .filter(|_| self.lifetimes[lifetime_index].expires)
+        if let Some(ttl_s) = body.ttl_s.filter(|_| self.lifetimes[lifetime_index].expires)
             && !self.rng.one_in(3)
         {
             let from_us = self.clocks.recorder_time_us(ttl_s * SECOND_US).max(now_us);
             let at_us = from_us + self.rng.between(0, self.workload.last_us / 4);
-            self.schedule(
-                at_us,
-                Event::Expire {
-                    lifetime_index,
-                    key,
-                    version,
-                    from_us,
-                },
-            );
+            self.schedule(at_us, Event::Expire { lifetime_index, key, version, from_us });
         }
     }
 }

@@ -7,8 +7,8 @@ use lookback_checker::history::{self, History};
 use serde_json::{Map, Value, json};
 
 use super::{
-    Action, Artefact, Index, ItemBody, ItemState, ItemWrite, Items, Key, Operation, Outcome,
-    RecordedCall, Returns, Scenario,
+    Action, Artefact, Index, ItemBody, ItemState, ItemWrite, Items, Key, Operation, Outcome, RecordedCall, Returns,
+    Scenario,
 };
 
 fn table_name(table: u8) -> &'static str {
@@ -25,12 +25,7 @@ fn number(number: i64) -> Value {
 
 fn item_json(key: Key, body: ItemBody) -> Value {
     let mut item = key_json(key);
-    for (name, value) in [
-        ("v", body.v),
-        ("w", body.w),
-        ("n", body.n),
-        ("ttl", body.ttl_s),
-    ] {
+    for (name, value) in [("v", body.v), ("w", body.w), ("n", body.n), ("ttl", body.ttl_s)] {
         if let Some(value) = value {
             item[name] = number(value);
         }
@@ -42,11 +37,7 @@ fn item_json(key: Key, body: ItemBody) -> Value {
 fn get_item_output(key: Key, state: ItemState, projected: bool) -> Value {
     match state {
         Some(body) if projected => {
-            let projected_item: Map<String, Value> = body
-                .v
-                .map(|v| ("v".to_owned(), number(v)))
-                .into_iter()
-                .collect();
+            let projected_item: Map<String, Value> = body.v.map(|v| ("v".to_owned(), number(v))).into_iter().collect();
             json!({"Item": projected_item})
         }
         Some(body) => json!({"Item": item_json(key, body)}),
@@ -65,11 +56,7 @@ impl RecordedCall {
     /// The name of the DynamoDB operation, and its input.
     fn request(&self) -> (&'static str, Value) {
         match &self.operation {
-            Operation::Write {
-                item_write,
-                returns,
-                item_on_failure,
-            } => {
+            Operation::Write { item_write, returns, item_on_failure } => {
                 let mut input = match self.uses_legacy_parameters() {
                     true => parts::with_legacy_parameters(item_write, self.id),
                     false => parts::with_expressions(item_write),
@@ -93,18 +80,12 @@ impl RecordedCall {
                         }
                         _ => json!({"DeleteRequest": {"Key": key_json(item_write.key)}}),
                     };
-                    let table_entry = requests
-                        .entry(table_name(item_write.key.table))
-                        .or_insert_with(|| json!([]));
+                    let table_entry = requests.entry(table_name(item_write.key.table)).or_insert_with(|| json!([]));
                     table_entry.as_array_mut().unwrap().push(request);
                 }
                 ("BatchWriteItem", json!({"RequestItems": requests}))
             }
-            Operation::Transact {
-                item_writes,
-                token,
-                item_on_failure,
-            } => {
+            Operation::Transact { item_writes, token, item_on_failure } => {
                 let members = item_writes.iter().map(|item_write| {
                     let mut input = parts::with_expressions(item_write);
                     if *item_on_failure {
@@ -118,16 +99,11 @@ impl RecordedCall {
                 }
                 ("TransactWriteItems", input)
             }
-            Operation::Get {
-                key,
-                strong,
-                projected,
-            } => {
-                let mut input = json!({"TableName": table_name(key.table), "Key": key_json(*key), "ConsistentRead": strong});
+            Operation::Get { key, strong, projected } => {
+                let mut input =
+                    json!({"TableName": table_name(key.table), "Key": key_json(*key), "ConsistentRead": strong});
                 match *projected {
-                    true if self.uses_legacy_parameters() => {
-                        input["AttributesToGet"] = json!(["v"])
-                    }
+                    true if self.uses_legacy_parameters() => input["AttributesToGet"] = json!(["v"]),
                     true => input["ProjectionExpression"] = json!("v"),
                     false => {}
                 }
@@ -139,27 +115,16 @@ impl RecordedCall {
                     let table_entry = request_items
                         .entry(table_name(key.table))
                         .or_insert_with(|| json!({"Keys": [], "ConsistentRead": strong}));
-                    table_entry["Keys"]
-                        .as_array_mut()
-                        .unwrap()
-                        .push(key_json(*key));
+                    table_entry["Keys"].as_array_mut().unwrap().push(key_json(*key));
                 }
                 ("BatchGetItem", json!({"RequestItems": request_items}))
             }
             Operation::TransactGet { keys } => {
-                let gets = keys.iter().map(|key| json!({"Get": {"TableName": table_name(key.table), "Key": key_json(*key)}}));
-                (
-                    "TransactGetItems",
-                    json!({"TransactItems": gets.collect::<Vec<_>>()}),
-                )
+                let gets =
+                    keys.iter().map(|key| json!({"Get": {"TableName": table_name(key.table), "Key": key_json(*key)}}));
+                ("TransactGetItems", json!({"TransactItems": gets.collect::<Vec<_>>()}))
             }
-            Operation::Page {
-                table,
-                pk,
-                strong,
-                limit,
-                start,
-            } => {
+            Operation::Page { table, pk, strong, limit, start } => {
                 let mut input = json!({"TableName": table_name(*table), "ConsistentRead": strong, "Limit": limit});
                 if let Some(start) = start {
                     input["ExclusiveStartKey"] = key_json(*start);
@@ -204,10 +169,7 @@ impl RecordedCall {
             Operation::RequestArtefact { kind, table } => {
                 let name = table_name(*table);
                 match *kind {
-                    "on-demand-backup" => (
-                        "CreateBackup",
-                        json!({"TableName": name, "BackupName": "b"}),
-                    ),
+                    "on-demand-backup" => ("CreateBackup", json!({"TableName": name, "BackupName": "b"})),
                     "point-in-time-restore" => (
                         "RestoreTableToPointInTime",
                         json!({
@@ -215,10 +177,7 @@ impl RecordedCall {
                             "UseLatestRestorableTime": true,
                         }),
                     ),
-                    "export" | "export-at" => (
-                        "ExportTableToPointInTime",
-                        json!({"TableArn": name, "S3Bucket": "b"}),
-                    ),
+                    "export" | "export-at" => ("ExportTableToPointInTime", json!({"TableArn": name, "S3Bucket": "b"})),
                     _ => ("Snapshot", json!({})),
                 }
             }
@@ -228,54 +187,34 @@ impl RecordedCall {
     /// The body of a successful response.
     fn output(&self) -> Value {
         match &self.operation {
-            Operation::Write {
-                item_write,
-                returns,
-                ..
-            } => {
+            Operation::Write { item_write, returns, .. } => {
                 let (before, after) = self.before_and_after.unwrap_or_default();
                 let returned = match returns {
                     Returns::Nothing => None,
                     Returns::AllOld => before,
                     Returns::AllNew => after,
                 };
-                returned.map_or(
-                    json!({}),
-                    |body| json!({"Attributes": item_json(item_write.key, body)}),
-                )
+                returned.map_or(json!({}), |body| json!({"Attributes": item_json(item_write.key, body)}))
             }
             Operation::Get { projected, .. } => {
-                self.observed.first().map_or(json!({}), |(key, state)| {
-                    get_item_output(*key, *state, *projected)
-                })
+                self.observed.first().map_or(json!({}), |(key, state)| get_item_output(*key, *state, *projected))
             }
             Operation::BatchGet { .. } => {
                 let mut responses: Map<String, Value> = Map::new();
                 for (key, state) in &self.observed {
                     if let Some(body) = state {
-                        let table_entry = responses
-                            .entry(table_name(key.table))
-                            .or_insert_with(|| json!([]));
-                        table_entry
-                            .as_array_mut()
-                            .unwrap()
-                            .push(item_json(*key, *body));
+                        let table_entry = responses.entry(table_name(key.table)).or_insert_with(|| json!([]));
+                        table_entry.as_array_mut().unwrap().push(item_json(*key, *body));
                     }
                 }
                 json!({"Responses": responses})
             }
             Operation::TransactGet { .. } => {
-                let responses = self
-                    .observed
-                    .iter()
-                    .map(|(key, state)| get_item_output(*key, *state, false));
+                let responses = self.observed.iter().map(|(key, state)| get_item_output(*key, *state, false));
                 json!({"Responses": responses.collect::<Vec<_>>()})
             }
             Operation::Page { .. } | Operation::IndexQuery { .. } => {
-                let observed = self
-                    .observed
-                    .iter()
-                    .filter_map(|(key, state)| Some(item_json(*key, (*state)?)));
+                let observed = self.observed.iter().filter_map(|(key, state)| Some(item_json(*key, (*state)?)));
                 let mut output = json!({"Items": observed.collect::<Vec<_>>()});
                 if let Some(next) = self.last_evaluated_key {
                     output["LastEvaluatedKey"] = key_json(next);
@@ -296,9 +235,7 @@ impl RecordedCall {
                 json!({"error": "InternalServerError", "out": {}})
             }
             Outcome::Unanswered => json!({"uncertain": "timed out"}),
-            Outcome::Cancelled(condition_results) => {
-                self.condition_failure_response(condition_results)
-            }
+            Outcome::Cancelled(condition_results) => self.condition_failure_response(condition_results),
         };
         returned["id"] = json!(self.id);
         returned["at_us"] = json!(self.to_us);
@@ -313,37 +250,25 @@ impl RecordedCall {
     /// previous state of each item, and whether its condition held.
     fn condition_failure_response(&self, condition_results: &[(ItemState, bool)]) -> Value {
         let item = |item_write: &ItemWrite, state: ItemState, item_on_failure: bool| {
-            state
-                .filter(|_| item_on_failure)
-                .map(|body| item_json(item_write.key, body))
+            state.filter(|_| item_on_failure).map(|body| item_json(item_write.key, body))
         };
         match &self.operation {
-            Operation::Write {
-                item_write,
-                item_on_failure,
-                ..
-            } => {
+            Operation::Write { item_write, item_on_failure, .. } => {
                 let body = item(item_write, condition_results[0].0, *item_on_failure)
                     .map_or(json!({}), |item| json!({"Item": item}));
                 json!({"error": "ConditionalCheckFailedException", "out": body})
             }
-            Operation::Transact {
-                item_writes,
-                item_on_failure,
-                ..
-            } => {
-                let reasons = item_writes.iter().zip(condition_results).map(
-                    |(item_write, (state, holds))| {
-                        if *holds {
-                            return json!({"Code": "None"});
-                        }
-                        let mut reason = json!({"Code": "ConditionalCheckFailed"});
-                        if let Some(item) = item(item_write, *state, *item_on_failure) {
-                            reason["Item"] = item;
-                        }
-                        reason
-                    },
-                );
+            Operation::Transact { item_writes, item_on_failure, .. } => {
+                let reasons = item_writes.iter().zip(condition_results).map(|(item_write, (state, holds))| {
+                    if *holds {
+                        return json!({"Code": "None"});
+                    }
+                    let mut reason = json!({"Code": "ConditionalCheckFailed"});
+                    if let Some(item) = item(item_write, *state, *item_on_failure) {
+                        reason["Item"] = item;
+                    }
+                    reason
+                });
                 json!({
                     "error": "TransactionCanceledException",
                     "out": {"CancellationReasons": reasons.collect::<Vec<_>>()},
@@ -363,10 +288,7 @@ fn schema() -> (Value, Value) {
 }
 
 fn items_json(items: &Items) -> Vec<Value> {
-    items
-        .iter()
-        .map(|(key, body)| item_json(*key, *body))
-        .collect()
+    items.iter().map(|(key, body)| item_json(*key, *body)).collect()
 }
 
 impl Index {
@@ -376,19 +298,10 @@ impl Index {
         if !self.global {
             key_schema.push(json!({"AttributeName": "v", "KeyType": "RANGE"}));
         }
-        let entries = self
-            .entries
-            .iter()
-            .map(|(key, body)| match self.projects_all {
-                true => item_json(*key, *body),
-                false => item_json(
-                    *key,
-                    ItemBody {
-                        v: body.v,
-                        ..ItemBody::default()
-                    },
-                ),
-            });
+        let entries = self.entries.iter().map(|(key, body)| match self.projects_all {
+            true => item_json(*key, *body),
+            false => item_json(*key, ItemBody { v: body.v, ..ItemBody::default() }),
+        });
         json!({
             "name": if self.global { "by-v" } else { "by-pk-v" },
             "global": self.global, "settled": self.settled, "key_schema": key_schema,

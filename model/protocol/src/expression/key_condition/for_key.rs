@@ -3,8 +3,8 @@
 use super::{KeyCondition, KeyTerms, LeadingCondition};
 use crate::error::ServiceError;
 use crate::key::{
-    KeyAttribute, KeyAttributes, KeySchema, RangeCondition, check_hash_size, check_range_size,
-    empty_key_value, type_mismatch,
+    KeyAttribute, KeyAttributes, KeySchema, RangeCondition, check_hash_size, check_range_size, empty_key_value,
+    type_mismatch,
 };
 use crate::value::AttributeValue;
 
@@ -20,10 +20,7 @@ impl KeyTerms<'_> {
         // `equal` holds the values of the leading key attributes, and `next` the condition on the following one.
         let LeadingCondition { equal, next } = self.for_key(schema.as_attributes())?;
         let hash = equal.into_iter().next();
-        Ok(KeyCondition {
-            hash: hash.ok_or_else(|| missing_key_error(&schema.hash.name))?,
-            range: next,
-        })
+        Ok(KeyCondition { hash: hash.ok_or_else(|| missing_key_error(&schema.hash.name))?, range: next })
     }
 
     /// Matches the terms to `key`. Every hash attribute needs an equality. Leading range attributes may have
@@ -40,16 +37,8 @@ impl KeyTerms<'_> {
                  ({key_attribute_count})"
             )).citing("ITEM-054"));
         }
-        let hash: Vec<AttributeCondition> = key
-            .hash
-            .iter()
-            .map(|attribute| self.take(&attribute.name))
-            .collect();
-        let range: Vec<AttributeCondition> = key
-            .range
-            .iter()
-            .map(|attribute| self.take(&attribute.name))
-            .collect();
+        let hash: Vec<AttributeCondition> = key.hash.iter().map(|attribute| self.take(&attribute.name)).collect();
+        let range: Vec<AttributeCondition> = key.range.iter().map(|attribute| self.take(&attribute.name)).collect();
         let is_multi_attribute_key = key.is_wide();
         if is_multi_attribute_key {
             check_equalities(key, &hash, &range)?;
@@ -84,10 +73,7 @@ impl KeyTerms<'_> {
 
     /// Removes and returns the condition on the named attribute.
     fn take(&mut self, name: &str) -> AttributeCondition {
-        let index = self
-            .terms
-            .iter()
-            .position(|(term_name, _)| *term_name == name)?;
+        let index = self.terms.iter().position(|(term_name, _)| *term_name == name)?;
         Some(self.terms.swap_remove(index).1)
     }
 }
@@ -100,11 +86,8 @@ fn check_equalities(
 ) -> Result<(), ServiceError> {
     let names_without_equality = |attributes: &[KeyAttribute], requested: &[AttributeCondition]| {
         let pairs = attributes.iter().zip(requested);
-        let without_equality =
-            pairs.filter(|(_, term)| !matches!(term, Some(Some(RangeCondition::Equal(_)))));
-        let names: Vec<&str> = without_equality
-            .map(|(attribute, _)| attribute.name.as_str())
-            .collect();
+        let without_equality = pairs.filter(|(_, term)| !matches!(term, Some(Some(RangeCondition::Equal(_)))));
+        let names: Vec<&str> = without_equality.map(|(attribute, _)| attribute.name.as_str()).collect();
         (!names.is_empty()).then(|| names.join(", "))
     };
     if let Some(names) = names_without_equality(key.hash, hash) {
@@ -114,27 +97,20 @@ fn check_equalities(
         .citing("ITEM-040"));
     }
     let last = range.iter().rposition(Option::is_some).unwrap_or_default();
-    match (
-        names_without_equality(key.range, range.get(..last).unwrap_or_default()),
-        key.range.get(last),
-    ) {
+    match (names_without_equality(key.range, range.get(..last).unwrap_or_default()), key.range.get(last)) {
         (Some(names), Some(last)) => Err(ServiceError::validation(format!(
             "RANGE key attributes {names} must have equality conditions specified in the query because a condition is \
              present on key attribute {}",
             last.name
-        )).citing("ITEM-040")),
+        ))
+        .citing("ITEM-040")),
         _ => Ok(()),
     }
 }
 
 /// The value of a hash attribute. Its type is checked before its operator.
-fn hash_value(
-    attribute: &KeyAttribute,
-    requested: AttributeCondition,
-) -> Result<AttributeValue, ServiceError> {
-    let condition = requested
-        .ok_or_else(|| missing_key_error(&attribute.name))?
-        .ok_or_else(not_indexable)?;
+fn hash_value(attribute: &KeyAttribute, requested: AttributeCondition) -> Result<AttributeValue, ServiceError> {
+    let condition = requested.ok_or_else(|| missing_key_error(&attribute.name))?.ok_or_else(not_indexable)?;
     check_types(attribute, &condition)?;
     match condition {
         RangeCondition::Equal(value) => Ok(value),
@@ -156,35 +132,25 @@ fn values(condition: &RangeCondition) -> impl Iterator<Item = &AttributeValue> {
 }
 
 fn check_types(attribute: &KeyAttribute, condition: &RangeCondition) -> Result<(), ServiceError> {
-    if values(condition).all(|value| attribute.kind.accepts(value)) {
-        Ok(())
-    } else {
-        Err(type_mismatch())
-    }
+    if values(condition).all(|value| attribute.kind.accepts(value)) { Ok(()) } else { Err(type_mismatch()) }
 }
 
-fn check_not_empty(
-    attribute: &KeyAttribute,
-    condition: &RangeCondition,
-) -> Result<(), ServiceError> {
+fn check_not_empty(attribute: &KeyAttribute, condition: &RangeCondition) -> Result<(), ServiceError> {
     match values(condition).find_map(empty_key_value) {
         Some(kind) => Err(ServiceError::validation(format!(
             "One or more parameter values are not valid. The AttributeValue for a key attribute cannot contain \
              an empty {kind} value. Key: {}",
             attribute.name
-        )).citing("ITEM-002")),
+        ))
+        .citing("ITEM-002")),
         None => Ok(()),
     }
 }
 
 fn missing_key_error(name: &str) -> ServiceError {
-    ServiceError::validation(format!("Query condition missed key schema element: {name}"))
-        .citing("ITEM-054")
+    ServiceError::validation(format!("Query condition missed key schema element: {name}")).citing("ITEM-054")
 }
 
 fn not_indexable() -> ServiceError {
-    ServiceError::invalid_parameter(
-        "Attempted conditional constraint is not an indexable operation",
-    )
-    .citing("ITEM-054")
+    ServiceError::invalid_parameter("Attempted conditional constraint is not an indexable operation").citing("ITEM-054")
 }

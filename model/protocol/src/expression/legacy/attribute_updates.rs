@@ -46,15 +46,9 @@ impl AttributeUpdates {
     pub fn update(&self) -> Update<'_> {
         let actions = self.changes.iter().map(|(name, change)| {
             let path = Path::attribute(name);
-            Action {
-                change: change.to_change(&path),
-                path,
-            }
+            Action { change: change.to_change(&path), path }
         });
-        Update {
-            actions: actions.collect(),
-            notation: Notation::Legacy,
-        }
+        Update { actions: actions.collect(), notation: Notation::Legacy }
     }
 }
 

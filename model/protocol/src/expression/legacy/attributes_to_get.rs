@@ -18,10 +18,8 @@ pub fn attributes_to_get(names: Option<&[String]>) -> Result<Option<Projection<'
         _ => None,
     });
     match duplicate {
-        Some(name) => Err(ServiceError::invalid_parameter(format_args!(
-            "Duplicate value in attribute name: {name}"
-        ))
-        .citing("ITEM-062")),
+        Some(name) => Err(ServiceError::invalid_parameter(format_args!("Duplicate value in attribute name: {name}"))
+            .citing("ITEM-062")),
         None => Ok(Some(Projection::of_attributes(sorted))),
     }
 }

@@ -77,7 +77,8 @@ impl Comparison {
         if backwards {
             return Err(ServiceError::invalid_parameter(
                 "The BETWEEN condition was provided a range where the lower bound is greater than the upper bound",
-            ).citing("ITEM-051"));
+            )
+            .citing("ITEM-051"));
         }
         Ok(Self::Between(lower, upper))
     }
@@ -88,13 +89,9 @@ impl Comparison {
         let operand = || Operand::Path(path());
         let value = Operand::Value;
         match self {
-            Self::Compare(comparator, other) => {
-                Condition::Compare(*comparator, operand(), value(other))
-            }
+            Self::Compare(comparator, other) => Condition::Compare(*comparator, operand(), value(other)),
             Self::In(list) => Condition::In(operand(), list.iter().map(value).collect()),
-            Self::Between(lower, upper) => {
-                Condition::Between(Box::new([operand(), value(lower), value(upper)]))
-            }
+            Self::Between(lower, upper) => Condition::Between(Box::new([operand(), value(lower), value(upper)])),
             Self::Exists => Condition::Exists(path()),
             Self::NotExists => Condition::NotExists(path()),
             Self::Contains(element) => Condition::Contains(operand(), value(element)),
@@ -112,13 +109,9 @@ impl Comparison {
         Some(match self {
             Self::Compare(Comparator::Equal, value) => RangeCondition::Equal(value.clone()),
             Self::Compare(Comparator::Less, value) => RangeCondition::Less(value.clone()),
-            Self::Compare(Comparator::LessOrEqual, value) => {
-                RangeCondition::LessOrEqual(value.clone())
-            }
+            Self::Compare(Comparator::LessOrEqual, value) => RangeCondition::LessOrEqual(value.clone()),
             Self::Compare(Comparator::Greater, value) => RangeCondition::Greater(value.clone()),
-            Self::Compare(Comparator::GreaterOrEqual, value) => {
-                RangeCondition::GreaterOrEqual(value.clone())
-            }
+            Self::Compare(Comparator::GreaterOrEqual, value) => RangeCondition::GreaterOrEqual(value.clone()),
             Self::Between(lower, upper) => RangeCondition::Between(lower.clone(), upper.clone()),
             Self::BeginsWith(prefix) => RangeCondition::BeginsWith(prefix.clone()),
             Self::Compare(Comparator::NotEqual, _)
@@ -132,10 +125,8 @@ impl Comparison {
 }
 
 fn wrong_count(operator: &str) -> ServiceError {
-    ServiceError::invalid_parameter(format_args!(
-        "Invalid number of argument(s) for the {operator} ComparisonOperator"
-    ))
-    .citing("ITEM-051")
+    ServiceError::invalid_parameter(format_args!("Invalid number of argument(s) for the {operator} ComparisonOperator"))
+        .citing("ITEM-051")
 }
 
 /// Checks that all values have one type, which the operator supports.
@@ -144,10 +135,8 @@ fn check_types(operator: &str, values: &[AttributeValue]) -> Result<(), ServiceE
         return Ok(());
     };
     if values.iter().any(|value| value.descriptor() != kind) {
-        return Err(ServiceError::invalid_parameter(
-            "AttributeValues inside AttributeValueList must be of same type",
-        )
-        .citing("ITEM-051"));
+        return Err(ServiceError::invalid_parameter("AttributeValues inside AttributeValueList must be of same type")
+            .citing("ITEM-051"));
     }
     let is_supported = match operator {
         "EQ" | "NE" => true,

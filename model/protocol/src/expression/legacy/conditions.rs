@@ -55,10 +55,7 @@ impl Conditions {
             let comparison = comparison(&name, wire)?;
             comparisons.push((name, comparison));
         }
-        Ok(Self {
-            comparisons,
-            is_or: operator == Some("OR"),
-        })
+        Ok(Self { comparisons, is_or: operator == Some("OR") })
     }
 
     /// Converts to a condition tree, or `None` if there are no comparisons.
@@ -76,23 +73,14 @@ fn joined(comparisons: &[(String, Comparison)], is_or: bool) -> Option<Condition
     }
     let (first, second) = comparisons.split_at(comparisons.len() / 2);
     let both = Box::new([joined(first, is_or)?, joined(second, is_or)?]);
-    Some(if is_or {
-        Condition::Or(both)
-    } else {
-        Condition::And(both)
-    })
+    Some(if is_or { Condition::Or(both) } else { Condition::And(both) })
 }
 
 /// Checks that a ConditionalOperator has at least two conditions to join.
-pub(crate) fn check_conditional_operator(
-    operator: Option<&str>,
-    conditions: usize,
-) -> Result<(), ServiceError> {
+pub(crate) fn check_conditional_operator(operator: Option<&str>, conditions: usize) -> Result<(), ServiceError> {
     match (operator, conditions) {
-        (Some(_), 0) => Err(ServiceError::validation(
-            "ConditionalOperator cannot be used without Filter or Expected",
-        )
-        .citing("ITEM-052")),
+        (Some(_), 0) => Err(ServiceError::validation("ConditionalOperator cannot be used without Filter or Expected")
+            .citing("ITEM-052")),
         (Some(_), 1) => Err(ServiceError::validation(
             "ConditionalOperator can only be used when Filter or Expected has two or more elements",
         )
@@ -102,22 +90,11 @@ pub(crate) fn check_conditional_operator(
 }
 
 /// One entry of Expected: a ComparisonOperator with its values, a Value that the attribute must equal, or Exists.
-fn expected_comparison(
-    name: &str,
-    wire: ExpectedAttributeValue,
-) -> Result<Comparison, ServiceError> {
+fn expected_comparison(name: &str, wire: ExpectedAttributeValue) -> Result<Comparison, ServiceError> {
     let validation_error = |text: String| {
-        Err(
-            ServiceError::invalid_parameter(format_args!("{text} for Attribute: {name}"))
-                .citing("ITEM-051"),
-        )
+        Err(ServiceError::invalid_parameter(format_args!("{text} for Attribute: {name}")).citing("ITEM-051"))
     };
-    let ExpectedAttributeValue {
-        value,
-        exists,
-        comparison_operator,
-        attribute_value_list,
-    } = wire;
+    let ExpectedAttributeValue { value, exists, comparison_operator, attribute_value_list } = wire;
     if value.is_some() && attribute_value_list.is_some() {
         return validation_error("Value and AttributeValueList cannot be used together".to_owned());
     }
@@ -126,16 +103,12 @@ fn expected_comparison(
             validation_error("Exists and ComparisonOperator cannot be used together".to_owned())
         }
         (Some(operator), None, None) if !matches!(operator.as_str(), "NULL" | "NOT_NULL") => {
-            validation_error(format!(
-                "Value or AttributeValueList must be used with ComparisonOperator: {operator}"
-            ))
+            validation_error(format!("Value or AttributeValueList must be used with ComparisonOperator: {operator}"))
         }
-        (Some(operator), list, value) => {
-            Comparison::new(&operator, list.unwrap_or(value.into_iter().collect()))
+        (Some(operator), list, value) => Comparison::new(&operator, list.unwrap_or(value.into_iter().collect())),
+        (None, Some(_), _) => {
+            validation_error("AttributeValueList can only be used with a ComparisonOperator".to_owned())
         }
-        (None, Some(_), _) => validation_error(
-            "AttributeValueList can only be used with a ComparisonOperator".to_owned(),
-        ),
         (None, None, Some(_)) if exists == Some(false) => {
             validation_error("Value cannot be used when Exists is false".to_owned())
         }

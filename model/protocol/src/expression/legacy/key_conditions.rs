@@ -35,10 +35,7 @@ impl KeyConditions {
     /// KeyConditions is empty.
     pub fn terms(&self) -> Result<KeyTerms<'_>, ServiceError> {
         if self.comparisons.is_empty() {
-            return Err(
-                ServiceError::validation("Conditions can be of length 1 or 2 only")
-                    .citing("ITEM-054"),
-            );
+            return Err(ServiceError::validation("Conditions can be of length 1 or 2 only").citing("ITEM-054"));
         }
         let terms = self.comparisons.iter();
         let terms = terms.map(|(name, comparison)| (name.as_str(), comparison.range_condition()));

@@ -7,19 +7,12 @@ use crate::error::ServiceError;
 ///
 /// # Errors
 /// A ValidationException that lists the parameters present.
-pub fn check_not_mixed(
-    legacy: &[(&str, bool)],
-    expressions: &[(&str, bool)],
-) -> Result<(), ServiceError> {
+pub fn check_not_mixed(legacy: &[(&str, bool)], expressions: &[(&str, bool)]) -> Result<(), ServiceError> {
     let present_names = |parameters: &[(&str, bool)]| {
         let present = parameters.iter().filter(|(_, is_present)| *is_present);
-        present
-            .map(|(name, _)| *name)
-            .collect::<Vec<_>>()
-            .join(", ")
+        present.map(|(name, _)| *name).collect::<Vec<_>>().join(", ")
     };
-    let has_any =
-        |parameters: &[(&str, bool)]| parameters.iter().any(|(_, is_present)| *is_present);
+    let has_any = |parameters: &[(&str, bool)]| parameters.iter().any(|(_, is_present)| *is_present);
     if !(has_any(legacy) && has_any(expressions)) {
         return Ok(());
     }
@@ -28,5 +21,6 @@ pub fn check_not_mixed(
          {{{}}} Expression parameters: {{{}}}",
         present_names(legacy),
         present_names(expressions)
-    )).citing("ITEM-050"))
+    ))
+    .citing("ITEM-050"))
 }

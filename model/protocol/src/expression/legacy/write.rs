@@ -28,9 +28,7 @@ pub struct LegacyWrite {
 impl WriteParameters {
     /// Whether the request has AttributeUpdates, Expected or ConditionalOperator.
     pub fn is_given(&self) -> bool {
-        self.attribute_updates.is_some()
-            || self.expected.is_some()
-            || self.conditional_operator.is_some()
+        self.attribute_updates.is_some() || self.expected.is_some() || self.conditional_operator.is_some()
     }
 
     /// Validates the parameters.

@@ -8,9 +8,7 @@ use super::{Request, item, n, request, s, sample_item};
 fn holds(text: &str) -> bool {
     let request = request();
     let condition = Condition::parse(ExpressionKind::Condition, text, &mut request.placeholders());
-    condition
-        .unwrap_or_else(|error| panic!("{text}: {error}"))
-        .holds(Some(&sample_item()))
+    condition.unwrap_or_else(|error| panic!("{text}: {error}")).holds(Some(&sample_item()))
 }
 
 #[track_caller]
@@ -50,13 +48,7 @@ fn strings_and_binaries_compare_by_bytes() {
 #[test]
 fn values_of_different_types_are_different_and_have_no_order() {
     assert_all_true(&["word <> :one", "num <> :red", "NOT word = :one"]);
-    assert_all_false(&[
-        "word = :one",
-        "word < :one",
-        "word > :one",
-        "flag = :one",
-        "tags = :red",
-    ]);
+    assert_all_false(&["word = :one", "word < :one", "word > :one", "flag = :one", "tags = :red"]);
 }
 
 #[test]
@@ -73,22 +65,13 @@ fn a_missing_attribute_satisfies_no_comparison_except_not_equal() {
 
 #[test]
 fn between_includes_both_bounds() {
-    assert_all_true(&[
-        "num BETWEEN :ten AND :eleven",
-        "num between :one and :ten",
-        ":ten BETWEEN :one AND num",
-    ]);
+    assert_all_true(&["num BETWEEN :ten AND :eleven", "num between :one and :ten", ":ten BETWEEN :one AND num"]);
     assert_all_false(&["num BETWEEN :eleven AND :hundred"]);
 }
 
 #[test]
 fn in_holds_if_any_operand_is_equal() {
-    assert_all_true(&[
-        "num IN (:one, :ten)",
-        "num in(:ten)",
-        "num IN (:one, nowhere, :ten)",
-        ":ten IN (word, num)",
-    ]);
+    assert_all_true(&["num IN (:one, :ten)", "num in(:ten)", "num IN (:one, nowhere, :ten)", ":ten IN (word, num)"]);
     assert_all_false(&["num IN (:one, :red, nowhere)"]);
 }
 
@@ -127,11 +110,7 @@ fn existence_functions_follow_nested_paths() {
         "attribute_not_exists(info.arr[2])",
         "attribute_not_exists(letters.a) and attribute_not_exists(num[0])",
     ]);
-    assert_all_false(&[
-        "attribute_exists(nowhere)",
-        "attribute_not_exists(num)",
-        "attribute_exists(letters[3])",
-    ]);
+    assert_all_false(&["attribute_exists(nowhere)", "attribute_not_exists(num)", "attribute_exists(letters[3])"]);
 }
 
 #[test]
@@ -153,12 +132,7 @@ fn begins_with_applies_to_strings_and_binaries() {
 
 #[test]
 fn contains_searches_strings_sets_and_lists() {
-    assert_all_true(&[
-        "contains(word, :ban)",
-        "contains(tags, :red)",
-        "contains(nums, :one)",
-        "contains(bin, :bytes)",
-    ]);
+    assert_all_true(&["contains(word, :ban)", "contains(tags, :red)", "contains(nums, :one)", "contains(bin, :bytes)"]);
     assert_all_false(&[
         "contains(tags, :ban)",
         "contains(nums, :ten)",
@@ -173,11 +147,7 @@ fn size_counts_utf_16_units_bytes_and_entries() {
     for (text, units) in [("", "0"), ("a", "1"), ("é日", "2"), ("😀", "2")] {
         let item = item(&[("v", s(text))]);
         let request = Request::default().value(":units", n(units));
-        let condition = Condition::parse(
-            ExpressionKind::Condition,
-            "size(v) = :units",
-            &mut request.placeholders(),
-        );
+        let condition = Condition::parse(ExpressionKind::Condition, "size(v) = :units", &mut request.placeholders());
         assert!(condition.unwrap().holds(Some(&item)), "{text}");
     }
     assert_all_true(&[
@@ -186,19 +156,14 @@ fn size_counts_utf_16_units_bytes_and_entries() {
         "size(tags) = size(nums)",
         "size(info) > :one",
     ]);
-    assert_all_false(&[
-        "size(num) > :one",
-        "size(nowhere) > :one",
-        "size(nowhere) = :one",
-    ]);
+    assert_all_false(&["size(num) > :one", "size(nowhere) > :one", "size(nowhere) = :one"]);
 }
 
 #[test]
 fn an_absent_item_has_no_attributes() {
     let mut placeholders = lookback_protocol::expression::Placeholders::none();
-    let condition = |text, placeholders: &mut _| {
-        Condition::parse(ExpressionKind::Condition, text, placeholders).unwrap()
-    };
+    let condition =
+        |text, placeholders: &mut _| Condition::parse(ExpressionKind::Condition, text, placeholders).unwrap();
     assert!(condition("attribute_not_exists(pk)", &mut placeholders).holds(None));
     assert!(!condition("attribute_exists(pk)", &mut placeholders).holds(None));
 }

@@ -6,14 +6,8 @@ use lookback_protocol::key::{KeyAttribute, KeySchema, KeyType, RangeCondition};
 use super::{error_message, n, request, s};
 
 fn schema() -> KeySchema {
-    let attribute = |name: &str, kind| KeyAttribute {
-        name: name.to_owned(),
-        kind,
-    };
-    KeySchema {
-        hash: attribute("pk", KeyType::S),
-        range: Some(attribute("num", KeyType::N)),
-    }
+    let attribute = |name: &str, kind| KeyAttribute { name: name.to_owned(), kind };
+    KeySchema { hash: attribute("pk", KeyType::S), range: Some(attribute("num", KeyType::N)) }
 }
 
 fn parse(text: &str) -> Result<KeyCondition, lookback_protocol::error::ServiceError> {
@@ -37,26 +31,11 @@ fn a_hash_value_alone_selects_a_partition() {
 
 #[test]
 fn the_range_attribute_may_have_one_condition() {
-    assert_eq!(
-        parse_range_condition("pk = :red AND num = :ten"),
-        Some(RangeCondition::Equal(n("10")))
-    );
-    assert_eq!(
-        parse_range_condition("#num < :ten and pk = :red"),
-        Some(RangeCondition::Less(n("10")))
-    );
-    assert_eq!(
-        parse_range_condition("pk = :red AND num >= :ten"),
-        Some(RangeCondition::GreaterOrEqual(n("10")))
-    );
-    assert_eq!(
-        parse_range_condition("pk = :red AND :ten >= num"),
-        Some(RangeCondition::LessOrEqual(n("10")))
-    );
-    assert_eq!(
-        parse_range_condition("(pk = :red) AND (num > :ten)"),
-        Some(RangeCondition::Greater(n("10")))
-    );
+    assert_eq!(parse_range_condition("pk = :red AND num = :ten"), Some(RangeCondition::Equal(n("10"))));
+    assert_eq!(parse_range_condition("#num < :ten and pk = :red"), Some(RangeCondition::Less(n("10"))));
+    assert_eq!(parse_range_condition("pk = :red AND num >= :ten"), Some(RangeCondition::GreaterOrEqual(n("10"))));
+    assert_eq!(parse_range_condition("pk = :red AND :ten >= num"), Some(RangeCondition::LessOrEqual(n("10"))));
+    assert_eq!(parse_range_condition("(pk = :red) AND (num > :ten)"), Some(RangeCondition::Greater(n("10"))));
     assert_eq!(
         parse_range_condition("pk = :red AND num BETWEEN :one AND :ten"),
         Some(RangeCondition::Between(n("1"), n("10")))
@@ -68,15 +47,8 @@ fn begins_with_needs_a_string_or_binary_range() {
     let mut schema = schema();
     schema.range.as_mut().unwrap().kind = KeyType::S;
     let request = request();
-    let condition = KeyCondition::parse(
-        "pk = :red AND begins_with(num, :ban)",
-        &mut request.placeholders(),
-        &schema,
-    );
-    assert_eq!(
-        condition.unwrap().range,
-        Some(RangeCondition::BeginsWith(s("ban")))
-    );
+    let condition = KeyCondition::parse("pk = :red AND begins_with(num, :ban)", &mut request.placeholders(), &schema);
+    assert_eq!(condition.unwrap().range, Some(RangeCondition::BeginsWith(s("ban"))));
     assert!(parse("pk = :red AND begins_with(num, :ban)").is_err());
 }
 
@@ -115,16 +87,9 @@ fn errors_have_the_messages_of_dynamodb() {
 
 #[test]
 fn a_key_without_range_attribute_takes_one_condition() {
-    let schema = KeySchema {
-        range: None,
-        ..schema()
-    };
+    let schema = KeySchema { range: None, ..schema() };
     let request = request();
-    let condition = KeyCondition::parse(
-        "pk = :red AND num = :one",
-        &mut request.placeholders(),
-        &schema,
-    );
+    let condition = KeyCondition::parse("pk = :red AND num = :one", &mut request.placeholders(), &schema);
     assert_eq!(
         error_message(condition),
         "The number of query conditions (2) exceeds the number of key attributes defined in the schema (1)"

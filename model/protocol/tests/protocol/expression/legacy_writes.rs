@@ -8,8 +8,7 @@ use super::{item, n, s};
 
 /// The legacy parameters of an UpdateItem request.
 fn parameters(request: Value) -> WriteParameters {
-    let input: lookback_protocol::wire::item::UpdateItemInput =
-        serde_json::from_value(request).unwrap();
+    let input: lookback_protocol::wire::item::UpdateItemInput = serde_json::from_value(request).unwrap();
     WriteParameters {
         attribute_updates: input.attribute_updates,
         expected: input.expected,
@@ -25,11 +24,7 @@ fn parse_write(request: Value) -> Result<LegacyWrite, ServiceError> {
 #[test]
 fn any_legacy_parameter_counts_as_given() {
     assert!(!parameters(json!({})).is_given());
-    for request in [
-        json!({"AttributeUpdates": {}}),
-        json!({"Expected": {}}),
-        json!({"ConditionalOperator": "AND"}),
-    ] {
+    for request in [json!({"AttributeUpdates": {}}), json!({"Expected": {}}), json!({"ConditionalOperator": "AND"})] {
         assert!(parameters(request.clone()).is_given(), "{request}");
     }
 }
@@ -72,17 +67,11 @@ fn mixing_with_expressions_is_rejected_and_names_the_parameters() {
          Non-expression parameters: {AttributeUpdates, ConditionalOperator} Expression parameters: {UpdateExpression}"
     );
     let both = error_when_mixed_with(Some("REMOVE x"), Some("attribute_exists(pk)"));
-    assert!(
-        both.ends_with("{UpdateExpression, ConditionExpression}"),
-        "{both}"
-    );
+    assert!(both.ends_with("{UpdateExpression, ConditionExpression}"), "{both}");
 }
 
 #[test]
 fn a_conditional_operator_without_expected_is_rejected() {
     let error = parse_write(json!({"ConditionalOperator": "AND"})).unwrap_err();
-    assert_eq!(
-        error.to_string(),
-        "ValidationException: ConditionalOperator cannot be used without Filter or Expected"
-    );
+    assert_eq!(error.to_string(), "ValidationException: ConditionalOperator cannot be used without Filter or Expected");
 }

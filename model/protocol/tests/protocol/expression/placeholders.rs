@@ -8,10 +8,7 @@ use super::{Request, error_message, n};
 
 #[test]
 fn empty_maps_and_unusable_names_are_rejected() {
-    let request = Request::default()
-        .name("a", "a")
-        .value("a", n("1"))
-        .value(":ok", n("1"));
+    let request = Request::default().name("a", "a").value("a", n("1")).value(":ok", n("1"));
     let (no_names, no_values) = (BTreeMap::new(), BTreeMap::new());
     let texts = [
         error_message(Placeholders::new(Some(&no_names), None)),
@@ -31,12 +28,8 @@ fn empty_maps_and_unusable_names_are_rejected() {
 
 #[test]
 fn unused_placeholders_are_rejected() {
-    let request = Request::default()
-        .name("#a", "a")
-        .name("#b", "b")
-        .name("#c", "c")
-        .value(":v", n("1"))
-        .value(":w", n("1"));
+    let request =
+        Request::default().name("#a", "a").name("#b", "b").name("#c", "c").value(":v", n("1")).value(":w", n("1"));
     let check_all_used_by = |text: &str| {
         let mut placeholders = request.placeholders();
         Condition::parse(ExpressionKind::Condition, text, &mut placeholders).unwrap();
@@ -68,10 +61,7 @@ fn placeholders_need_an_expression() {
     assert!(Placeholders::refuse_unused(None, None).is_ok());
     let check_without_expression = Placeholders::refuse_unused;
     assert_eq!(
-        error_message(check_without_expression(
-            Some(&request.names),
-            Some(&request.values)
-        )),
+        error_message(check_without_expression(Some(&request.names), Some(&request.values))),
         "ExpressionAttributeNames can only be specified when using expressions"
     );
     assert_eq!(

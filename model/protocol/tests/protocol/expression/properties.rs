@@ -59,24 +59,13 @@ fn formula() -> impl Strategy<Value = (String, [bool; 8])> {
     ];
     leaf.prop_recursive(4, 24, 2, |inner| {
         prop_oneof![
-            (inner.clone(), inner.clone()).prop_map(
-                |((left, left_truth), (right, right_truth))| {
-                    (
-                        format!("({left}) AND ({right})"),
-                        std::array::from_fn(|row| left_truth[row] && right_truth[row]),
-                    )
-                }
-            ),
-            (inner.clone(), inner.clone()).prop_map(
-                |((left, left_truth), (right, right_truth))| {
-                    (
-                        format!("({left}) OR ({right})"),
-                        std::array::from_fn(|row| left_truth[row] || right_truth[row]),
-                    )
-                }
-            ),
-            inner
-                .prop_map(|(text, truth)| (format!("NOT ({text})"), truth.map(|is_true| !is_true))),
+            (inner.clone(), inner.clone()).prop_map(|((left, left_truth), (right, right_truth))| {
+                (format!("({left}) AND ({right})"), std::array::from_fn(|row| left_truth[row] && right_truth[row]))
+            }),
+            (inner.clone(), inner.clone()).prop_map(|((left, left_truth), (right, right_truth))| {
+                (format!("({left}) OR ({right})"), std::array::from_fn(|row| left_truth[row] || right_truth[row]))
+            }),
+            inner.prop_map(|(text, truth)| (format!("NOT ({text})"), truth.map(|is_true| !is_true))),
         ]
     })
 }

@@ -15,10 +15,7 @@ fn parse_error(text: &str) -> String {
 
 /// Lists each expression, with its error on the next line.
 fn error_table(texts: &[&str]) -> String {
-    texts
-        .iter()
-        .map(|text| format!("{text}\n  {}\n", parse_error(text)))
-        .collect()
+    texts.iter().map(|text| format!("{text}\n  {}\n", parse_error(text))).collect()
 }
 
 #[test]
@@ -57,36 +54,21 @@ fn an_error_starts_with_the_parameter_name() {
         (ExpressionKind::KeyCondition, "KeyConditionExpression"),
     ] {
         let text = parse_error_for(kind, "a b");
-        assert_eq!(
-            text,
-            format!("Invalid {name}: Syntax error; token: \"b\", near: \"a b\"")
-        );
+        assert_eq!(text, format!("Invalid {name}: Syntax error; token: \"b\", near: \"a b\""));
     }
 }
 
 #[test]
 fn empty_and_oversized_expressions_are_rejected() {
-    assert_eq!(
-        parse_error(""),
-        "Invalid ConditionExpression: The expression can not be empty;"
-    );
-    assert_eq!(
-        parse_error(" \n "),
-        "Invalid ConditionExpression: The expression can not be empty;"
-    );
+    assert_eq!(parse_error(""), "Invalid ConditionExpression: The expression can not be empty;");
+    assert_eq!(parse_error(" \n "), "Invalid ConditionExpression: The expression can not be empty;");
     let long = |length: usize| format!("num = :one{}", " ".repeat(length - "num = :one".len()));
     let request = request();
+    assert!(Condition::parse(ExpressionKind::Condition, &long(4096), &mut request.placeholders()).is_ok());
     assert!(
-        Condition::parse(
-            ExpressionKind::Condition,
-            &long(4096),
-            &mut request.placeholders()
-        )
-        .is_ok()
+        parse_error(&long(4097))
+            .starts_with("Invalid ConditionExpression: Expression size has exceeded the maximum allowed size;")
     );
-    assert!(parse_error(&long(4097)).starts_with(
-        "Invalid ConditionExpression: Expression size has exceeded the maximum allowed size;"
-    ));
 }
 
 #[test]
@@ -137,14 +119,7 @@ fn the_most_severe_class_of_problem_is_reported() {
 fn in_takes_at_most_100_operands() {
     let list = |count: usize| format!("num IN ({})", vec![":one"; count].join(","));
     let request = request();
-    assert!(
-        Condition::parse(
-            ExpressionKind::Condition,
-            &list(100),
-            &mut request.placeholders()
-        )
-        .is_ok()
-    );
+    assert!(Condition::parse(ExpressionKind::Condition, &list(100), &mut request.placeholders()).is_ok());
     assert_eq!(
         parse_error(&list(101)),
         "Invalid ConditionExpression: The IN operator is provided with too many operands; number of operands: 101"
@@ -156,14 +131,7 @@ fn an_expression_has_at_most_300_operators() {
     let request = request();
     let chain = |count: usize| vec!["num<:one"; count].join("OR ").replace("eOR", "e OR");
     // 150 comparisons and 149 ORs make 299 operators.
-    assert!(
-        Condition::parse(
-            ExpressionKind::Condition,
-            &chain(150),
-            &mut request.placeholders()
-        )
-        .is_ok()
-    );
+    assert!(Condition::parse(ExpressionKind::Condition, &chain(150), &mut request.placeholders()).is_ok());
     assert_eq!(
         parse_error(&chain(151)),
         "Invalid ConditionExpression: The expression contains too many operators; operator count: 301"
@@ -187,17 +155,6 @@ fn deep_nesting_ends_in_an_error_not_in_a_crash() {
 #[test]
 fn deep_nesting_without_redundant_parentheses_is_accepted() {
     let request = request();
-    let nested = format!(
-        "num = :one{}{}",
-        " OR (num = :ten".repeat(120),
-        ")".repeat(120)
-    );
-    assert!(
-        Condition::parse(
-            ExpressionKind::Condition,
-            &nested,
-            &mut request.placeholders()
-        )
-        .is_ok()
-    );
+    let nested = format!("num = :one{}{}", " OR (num = :ten".repeat(120), ")".repeat(120));
+    assert!(Condition::parse(ExpressionKind::Condition, &nested, &mut request.placeholders()).is_ok());
 }

@@ -56,9 +56,7 @@ impl Operand {
     fn to_parser_tree(self, request: &Request) -> ParsedOperand<'_> {
         match self {
             Self::Attribute(name) => ParsedOperand::Path(Path::attribute(NAMES[name])),
-            Self::Size(name) => {
-                ParsedOperand::Size(Box::new(Self::Attribute(name).to_parser_tree(request)))
-            }
+            Self::Size(name) => ParsedOperand::Size(Box::new(Self::Attribute(name).to_parser_tree(request))),
             Self::Number(_) | Self::Text(_) => ParsedOperand::Value(&request.values[&self.text()]),
         }
     }
@@ -88,11 +86,7 @@ impl Tree {
     fn text(&self) -> String {
         let operand_text = |tree: &Self, needs_parentheses: bool| {
             let text = tree.text();
-            if needs_parentheses {
-                format!("({text})")
-            } else {
-                text
-            }
+            if needs_parentheses { format!("({text})") } else { text }
         };
         let is_or = |tree: &Self| matches!(tree, Self::Or(_));
         let is_and = |tree: &Self| matches!(tree, Self::And(_));
@@ -102,11 +96,7 @@ impl Tree {
                 operand_text(&both[0], is_or(&both[0])),
                 operand_text(&both[1], is_or(&both[1]) || is_and(&both[1]))
             ),
-            Self::Or(both) => format!(
-                "{} OR {}",
-                both[0].text(),
-                operand_text(&both[1], is_or(&both[1]))
-            ),
+            Self::Or(both) => format!("{} OR {}", both[0].text(), operand_text(&both[1], is_or(&both[1]))),
             Self::Not(tree) => format!("NOT {}", operand_text(tree, is_or(tree) || is_and(tree))),
             Self::Compare(comparator, left, right) => {
                 format!("{} {} {}", left.text(), comparator.text(), right.text())
@@ -126,10 +116,7 @@ impl Tree {
             Self::Exists(name) => format!("attribute_exists({})", NAMES[*name]),
             Self::NotExists(name) => format!("attribute_not_exists({})", NAMES[*name]),
             Self::BeginsWith(name, text) => {
-                format!(
-                    "begins_with({}, {})",
-                    NAMES[*name], STRING_PLACEHOLDERS[*text]
-                )
+                format!("begins_with({}, {})", NAMES[*name], STRING_PLACEHOLDERS[*text])
             }
             Self::Contains(name, text) => {
                 format!("contains({}, {})", NAMES[*name], STRING_PLACEHOLDERS[*text])
@@ -138,22 +125,15 @@ impl Tree {
     }
 
     fn to_parser_tree<'r>(&self, request: &'r Request) -> Condition<'r> {
-        let both = |both: &[Self; 2]| {
-            Box::new([
-                both[0].to_parser_tree(request),
-                both[1].to_parser_tree(request),
-            ])
-        };
+        let both = |both: &[Self; 2]| Box::new([both[0].to_parser_tree(request), both[1].to_parser_tree(request)]);
         let attribute = |name: &usize| Operand::Attribute(*name).to_parser_tree(request);
         match self {
             Self::And(trees) => Condition::And(both(trees)),
             Self::Or(trees) => Condition::Or(both(trees)),
             Self::Not(tree) => Condition::Not(Box::new(tree.to_parser_tree(request))),
-            Self::Compare(comparator, left, right) => Condition::Compare(
-                *comparator,
-                left.to_parser_tree(request),
-                right.to_parser_tree(request),
-            ),
+            Self::Compare(comparator, left, right) => {
+                Condition::Compare(*comparator, left.to_parser_tree(request), right.to_parser_tree(request))
+            }
             Self::Between(operand, lower, upper) => Condition::Between(Box::new([
                 operand.to_parser_tree(request),
                 Operand::Number(*lower).to_parser_tree(request),
@@ -161,20 +141,16 @@ impl Tree {
             ])),
             Self::In(operand, list) => Condition::In(
                 operand.to_parser_tree(request),
-                list.iter()
-                    .map(|operand| operand.to_parser_tree(request))
-                    .collect(),
+                list.iter().map(|operand| operand.to_parser_tree(request)).collect(),
             ),
             Self::Exists(name) => Condition::Exists(Path::attribute(NAMES[*name])),
             Self::NotExists(name) => Condition::NotExists(Path::attribute(NAMES[*name])),
-            Self::BeginsWith(name, text) => Condition::BeginsWith(
-                attribute(name),
-                Operand::Text(*text).to_parser_tree(request),
-            ),
-            Self::Contains(name, text) => Condition::Contains(
-                attribute(name),
-                Operand::Text(*text).to_parser_tree(request),
-            ),
+            Self::BeginsWith(name, text) => {
+                Condition::BeginsWith(attribute(name), Operand::Text(*text).to_parser_tree(request))
+            }
+            Self::Contains(name, text) => {
+                Condition::Contains(attribute(name), Operand::Text(*text).to_parser_tree(request))
+            }
         }
     }
 
@@ -220,10 +196,7 @@ impl Tree {
 }
 
 fn constant() -> impl Strategy<Value = Operand> {
-    prop_oneof![
-        (0..4_usize).prop_map(Operand::Number),
-        (0..4_usize).prop_map(Operand::Text)
-    ]
+    prop_oneof![(0..4_usize).prop_map(Operand::Number), (0..4_usize).prop_map(Operand::Text)]
 }
 
 fn left_operand() -> impl Strategy<Value = Operand> {
@@ -252,9 +225,11 @@ fn tree() -> impl Strategy<Value = Tree> {
             let right = Operand::Attribute((left + offset) % 4);
             Tree::Compare(comparator, Operand::Attribute(left), right)
         }),
-        (left_operand(), 0..4_usize, 0..4_usize).prop_map(
-            |(operand, first, second)| Tree::Between(operand, first.min(second), first.max(second))
-        ),
+        (left_operand(), 0..4_usize, 0..4_usize).prop_map(|(operand, first, second)| Tree::Between(
+            operand,
+            first.min(second),
+            first.max(second)
+        )),
         (left_operand(), proptest::collection::vec(constant(), 1..4))
             .prop_map(|(operand, list)| Tree::In(operand, list)),
         (0..4_usize).prop_map(Tree::Exists),
@@ -263,8 +238,7 @@ fn tree() -> impl Strategy<Value = Tree> {
         (0..4_usize, 0..4_usize).prop_map(|(name, text)| Tree::Contains(name, text)),
     ];
     leaf.prop_recursive(5, 32, 2, |inner| {
-        let both =
-            || (inner.clone(), inner.clone()).prop_map(|(left, right)| Box::new([left, right]));
+        let both = || (inner.clone(), inner.clone()).prop_map(|(left, right)| Box::new([left, right]));
         prop_oneof![
             both().prop_map(Tree::And),
             both().prop_map(Tree::Or),

@@ -10,10 +10,7 @@ fn parse_error(text: &str) -> String {
 }
 
 fn error_table(texts: &[&str]) -> String {
-    texts
-        .iter()
-        .map(|text| format!("{text}\n  {}\n", parse_error(text)))
-        .collect()
+    texts.iter().map(|text| format!("{text}\n  {}\n", parse_error(text))).collect()
 }
 
 #[test]
@@ -75,11 +72,7 @@ fn an_update_has_at_most_300_operators() {
 
 #[test]
 fn deep_nesting_ends_in_an_error_not_in_a_crash() {
-    let calls = format!(
-        "SET a = {}b{}",
-        "if_not_exists(b,".repeat(200),
-        ")".repeat(200)
-    );
+    let calls = format!("SET a = {}b{}", "if_not_exists(b,".repeat(200), ")".repeat(200));
     assert!(parse_error(&calls).starts_with("Invalid UpdateExpression: "));
     let parentheses = format!("SET a = {}b{}", "(".repeat(2000), ")".repeat(2000));
     assert!(parse_error(&parentheses).starts_with("Invalid UpdateExpression: "));

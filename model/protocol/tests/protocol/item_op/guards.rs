@@ -11,24 +11,14 @@ use super::{item, n, s, table_schema, with_condition};
 fn a_condition_that_holds_lets_the_write_pass() {
     let old = item(&[("a", n(1)), ("pk", s("p"))]);
     assert!(with_condition("a = :one", false, |guard| delete::apply(Some(&old), guard)).unwrap());
-    assert!(
-        with_condition("attribute_not_exists(pk)", false, |guard| put::apply(
-            None,
-            old.clone(),
-            guard
-        ))
-        .is_ok()
-    );
+    assert!(with_condition("attribute_not_exists(pk)", false, |guard| put::apply(None, old.clone(), guard)).is_ok());
 }
 
 #[test]
 fn a_failed_condition_gives_conditional_check_failed() {
     let old = item(&[("a", n(2)), ("pk", s("p"))]);
     let failures = [
-        with_condition("a = :one", false, |guard| {
-            put::apply(Some(&old), old.clone(), guard)
-        })
-        .unwrap_err(),
+        with_condition("a = :one", false, |guard| put::apply(Some(&old), old.clone(), guard)).unwrap_err(),
         with_condition("a = :one", false, |guard| delete::apply(Some(&old), guard)).unwrap_err(),
         with_condition("a = :one", false, |guard| {
             update::apply(&table_schema(), Some(&old), &old, &Update::default(), guard)
@@ -37,10 +27,7 @@ fn a_failed_condition_gives_conditional_check_failed() {
     ];
     for failure in failures {
         assert_eq!(failure.code, ErrorCode::ConditionalCheckFailedException);
-        assert_eq!(
-            failure.message.as_deref(),
-            Some("The conditional request failed")
-        );
+        assert_eq!(failure.message.as_deref(), Some("The conditional request failed"));
         assert_eq!(failure.item, None);
     }
 }
@@ -48,13 +35,9 @@ fn a_failed_condition_gives_conditional_check_failed() {
 #[test]
 fn a_failed_condition_returns_the_existing_item_if_requested() {
     let old = item(&[("a", n(2)), ("pk", s("p"))]);
-    let failure =
-        with_condition("a = :one", true, |guard| delete::apply(Some(&old), guard)).unwrap_err();
+    let failure = with_condition("a = :one", true, |guard| delete::apply(Some(&old), guard)).unwrap_err();
     assert_eq!(failure.item.as_deref(), Some(&old));
-    let absent = with_condition("attribute_exists(pk)", true, |guard| {
-        delete::apply(None, guard)
-    })
-    .unwrap_err();
+    let absent = with_condition("attribute_exists(pk)", true, |guard| delete::apply(None, guard)).unwrap_err();
     assert_eq!(absent.item, None);
 }
 
@@ -62,14 +45,9 @@ fn a_failed_condition_returns_the_existing_item_if_requested() {
 fn the_condition_is_checked_before_the_update_is_applied() {
     let old = item(&[("a", n(2)), ("pk", s("p"))]);
     let values = super::values();
-    let mut placeholders =
-        lookback_protocol::expression::Placeholders::new(None, Some(&values)).unwrap();
+    let mut placeholders = lookback_protocol::expression::Placeholders::new(None, Some(&values)).unwrap();
     let broken = Update::parse("SET a = nowhere + :one", &mut placeholders).unwrap();
-    let failure = with_condition("a = :one", false, |guard| {
-        update::apply(&table_schema(), Some(&old), &old, &broken, guard)
-    });
-    assert_eq!(
-        failure.unwrap_err().code,
-        ErrorCode::ConditionalCheckFailedException
-    );
+    let failure =
+        with_condition("a = :one", false, |guard| update::apply(&table_schema(), Some(&old), &old, &broken, guard));
+    assert_eq!(failure.unwrap_err().code, ErrorCode::ConditionalCheckFailedException);
 }

@@ -10,13 +10,7 @@ fn a_put_needs_index_keys_of_the_right_type() {
         @"One or more parameter values were invalid: Type mismatch for Index Key genre Expected: S Actual: N IndexName: by-genre");
     insta::assert_snapshot!(error_message(put::admit(&table_schema(), &item(&[("pk", s("p")), ("since", s("x"))]))),
         @"One or more parameter values were invalid: Type mismatch for Index Key since Expected: N Actual: S IndexName: by-genre");
-    assert!(
-        put::admit(
-            &table_schema(),
-            &item(&[("pk", s("p")), ("genre", s("jazz"))])
-        )
-        .is_ok()
-    );
+    assert!(put::admit(&table_schema(), &item(&[("pk", s("p")), ("genre", s("jazz"))])).is_ok());
 }
 
 #[test]
@@ -27,12 +21,7 @@ fn a_put_needs_index_keys_that_are_not_empty() {
 
 #[test]
 fn an_index_key_type_mismatch_visible_in_the_expression_gives_the_same_error_as_a_put() {
-    for text in [
-        "SET genre = :one",
-        "ADD genre :one",
-        "SET genre = a + :one",
-        "SET a = :one, genre = :one",
-    ] {
+    for text in ["SET genre = :one", "ADD genre :one", "SET genre = a + :one", "SET a = :one, genre = :one"] {
         assert_eq!(
             error_message(update(None, text)),
             "One or more parameter values were invalid: Type mismatch for Index Key genre Expected: S Actual: N \

@@ -35,8 +35,8 @@ fn an_updated_item_has_at_most_400_kilobytes() {
     );
 }
 
-/// In a transaction, the expression and its values may take 400 KB. `SET v = :v` counts as 23 bytes plus its value, and each further
-/// action reduces the room for that value by `extra_bytes`.
+/// In a transaction, the expression and its values may take 400 KB. `SET v = :v` counts as 23 bytes plus its value, and
+/// each further action reduces the room for that value by `extra_bytes`.
 #[test]
 fn an_update_expression_has_its_own_size_limit() {
     const VALUE_BYTES_MAX: usize = 400 * 1024 - 23;
@@ -45,10 +45,7 @@ fn an_update_expression_has_its_own_size_limit() {
             (":v".to_owned(), s(&"x".repeat(bytes))),
             (":n".to_owned(), n(0)),
             (":s".to_owned(), s("a")),
-            (
-                ":set".to_owned(),
-                AttributeValue::Ss(["q".to_owned()].into()),
-            ),
+            (":set".to_owned(), AttributeValue::Ss(["q".to_owned()].into())),
         ]);
         let update = Update::parse(text, &mut Placeholders::new(None, Some(&values)).unwrap());
         update::check_expression_size(&update.unwrap()).is_err()
@@ -65,10 +62,7 @@ fn an_update_expression_has_its_own_size_limit() {
     ] {
         let text = format!("SET v = :v{extra_actions}");
         assert!(!is_rejected(&text, VALUE_BYTES_MAX - extra_bytes), "{text}");
-        assert!(
-            is_rejected(&text, VALUE_BYTES_MAX - extra_bytes + 1),
-            "{text}"
-        );
+        assert!(is_rejected(&text, VALUE_BYTES_MAX - extra_bytes + 1), "{text}");
     }
 }
 
@@ -84,11 +78,8 @@ fn documents_have_at_most_32_levels() {
 
 #[test]
 fn an_update_cannot_exceed_the_nesting_limit() {
-    let old = item(&[
-        ("a", AttributeValue::list(vec![nested(31)])),
-        ("b", AttributeValue::list(vec![])),
-        ("pk", s("p")),
-    ]);
+    let old =
+        item(&[("a", AttributeValue::list(vec![nested(31)])), ("b", AttributeValue::list(vec![])), ("pk", s("p"))]);
     assert!(update(Some(&old), "SET b[0] = a[0]").is_ok());
     assert_eq!(
         error_message(update(Some(&old), "SET b[0] = a")),

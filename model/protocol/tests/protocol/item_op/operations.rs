@@ -11,10 +11,7 @@ fn put_replaces_the_whole_item() {
     let new = item(&[("pk", s("p")), ("b", n(2))]);
     let key = put::admit(&table_schema(), &new).unwrap();
     assert_eq!(key, put::admit(&table_schema(), &old).unwrap());
-    assert_eq!(
-        put::apply(Some(&old), new.clone(), Guard::default()).unwrap(),
-        new
-    );
+    assert_eq!(put::apply(Some(&old), new.clone(), Guard::default()).unwrap(), new);
 }
 
 #[test]
@@ -27,18 +24,9 @@ fn put_needs_the_key() {
 
 #[test]
 fn update_creates_an_absent_item_from_its_key() {
-    assert_eq!(
-        update(None, "SET a = :one").unwrap(),
-        item(&[("a", n(1)), ("pk", s("p"))])
-    );
+    assert_eq!(update(None, "SET a = :one").unwrap(), item(&[("a", n(1)), ("pk", s("p"))]));
     let key = item(&[("pk", s("p"))]);
-    let after_empty_update = update_item::apply(
-        &table_schema(),
-        None,
-        &key,
-        &Update::default(),
-        Guard::default(),
-    );
+    let after_empty_update = update_item::apply(&table_schema(), None, &key, &Update::default(), Guard::default());
     assert_eq!(after_empty_update.unwrap(), Some(key));
 }
 
@@ -46,41 +34,22 @@ fn update_creates_an_absent_item_from_its_key() {
 fn an_update_that_only_removes_creates_nothing() {
     assert_eq!(apply_update(None, "REMOVE a, b"), Ok(None));
     assert_eq!(apply_update(None, "DELETE a :set"), Ok(None));
-    assert_eq!(
-        apply_update(None, "REMOVE a.b, c[1] DELETE d.e :set"),
-        Ok(None)
-    );
-    assert!(
-        apply_update(None, "REMOVE a SET b = :one")
-            .unwrap()
-            .is_some()
-    );
+    assert_eq!(apply_update(None, "REMOVE a.b, c[1] DELETE d.e :set"), Ok(None));
+    assert!(apply_update(None, "REMOVE a SET b = :one").unwrap().is_some());
     let old = item(&[("a", n(1)), ("pk", s("p"))]);
     assert!(apply_update(Some(&old), "REMOVE b.c").is_err());
-    assert_eq!(
-        apply_update(Some(&old), "REMOVE a"),
-        Ok(Some(item(&[("pk", s("p"))])))
-    );
+    assert_eq!(apply_update(Some(&old), "REMOVE a"), Ok(Some(item(&[("pk", s("p"))]))));
 }
 
 #[test]
 fn update_keeps_other_attributes() {
     let old = item(&[("a", n(1)), ("b", n(2)), ("pk", s("p"))]);
-    assert_eq!(
-        update(Some(&old), "SET a = :red").unwrap(),
-        item(&[("a", s("red")), ("b", n(2)), ("pk", s("p"))])
-    );
+    assert_eq!(update(Some(&old), "SET a = :red").unwrap(), item(&[("a", s("red")), ("b", n(2)), ("pk", s("p"))]));
 }
 
 #[test]
 fn updating_a_key_attribute_is_rejected() {
-    for text in [
-        "SET pk = :red",
-        "REMOVE pk",
-        "ADD pk :one",
-        "SET a = :one, pk.x = :one",
-        "DELETE pk :set",
-    ] {
+    for text in ["SET pk = :red", "REMOVE pk", "ADD pk :one", "SET a = :one, pk.x = :one", "DELETE pk :set"] {
         assert_eq!(
             error_message(update(None, text)),
             "One or more parameter values were invalid: Cannot update attribute pk. This attribute is part of the key",
@@ -93,18 +62,11 @@ fn updating_a_key_attribute_is_rejected() {
 fn update_delete_and_get_take_exactly_the_key() {
     let wrong = item(&[("pk", s("p")), ("a", n(1))]);
     let texts = [
-        error_message(update_item::admit(
-            &table_schema(),
-            &wrong,
-            &Update::default(),
-        )),
+        error_message(update_item::admit(&table_schema(), &wrong, &Update::default())),
         error_message(delete::admit(&table_schema(), &wrong)),
         error_message(get::admit(&table_schema(), &wrong)),
     ];
-    assert_eq!(
-        texts,
-        ["The provided key element does not match the schema"; 3]
-    );
+    assert_eq!(texts, ["The provided key element does not match the schema"; 3]);
 }
 
 #[test]
@@ -117,15 +79,7 @@ fn deleting_a_missing_item_succeeds() {
 fn get_gives_the_item_or_the_projected_part() {
     let existing = item(&[("a", n(1)), ("pk", s("p"))]);
     assert_eq!(get::apply(None, None), None);
-    assert_eq!(
-        get::apply(Some(&existing), None).unwrap().into_owned(),
-        existing
-    );
+    assert_eq!(get::apply(Some(&existing), None).unwrap().into_owned(), existing);
     let projection = Projection::parse("a, b", &mut Placeholders::none()).unwrap();
-    assert_eq!(
-        get::apply(Some(&existing), Some(&projection))
-            .unwrap()
-            .into_owned(),
-        item(&[("a", n(1))])
-    );
+    assert_eq!(get::apply(Some(&existing), Some(&projection)).unwrap().into_owned(), item(&[("a", n(1))]));
 }

@@ -15,15 +15,7 @@ fn returned_attributes(selection: ReturnValues, old: Option<&Item>, text: &str) 
 }
 
 fn old() -> Item {
-    item(&[
-        ("a", n(1)),
-        (
-            "doc",
-            AttributeValue::map(item(&[("x", n(1)), ("y", n(2))])),
-        ),
-        ("pk", s("p")),
-        ("z", n(0)),
-    ])
+    item(&[("a", n(1)), ("doc", AttributeValue::map(item(&[("x", n(1)), ("y", n(2))]))), ("pk", s("p")), ("z", n(0))])
 }
 
 #[test]
@@ -34,49 +26,26 @@ fn an_update_returns_the_attributes_that_return_values_selects() {
     assert_eq!(returned_attributes(ReturnValues::AllOld), Some(old()));
     assert_eq!(
         returned_attributes(ReturnValues::UpdatedOld),
-        Some(item(&[
-            ("a", n(1)),
-            ("doc", AttributeValue::map(item(&[("x", n(1))]))),
-            ("z", n(0))
-        ]))
+        Some(item(&[("a", n(1)), ("doc", AttributeValue::map(item(&[("x", n(1))]))), ("z", n(0))]))
     );
     assert_eq!(
         returned_attributes(ReturnValues::UpdatedNew),
-        Some(item(&[
-            ("a", s("red")),
-            ("doc", AttributeValue::map(item(&[("x", s("red"))]))),
-            ("fresh", n(1))
-        ]))
+        Some(item(&[("a", s("red")), ("doc", AttributeValue::map(item(&[("x", s("red"))]))), ("fresh", n(1))]))
     );
     let new = returned_attributes(ReturnValues::AllNew).unwrap();
-    assert_eq!(
-        (new.get("a"), new.get("z"), new.get("pk")),
-        (Some(&s("red")), None, Some(&s("p")))
-    );
+    assert_eq!((new.get("a"), new.get("z"), new.get("pk")), (Some(&s("red")), None, Some(&s("p"))));
 }
 
 #[test]
 fn a_created_item_has_no_old_values() {
-    assert_eq!(
-        returned_attributes(ReturnValues::AllOld, None, "SET a = :one"),
-        None
-    );
-    assert_eq!(
-        returned_attributes(ReturnValues::UpdatedOld, None, "SET a = :one"),
-        None
-    );
-    assert_eq!(
-        returned_attributes(ReturnValues::UpdatedNew, None, "SET a = :one"),
-        Some(item(&[("a", n(1))]))
-    );
+    assert_eq!(returned_attributes(ReturnValues::AllOld, None, "SET a = :one"), None);
+    assert_eq!(returned_attributes(ReturnValues::UpdatedOld, None, "SET a = :one"), None);
+    assert_eq!(returned_attributes(ReturnValues::UpdatedNew, None, "SET a = :one"), Some(item(&[("a", n(1))])));
 }
 
 #[test]
 fn updated_new_returns_nothing_if_the_update_only_removes() {
-    assert_eq!(
-        returned_attributes(ReturnValues::UpdatedNew, Some(&old()), "REMOVE a"),
-        None
-    );
+    assert_eq!(returned_attributes(ReturnValues::UpdatedNew, Some(&old()), "REMOVE a"), None);
 }
 
 #[test]
@@ -85,10 +54,7 @@ fn a_put_or_deletion_returns_the_old_item_or_nothing() {
     assert_eq!(ReturnValues::AllOld.of_replaced(None), None);
     assert_eq!(ReturnValues::None.of_replaced(Some(&old())), None);
     assert!(ReturnValues::AllOld.check_put_or_delete().is_ok());
-    assert_eq!(
-        error_message(ReturnValues::AllNew.check_put_or_delete()),
-        "ReturnValues can only be ALL_OLD or NONE"
-    );
+    assert_eq!(error_message(ReturnValues::AllNew.check_put_or_delete()), "ReturnValues can only be ALL_OLD or NONE");
 }
 
 #[test]

@@ -22,9 +22,7 @@ pub(super) struct Backfill {
 impl Backfill {
     /// Marks a key as indexed. Returns `true` if it was not indexed before.
     pub fn mark_indexed(&mut self, key: &Key) -> bool {
-        self.last_copied_key
-            .as_ref()
-            .is_none_or(|last_copied_key| key > last_copied_key)
+        self.last_copied_key.as_ref().is_none_or(|last_copied_key| key > last_copied_key)
             && self.indexed_ahead.insert(key.clone())
     }
 }

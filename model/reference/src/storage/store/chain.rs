@@ -19,17 +19,11 @@ pub(crate) struct Position {
 
 impl Position {
     /// Before every commit.
-    pub const BEGINNING: Self = Self {
-        instant_us: i64::MIN,
-        sequence: 0,
-    };
+    pub const BEGINNING: Self = Self { instant_us: i64::MIN, sequence: 0 };
 
     /// After every commit of this instant.
     pub fn end_of(instant_us: i64) -> Self {
-        Self {
-            instant_us,
-            sequence: u64::MAX,
-        }
+        Self { instant_us, sequence: u64::MAX }
     }
 }
 
@@ -92,14 +86,12 @@ impl VersionChain {
 
     /// The position of the newest version.
     pub fn latest_at(&self) -> Position {
-        self.last()
-            .map_or(Position::BEGINNING, |version| version.at)
+        self.last().map_or(Position::BEGINNING, |version| version.at)
     }
 
     /// The position of the oldest version.
     pub fn first_at(&self) -> Position {
-        self.get(0)
-            .map_or(Position::BEGINNING, |version| version.at)
+        self.get(0).map_or(Position::BEGINNING, |version| version.at)
     }
 
     /// The item of the last version before a position.
@@ -163,8 +155,7 @@ impl VersionChain {
         retention: &Retention,
         horizon_us: i64,
     ) -> GcOutcome {
-        let (Some(version), Some(until)) = (self.get(index), self.superseded_at(index, deleted_at))
-        else {
+        let (Some(version), Some(until)) = (self.get(index), self.superseded_at(index, deleted_at)) else {
             return GcOutcome::Absent;
         };
         if retention.needs(horizon_us, version.at, until) {

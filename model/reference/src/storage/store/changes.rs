@@ -11,8 +11,8 @@ use super::Store;
 use super::chain::{Position, VersionChain};
 use super::snapshot::Snapshot;
 
-/// A period with at most one write for this many items is read from the write log, in one page. After more writes, a walk
-/// over all keys costs little more, and can be cut into pages.
+/// A period with at most one write for this many items is read from the write log, in one page. After more writes, a
+/// walk over all keys costs little more, and can be cut into pages.
 const ITEMS_PER_LOGGED_WRITE_MIN: usize = 16;
 /// A walk over this many keys is always short enough.
 const WALKED_KEYS_MAX: usize = 1_000;
@@ -40,13 +40,7 @@ struct ChangeBuilder<'a> {
 impl<'a> ChangeBuilder<'a> {
     /// Adds one chain, which ends at `deleted_at` if the item was deleted. `from` and `to` are the positions of the two
     /// snapshots in the order of commits.
-    fn add_chain(
-        &mut self,
-        chain: &'a VersionChain,
-        deleted_at: Option<Position>,
-        from: Position,
-        to: Position,
-    ) {
+    fn add_chain(&mut self, chain: &'a VersionChain, deleted_at: Option<Position>, from: Position, to: Position) {
         let was_deleted_before = |cutoff| deleted_at.is_some_and(|deleted_at| deleted_at < cutoff);
         if !was_deleted_before(from) {
             self.before = self.before.or(chain.last_before(from));
@@ -63,11 +57,7 @@ impl<'a> ChangeBuilder<'a> {
     /// Returns `None` if the key was not written, or exists at neither snapshot (EXPORT-INCR-015).
     fn finish(self) -> Option<KeyChange<'a>> {
         (self.before.is_some() || self.after.is_some()).then_some(())?;
-        Some(KeyChange {
-            last_write_us: self.last_write?.instant_us,
-            before: self.before,
-            after: self.after,
-        })
+        Some(KeyChange { last_write_us: self.last_write?.instant_us, before: self.before, after: self.after })
     }
 }
 
@@ -98,9 +88,7 @@ impl Store {
 
     /// The keys that may have been written between two positions, if they are known and few.
     fn few_written_keys(&self, from: Position, to: Position) -> Option<BTreeSet<&Key>> {
-        let keys = self
-            .write_log
-            .keys_between(from.instant_us, to.instant_us)?;
+        let keys = self.write_log.keys_between(from.instant_us, to.instant_us)?;
         let walked_max = WALKED_KEYS_MAX.max(keys.len() * ITEMS_PER_LOGGED_WRITE_MIN);
         (self.live_items.len() > walked_max).then(|| keys.collect())
     }
@@ -116,17 +104,12 @@ impl Store {
         let mut deleted: BTreeMap<&Key, ChangeBuilder<'_>> = BTreeMap::new();
         let deleted_items = self.deleted.alive_between(from, to);
         for (key, deleted_at, chain) in deleted_items.filter(|(key, ..)| is_selected(key)) {
-            deleted
-                .entry(key)
-                .or_default()
-                .add_chain(chain, Some(deleted_at), from, to);
+            deleted.entry(key).or_default().add_chain(chain, Some(deleted_at), from, to);
         }
         let mut changes = Vec::new();
         let mut deleted = deleted.into_iter().peekable();
         for (key, chain) in live {
-            while let Some((deleted_key, builder)) =
-                deleted.next_if(|(deleted_key, _)| *deleted_key < key)
-            {
+            while let Some((deleted_key, builder)) = deleted.next_if(|(deleted_key, _)| *deleted_key < key) {
                 changes.extend(builder.finish().map(|change| (deleted_key, change)));
             }
             let same_key = deleted.next_if(|(deleted_key, _)| *deleted_key == key);
@@ -134,9 +117,7 @@ impl Store {
             builder.add_chain(chain, None, from, to);
             changes.extend(builder.finish().map(|change| (key, change)));
         }
-        changes.extend(
-            deleted.filter_map(|(deleted_key, builder)| Some((deleted_key, builder.finish()?))),
-        );
+        changes.extend(deleted.filter_map(|(deleted_key, builder)| Some((deleted_key, builder.finish()?))));
         changes
     }
 }

@@ -52,16 +52,11 @@ fn lifetime_limit(level: u32) -> u64 {
 impl DeletedItems {
     /// Adds an item that was deleted by the commit at `deleted_at`.
     pub fn insert(&mut self, key: Key, chain: VersionChain, deleted_at: Position) {
-        let commits = deleted_at
-            .sequence
-            .saturating_sub(chain.first_at().sequence);
+        let commits = deleted_at.sequence.saturating_sub(chain.first_at().sequence);
         let level = self.levels.entry(level_for_lifetime(commits)).or_default();
-        level
-            .deleted_items
-            .insert(deleted_at, DeletedItem { key, chain });
-        self.earliest_unexamined_us = self
-            .earliest_unexamined_us
-            .map(|earliest_unexamined_us| earliest_unexamined_us.min(deleted_at.instant_us));
+        level.deleted_items.insert(deleted_at, DeletedItem { key, chain });
+        self.earliest_unexamined_us =
+            self.earliest_unexamined_us.map(|earliest_unexamined_us| earliest_unexamined_us.min(deleted_at.instant_us));
     }
 
     /// The deleted items that existed at a snapshot, in key order. A key's cutoff is the first position in the order of
@@ -72,10 +67,7 @@ impl DeletedItems {
             .alive_between(earliest, latest)
             .filter_map(|(key, deleted_at, chain)| {
                 let cutoff = snapshot.cutoff(key);
-                Some((
-                    key,
-                    chain.last_before(cutoff).filter(|_| deleted_at >= cutoff)?,
-                ))
+                Some((key, chain.last_before(cutoff).filter(|_| deleted_at >= cutoff)?))
             })
             .collect();
         found.sort_unstable_by_key(|(key, _)| *key);
@@ -93,25 +85,19 @@ impl DeletedItems {
             // An item that existed at `latest` was created before the first later deletion. It was therefore deleted
             // within the level's maximum lifetime after that deletion.
             let next_deletion = level.deleted_items.iter_from(latest).next();
-            let sequence_limit = next_deletion.map_or(u64::MAX, |(deleted_at, _)| {
-                deleted_at.sequence.saturating_add(lifetime_limit(*number))
-            });
+            let sequence_limit = next_deletion
+                .map_or(u64::MAX, |(deleted_at, _)| deleted_at.sequence.saturating_add(lifetime_limit(*number)));
             let deleted_items = level.deleted_items.iter_from(earliest);
             deleted_items
                 .take_while(move |(deleted_at, _)| deleted_at.sequence < sequence_limit)
-                .map(|(deleted_at, deleted_item)| {
-                    (&deleted_item.key, *deleted_at, &deleted_item.chain)
-                })
+                .map(|(deleted_at, deleted_item)| (&deleted_item.key, *deleted_at, &deleted_item.chain))
         })
     }
 
     /// Examines one version of an item deleted at or before `horizon_us`, the garbage collection horizon. Returns
     /// `false` if there is none.
     pub fn collect_one(&mut self, retention: &Retention, horizon_us: i64) -> bool {
-        if self
-            .earliest_unexamined_us
-            .is_some_and(|earliest_unexamined_us| earliest_unexamined_us > horizon_us)
-        {
+        if self.earliest_unexamined_us.is_some_and(|earliest_unexamined_us| earliest_unexamined_us > horizon_us) {
             return false;
         }
         for level in self.levels.values_mut() {
@@ -119,12 +105,8 @@ impl DeletedItems {
                 return true;
             }
         }
-        self.levels
-            .retain(|_, level| !level.deleted_items.is_empty());
-        let earliest_unexamined_us = self
-            .levels
-            .values()
-            .map(|level| level.deleted_items.earliest_unexamined_us());
+        self.levels.retain(|_, level| !level.deleted_items.is_empty());
+        let earliest_unexamined_us = self.levels.values().map(|level| level.deleted_items.earliest_unexamined_us());
         self.earliest_unexamined_us = Some(earliest_unexamined_us.min().unwrap_or(i64::MAX));
         false
     }
@@ -161,13 +143,8 @@ impl DeletedItems {
     /// The number of stored versions, for garbage collection tests.
     #[cfg(test)]
     pub fn version_count(&self) -> usize {
-        let deleted_items = self
-            .levels
-            .values()
-            .flat_map(|level| level.deleted_items.values());
-        deleted_items
-            .map(|deleted_item| deleted_item.chain.len())
-            .sum()
+        let deleted_items = self.levels.values().flat_map(|level| level.deleted_items.values());
+        deleted_items.map(|deleted_item| deleted_item.chain.len()).sum()
     }
 }
 
@@ -176,12 +153,7 @@ impl Level {
         let Some((deleted_at, deleted_item)) = self.deleted_items.due(horizon_us) else {
             return false;
         };
-        let outcome = deleted_item.chain.collect_version(
-            self.kept_versions,
-            Some(deleted_at),
-            retention,
-            horizon_us,
-        );
+        let outcome = deleted_item.chain.collect_version(self.kept_versions, Some(deleted_at), retention, horizon_us);
         self.kept_versions += usize::from(outcome == GcOutcome::Kept);
         if deleted_item.chain.len() == 0 {
             self.deleted_items.remove(deleted_at);

@@ -28,12 +28,7 @@ pub(super) struct Expiry {
 
 impl Expiry {
     pub fn new(attribute: String, since_us: i64, lag: Lag) -> Self {
-        Self {
-            attribute,
-            since_us,
-            lag,
-            queue: BTreeSet::new(),
-        }
+        Self { attribute, since_us, lag, queue: BTreeSet::new() }
     }
 
     /// Frees one entry. Returns `true` if the queue was already empty.
@@ -77,8 +72,8 @@ impl Expiry {
     }
 }
 
-/// A number of seconds in any spelling, rounded up so that no item is deleted early. `None` is a time that never comes, or one
-/// before 1970.
+/// A number of seconds in any spelling, rounded up so that no item is deleted early. `None` is a time that never comes,
+/// or one before 1970.
 fn microseconds(seconds: &Number) -> Option<i64> {
     let (is_negative, coefficient, exponent) = seconds.parts();
     let exponent = i32::from(exponent) + 6;
@@ -96,23 +91,14 @@ mod tests {
 
     use super::*;
 
-    const LAG: Lag = Lag {
-        min_us: SECOND_US,
-        max_us: SECOND_US,
-        seed: 0,
-    };
+    const LAG: Lag = Lag { min_us: SECOND_US, max_us: SECOND_US, seed: 0 };
     const NOW_S: i64 = 1_800_000_000;
 
     fn due_s(value: AttributeValue) -> Option<i64> {
         let item: Item = [("ttl".to_owned(), value)].into_iter().collect();
-        let at = Position {
-            instant_us: NOW_S * SECOND_US,
-            sequence: 1,
-        };
+        let at = Position { instant_us: NOW_S * SECOND_US, sequence: 1 };
         let expiry = Expiry::new("ttl".to_owned(), 0, LAG);
-        expiry
-            .due_us(&Key::from_encoded([1]), at, &item)
-            .map(|us| us / SECOND_US)
+        expiry.due_us(&Key::from_encoded([1]), at, &item).map(|us| us / SECOND_US)
     }
 
     fn number(text: &str) -> AttributeValue {
@@ -137,12 +123,7 @@ mod tests {
 
     #[test]
     fn a_number_expires_an_item_in_every_spelling() {
-        for spelling in [
-            "1800000100.5",
-            "180000010e1",
-            "1.8000001005E+9",
-            "1800000100.0000000000000000000000000001",
-        ] {
+        for spelling in ["1800000100.5", "180000010e1", "1.8000001005E+9", "1800000100.0000000000000000000000000001"] {
             assert_eq!(due_s(number(spelling)), Some(NOW_S + 101), "{spelling}");
         }
     }

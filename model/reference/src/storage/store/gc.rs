@@ -46,19 +46,13 @@ pub(super) struct TableDeletion {
 enum ScanProgress {
     /// Resume at the key after `key`, skipping its first `kept_versions` versions, which were examined and kept.
     /// A `key` of `None` resumes at the first key.
-    After {
-        key: Option<Key>,
-        kept_versions: usize,
-    },
+    After { key: Option<Key>, kept_versions: usize },
     /// All keys have been examined.
     Done,
 }
 
 impl ScanProgress {
-    const START: Self = Self::After {
-        key: None,
-        kept_versions: 0,
-    };
+    const START: Self = Self::After { key: None, kept_versions: 0 };
 }
 
 impl Store {
@@ -114,10 +108,7 @@ impl Store {
     pub(in crate::storage) fn mark_table_deleted(&mut self, deleted_at: Position) {
         self.discard_derived_data();
         self.retention.set_window(None);
-        self.table_deletion = Some(TableDeletion {
-            deleted_at,
-            scan_progress: ScanProgress::START,
-        });
+        self.table_deletion = Some(TableDeletion { deleted_at, scan_progress: ScanProgress::START });
     }
 
     /// Frees up to `versions_max` versions, ignoring pins. Returns `true` when the store is empty.
@@ -140,8 +131,7 @@ impl Store {
     fn discard_derived_data(&mut self) {
         let indexes = self.indexes.drain(..).map(|it| Discarded::Index(it.into()));
         self.discarded.extend(indexes);
-        self.discarded
-            .extend(self.hash_order.take().map(Discarded::Order));
+        self.discarded.extend(self.hash_order.take().map(Discarded::Order));
         self.disable_ttl();
     }
 
@@ -181,10 +171,7 @@ impl Store {
         };
         let key = key.clone();
         // If the key has been deleted since, the version is among the deleted items and is collected there.
-        let found = self
-            .live_items
-            .get_mut(&key)
-            .and_then(|chain| Some((chain.index_before(superseded_at)?, chain)));
+        let found = self.live_items.get_mut(&key).and_then(|chain| Some((chain.index_before(superseded_at)?, chain)));
         let mut outcome = GcOutcome::Absent;
         if let Some((index, chain)) = found {
             outcome = chain.collect_version(index, None, &self.retention, horizon_us);
@@ -207,11 +194,7 @@ impl Store {
         if self.free_gc_queue_entry() {
             return true;
         }
-        let Some(TableDeletion {
-            deleted_at,
-            scan_progress,
-        }) = &mut self.table_deletion
-        else {
+        let Some(TableDeletion { deleted_at, scan_progress }) = &mut self.table_deletion else {
             return false;
         };
         let ScanProgress::After { key, kept_versions } = scan_progress else {
@@ -221,20 +204,12 @@ impl Store {
             return false;
         }
         let from = key.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
-        let next = self
-            .live_items
-            .range_mut::<Key, _>((from, Bound::Unbounded))
-            .next();
+        let next = self.live_items.range_mut::<Key, _>((from, Bound::Unbounded)).next();
         let Some((current_key, chain)) = next else {
             *scan_progress = ScanProgress::Done;
             return false;
         };
-        let outcome = chain.collect_version(
-            *kept_versions,
-            Some(*deleted_at),
-            &self.retention,
-            horizon_us,
-        );
+        let outcome = chain.collect_version(*kept_versions, Some(*deleted_at), &self.retention, horizon_us);
         *kept_versions += usize::from(outcome == GcOutcome::Kept);
         let remaining = chain.len();
         if *kept_versions >= remaining {

@@ -83,8 +83,7 @@ impl<T> GcQueue<T> {
         self.scanned_through = self.scanned_through.min(before);
         let from = (Bound::Excluded(self.scanned_through), Bound::Unbounded);
         let first = self.entries.range(from).next();
-        self.earliest_unexamined_us =
-            first.map_or(i64::MAX, |(superseded_at, _)| superseded_at.instant_us);
+        self.earliest_unexamined_us = first.map_or(i64::MAX, |(superseded_at, _)| superseded_at.instant_us);
     }
 
     /// The entries at or after a position, in order.
@@ -112,10 +111,7 @@ mod tests {
     use super::*;
 
     fn at(instant_us: i64) -> Position {
-        Position {
-            instant_us,
-            sequence: instant_us.unsigned_abs(),
-        }
+        Position { instant_us, sequence: instant_us.unsigned_abs() }
     }
 
     fn queue_of(instants_us: &[i64]) -> GcQueue<i64> {

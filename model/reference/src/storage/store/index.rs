@@ -96,10 +96,7 @@ impl IndexStore {
             let projected = self.projected.as_ref();
             projected.is_none_or(|projected| projected.iter().any(|projected| projected == name))
         };
-        item.iter()
-            .filter(|(name, _)| is_projected(name))
-            .map(|(name, value)| name.len() + value.size_bytes())
-            .sum()
+        item.iter().filter(|(name, _)| is_projected(name)).map(|(name, value)| name.len() + value.size_bytes()).sum()
     }
 
     pub fn name(&self) -> &str {
@@ -108,10 +105,7 @@ impl IndexStore {
 
     /// Whether the index matches the table's items. During a backfill nothing can be compared, and while writes are
     /// propagating only the totals can.
-    pub(super) fn is_consistent_with<'a>(
-        &self,
-        items: impl Iterator<Item = (&'a Key, &'a Arc<Item>)>,
-    ) -> bool {
+    pub(super) fn is_consistent_with<'a>(&self, items: impl Iterator<Item = (&'a Key, &'a Arc<Item>)>) -> bool {
         if self.backfill.is_some() {
             return true;
         }
@@ -119,23 +113,17 @@ impl IndexStore {
         let (mut totals, mut bytes, mut expected) = (ItemTotals::default(), Vec::new(), Vec::new());
         for (key, item) in items {
             let start = bytes.len();
-            if self
-                .schema
-                .as_attributes()
-                .append_index_key(item, &mut bytes)
-            {
+            if self.schema.as_attributes().append_index_key(item, &mut bytes) {
                 totals.add(self.projected_bytes(item));
                 expected.push((start..bytes.len(), key, item));
             }
         }
         let expected = expected.into_iter();
-        let mut expected =
-            Vec::from_iter(expected.map(|(at, key, item)| (bytes.get(at), key, item)));
+        let mut expected = Vec::from_iter(expected.map(|(at, key, item)| (bytes.get(at), key, item)));
         // The items came in the order of their keys, which a stable sort keeps.
         expected.sort_by_key(|it| it.0);
         let entries = self.entries.iter();
-        let entries =
-            entries.map(|((index_key, key), item)| (Some(index_key.as_bytes()), key, item));
+        let entries = entries.map(|((index_key, key), item)| (Some(index_key.as_bytes()), key, item));
         self.live_totals == totals
             && (self.hash_order.iter()).all(|it| it.is_consistent_with(self.entries.iter()))
             && (!self.pending.is_empty() || entries.eq(expected))
@@ -168,14 +156,8 @@ impl IndexStore {
         }
         self.update_totals(self.entry(before).as_ref(), self.entry(after).as_ref());
         self.apply_pending(at.instant_us);
-        let visible_us = at
-            .instant_us
-            .saturating_add(self.lag.delay_us(key.as_bytes()));
-        let change = Change {
-            key: key.clone(),
-            before: before.cloned(),
-            after: after.cloned(),
-        };
+        let visible_us = at.instant_us.saturating_add(self.lag.delay_us(key.as_bytes()));
+        let change = Change { key: key.clone(), before: before.cloned(), after: after.cloned() };
         self.pending.insert((visible_us, at.sequence), change);
         Some(visible_us)
     }
@@ -192,12 +174,7 @@ impl IndexStore {
     }
 
     /// Replaces an item's entry immediately. Items without the index's key attributes have no entry.
-    pub(super) fn replace(
-        &mut self,
-        key: &Key,
-        before: Option<&Arc<Item>>,
-        after: Option<&Arc<Item>>,
-    ) {
+    pub(super) fn replace(&mut self, key: &Key, before: Option<&Arc<Item>>, after: Option<&Arc<Item>>) {
         let (old, new) = (self.entry(before), self.entry(after));
         self.update_totals(old.as_ref(), new.as_ref());
         self.replace_entry(key, old, new);
@@ -242,9 +219,9 @@ impl IndexStore {
         segment: Segment,
         after: Option<(&EntryKey, &Item)>,
     ) -> impl Iterator<Item = &'s Arc<Item>> + use<'s> {
-        let order = self.hash_order.get_or_insert_with(|| {
-            HashOrder::new(self.schema.as_attributes().hash, self.entries.iter())
-        });
+        let order = self
+            .hash_order
+            .get_or_insert_with(|| HashOrder::new(self.schema.as_attributes().hash, self.entries.iter()));
         order.segment(segment, after)
     }
 
@@ -257,9 +234,7 @@ impl IndexStore {
     ) -> Box<dyn Iterator<Item = &'a Arc<Item>> + 'a> {
         let lowest_entry_key = |bytes: &[u8]| (Key::from_encoded(bytes), Key::from_encoded([]));
         let mut start = Bound::Included(lowest_entry_key(range.start()));
-        let mut end = range.end().map_or(Bound::Unbounded, |end| {
-            Bound::Excluded(lowest_entry_key(end))
-        });
+        let mut end = range.end().map_or(Bound::Unbounded, |end| Bound::Excluded(lowest_entry_key(end)));
         if let Some(after) = after {
             let inside = range.contains(after.0.as_bytes());
             match forward {
@@ -273,17 +248,12 @@ impl IndexStore {
                 _ => {}
             }
         }
-        if let (Bound::Included(first) | Bound::Excluded(first), Bound::Excluded(last)) =
-            (&start, &end)
+        if let (Bound::Included(first) | Bound::Excluded(first), Bound::Excluded(last)) = (&start, &end)
             && first >= last
         {
             return Box::new(std::iter::empty());
         }
         let items = self.entries.range((start, end)).map(|(_, item)| item);
-        if forward {
-            Box::new(items)
-        } else {
-            Box::new(items.rev())
-        }
+        if forward { Box::new(items) } else { Box::new(items.rev()) }
     }
 }

@@ -15,14 +15,8 @@ impl Store {
     ) -> Result<(), InvariantViolation> {
         let StoreReferences { tables, pins } = references;
         let is_live = self.table_deletion.is_none();
-        ensure!(
-            *tables == usize::from(is_live),
-            "{id:?} belongs to {tables} tables (live: {is_live})"
-        );
-        ensure!(
-            self.retention.has_exactly_these_pins(pins),
-            "the pins of {id:?} should be {pins:?}"
-        );
+        ensure!(*tables == usize::from(is_live), "{id:?} belongs to {tables} tables (live: {is_live})");
+        ensure!(self.retention.has_exactly_these_pins(pins), "the pins of {id:?} should be {pins:?}");
         let mut totals = ItemTotals::default();
         for (key, chain) in &self.live_items {
             let positions = (0..chain.len()).filter_map(|index| Some(chain.get(index)?.at));
@@ -33,18 +27,12 @@ impl Store {
             totals.add(chain.latest().map_or(0, |item| item_size_bytes(item)));
         }
         // The totals of a deleted table are not updated as its items are collected.
-        ensure!(
-            !is_live || totals == self.live_totals,
-            "{id:?} contains {totals:?} but counts {:?}",
-            self.live_totals
-        );
-        let writes = self.live_items.iter().flat_map(|(key, chain)| {
-            (0..chain.len()).filter_map(move |index| Some((chain.get(index)?.at, key)))
-        });
-        ensure!(
-            self.write_log.contains_all(writes),
-            "the write log of {id:?} lacks a version"
-        );
+        ensure!(!is_live || totals == self.live_totals, "{id:?} contains {totals:?} but counts {:?}", self.live_totals);
+        let writes = self
+            .live_items
+            .iter()
+            .flat_map(|(key, chain)| (0..chain.len()).filter_map(move |index| Some((chain.get(index)?.at, key))));
+        ensure!(self.write_log.contains_all(writes), "the write log of {id:?} lacks a version");
         ensure!(
             (self.hash_order.iter()).all(|it| it.is_consistent_with(latest(&self.live_items))),
             "the segments of {id:?} differ from its items"

@@ -1,4 +1,5 @@
-//! The last writes of a table, which an eventually consistent read may miss (ITEM-013), and which a new recovery window may precede.
+//! The last writes of a table, which an eventually consistent read may miss (ITEM-013), and which a new recovery window
+//! may precede.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::mem::take;
@@ -30,27 +31,15 @@ impl RecentWrites {
 }
 
 impl Store {
-    /// Makes the items as they were at `instant_us` readable, although their versions may have been freed: undoes the recent
-    /// writes after that instant, and then repeats them. Returns the position in between. The live items stay the same.
-    pub(in crate::storage) fn repeat_writes_after(
-        &mut self,
-        instant_us: i64,
-        next: &mut Position,
-    ) -> Position {
+    /// Makes the items as they were at `instant_us` readable, although their versions may have been freed: undoes the
+    /// recent writes after that instant, and then repeats them. Returns the position in between. The live items stay
+    /// the same.
+    pub(in crate::storage) fn repeat_writes_after(&mut self, instant_us: i64, next: &mut Position) -> Position {
         // Readers of an index, and stale readers, must not see these commits.
         let (indexes, recent) = (take(&mut self.indexes), take(&mut self.recent));
-        let later = recent
-            .0
-            .iter()
-            .rev()
-            .take_while(|(at_us, ..)| *at_us > instant_us);
-        let earlier: BTreeMap<_, _> = later
-            .map(|(_, key, before)| (key, before.clone()))
-            .collect();
-        let current: BTreeMap<_, _> = earlier
-            .keys()
-            .map(|key| (*key, self.get(key).cloned()))
-            .collect();
+        let later = recent.0.iter().rev().take_while(|(at_us, ..)| *at_us > instant_us);
+        let earlier: BTreeMap<_, _> = later.map(|(_, key, before)| (key, before.clone())).collect();
+        let current: BTreeMap<_, _> = earlier.keys().map(|key| (*key, self.get(key).cloned())).collect();
         let [between, _] = [earlier, current].map(|items| {
             for (key, item) in items {
                 self.commit(*next, key, item);

@@ -29,10 +29,7 @@ pub(crate) struct Retention {
 impl Retention {
     /// Starts without pins or a recovery window.
     pub fn new(backup_lookback_us: i64) -> Self {
-        Self {
-            backup_lookback_us,
-            ..Self::default()
-        }
+        Self { backup_lookback_us, ..Self::default() }
     }
 
     pub fn set_window(&mut self, window: Option<Window>) {
@@ -63,26 +60,17 @@ impl Retention {
     /// begin there (EXPORT-INCR-003).
     pub fn horizon_us(&self, now_us: i64) -> i64 {
         let lookback_start_us = now_us.saturating_sub(self.backup_lookback_us);
-        self.window.map_or(lookback_start_us, |window| {
-            lookback_start_us.min(window.earliest_us(now_us) - 1)
-        })
+        self.window.map_or(lookback_start_us, |window| lookback_start_us.min(window.earliest_us(now_us) - 1))
     }
 
     /// Pins a snapshot.
     pub fn pin(&mut self, snapshot: &Snapshot) {
         match *snapshot {
             Snapshot::Before { first_excluded } => {
-                *self
-                    .position_pins
-                    .entry(first_excluded.sequence)
-                    .or_default() += 1;
+                *self.position_pins.entry(first_excluded.sequence).or_default() += 1;
             }
             Snapshot::At { instant_us } => *self.instant_pins.entry(instant_us).or_default() += 1,
-            Snapshot::Fuzzy {
-                requested_us,
-                tolerance_us,
-                ..
-            } => {
+            Snapshot::Fuzzy { requested_us, tolerance_us, .. } => {
                 self.tolerance_us = self.tolerance_us.max(tolerance_us);
                 *self.instant_pins.entry(requested_us).or_default() += 1;
             }
@@ -92,9 +80,7 @@ impl Retention {
     /// Releases a pin. Returns whether it was the last one on this snapshot.
     pub fn unpin(&mut self, snapshot: &Snapshot) -> bool {
         match *snapshot {
-            Snapshot::Before { first_excluded } => {
-                decrement(&mut self.position_pins, first_excluded.sequence)
-            }
+            Snapshot::Before { first_excluded } => decrement(&mut self.position_pins, first_excluded.sequence),
             Snapshot::At { instant_us } => decrement(&mut self.instant_pins, instant_us),
             Snapshot::Fuzzy { requested_us, .. } => decrement(&mut self.instant_pins, requested_us),
         }
@@ -122,25 +108,19 @@ impl Retention {
         if until.instant_us > horizon_us {
             return true;
         }
-        let sequences = (
-            Bound::Excluded(from.sequence),
-            Bound::Included(until.sequence),
-        );
+        let sequences = (Bound::Excluded(from.sequence), Bound::Included(until.sequence));
         if self.position_pins.range(sequences).next().is_some() {
             return true;
         }
         let mut periods = self.period_pins.keys();
-        if periods.any(|(from_us, to_us)| until.instant_us >= *from_us && from.instant_us <= *to_us)
-        {
+        if periods.any(|(from_us, to_us)| until.instant_us >= *from_us && from.instant_us <= *to_us) {
             return true;
         }
         if self.instant_pins.is_empty() {
             return false;
         }
-        let (low, high) = (
-            from.instant_us.saturating_sub(self.tolerance_us),
-            until.instant_us.saturating_add(self.tolerance_us),
-        );
+        let (low, high) =
+            (from.instant_us.saturating_sub(self.tolerance_us), until.instant_us.saturating_add(self.tolerance_us));
         self.instant_pins.range(low..=high).next().is_some()
     }
 }

@@ -30,9 +30,8 @@ pub(super) fn search_all<'a>(
                 return Some(next);
             }
             let batch = chains.by_ref().take(KEYS_PER_BATCH.min(keys_per_batch_max));
-            let batch: Vec<Search<'a>> = batch
-                .map(|(key, chain)| Search::new(key, chain, snapshot.cutoff(key)))
-                .collect();
+            let batch: Vec<Search<'a>> =
+                batch.map(|(key, chain)| Search::new(key, chain, snapshot.cutoff(key))).collect();
             if batch.is_empty() {
                 return None;
             }
@@ -71,13 +70,7 @@ struct Search<'a> {
 
 impl<'a> Search<'a> {
     fn new(key: &'a Key, chain: &'a VersionChain, cutoff: Position) -> Self {
-        Self {
-            key,
-            chain,
-            cutoff,
-            start: 0,
-            remaining: chain.len().saturating_sub(1),
-        }
+        Self { key, chain, cutoff, start: 0, remaining: chain.len().saturating_sub(1) }
     }
 
     /// Halves the candidates. Returns `false` when the search is finished.
@@ -110,10 +103,7 @@ mod tests {
     use super::*;
 
     fn at(instant_us: i64) -> Position {
-        Position {
-            instant_us,
-            sequence: instant_us.unsigned_abs(),
-        }
+        Position { instant_us, sequence: instant_us.unsigned_abs() }
     }
 
     #[test]
@@ -124,10 +114,7 @@ mod tests {
             let item = || Arc::new(Item::new());
             let mut chain = VersionChain::new(at(10), item());
             for version in 1..versions {
-                let next = Version {
-                    at: at(10 * (version + 1)),
-                    item: item(),
-                };
+                let next = Version { at: at(10 * (version + 1)), item: item() };
                 chain.push(next, &retention);
             }
             assert_eq!(chain.len() as i64, versions);
@@ -136,10 +123,7 @@ mod tests {
                 let search = Search::new(&key, &chain, at(cutoff));
                 let found = search_batch(vec![search]);
                 let expected = chain.last_before(at(cutoff));
-                assert_eq!(
-                    found.first().map(|(_, item)| Arc::as_ptr(item)),
-                    expected.map(Arc::as_ptr)
-                );
+                assert_eq!(found.first().map(|(_, item)| Arc::as_ptr(item)), expected.map(Arc::as_ptr));
             }
         }
     }

@@ -1,5 +1,5 @@
-//! The order of a Scan, and its segments (ITEM-021). As in DynamoDB, items follow the hashes of their partition keys, and a
-//! segment is a range of these.
+//! The order of a Scan, and its segments (ITEM-021). As in DynamoDB, items follow the hashes of their partition keys,
+//! and a segment is a range of these.
 
 use std::collections::BTreeMap;
 use std::ops::{Bound, RangeInclusive};
@@ -21,10 +21,7 @@ pub(crate) struct Segment {
 
 impl Segment {
     /// The only segment of a Scan that is not parallel.
-    pub const WHOLE: Self = Self {
-        number: 0,
-        total: 1,
-    };
+    pub const WHOLE: Self = Self { number: 0, total: 1 };
 
     /// Which of `total` segments an item belongs to, which depends only on its partition key.
     pub fn of_item(item: &Item, hash_attributes: &[KeyAttribute], total: u32) -> Self {
@@ -37,12 +34,7 @@ impl Segment {
     }
 
     /// Which of `count` equal partitions it overlaps, from the item `start` on.
-    pub fn partitions(
-        self,
-        count: u32,
-        start: Option<&Item>,
-        hash_attributes: &[KeyAttribute],
-    ) -> RangeInclusive<u32> {
+    pub fn partitions(self, count: u32, start: Option<&Item>, hash_attributes: &[KeyAttribute]) -> RangeInclusive<u32> {
         let first_hash = start.map_or(self.first_hash(), |it| partition_hash(it, hash_attributes));
         let last = ((self.number + 1) * count).div_ceil(self.total) - 1;
         segment_number(first_hash, count)..=last
@@ -76,8 +68,8 @@ fn partition_hash(item: &Item, hash_attributes: &[KeyAttribute]) -> u64 {
     (u128::from_be_bytes(hash.finalize().into()) >> u64::BITS) as u64
 }
 
-/// The items of a table or an index in the order of a Scan: by the hash of their partition key, and then by their key `K`.
-/// The first Scan that needs it makes it.
+/// The items of a table or an index in the order of a Scan: by the hash of their partition key, and then by their key
+/// `K`. The first Scan that needs it makes it.
 #[derive(Debug, PartialEq)]
 pub(super) struct HashOrder<K> {
     hash_attributes: Vec<KeyAttribute>,
@@ -85,10 +77,7 @@ pub(super) struct HashOrder<K> {
 }
 
 impl<K: Clone + Default + Ord> HashOrder<K> {
-    pub fn new<'a>(
-        hash_attributes: &[KeyAttribute],
-        items: impl Iterator<Item = (&'a K, &'a Arc<Item>)>,
-    ) -> Self
+    pub fn new<'a>(hash_attributes: &[KeyAttribute], items: impl Iterator<Item = (&'a K, &'a Arc<Item>)>) -> Self
     where
         K: 'a,
     {
@@ -96,17 +85,11 @@ impl<K: Clone + Default + Ord> HashOrder<K> {
             let hash = partition_hash(item, hash_attributes);
             ((hash, key.clone()), Arc::clone(item))
         });
-        Self {
-            hash_attributes: hash_attributes.to_vec(),
-            items: entries.collect(),
-        }
+        Self { hash_attributes: hash_attributes.to_vec(), items: entries.collect() }
     }
 
     /// Whether it has exactly these items.
-    pub fn is_consistent_with<'a>(
-        &self,
-        items: impl Iterator<Item = (&'a K, &'a Arc<Item>)>,
-    ) -> bool
+    pub fn is_consistent_with<'a>(&self, items: impl Iterator<Item = (&'a K, &'a Arc<Item>)>) -> bool
     where
         K: 'a,
     {
@@ -118,8 +101,7 @@ impl<K: Clone + Default + Ord> HashOrder<K> {
     }
 
     pub fn insert(&mut self, key: &K, item: &Arc<Item>) {
-        self.items
-            .insert(self.position(key, item), Arc::clone(item));
+        self.items.insert(self.position(key, item), Arc::clone(item));
     }
 
     pub fn remove(&mut self, key: &K, item: &Item) {
@@ -142,8 +124,7 @@ impl<K: Clone + Default + Ord> HashOrder<K> {
             None => Bound::Included((segment.first_hash(), K::default())),
         };
         let rest = self.items.range((start, Bound::Unbounded));
-        rest.take_while(move |((hash, _), _)| segment.has_hash(*hash))
-            .map(|(_, item)| item)
+        rest.take_while(move |((hash, _), _)| segment.has_hash(*hash)).map(|(_, item)| item)
     }
 }
 
@@ -156,10 +137,7 @@ mod tests {
         for total in [2, 3, 7, 1_000_000] {
             for number in [1, total / 2, total - 1] {
                 let segment = Segment { number, total };
-                let previous = Segment {
-                    number: number - 1,
-                    total,
-                };
+                let previous = Segment { number: number - 1, total };
                 assert!(segment.has_hash(segment.first_hash()));
                 assert!(previous.has_hash(segment.first_hash() - 1));
             }

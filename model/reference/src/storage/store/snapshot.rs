@@ -36,11 +36,7 @@ impl Snapshot {
         match *self {
             Self::Before { first_excluded } => first_excluded,
             Self::At { instant_us } => Position::end_of(instant_us),
-            Self::Fuzzy {
-                requested_us,
-                tolerance_us,
-                seed,
-            } => {
+            Self::Fuzzy { requested_us, tolerance_us, seed } => {
                 let offset_us = seeded_in_range(seed, key.as_bytes(), -tolerance_us, tolerance_us);
                 Position::end_of(requested_us + offset_us)
             }
@@ -52,14 +48,9 @@ impl Snapshot {
         match *self {
             Self::Before { first_excluded } => (first_excluded, first_excluded),
             Self::At { instant_us } => (Position::end_of(instant_us), Position::end_of(instant_us)),
-            Self::Fuzzy {
-                requested_us,
-                tolerance_us,
-                ..
-            } => (
-                Position::end_of(requested_us - tolerance_us),
-                Position::end_of(requested_us + tolerance_us),
-            ),
+            Self::Fuzzy { requested_us, tolerance_us, .. } => {
+                (Position::end_of(requested_us - tolerance_us), Position::end_of(requested_us + tolerance_us))
+            }
         }
     }
 }

@@ -33,10 +33,7 @@ pub(crate) struct RefreshSchedule {
 impl Default for RefreshSchedule {
     /// Every six hours from the creation on.
     fn default() -> Self {
-        Self {
-            first_us: Self::PERIOD_US,
-            period_us: Self::PERIOD_US,
-        }
+        Self { first_us: Self::PERIOD_US, period_us: Self::PERIOD_US }
     }
 }
 
@@ -58,24 +55,14 @@ impl Statistics {
     /// Creates statistics that report zero until the first refresh, even after a restore (AWS record S5 in
     /// `corpus/records`).
     pub fn new(created_us: i64, refresh: RefreshSchedule) -> Self {
-        Self {
-            refresh,
-            created_us,
-            refreshed_us: created_us,
-            totals: ItemTotals::default(),
-        }
+        Self { refresh, created_us, refreshed_us: created_us, totals: ItemTotals::default() }
     }
 
     /// The latest scheduled refresh at or before `now_us`, or the creation time if there is none. No background task
     /// refreshes the totals: reads and writes check whether a refresh time has passed.
     fn last_scheduled_refresh_us(&self, now_us: i64) -> i64 {
-        let RefreshSchedule {
-            first_us,
-            period_us,
-        } = self.refresh;
-        let since_first_us = now_us
-            .saturating_sub(self.created_us)
-            .saturating_sub(first_us);
+        let RefreshSchedule { first_us, period_us } = self.refresh;
+        let since_first_us = now_us.saturating_sub(self.created_us).saturating_sub(first_us);
         if since_first_us < 0 {
             return self.created_us;
         }
@@ -94,11 +81,7 @@ impl Statistics {
 
     /// The totals as of the last scheduled refresh. If no write has followed it, those are the current `live_totals`.
     pub fn read(&self, now_us: i64, live_totals: ItemTotals) -> ItemTotals {
-        if self.is_due(now_us) {
-            live_totals
-        } else {
-            self.totals
-        }
+        if self.is_due(now_us) { live_totals } else { self.totals }
     }
 
     /// Records a due refresh before a write changes the live totals.
@@ -115,10 +98,7 @@ mod tests {
     use super::*;
 
     fn totals(items: u64) -> ItemTotals {
-        ItemTotals {
-            items,
-            bytes: 10 * items,
-        }
+        ItemTotals { items, bytes: 10 * items }
     }
 
     #[test]
@@ -139,10 +119,7 @@ mod tests {
 
     #[test]
     fn the_first_refresh_may_come_sooner_than_the_others() {
-        let refresh = RefreshSchedule {
-            first_us: HOUR_US,
-            period_us: 2 * HOUR_US,
-        };
+        let refresh = RefreshSchedule { first_us: HOUR_US, period_us: 2 * HOUR_US };
         let mut statistics = Statistics::new(0, refresh);
         assert_eq!(statistics.read(HOUR_US - 1, totals(3)), totals(0));
         assert_eq!(statistics.read(HOUR_US, totals(3)), totals(3));
@@ -153,10 +130,7 @@ mod tests {
 
     #[test]
     fn continuous_refresh_reports_current_totals() {
-        let refresh = RefreshSchedule {
-            first_us: 0,
-            period_us: 1,
-        };
+        let refresh = RefreshSchedule { first_us: 0, period_us: 1 };
         let mut statistics = Statistics::new(0, refresh);
         statistics.before_write(5, totals(3));
         assert_eq!(statistics.read(6, totals(4)), totals(4));

@@ -13,29 +13,15 @@ use crate::storage::{StoreId, StoreReferences};
 mod properties;
 
 /// When the clock of these tests starts.
-const ORIGIN: Position = Position {
-    instant_us: 0,
-    sequence: 0,
-};
+const ORIGIN: Position = Position { instant_us: 0, sequence: 0 };
 
 fn schema() -> KeySchema {
-    KeySchema {
-        hash: KeyAttribute {
-            name: "pk".into(),
-            kind: KeyType::S,
-        },
-        range: None,
-    }
+    KeySchema { hash: KeyAttribute { name: "pk".into(), kind: KeyType::S }, range: None }
 }
 
 fn item(pk: &str, value: u32) -> Arc<Item> {
     let attributes = [("pk", pk.to_owned()), ("v", value.to_string())];
-    Arc::new(
-        attributes
-            .into_iter()
-            .map(|(name, text)| (name.to_owned(), AttributeValue::S(text.into())))
-            .collect(),
-    )
+    Arc::new(attributes.into_iter().map(|(name, text)| (name.to_owned(), AttributeValue::S(text.into()))).collect())
 }
 
 fn key(pk: &str) -> Key {
@@ -61,29 +47,17 @@ impl StoreWithClock {
 
     fn write(&mut self, instant_us: i64, pk: &str, item: Option<Arc<Item>>) {
         self.now_us = instant_us;
-        self.store.commit(
-            Position {
-                instant_us,
-                sequence: self.sequence,
-            },
-            &key(pk),
-            item,
-        );
+        self.store.commit(Position { instant_us, sequence: self.sequence }, &key(pk), item);
         self.sequence += 1;
     }
 
     /// The earliest position of the next commit.
     fn next_position(&self) -> Position {
-        Position {
-            instant_us: self.now_us,
-            sequence: self.sequence,
-        }
+        Position { instant_us: self.now_us, sequence: self.sequence }
     }
 
     fn pin_snapshot(&mut self) -> Snapshot {
-        let snapshot = Snapshot::Before {
-            first_excluded: self.next_position(),
-        };
+        let snapshot = Snapshot::Before { first_excluded: self.next_position() };
         self.store.retention_mut().pin(&snapshot);
         snapshot
     }
@@ -96,11 +70,7 @@ impl StoreWithClock {
     }
 
     fn items_at(&self, snapshot: &Snapshot) -> Vec<Item> {
-        self.store
-            .page_at(snapshot, None, usize::MAX)
-            .0
-            .map(|(_, item)| (**item).clone())
-            .collect()
+        self.store.page_at(snapshot, None, usize::MAX).0.map(|(_, item)| (**item).clone()).collect()
     }
 }
 
@@ -113,10 +83,7 @@ fn a_snapshot_excludes_later_writes() {
     fixture.put(3, "a", 2);
     fixture.delete(4, "b");
     fixture.put(5, "c", 1);
-    assert_eq!(
-        fixture.items_at(&snapshot),
-        vec![(*item("a", 1)).clone(), (*item("b", 1)).clone()]
-    );
+    assert_eq!(fixture.items_at(&snapshot), vec![(*item("a", 1)).clone(), (*item("b", 1)).clone()]);
 }
 
 #[test]
@@ -170,10 +137,7 @@ fn writes_free_the_versions_of_a_released_snapshot() {
 
 #[test]
 fn frequent_restores_do_not_starve_garbage_collection() {
-    let mut fixture = StoreWithClock {
-        store: Store::new(0, 10),
-        ..StoreWithClock::default()
-    };
+    let mut fixture = StoreWithClock { store: Store::new(0, 10), ..StoreWithClock::default() };
     let backup = fixture.pin_snapshot();
     for n in 0..100 {
         fixture.put(1, &format!("k{n}"), 0);
@@ -228,11 +192,7 @@ fn a_deleted_key_leaves_nothing_behind() {
 #[test]
 fn a_fuzzy_snapshot_keeps_every_version_in_its_read_interval() {
     let mut fixture = StoreWithClock::default();
-    let snapshot = Snapshot::Fuzzy {
-        requested_us: 100,
-        tolerance_us: 10,
-        seed: 1,
-    };
+    let snapshot = Snapshot::Fuzzy { requested_us: 100, tolerance_us: 10, seed: 1 };
     fixture.put(0, "a", 0);
     fixture.store.retention_mut().pin(&snapshot);
     for instant in [95_i64, 100, 105, 120, 130] {
@@ -274,13 +234,7 @@ proptest! {
 
 /// An index by the attribute `v`.
 fn index(name: &str) -> IndexStore {
-    let by_value = KeySchema {
-        hash: KeyAttribute {
-            name: "v".into(),
-            kind: KeyType::S,
-        },
-        range: None,
-    };
+    let by_value = KeySchema { hash: KeyAttribute { name: "v".into(), kind: KeyType::S }, range: None };
     IndexStore::new(name.to_owned(), by_value.into(), None)
 }
 
@@ -341,17 +295,11 @@ fn a_deleted_table_keeps_only_pinned_versions() {
     let snapshot = fixture.pin_snapshot();
     fixture.put(1, "kept", 1);
     fixture.put(2, "late", 0);
-    let end = Position {
-        instant_us: 3,
-        sequence: fixture.sequence,
-    };
+    let end = Position { instant_us: 3, sequence: fixture.sequence };
     fixture.store.mark_table_deleted(end);
     fixture.sweep_all(3);
     assert_eq!(fixture.store.version_count(), 1);
-    assert_eq!(
-        fixture.items_at(&snapshot),
-        vec![(*item("kept", 0)).clone()]
-    );
+    assert_eq!(fixture.items_at(&snapshot), vec![(*item("kept", 0)).clone()]);
     fixture.store.unpin(&snapshot);
     fixture.sweep_all(4);
     assert_eq!(fixture.store.version_count(), 0);
@@ -364,10 +312,7 @@ fn deleted_items_are_freed_once_outside_the_window() {
     // A recovery period of one day, without lag.
     recovery.enable(ORIGIN, 0, Some(1), 0);
     let mut fixture = StoreWithClock::default();
-    fixture
-        .store
-        .retention_mut()
-        .set_window(recovery.window().copied());
+    fixture.store.retention_mut().set_window(recovery.window().copied());
     for n in 0..100 {
         fixture.put(n, &format!("k{n}"), 0);
         fixture.delete(n, &format!("k{n}"));
@@ -383,26 +328,15 @@ fn the_invariant_check_detects_a_corrupted_store() {
         let mut fixture = StoreWithClock::default();
         fixture.store.add_index(index("by-value"));
         fixture.put(5, "a", 1);
-        let references = StoreReferences {
-            tables: 1,
-            pins: vec![crate::storage::Pin::Snapshot(fixture.pin_snapshot())],
-        };
-        fixture
-            .store
-            .check_invariants(StoreId(0), &references)
-            .unwrap();
+        let references =
+            StoreReferences { tables: 1, pins: vec![crate::storage::Pin::Snapshot(fixture.pin_snapshot())] };
+        fixture.store.check_invariants(StoreId(0), &references).unwrap();
         corrupt(&mut fixture);
-        fixture
-            .store
-            .check_invariants(StoreId(0), &references)
-            .unwrap_err()
-            .to_string()
+        fixture.store.check_invariants(StoreId(0), &references).unwrap_err().to_string()
     };
     assert!(violation(|fixture| fixture.put(4, "a", 2)).contains("out of order"));
     assert!(violation(|fixture| fixture.store.live_totals.bytes += 1).contains("counts"));
-    assert!(
-        violation(|fixture| _ = fixture.store.indexes[0].free_one()).contains("index by-value")
-    );
+    assert!(violation(|fixture| _ = fixture.store.indexes[0].free_one()).contains("index by-value"));
 }
 
 /// The key, the time and the values of each change from instant 10 to instant 19, and the number of pages of 100 keys.
@@ -421,10 +355,7 @@ fn changes_in_pages(store: &Store) -> (Vec<String>, usize) {
 
 #[test]
 fn the_changes_of_a_large_table_are_found_without_a_walk_while_its_log_has_them() {
-    let mut fixture = StoreWithClock {
-        store: Store::new(0, 100),
-        ..StoreWithClock::default()
-    };
+    let mut fixture = StoreWithClock { store: Store::new(0, 100), ..StoreWithClock::default() };
     (0..3_000).for_each(|number| fixture.put(1, &number.to_string(), 0));
     fixture.put(9, "1", 1);
     fixture.put(10, "2", 1);

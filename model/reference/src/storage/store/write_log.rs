@@ -1,4 +1,5 @@
-//! The keys that were written within the recovery window, in the order of time. An incremental export finds its keys here.
+//! The keys that were written within the recovery window, in the order of time. An incremental export finds its keys
+//! here.
 
 use std::collections::VecDeque;
 
@@ -42,11 +43,7 @@ impl WriteLog {
     }
 
     /// The key of each write in a period, both ends included. `None` if some may have been forgotten.
-    pub fn keys_between(
-        &self,
-        from_us: i64,
-        to_us: i64,
-    ) -> Option<impl ExactSizeIterator<Item = &Key>> {
+    pub fn keys_between(&self, from_us: i64, to_us: i64) -> Option<impl ExactSizeIterator<Item = &Key>> {
         let first = self.writes.partition_point(|it| it.0.instant_us < from_us);
         let end = self.writes.partition_point(|it| it.0.instant_us <= to_us);
         let writes = self.writes.range(first..end.max(first));

@@ -7,10 +7,7 @@ use super::*;
 fn denial(vault: &str, more: Value) -> Value {
     let all = json!({"Effect": "Deny", "Principal": "*", "Action": "backup:*", "Resource": "*"});
     let mut statement = merged(all, more);
-    statement
-        .as_object_mut()
-        .unwrap()
-        .retain(|_, it| !it.is_null());
+    statement.as_object_mut().unwrap().retain(|_, it| !it.is_null());
     let policy = json!({"Statement": [statement]}).to_string();
     json!({"BackupVaultName": vault, "Policy": policy})
 }
@@ -25,18 +22,12 @@ fn rule_65_a_denial_stops_every_call_on_the_vault_and_its_points() {
     let point = aws.point(json!({}));
     deny(&mut aws, "main", json!({}));
     for (operation, input) in [
-        (
-            "StartRestoreJob",
-            restore_input(&point, json!({"targetTableName": "Copy"})),
-        ),
+        ("StartRestoreJob", restore_input(&point, json!({"targetTableName": "Copy"}))),
         ("StartBackupJob", backup_input(json!({}))),
         ("StartCopyJob", copy_input(&point, "us-east-1:111122223333")),
         ("DeleteRecoveryPoint", in_main(&point)),
         ("ListTags", json!({"ResourceArn": point})),
-        (
-            "DeleteBackupVaultAccessPolicy",
-            json!({"BackupVaultName": "main"}),
-        ),
+        ("DeleteBackupVaultAccessPolicy", json!({"BackupVaultName": "main"})),
     ] {
         let error = aws.backup_error(operation, input);
         assert_eq!(error.code, "AccessDeniedException");
@@ -48,55 +39,25 @@ fn rule_65_a_denial_stops_every_call_on_the_vault_and_its_points() {
 fn rule_65_a_denial_applies_or_not_or_is_refused() {
     for (more, outcome) in [
         (json!({"Principal": {"AWS": ["111122223333"]}}), "denied"),
-        (
-            json!({"Principal": {"AWS": "arn:aws:iam::111122223333:root"}}),
-            "denied",
-        ),
+        (json!({"Principal": {"AWS": "arn:aws:iam::111122223333:root"}}), "denied"),
         (json!({"Principal": {"AWS": "444455556666"}}), "done"),
         (json!({"Principal": {"AWS": ROLE}}), "refused"),
-        (
-            json!({"Principal": null, "NotPrincipal": {"AWS": "444455556666"}}),
-            "refused",
-        ),
-        (
-            json!({"Principal": null, "NotPrincipal": {"AWS": ROLE}}),
-            "refused",
-        ),
+        (json!({"Principal": null, "NotPrincipal": {"AWS": "444455556666"}}), "refused"),
+        (json!({"Principal": null, "NotPrincipal": {"AWS": ROLE}}), "refused"),
         (json!({"Action": "BACKUP:d?lete*point"}), "denied"),
         (json!({"Action": "backup:StartRestoreJob"}), "done"),
-        (
-            json!({"Action": null, "NotAction": "backup:List*"}),
-            "denied",
-        ),
-        (
-            json!({"Action": null, "NotAction": ["backup:Delete*", "backup:Start*"]}),
-            "done",
-        ),
-        (
-            json!({"Resource": "arn:aws:backup:*:*:recovery-point:*"}),
-            "denied",
-        ),
+        (json!({"Action": null, "NotAction": "backup:List*"}), "denied"),
+        (json!({"Action": null, "NotAction": ["backup:Delete*", "backup:Start*"]}), "done"),
+        (json!({"Resource": "arn:aws:backup:*:*:recovery-point:*"}), "denied"),
         (json!({"Resource": "arn:aws:ec2:*::snapshot/*"}), "done"),
-        (
-            json!({"Resource": null, "NotResource": "arn:aws:backup:*"}),
-            "done",
-        ),
+        (json!({"Resource": null, "NotResource": "arn:aws:backup:*"}), "done"),
         (json!({"Condition": {}}), "denied"),
         (json!({"Conditions": {"Bool": {"a": true}}}), "refused"),
-        (
-            json!({"Resource": "arn:aws:backup:*:${aws:userid}"}),
-            "refused",
-        ),
-        (
-            json!({"Principal": {"Service": "backup.amazonaws.com"}}),
-            "refused",
-        ),
+        (json!({"Resource": "arn:aws:backup:*:${aws:userid}"}), "refused"),
+        (json!({"Principal": {"Service": "backup.amazonaws.com"}}), "refused"),
         (json!({"Principal": null}), "refused"),
         (json!({"Action": null}), "refused"),
-        (
-            json!({"Condition": {"ArnNotLike": {"aws:PrincipalArn": ROLE}}}),
-            "refused",
-        ),
+        (json!({"Condition": {"ArnNotLike": {"aws:PrincipalArn": ROLE}}}), "refused"),
     ] {
         let mut aws = TestService::with_fixed_delays().with_vault();
         let point = aws.point(json!({}));
@@ -116,11 +77,7 @@ fn rule_65_either_vault_can_deny_a_copy_within_its_account() {
     for (vault, action) in [("safe", "backup:CopyInto*"), ("main", "backup:CopyFrom*")] {
         let mut aws = TestService::with_fixed_delays().with_vault();
         aws.backup_ok("CreateBackupVault", json!({"BackupVaultName": "safe"}));
-        deny(
-            &mut aws,
-            vault,
-            json!({"Action": action, "Principal": {"AWS": ROLE}}),
-        );
+        deny(&mut aws, vault, json!({"Action": action, "Principal": {"AWS": ROLE}}));
         let input = copy_input(&aws.point(json!({})), "us-east-1:111122223333");
         assert_eq!(aws.run_job("Copy", input)["State"], "FAILED", "{action}");
     }
@@ -128,10 +85,7 @@ fn rule_65_either_vault_can_deny_a_copy_within_its_account() {
 
 #[test]
 fn rule_65_a_denial_does_not_govern_the_jobs_of_a_plan() {
-    for (action, kind) in [
-        ("backup:StartBackupJob", "Backup"),
-        ("backup:StartCopyJob", "Copy"),
-    ] {
+    for (action, kind) in [("backup:StartBackupJob", "Backup"), ("backup:StartCopyJob", "Copy")] {
         let mut aws = TestService::with_fixed_delays().with_vault();
         aws.backup_ok("CreateBackupVault", json!({"BackupVaultName": "safe"}));
         deny(&mut aws, "main", json!({ "Action": action }));
@@ -149,15 +103,11 @@ fn rule_65_a_denial_does_not_govern_the_jobs_of_a_plan() {
 #[test]
 fn a_denial_in_the_policy_of_a_table_fails_its_backup_job() {
     let mut aws = TestService::with_fixed_delays().with_vault();
-    let all =
-        json!({"Effect": "Deny", "Principal": "*", "Action": "dynamodb:*", "Resource": MUSIC});
+    let all = json!({"Effect": "Deny", "Principal": "*", "Action": "dynamodb:*", "Resource": MUSIC});
     let policy = json!({ "Statement": all }).to_string();
     aws.ok(
         "PutResourcePolicy",
         json!({"ResourceArn": MUSIC, "Policy": policy, "ConfirmRemoveSelfResourceAccess": true}),
     );
-    assert_eq!(
-        aws.run_job("Backup", backup_input(json!({})))["State"],
-        "FAILED"
-    );
+    assert_eq!(aws.run_job("Backup", backup_input(json!({})))["State"], "FAILED");
 }

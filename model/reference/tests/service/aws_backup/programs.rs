@@ -15,18 +15,9 @@ fn run(seed: u64, steps: &[(u8, u8)]) -> Vec<Result<Value, ErrorResponse>> {
         let name = ["Music", "Copy"][usize::from(number % 2)];
         let vault = json!({"BackupVaultName": (["main", "safe"][usize::from(number % 2)])});
         let (operation, input) = match kind {
-            0 | 1 => (
-                "StartBackupJob",
-                backup_input(json!({"Lifecycle": {"DeleteAfterDays": 1 + number % 2}})),
-            ),
-            2 => (
-                "StartCopyJob",
-                copies::copy_input(&point, "us-east-1:111122223333"),
-            ),
-            3 => (
-                "StartRestoreJob",
-                restore_input(&point, json!({"targetTableName": name})),
-            ),
+            0 | 1 => ("StartBackupJob", backup_input(json!({"Lifecycle": {"DeleteAfterDays": 1 + number % 2}}))),
+            2 => ("StartCopyJob", copies::copy_input(&point, "us-east-1:111122223333")),
+            3 => ("StartRestoreJob", restore_input(&point, json!({"targetTableName": name}))),
             4 => ("DeleteRecoveryPoint", in_main(&point)),
             5 => ("CreateBackupVault", vault),
             6 => ("DeleteBackupVault", vault),
@@ -43,12 +34,7 @@ fn run(seed: u64, steps: &[(u8, u8)]) -> Vec<Result<Value, ErrorResponse>> {
             }
         };
         let response = aws.call_backup(operation, input);
-        points.extend(
-            response
-                .iter()
-                .filter_map(|it| it.get("RecoveryPointArn"))
-                .map(text),
-        );
+        points.extend(response.iter().filter_map(|it| it.get("RecoveryPointArn")).map(text));
         responses.push(response);
     }
     aws.advance_s(30 * 86_400);

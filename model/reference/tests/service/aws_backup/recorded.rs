@@ -7,48 +7,28 @@ use super::*;
 fn rule_56_rejections_have_the_recorded_errors() {
     let mut aws = TestService::with_fixed_delays().with_vault();
     let point = aws.point(json!({}));
-    let (unknown, missing) = (
-        "ResourceNotFoundException",
-        "MissingParameterValueException",
-    );
+    let (unknown, missing) = ("ResourceNotFoundException", "MissingParameterValueException");
     let absent = "arn:aws:backup:us-east-1:111122223333:recovery-point:1";
     let foreign = "arn:aws:backup:us-east-1:444455556666:recovery-point:1";
     let copy = |point: &str| copy_input(point, "us-east-1:111122223333");
     let roleless = json!({"IamRoleArn": null});
-    let bad_policy =
-        "Provided Policy is not valid. Please input a valid policy and retry the request.";
+    let bad_policy = "Provided Policy is not valid. Please input a valid policy and retry the request.";
     for (operation, input, error) in [
-        (
-            "StartBackupJob",
-            backup_input(roleless.clone()),
-            forbidden(),
-        ),
+        ("StartBackupJob", backup_input(roleless.clone()), forbidden()),
         (
             "StartRestoreJob",
             merged(restore_input(absent, json!({})), roleless),
             error_response(missing, "IAM Role is null"),
         ),
         ("StartCopyJob", copy(absent), no_such_point()),
-        (
-            "StartCopyJob",
-            copy("latest"),
-            error_response(INVALID_VALUE, "Invalid recovery point ARN"),
-        ),
+        ("StartCopyJob", copy("latest"), error_response(INVALID_VALUE, "Invalid recovery point ARN")),
         (
             "StartCopyJob",
             merged(copy(&point), json!({"DestinationBackupVaultArn": null})),
             error_response(missing, "Backup Vault ARN is null"),
         ),
-        (
-            "DescribeBackupJob",
-            json!({"BackupJobId": "1"}),
-            error_response(unknown, "Cannot find Backup job"),
-        ),
-        (
-            "DescribeCopyJob",
-            json!({"CopyJobId": "1"}),
-            error_response(unknown, "Copy job not found"),
-        ),
+        ("DescribeBackupJob", json!({"BackupJobId": "1"}), error_response(unknown, "Cannot find Backup job")),
+        ("DescribeCopyJob", json!({"CopyJobId": "1"}), error_response(unknown, "Copy job not found")),
         (
             "DescribeBackupVault",
             json!({"BackupVaultName": "arn:aws:backup:us-east-1:111122223333:backup-vault:main"}),
@@ -69,27 +49,18 @@ fn rule_56_rejections_have_the_recorded_errors() {
 #[test]
 fn rule_56_a_backup_job_has_no_vault_type() {
     let mut aws = TestService::with_fixed_delays().with_vault();
-    assert_eq!(
-        aws.run_job("Backup", backup_input(json!({})))["VaultType"],
-        Value::Null
-    );
+    assert_eq!(aws.run_job("Backup", backup_input(json!({})))["VaultType"], Value::Null);
 }
 
 #[test]
 fn rule_69_plans_and_selections_get_the_recorded_responses() {
     let mut aws = TestService::with_fixed_delays().with_vault();
     let plan = aws.plan(&[rule("daily", json!({}))]);
-    let (own, absent) = (
-        &*text(&plan["BackupPlanId"]),
-        "00000000-0000-4000-8000-000000000000",
-    );
+    let (own, absent) = (&*text(&plan["BackupPlanId"]), "00000000-0000-4000-8000-000000000000");
     let ids = |plan: &str, selection: &str| json!({"BackupPlanId": plan, "SelectionId": selection});
     let with = |more| plan_input(&[rule("r", more)]);
     let selecting = |arn| selection_input(&plan, json!({"Resources": [arn]}));
-    let (unknown, no_plan) = (
-        "ResourceNotFoundException",
-        "Cannot find Backup plan with ID",
-    );
+    let (unknown, no_plan) = ("ResourceNotFoundException", "Cannot find Backup plan with ID");
     #[rustfmt::skip]
     let rows = [
         ("CreateBackupSelection", selecting(MUSIC), "AlreadyExistsException", "Backup selection with the same selection document already exists"),
@@ -112,10 +83,6 @@ fn rule_69_plans_and_selections_get_the_recorded_responses() {
     ];
     for (operation, input, code, message) in rows {
         let expected = (!code.is_empty()).then(|| error_response(code, message));
-        assert_eq!(
-            aws.call_backup(operation, input).err(),
-            expected,
-            "{operation}"
-        );
+        assert_eq!(aws.call_backup(operation, input).err(), expected, "{operation}");
     }
 }

@@ -39,8 +39,8 @@ impl Window {
         self.start_us_min = start_us;
     }
 
-    /// The time whose items a restore to `at_us` has. Of the times before the enabling, only the start of the window has
-    /// its own, and only if the request names it.
+    /// The time whose items a restore to `at_us` has. Of the times before the enabling, only the start of the window
+    /// has its own, and only if the request names it.
     pub fn restored_us(&self, at_us: i64, is_named: bool) -> i64 {
         match is_named && at_us == self.start_us_min {
             true => at_us,
@@ -96,11 +96,7 @@ impl TableHistory {
     /// A new table with these items.
     pub fn new(items: Items) -> Self {
         let written_us = items.keys().map(|key| (key.clone(), i64::MIN)).collect();
-        let first = Snapshot {
-            began_us_min: i64::MIN,
-            began_us_max: i64::MIN,
-            items,
-        };
+        let first = Snapshot { began_us_min: i64::MIN, began_us_max: i64::MIN, items };
         Self {
             snapshots: vec![first],
             written_us,
@@ -134,11 +130,7 @@ impl TableHistory {
 
     /// The times of the writes and TTL deletions, oldest first: one for each snapshot except the initial one.
     pub fn commits_us(&self) -> Vec<i64> {
-        self.snapshots
-            .iter()
-            .skip(1)
-            .map(|snapshot| snapshot.began_us_max)
-            .collect()
+        self.snapshots.iter().skip(1).map(|snapshot| snapshot.began_us_max).collect()
     }
 
     /// Applies writes atomically.
@@ -155,11 +147,7 @@ impl TableHistory {
     }
 
     fn push_snapshot(&mut self, began_us_min: i64, began_us_max: i64, items: Items) {
-        self.snapshots.push(Snapshot {
-            began_us_min,
-            began_us_max,
-            items,
-        });
+        self.snapshots.push(Snapshot { began_us_min, began_us_max, items });
     }
 
     /// When an item expires (TTL-005), or `None` if it never does. An item expires no earlier than its last write
@@ -190,15 +178,9 @@ impl TableHistory {
         }
     }
 
-    /// Records the TTL deletions since `before_us` and returns their number. Asserts that only expired items were deleted,
-    /// and that no item outlived its expiry by more than the lag.
-    pub fn observe_ttl_deletions(
-        &mut self,
-        before_us: i64,
-        now_us: i64,
-        lag_us: i64,
-        observed: Items,
-    ) -> usize {
+    /// Records the TTL deletions since `before_us` and returns their number. Asserts that only expired items were
+    /// deleted, and that no item outlived its expiry by more than the lag.
+    pub fn observe_ttl_deletions(&mut self, before_us: i64, now_us: i64, lag_us: i64, observed: Items) -> usize {
         let mut deleted_count = 0;
         for (key, item) in self.items() {
             let expiry_us = self.expiry_us(key, item);
@@ -237,28 +219,18 @@ impl TableHistory {
                 return false;
             }
             // TTL deletions between two snapshots have an unknown order, so any subset of them may have happened.
-            let is_during_ttl_deletions =
-                next.began_us_min <= at_us && next.began_us_min < next.began_us_max;
+            let is_during_ttl_deletions = next.began_us_min <= at_us && next.began_us_min < next.began_us_max;
             observed == &snapshot.items
                 || is_during_ttl_deletions
-                    && next
-                        .items
-                        .iter()
-                        .all(|(key, item)| observed.get(key) == Some(item))
-                    && observed
-                        .iter()
-                        .all(|(key, item)| snapshot.items.get(key) == Some(item))
+                    && next.items.iter().all(|(key, item)| observed.get(key) == Some(item))
+                    && observed.iter().all(|(key, item)| snapshot.items.get(key) == Some(item))
         })
     }
 
-    /// Whether each key had its observed state, present or absent, at some time in the interval. That time may differ from
-    /// key to key (CONSISTENCY-001, -005).
+    /// Whether each key had its observed state, present or absent, at some time in the interval. That time may differ
+    /// from key to key (CONSISTENCY-001, -005).
     pub fn allows_backup_between(&self, from_us: i64, to_us: i64, observed: &Items) -> bool {
-        let ends = self
-            .snapshots
-            .iter()
-            .skip(1)
-            .map(|snapshot| snapshot.began_us_max);
+        let ends = self.snapshots.iter().skip(1).map(|snapshot| snapshot.began_us_max);
         let candidates: Vec<&Items> = self
             .snapshots
             .iter()
@@ -276,11 +248,7 @@ impl TableHistory {
 
     /// The last snapshot at or before this time, for failure messages.
     pub fn snapshot_at(&self, at_us: i64) -> &Items {
-        let snapshot = self
-            .snapshots
-            .iter()
-            .rev()
-            .find(|snapshot| snapshot.began_us_max <= at_us);
+        let snapshot = self.snapshots.iter().rev().find(|snapshot| snapshot.began_us_max <= at_us);
         &snapshot.unwrap().items
     }
 }

@@ -13,9 +13,7 @@ use serde_json::{Value, json};
 
 use super::oracle::{TableHistory, TtlLag};
 use super::tally::Tally;
-use crate::fixture::{
-    DAY_US, HOUR_US, Items, SECOND_US, TestService, global_index, merged, table_input, wire_item,
-};
+use crate::fixture::{DAY_US, HOUR_US, Items, SECOND_US, TestService, global_index, merged, table_input, wire_item};
 use backups::Backup;
 use lookback_traffic::recovery::races::{Action, Step, When};
 
@@ -135,13 +133,7 @@ impl ProgramRunner {
                 self.restore(table, &When::Inside(window_fraction));
             }
             for commit in 0..6 {
-                self.restore(
-                    table,
-                    &When::NearCommit {
-                        commit,
-                        after_ms: 1,
-                    },
-                );
+                self.restore(table, &When::NearCommit { commit, after_ms: 1 });
             }
             self.wait_for_restores();
         }
@@ -179,15 +171,9 @@ impl ProgramRunner {
             let history = &mut self.histories[number];
             let expired = match self.ttl_lag {
                 TtlLag::Fixed(lag_us) => history.delete_expired_items(now_us, lag_us),
-                TtlLag::AtMost(lag_us) => {
-                    history.observe_ttl_deletions(before_us, now_us, lag_us, observed.clone())
-                }
+                TtlLag::AtMost(lag_us) => history.observe_ttl_deletions(before_us, now_us, lag_us, observed.clone()),
             };
-            assert_eq!(
-                &observed,
-                history.items(),
-                "{name} after {expired} TTL deletions"
-            );
+            assert_eq!(&observed, history.items(), "{name} after {expired} TTL deletions");
             self.tally.expired_items += expired;
         }
         for pending in std::mem::take(&mut self.pending_restores) {
@@ -203,18 +189,11 @@ impl ProgramRunner {
         let observed = self.aws.items(&pending.target);
         let source = &self.histories[pending.source];
         match pending.content {
-            ExpectedContent::At {
-                at_us,
-                snapshot_count,
-            } => {
+            ExpectedContent::At { at_us, snapshot_count } => {
                 let is_valid = source.allows_restore_to(at_us, snapshot_count, &observed);
                 let expected = source.snapshot_at(at_us);
-                assert!(
-                    is_valid,
-                    "at {at_us}: {observed:?}, but the nearest earlier snapshot is {expected:?}"
-                );
-                self.tally.restores_differing_from_current_table +=
-                    usize::from(&observed != source.items());
+                assert!(is_valid, "at {at_us}: {observed:?}, but the nearest earlier snapshot is {expected:?}");
+                self.tally.restores_differing_from_current_table += usize::from(&observed != source.items());
             }
             ExpectedContent::AtDeletion => {
                 assert_eq!(&observed, source.items_at_deletion());
@@ -242,21 +221,14 @@ impl ProgramRunner {
     fn run_action(&mut self, action: &Action) {
         match action {
             Action::Nothing => {}
-            Action::Put {
-                table,
-                key,
-                value,
-                expires_s,
-            } => {
+            Action::Put { table, key, value, expires_s } => {
                 let mut item = json!({"pk": key_name(*key), "v": value});
                 if let Some(expires_s) = expires_s {
                     item["ttl"] = json!(self.aws.now_us.div_euclid(SECOND_US) + expires_s);
                 }
                 let name = self.table_name(*table);
                 let input = json!({"TableName": name, "Item": wire_item(&item)});
-                self.write(&name, "PutItem", input, |_, _| {
-                    vec![(key_name(*key), Some(item.clone()))]
-                });
+                self.write(&name, "PutItem", input, |_, _| vec![(key_name(*key), Some(item.clone()))]);
             }
             Action::Update { table, key, value } => {
                 let (name, key) = (self.table_name(*table), key_name(*key));
@@ -279,12 +251,8 @@ impl ProgramRunner {
             }
             Action::Batch { table, writes } => self.batch_write(&self.table_name(*table), writes),
             Action::Transact { writes, fails } => self.transact(writes, *fails),
-            Action::TimeToLive { table, on } => {
-                self.set_time_to_live(&self.table_name(*table), *on)
-            }
-            Action::Recovery { table, on, days } => {
-                self.set_recovery(&self.table_name(*table), *on, *days)
-            }
+            Action::TimeToLive { table, on } => self.set_time_to_live(&self.table_name(*table), *on),
+            Action::Recovery { table, on, days } => self.set_recovery(&self.table_name(*table), *on, *days),
             Action::Drop { table } => self.delete_table(&self.table_name(*table)),
             Action::Create { table } => {
                 let name = self.table_name(*table);
@@ -293,16 +261,12 @@ impl ProgramRunner {
                 }
             }
             Action::Restore { table, when } => self.restore(*table, when),
-            Action::RestoreSystemBackup {
-                backup,
-                into_original,
-            } => self.restore_system_backup(*backup, *into_original),
+            Action::RestoreSystemBackup { backup, into_original } => {
+                self.restore_system_backup(*backup, *into_original)
+            }
             Action::Backup { table } => self.backup(&self.table_name(*table)),
             Action::DeleteBackup { backup } => self.delete_backup(*backup),
-            Action::RestoreBackup {
-                backup,
-                into_original,
-            } => self.restore_backup(*backup, *into_original),
+            Action::RestoreBackup { backup, into_original } => self.restore_backup(*backup, *into_original),
             Action::ReplaceTableFromBackup { backup } => self.replace_table_from_backup(*backup),
             other => panic!("the oracle does not support {other:?}"),
         }
@@ -326,8 +290,7 @@ impl ProgramRunner {
     }
 
     fn add_history(&mut self, name: &str, history: TableHistory) {
-        self.history_index_by_name
-            .insert(name.to_owned(), self.histories.len());
+        self.history_index_by_name.insert(name.to_owned(), self.histories.len());
         self.histories.push(history);
     }
 

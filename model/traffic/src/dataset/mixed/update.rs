@@ -39,29 +39,15 @@ impl Expression {
     }
 
     /// Adds an action, in which `?` stands for the operand.
-    fn add_action(
-        &mut self,
-        clause: &'static str,
-        action: String,
-        operand: Option<&AttributeValue>,
-    ) {
-        let action = operand.map_or(action.clone(), |operand| {
-            action.replace('?', &self.value_placeholder(operand))
-        });
+    fn add_action(&mut self, clause: &'static str, action: String, operand: Option<&AttributeValue>) {
+        let action = operand.map_or(action.clone(), |operand| action.replace('?', &self.value_placeholder(operand)));
         self.clauses.entry(clause).or_default().push(action);
     }
 
     fn into_request_parameters(self) -> Map<String, Value> {
-        let clauses = self
-            .clauses
-            .iter()
-            .rev()
-            .map(|(clause, actions)| format!("{clause} {}", actions.join(", ")));
+        let clauses = self.clauses.iter().rev().map(|(clause, actions)| format!("{clause} {}", actions.join(", ")));
         let mut parameters = Map::new();
-        parameters.insert(
-            "UpdateExpression".to_owned(),
-            json!(Vec::from_iter(clauses).join(" ")),
-        );
+        parameters.insert("UpdateExpression".to_owned(), json!(Vec::from_iter(clauses).join(" ")));
         parameters.insert("ExpressionAttributeNames".to_owned(), self.names.into());
         if !self.values.is_empty() {
             parameters.insert("ExpressionAttributeValues".to_owned(), self.values.into());
@@ -79,9 +65,7 @@ fn set_or_remove(map: &mut Item, name: &str, value: Option<AttributeValue>) {
 
 impl Generator<'_> {
     fn random_attribute_names(&mut self) -> BTreeSet<&'static str> {
-        (0..self.rng.between(1, 4))
-            .map(|_| self.rng.pick(VALUE, &ATTRIBUTE_NAMES))
-            .collect()
+        (0..self.rng.between(1, 4)).map(|_| self.rng.pick(VALUE, &ATTRIBUTE_NAMES)).collect()
     }
 
     /// An UpdateItem that uses the legacy AttributeUpdates parameter instead of an expression.
@@ -89,21 +73,15 @@ impl Generator<'_> {
         let mut item = self.current_item(&key).cloned().unwrap_or_default();
         let mut updates = Map::new();
         for name in self.random_attribute_names() {
-            let value = (updates.is_empty() || self.rng.chance_per_mille(500))
-                .then(|| self.random_attribute_value(name));
+            let value =
+                (updates.is_empty() || self.rng.chance_per_mille(500)).then(|| self.random_attribute_value(name));
             updates.insert(
                 name.to_owned(),
-                value.as_ref().map_or(
-                    json!({ "Action": "DELETE" }),
-                    |it| json!({ "Action": "PUT", "Value": it }),
-                ),
+                value.as_ref().map_or(json!({ "Action": "DELETE" }), |it| json!({ "Action": "PUT", "Value": it })),
             );
             set_or_remove(&mut item, name, value);
         }
-        Write::with_parameters(
-            put_effect(self.schema, key, item),
-            json!({ "AttributeUpdates": updates }),
-        )
+        Write::with_parameters(put_effect(self.schema, key, item), json!({ "AttributeUpdates": updates }))
     }
 
     /// An update with a random expression. `is_standalone` is true for an UpdateItem, and false for an action of a
@@ -116,18 +94,11 @@ impl Generator<'_> {
             ..Expression::default()
         };
         for name in self.random_attribute_names() {
-            let (path, new_value) = (
-                expression.name_placeholder(name),
-                self.random_attribute_value(name),
-            );
+            let (path, new_value) = (expression.name_placeholder(name), self.random_attribute_value(name));
             let is_index_key = name == GROUP_INDEX_KEY || name == RANK_INDEX_KEY;
             let source = self.rng.pick(VALUE, &ATTRIBUTE_NAMES);
             let value = match before.get(source) {
-                Some(copied)
-                    if expression.applies_at_most_once
-                        && !is_index_key
-                        && self.rng.chance_per_mille(200) =>
-                {
+                Some(copied) if expression.applies_at_most_once && !is_index_key && self.rng.chance_per_mille(200) => {
                     let source = expression.name_placeholder(source);
                     expression.add_action("SET", format!("{path} = {source}"), None);
                     Some(copied.clone())
@@ -141,34 +112,22 @@ impl Generator<'_> {
             // Write a unique number to the attribute `stamp`. The condition below fails if it is already there.
             self.last_stamp += 1;
             expression.add_action("SET", "stamp = :stamp".to_owned(), None);
-            expression
-                .values
-                .insert(":stamp".to_owned(), json!(number(self.last_stamp)));
+            expression.values.insert(":stamp".to_owned(), json!(number(self.last_stamp)));
             item.insert("stamp".to_owned(), number(self.last_stamp));
         }
         let mut parameters = expression.into_request_parameters();
         if applies_at_most_once {
-            parameters.insert(
-                "ConditionExpression".to_owned(),
-                json!("attribute_not_exists(stamp) OR stamp <> :stamp"),
-            );
+            parameters
+                .insert("ConditionExpression".to_owned(), json!("attribute_not_exists(stamp) OR stamp <> :stamp"));
         }
         if is_standalone {
             parameters.insert(
                 "ReturnValues".to_owned(),
-                json!(self.rng.pick(
-                    "NONE",
-                    &["NONE", "ALL_OLD", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"]
-                )),
+                json!(self.rng.pick("NONE", &["NONE", "ALL_OLD", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW"])),
             );
         }
-        let expected = if applies_at_most_once {
-            Expected::AcceptedOnce
-        } else {
-            Expected::Accepted
-        };
-        Write::with_parameters(put_effect(self.schema, key, item), parameters.into())
-            .expecting(expected)
+        let expected = if applies_at_most_once { Expected::AcceptedOnce } else { Expected::Accepted };
+        Write::with_parameters(put_effect(self.schema, key, item), parameters.into()).expecting(expected)
     }
 
     /// Adds one action at or below `path`, and returns the value that it leaves there (`None` if it is removed).
@@ -182,8 +141,7 @@ impl Generator<'_> {
     ) -> Option<AttributeValue> {
         let is_top_level = !path.contains(['.', '[']);
         // Removing an element shifts the list, so a retry of the request would remove another one.
-        let is_removable =
-            current_value.is_some() && (expression.applies_at_most_once || !path.ends_with(']'));
+        let is_removable = current_value.is_some() && (expression.applies_at_most_once || !path.ends_with(']'));
         // A random number in 0..8 selects among the actions that suit the current value. The fallback is a plain SET.
         match (self.rng.below(8), current_value.cloned()) {
             (0, _) if is_removable => {
@@ -191,11 +149,7 @@ impl Generator<'_> {
                 return None;
             }
             (1, current_value) => {
-                expression.add_action(
-                    "SET",
-                    format!("{path} = if_not_exists({path}, ?)"),
-                    Some(&new_value),
-                );
+                expression.add_action("SET", format!("{path} = if_not_exists({path}, ?)"), Some(&new_value));
                 return current_value.or(Some(new_value));
             }
             (3.., Some(M(map))) => {
@@ -203,68 +157,39 @@ impl Generator<'_> {
                 let existing: Vec<&str> = map.keys().map(String::as_str).collect();
                 let new_name = self.random_map_key();
                 let name = self.rng.pick(new_name, &existing).to_owned();
-                let (path, new_value) = (
-                    format!("{path}.{}", expression.name_placeholder(&name)),
-                    self.random_value(0),
-                );
+                let (path, new_value) =
+                    (format!("{path}.{}", expression.name_placeholder(&name)), self.random_value(0));
                 let value = self.add_random_action(expression, &path, map.get(&name), new_value);
                 set_or_remove(&mut map, &name, value);
                 return Some(AttributeValue::map(map));
             }
             (3..6, Some(L(list))) if !list.is_empty() => {
                 let mut list = Arc::unwrap_or_clone(list);
-                let (index, new_value) = (
-                    self.rng.below(list.len() as u64) as usize,
-                    self.random_value(0),
-                );
-                let value = self.add_random_action(
-                    expression,
-                    &format!("{path}[{index}]"),
-                    list.get(index),
-                    new_value,
-                );
+                let (index, new_value) = (self.rng.below(list.len() as u64) as usize, self.random_value(0));
+                let value = self.add_random_action(expression, &format!("{path}[{index}]"), list.get(index), new_value);
                 list.splice(index..=index, value);
                 return Some(AttributeValue::list(list));
             }
             (roll @ 3.., Some(L(list))) if expression.applies_at_most_once => {
                 let list = Arc::unwrap_or_clone(list);
                 let new_elements = vec![self.random_value(0), self.random_value(0)];
-                let operands = if roll == 7 {
-                    format!("?, {path}")
-                } else {
-                    format!("{path}, ?")
-                };
+                let operands = if roll == 7 { format!("?, {path}") } else { format!("{path}, ?") };
                 expression.add_action(
                     "SET",
                     format!("{path} = list_append({operands})"),
                     Some(&AttributeValue::list(new_elements.clone())),
                 );
                 return Some(AttributeValue::list(
-                    if roll == 7 {
-                        [new_elements, list]
-                    } else {
-                        [list, new_elements]
-                    }
-                    .concat(),
+                    if roll == 7 { [new_elements, list] } else { [list, new_elements] }.concat(),
                 ));
             }
             (roll @ 3.., Some(N(current_value))) if expression.applies_at_most_once => {
                 let addend = values::edge_case_number(&mut self.rng);
                 if let Ok(sum) = current_value.checked_add(&addend) {
                     match roll {
-                        3 => expression.add_action(
-                            "SET",
-                            format!("{path} = {path} - ?"),
-                            Some(&N(addend.negate())),
-                        ),
-                        5.. if is_top_level => {
-                            expression.add_action("ADD", format!("{path} ?"), Some(&N(addend)))
-                        }
-                        _ => expression.add_action(
-                            "SET",
-                            format!("{path} = ? + {path}"),
-                            Some(&N(addend)),
-                        ),
+                        3 => expression.add_action("SET", format!("{path} = {path} - ?"), Some(&N(addend.negate()))),
+                        5.. if is_top_level => expression.add_action("ADD", format!("{path} ?"), Some(&N(addend))),
+                        _ => expression.add_action("SET", format!("{path} = ? + {path}"), Some(&N(addend))),
                     }
                     return Some(N(sum));
                 }
@@ -325,15 +250,7 @@ fn add_or_delete_set_elements<T: Ord + Clone>(
     to_attribute_value: fn(Set<T>) -> AttributeValue,
 ) -> Option<AttributeValue> {
     let operand: BTreeSet<T> = set.first().cloned().into_iter().chain([element]).collect();
-    let (clause, result) = if is_delete {
-        ("DELETE", &*set - &operand)
-    } else {
-        ("ADD", &*set | &operand)
-    };
-    expression.add_action(
-        clause,
-        format!("{path} ?"),
-        Some(&to_attribute_value(operand.into())),
-    );
+    let (clause, result) = if is_delete { ("DELETE", &*set - &operand) } else { ("ADD", &*set | &operand) };
+    expression.add_action(clause, format!("{path} ?"), Some(&to_attribute_value(operand.into())));
     (!result.is_empty()).then(|| to_attribute_value(result.into()))
 }

@@ -1,4 +1,5 @@
-//! SELECT, on a table whose partition `a` has the sort keys 1 to 3. The item of the partition `b` is like the first of them.
+//! SELECT, on a table whose partition `a` has the sort keys 1 to 3. The item of the partition `b` is like the first of
+//! them.
 
 use serde_json::{Value, json};
 
@@ -127,20 +128,10 @@ fn lookups(spelling: Spelling) -> [Value; 2] {
     let statements = [2, 1, 9].map(|it| spelling.members(form, &[json!("a"), json!(it)]));
     let [first, second, ..] = rows().map(|it| json!({ "Item": { "$item": typed_members(&it) } }));
     let body = json!({ "Responses": [second, first, { "$not": { "Item": { "$any": true } } }] });
-    let consistent = statements
-        .clone()
-        .map(|it| with(it, json!({ "ConsistentRead": true })));
+    let consistent = statements.clone().map(|it| with(it, json!({ "ConsistentRead": true })));
     [
-        call_for(
-            "BatchExecuteStatement",
-            json!({ "Statements": consistent }),
-            body.clone(),
-        ),
-        call_for(
-            "ExecuteTransaction",
-            json!({ "TransactStatements": statements }),
-            body,
-        ),
+        call_for("BatchExecuteStatement", json!({ "Statements": consistent }), body.clone()),
+        call_for("ExecuteTransaction", json!({ "TransactStatements": statements }), body),
     ]
 }
 
@@ -151,9 +142,7 @@ pub(super) fn place() -> Place {
         steps.extend(SPELLINGS.map(|it| select(it.members(form, &list(&values)), &items)));
     }
     let limited = json!({ "Statement": "SELECT sk FROM \"${t}\" WHERE pk = 'a'", "Limit": 1 });
-    let sort_keys = |keys: &[usize]| {
-        Value::from_iter(keys.iter().map(|it| typed_members(&json!({ "sk": it }))))
-    };
+    let sort_keys = |keys: &[usize]| Value::from_iter(keys.iter().map(|it| typed_members(&json!({ "sk": it }))));
     steps.push(select(limited, &sort_keys(&[1, 2, 3])));
     for (condition, values, keys) in conditions() {
         let form = format!("SELECT * FROM @ WHERE pk = 'a' AND {condition}");

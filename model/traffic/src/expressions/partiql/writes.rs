@@ -1,4 +1,5 @@
-//! INSERT, UPDATE and DELETE: alone, in a batch and in a transaction. Each has an item of its own, which GetItem reads afterwards.
+//! INSERT, UPDATE and DELETE: alone, in a batch and in a transaction. Each has an item of its own, which GetItem reads
+//! afterwards.
 
 use serde_json::{Value, json};
 
@@ -77,60 +78,29 @@ fn conditions() -> [(&'static str, Value); 10] {
 fn update(actions: &str, condition: &str, values: Value, results: &Value) -> Write {
     let mut after = attributes();
     for (path, result) in results.as_object().into_iter().flatten() {
-        assign(
-            &mut after,
-            path,
-            (result != "gone").then(|| typed(result)).as_ref(),
-        );
+        assign(&mut after, path, (result != "gone").then(|| typed(result)).as_ref());
     }
     let form = format!("UPDATE @ {actions} WHERE pk = 'KEY'{condition}");
-    Write {
-        form,
-        values,
-        before: Some(attributes()),
-        after: Some(after),
-    }
+    Write { form, values, before: Some(attributes()), after: Some(after) }
 }
 
 fn deletion(condition: &str, values: Value, before: Option<Value>) -> Write {
     let form = format!("DELETE FROM @ WHERE pk = 'KEY'{condition}");
-    Write {
-        form,
-        values,
-        before,
-        after: None,
-    }
+    Write { form, values, before, after: None }
 }
 
 fn writes() -> Vec<Write> {
-    let mut writes = vec![
-        deletion("", json!([]), Some(attributes())),
-        deletion("", json!([]), None),
-    ];
+    let mut writes = vec![deletion("", json!([]), Some(attributes())), deletion("", json!([]), None)];
     for value in values() {
         let (values, result) = (json!([value]), json!({ "fresh": value }));
         writes.push(update("SET fresh = ?", "", values.clone(), &result));
         let form = "INSERT INTO @ VALUE {'pk': 'KEY', 'fresh': ?}".to_owned();
-        writes.push(Write {
-            form,
-            values,
-            before: None,
-            after: Some(typed_members(&result)),
-        });
+        writes.push(Write { form, values, before: None, after: Some(typed_members(&result)) });
     }
-    writes.extend(
-        actions()
-            .into_iter()
-            .map(|(it, values, results)| update(it, "", values, &results)),
-    );
+    writes.extend(actions().into_iter().map(|(it, values, results)| update(it, "", values, &results)));
     for (condition, values) in conditions() {
         let condition = format!(" AND {condition}");
-        writes.push(update(
-            "SET num = 7",
-            &condition,
-            values.clone(),
-            &json!({ "num": 7 }),
-        ));
+        writes.push(update("SET num = 7", &condition, values.clone(), &json!({ "num": 7 })));
         writes.push(deletion(&condition, values, Some(attributes())));
     }
     writes
@@ -139,53 +109,32 @@ fn writes() -> Vec<Write> {
 /// The writes that return an image of their item, each with the images that it returns.
 fn returning() -> Vec<(Write, Value)> {
     let changed = json!({ "num": 7 });
-    let set = |image| {
-        update(
-            "SET num = 7",
-            &format!(" RETURNING {image} *"),
-            json!([]),
-            &changed,
-        )
-    };
+    let set = |image| update("SET num = 7", &format!(" RETURNING {image} *"), json!([]), &changed);
     let whole = |item| with(json!({ "pk": { "S": "KEY" } }), item);
     vec![
         (set("ALL OLD"), whole(attributes())),
-        (
-            set("ALL NEW"),
-            whole(with(attributes(), typed_members(&changed))),
-        ),
+        (set("ALL NEW"), whole(with(attributes(), typed_members(&changed)))),
         (set("MODIFIED OLD"), typed_members(&json!({ "num": 5 }))),
         (set("MODIFIED NEW"), typed_members(&changed)),
-        (
-            deletion(" RETURNING ALL OLD *", json!([]), Some(attributes())),
-            whole(attributes()),
-        ),
+        (deletion(" RETURNING ALL OLD *", json!([]), Some(attributes())), whole(attributes())),
     ]
 }
 
-/// The case of a place, in which `step` sends the members of a statement. With `offset`, each place has another spelling of a form.
-fn place(
-    name: &'static str,
-    offset: usize,
-    writes: Vec<(Write, Option<Value>)>,
-    step: fn(Value) -> Value,
-) -> Place {
+/// The case of a place, in which `step` sends the members of a statement. With `offset`, each place has another
+/// spelling of a form.
+fn place(name: &'static str, offset: usize, writes: Vec<(Write, Option<Value>)>, step: fn(Value) -> Value) -> Place {
     let (mut items, mut steps) = (Vec::new(), Vec::new());
     for (turn, (write, image)) in writes.into_iter().enumerate() {
         let text = format!("item-{turn}");
         let key = json!({ "pk": { "S": text } });
         let values = write.values.as_array().cloned().unwrap_or_default();
-        let members =
-            Spelling::in_turn(turn + offset).members(&write.form.replace("KEY", &text), &values);
+        let members = Spelling::in_turn(turn + offset).members(&write.form.replace("KEY", &text), &values);
         let mut sent = step(members);
         if let Some(mut image) = image {
             if let Some(image_key) = image.pointer_mut("/pk/S") {
                 *image_key = text.into();
             }
-            sent = with(
-                sent,
-                json!({ "expect": { "body": { "Items": [{ "$item": image }] } } }),
-            );
+            sent = with(sent, json!({ "expect": { "body": { "Items": [{ "$item": image }] } } }));
         }
         let lookup = json!({ "TableName": "${t}", "Key": key, "ConsistentRead": true });
         let body = match write.after {
@@ -204,12 +153,8 @@ pub(super) fn places() -> [Place; 3] {
     let plain = || writes().into_iter().map(|it| (it, None));
     let returning = returning().into_iter().map(|(it, image)| (it, Some(image)));
     [
-        place("write", 0, plain().chain(returning).collect(), |it| {
-            call("ExecuteStatement", it)
-        }),
-        place("batch", 1, plain().collect(), |it| {
-            call("BatchExecuteStatement", json!({ "Statements": [it] }))
-        }),
+        place("write", 0, plain().chain(returning).collect(), |it| call("ExecuteStatement", it)),
+        place("batch", 1, plain().collect(), |it| call("BatchExecuteStatement", json!({ "Statements": [it] }))),
         place("transaction", 2, plain().collect(), |it| {
             call("ExecuteTransaction", json!({ "TransactStatements": [it] }))
         }),

@@ -28,16 +28,7 @@ pub(super) const ACTIVITIES: [(Activity, u64); 14] = [
 impl Generator {
     fn wait_near_a_time_limit(&mut self, table: Id) -> Option<()> {
         let period_s = self.table(table)?.recovery.map_or(DAY_S, |it| it.period_s);
-        let limit_s = self.rng.pick(
-            60,
-            &[
-                300,
-                EXPORT_PERIOD_S_MIN,
-                DAY_S,
-                period_s,
-                SYSTEM_BACKUP_RETENTION_S,
-            ],
-        );
+        let limit_s = self.rng.pick(60, &[300, EXPORT_PERIOD_S_MIN, DAY_S, period_s, SYSTEM_BACKUP_RETENTION_S]);
         self.wait_near(self.state.now, limit_s)
     }
 
@@ -49,15 +40,10 @@ impl Generator {
     fn back_up(&mut self, table: Id) -> Option<()> {
         self.maybe_write(table);
         self.wait_out_tolerance(BACKUP_TOLERANCE_S);
-        self.push(Step::CreateBackup {
-            table,
-            backup: self.next_id(),
-        })?;
+        self.push(Step::CreateBackup { table, backup: self.next_id() })?;
         self.wait_out_tolerance(BACKUP_TOLERANCE_S);
         self.maybe_write(table);
-        self.rng
-            .chance_per_mille(600)
-            .then(|| self.restore_backup(table))?
+        self.rng.chance_per_mille(600).then(|| self.restore_backup(table))?
     }
 
     fn restore_backup(&mut self, _: Id) -> Option<()> {
@@ -67,11 +53,7 @@ impl Generator {
 
     fn restore(&mut self, backup: Id) -> Option<()> {
         let (target, overrides) = (self.new_table(), self.overrides());
-        self.push(Step::RestoreBackup {
-            backup,
-            target,
-            overrides,
-        })
+        self.push(Step::RestoreBackup { backup, target, overrides })
     }
 
     fn delete_backup(&mut self, _: Id) -> Option<()> {
@@ -89,12 +71,7 @@ impl Generator {
             None
         };
         let (target, overrides) = (self.new_table(), self.overrides());
-        self.push(Step::RestoreToTime {
-            table,
-            mark: saved_time_id,
-            target,
-            overrides,
-        })
+        self.push(Step::RestoreToTime { table, mark: saved_time_id, target, overrides })
     }
 
     fn export(&mut self, table: Id) -> Option<()> {
@@ -104,9 +81,9 @@ impl Generator {
         let scope = match self.rng.below(8) {
             0 => Scope::Filtered,
             // A service may reject a time until it is restorable (EXPORT-FULL-007).
-            1..4 if self.can_wait(RESTORABLE_LAG_S_MAX) => Scope::Full {
-                mark: Some(self.past_saved_time(table, BACKUP_TOLERANCE_S)?),
-            },
+            1..4 if self.can_wait(RESTORABLE_LAG_S_MAX) => {
+                Scope::Full { mark: Some(self.past_saved_time(table, BACKUP_TOLERANCE_S)?) }
+            }
             _ => Scope::Full { mark: None },
         };
         self.push_export(table, scope)
@@ -133,51 +110,24 @@ impl Generator {
         let to = self.save_time(BACKUP_TOLERANCE_S)?;
         self.maybe_write(table);
         let new_image_only = self.rng.chance_per_mille(300);
-        self.push_export(
-            table,
-            Scope::Incremental {
-                from,
-                to,
-                new_image_only,
-            },
-        )
+        self.push_export(table, Scope::Incremental { from, to, new_image_only })
     }
 
     fn push_export(&mut self, table: Id, scope: Scope) -> Option<()> {
         let format = self.rng.pick(Format::Json, &[Format::Ion]);
-        self.push(Step::Export {
-            table,
-            export: self.next_id(),
-            format,
-            scope,
-        })
+        self.push(Step::Export { table, export: self.next_id(), format, scope })
     }
 
     fn import(&mut self, _: Id) -> Option<()> {
         let target = self.new_table();
         let export = self.pick_id(self.state.exports.keys().copied().collect());
-        export
-            .and_then(|export| self.push(Step::ImportExport { export, target }))
-            .or_else(|| {
-                let (data, format) = (
-                    self.dataset(),
-                    self.rng.pick(Format::Json, &[Format::Ion, Format::Csv]),
-                );
-                let data = if format == Format::Csv {
-                    data.restricted_to_csv()
-                } else {
-                    data
-                };
-                let compression = self.rng.pick(None, &[None, Some("GZIP"), Some("ZSTD")]);
-                let objects = self.rng.pick(1, &[2, 5]);
-                self.push(Step::ImportFiles {
-                    data,
-                    format,
-                    compression,
-                    objects,
-                    target,
-                })
-            })
+        export.and_then(|export| self.push(Step::ImportExport { export, target })).or_else(|| {
+            let (data, format) = (self.dataset(), self.rng.pick(Format::Json, &[Format::Ion, Format::Csv]));
+            let data = if format == Format::Csv { data.restricted_to_csv() } else { data };
+            let compression = self.rng.pick(None, &[None, Some("GZIP"), Some("ZSTD")]);
+            let objects = self.rng.pick(1, &[2, 5]);
+            self.push(Step::ImportFiles { data, format, compression, objects, target })
+        })
     }
 
     fn delete_table(&mut self, table: Id) -> Option<()> {
@@ -187,10 +137,7 @@ impl Generator {
             self.next_id()
         });
         let deleted_at = self.state.now;
-        self.push(Step::DeleteTable {
-            table,
-            system_backup,
-        })?;
+        self.push(Step::DeleteTable { table, system_backup })?;
         if self.rng.chance_per_mille(350) {
             self.create_table();
         }
@@ -202,8 +149,8 @@ impl Generator {
     }
 
     fn change_setting(&mut self, table: Id) -> Option<()> {
-        let may_toggle_ttl = self.can_wait(TTL_DELETION_S)
-            || !self.table(table)?.timeline.current().newest.has_expiring;
+        let may_toggle_ttl =
+            self.can_wait(TTL_DELETION_S) || !self.table(table)?.timeline.current().newest.has_expiring;
         let change = match self.rng.below(5) {
             0 => Change::ToggleStream,
             1 | 2 if may_toggle_ttl => Change::ToggleTimeToLive,
@@ -215,15 +162,9 @@ impl Generator {
     /// Adds a read-only step: a listing, or another read of a table or export.
     fn inspect(&mut self, table: Id) -> Option<()> {
         let step = match self.rng.below(6) {
-            0 => Step::ListBackups {
-                table: self.pick_id(self.state.backups.values().map(|it| it.table).collect())?,
-            },
-            1 => Step::ListExports {
-                table: self.pick_id(self.state.exports.values().map(|it| it.table).collect())?,
-            },
-            2 => Step::ReadExport {
-                export: self.pick_id(self.state.exports.keys().copied().collect())?,
-            },
+            0 => Step::ListBackups { table: self.pick_id(self.state.backups.values().map(|it| it.table).collect())? },
+            1 => Step::ListExports { table: self.pick_id(self.state.exports.values().map(|it| it.table).collect())? },
+            2 => Step::ReadExport { export: self.pick_id(self.state.exports.keys().copied().collect())? },
             _ => Step::Read { table },
         };
         self.push(step)
@@ -231,10 +172,7 @@ impl Generator {
 
     /// Adds a burst of calls above a rate limit, then lists the backups to check how many the burst created.
     fn burst(&mut self, table: Id) -> Option<()> {
-        let burst = self.rng.pick(
-            Burst::CreateBackup,
-            &[Burst::ListBackups, Burst::DescribeContinuousBackups],
-        );
+        let burst = self.rng.pick(Burst::CreateBackup, &[Burst::ListBackups, Burst::DescribeContinuousBackups]);
         self.push(Step::Burst { table, burst })?;
         self.push(Step::ListBackups { table })
     }

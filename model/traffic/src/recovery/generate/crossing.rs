@@ -1,8 +1,9 @@
 //! Generates a *crossing*: the steps that take a new table through one path in one situation.
 //!
-//! A situation shows a defect only if the wrong items differ from the right ones. So the same keys get other values before, during
-//! and after it, and each of these states is captured and brought back, as are the items on its other side: those of a neighbour, or
-//! of another backup. A table has only one SYSTEM backup, which holds an item of each round of writes.
+//! A situation shows a defect only if the wrong items differ from the right ones. So the same keys get other values
+//! before, during and after it, and each of these states is captured and brought back, as are the items on its other
+//! side: those of a neighbour, or of another backup. A table has only one SYSTEM backup, which holds an item of each
+//! round of writes.
 
 mod situations;
 
@@ -25,7 +26,8 @@ pub(super) enum Data {
 }
 
 impl Generator {
-    /// Adds the steps of a pair. If they would wait too long, it adds only those of the state during the situation, or none at all.
+    /// Adds the steps of a pair. If they would wait too long, it adds only those of the state during the situation, or
+    /// none at all.
     pub(super) fn cross(&mut self, pair: Pair, writes: Data) {
         let (data, index) = self.dataset_with_global_index();
         let attempts: &[bool] = match self.has_every_state {
@@ -34,17 +36,10 @@ impl Generator {
         };
         for &has_every_state in attempts {
             let before = (self.state.clone(), self.steps.len(), self.merged_steps);
-            let mut crossing = Crossing {
-                has_every_state,
-                ..Crossing::new(self, pair, writes, (data.clone(), index))
-            };
+            let mut crossing = Crossing { has_every_state, ..Crossing::new(self, pair, writes, (data.clone(), index)) };
             let steps = crossing.run().and_then(|result| {
                 let steps = u16::try_from(self.steps.len() - before.1).ok()?;
-                self.push(Step::Crossed {
-                    pair,
-                    result,
-                    steps,
-                })
+                self.push(Step::Crossed { pair, result, steps })
             });
             if steps.is_some() {
                 return;
@@ -98,12 +93,7 @@ struct Capture {
 }
 
 impl<'a> Crossing<'a> {
-    fn new(
-        generator: &'a mut Generator,
-        pair: Pair,
-        writes: Data,
-        (data, index): (Dataset, usize),
-    ) -> Self {
+    fn new(generator: &'a mut Generator, pair: Pair, writes: Data, (data, index): (Dataset, usize)) -> Self {
         Self {
             generator,
             pair,
@@ -203,11 +193,7 @@ impl<'a> Crossing<'a> {
         };
         if let Some((since, duration_s)) = from.zip(duration_s) {
             self.generator.can_wait(duration_s).then_some(())?;
-            return self.add_new(|mark| Step::MarkAfter {
-                mark,
-                since,
-                duration_s,
-            });
+            return self.add_new(|mark| Step::MarkAfter { mark, since, duration_s });
         }
         let (id, step) = self.capturing_step(self.table)?;
         match self.pair.path {
@@ -231,7 +217,8 @@ impl<'a> Crossing<'a> {
         Some(Capture { table, id, from })
     }
 
-    /// The step that captures a table, with the id of what it creates. A period of incremental exports is waited out first.
+    /// The step that captures a table, with the id of what it creates. A period of incremental exports is waited out
+    /// first.
     fn capturing_step(&mut self, table: Id) -> Option<(Id, Step)> {
         if self.pair.path == Path::Incremental {
             self.generator.wait(EXPORT_PERIOD_S_MIN)?;
@@ -239,10 +226,7 @@ impl<'a> Crossing<'a> {
         let id = self.generator.next_id();
         let step = match self.pair.path {
             Path::Backup => Step::CreateBackup { table, backup: id },
-            Path::SystemBackup => Step::DeleteTable {
-                table,
-                system_backup: Some(id),
-            },
+            Path::SystemBackup => Step::DeleteTable { table, system_backup: Some(id) },
             Path::Import => self.export(table, id, Scope::Full { mark: None }),
             _ => Step::Mark { mark: id },
         };
@@ -261,9 +245,7 @@ impl<'a> Crossing<'a> {
 
     fn wait_for_lag(&mut self) -> Option<()> {
         let path = self.pair.path;
-        let has_time = self
-            .generator
-            .can_wait(RESTORABLE_LAG_S_MAX + path.tolerance_s());
+        let has_time = self.generator.can_wait(RESTORABLE_LAG_S_MAX + path.tolerance_s());
         match path.needs_history() && has_time {
             true => self.add(Step::WaitForLag),
             false => Some(()),
@@ -288,31 +270,17 @@ impl<'a> Crossing<'a> {
         let mark = Some(capture.id);
         let step = match self.pair.path {
             Path::Backup | Path::SystemBackup => restore(capture.id, id, overrides),
-            Path::PointInTime => Step::RestoreToTime {
-                table,
-                mark,
-                target,
-                overrides,
-            },
+            Path::PointInTime => Step::RestoreToTime { table, mark, target, overrides },
             Path::Export => {
                 // A service may reject a time until it is restorable (EXPORT-FULL-007).
-                self.generator
-                    .can_wait(RESTORABLE_LAG_S_MAX)
-                    .then_some(())?;
+                self.generator.can_wait(RESTORABLE_LAG_S_MAX).then_some(())?;
                 self.export(table, id, Scope::Full { mark })
             }
             Path::Incremental => {
-                let scope = Scope::Incremental {
-                    from: capture.from?,
-                    to: capture.id,
-                    new_image_only: false,
-                };
+                let scope = Scope::Incremental { from: capture.from?, to: capture.id, new_image_only: false };
                 self.export(table, id, scope)
             }
-            Path::Import => Step::ImportExport {
-                export: capture.id,
-                target,
-            },
+            Path::Import => Step::ImportExport { export: capture.id, target },
         };
         Some((id, step))
     }
@@ -322,12 +290,7 @@ impl<'a> Crossing<'a> {
     }
 
     fn export(&self, table: Id, export: Id, scope: Scope) -> Step {
-        Step::Export {
-            table,
-            export,
-            format: Format::Json,
-            scope,
-        }
+        Step::Export { table, export, format: Format::Json, scope }
     }
 
     fn change(&self, change: Change) -> Step {
@@ -348,10 +311,7 @@ impl<'a> Crossing<'a> {
     }
 
     fn delete(&mut self, table: Id) -> Option<()> {
-        self.add(Step::DeleteTable {
-            table,
-            system_backup: None,
-        })
+        self.add(Step::DeleteTable { table, system_backup: None })
     }
 
     fn set_recovery(&mut self, period_days: Option<u8>) -> Option<()> {
@@ -376,9 +336,5 @@ impl<'a> Crossing<'a> {
 /// The step that restores a backup to a new table with this id.
 fn restore(backup: Id, id: Id, overrides: Overrides) -> Step {
     let target = NewTable { id, name: id };
-    Step::RestoreBackup {
-        backup,
-        target,
-        overrides,
-    }
+    Step::RestoreBackup { backup, target, overrides }
 }

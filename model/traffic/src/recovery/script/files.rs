@@ -17,17 +17,9 @@ impl Writer<'_> {
         Some(())
     }
 
-    pub(super) fn export(
-        &mut self,
-        table: Id,
-        export: Id,
-        format: Format,
-        scope: Scope,
-    ) -> Option<()> {
+    pub(super) fn export(&mut self, table: Id, export: Id, format: Format, scope: Scope) -> Option<()> {
         let (kind, clause, latest_saved_time_id, members) = match scope {
-            Scope::Full {
-                mark: saved_time_id,
-            } => (
+            Scope::Full { mark: saved_time_id } => (
                 "full",
                 "EXPORT-FULL-010",
                 saved_time_id,
@@ -35,23 +27,11 @@ impl Writer<'_> {
             ),
             Scope::Filtered => {
                 let filter = json!({ "FilterExpression": "attribute_exists(#a)", "ExpressionAttributeNames": { "#a": FILTER_ATTRIBUTE } });
-                (
-                    "filtered",
-                    "EXPORT-FULL-023",
-                    None,
-                    json!({ "FilterSpecification": filter }),
-                )
+                ("filtered", "EXPORT-FULL-023", None, json!({ "FilterSpecification": filter }))
             }
-            Scope::Incremental {
-                from,
-                to,
-                new_image_only,
-            } => {
+            Scope::Incremental { from, to, new_image_only } => {
                 let period = json!({ "ExportFromTime": variable("mark", from), "ExportToTime": variable("mark", to) });
-                let period = merged(
-                    period,
-                    json!({ "ExportViewType": new_image_only.then_some("NEW_IMAGE") }),
-                );
+                let period = merged(period, json!({ "ExportViewType": new_image_only.then_some("NEW_IMAGE") }));
                 (
                     "incremental",
                     "EXPORT-INCR-011",
@@ -94,11 +74,7 @@ impl Writer<'_> {
             }
             Scope::Full { .. } => {
                 // The reader infers the format from the extension, so without this check JSON files would pass as Ion.
-                let key_regex = if export.format == Format::Ion {
-                    "[.]ion[.]gz$"
-                } else {
-                    "[.]gz$"
-                };
+                let key_regex = if export.format == Format::Ion { "[.]ion[.]gz$" } else { "[.]gz$" };
                 json!({
                     "are": [expected_items(export.versions)],
                     "expect": { "body": { "data": { "$contains": [{ "key": { "$regex": key_regex } }] } } },
@@ -109,31 +85,21 @@ impl Writer<'_> {
                 json!({ "are": [merged(expected_items(export.versions), json!({ "having": FILTER_ATTRIBUTE }))] })
             }
             Scope::Incremental { new_image_only, .. } => {
-                let (since, data) = (
-                    dataset_variable(export.versions.oldest),
-                    dataset_variable(export.versions.newest),
-                );
+                let (since, data) =
+                    (dataset_variable(export.versions.oldest), dataset_variable(export.versions.newest));
                 json!({ "changes": [{ "$data": data, "since": since, "new_image_only": new_image_only }] })
             }
         };
-        self.push(merged(
-            contents,
-            json!({ "export": variable("export", id), "within_s": JOB_S_MAX }),
-        ));
+        self.push(merged(contents, json!({ "export": variable("export", id), "within_s": JOB_S_MAX })));
         Some(())
     }
 
     pub(super) fn list_exports(&mut self, table: Id) -> Option<()> {
         self.set_origin("listing of exports", "EXPORT-API-010");
         self.bind_arn(table)?;
-        let exports = self
-            .state
-            .exports
-            .iter()
-            .filter(|(_, export)| export.table == table);
-        let listed: Vec<Value> = exports
-            .map(|(export, _)| json!({ "ExportArn": variable("export", *export) }))
-            .collect();
+        let exports = self.state.exports.iter().filter(|(_, export)| export.table == table);
+        let listed: Vec<Value> =
+            exports.map(|(export, _)| json!({ "ExportArn": variable("export", *export) })).collect();
         self.push(json!({
             "pages": "ListExports",
             "in": { "TableArn": "${arn}", "MaxResults": 2 },
@@ -147,14 +113,9 @@ impl Writer<'_> {
 
     pub(super) fn import_export(&mut self, export: Id, table: Id) -> Option<()> {
         let format = self.state.exports.get(&export)?.format;
-        self.set_recovery_origin(
-            &format!("import of an export as {}", format.name()),
-            "IMPORT-028",
-        );
+        self.set_recovery_origin(&format!("import of an export as {}", format.name()), "IMPORT-028");
         // The export's folder is the part of a data file's key before `/data/`.
-        self.push(
-            json!({ "let": { "folder": { "$first": [variable("file", export), "/data/"] } } }),
-        );
+        self.push(json!({ "let": { "folder": { "$first": [variable("file", export), "/data/"] } } }));
         self.import("${folder}/data/", format, Some("GZIP"), table)
     }
 
@@ -173,10 +134,7 @@ impl Writer<'_> {
         };
         self.set_recovery_origin(&format!("import of {}", format.name()), clause);
         self.script.has_bucket = true;
-        let (version, prefix) = (
-            self.state.tables.get(&table)?.timeline.current().newest,
-            format!("in{table}/"),
-        );
+        let (version, prefix) = (self.state.tables.get(&table)?.timeline.current().newest, format!("in{table}/"));
         self.push(
             // The dataset after its first round of writes, none of which had an unexpected result.
             json!({ "let": { version_name(version): data.after(Activity::Write, [].into()) } }),
@@ -189,13 +147,7 @@ impl Writer<'_> {
         self.import(&prefix, format, compression, table)
     }
 
-    fn import(
-        &mut self,
-        prefix: &str,
-        format: Format,
-        compression: Option<&str>,
-        table: Id,
-    ) -> Option<()> {
+    fn import(&mut self, prefix: &str, format: Format, compression: Option<&str>, table: Id) -> Option<()> {
         let input = json!({
             "S3BucketSource": { "S3Bucket": "${files}", "S3KeyPrefix": prefix },
             "InputFormat": format.name(),

@@ -11,14 +11,8 @@ impl Writer<'_> {
     /// The body of the CreateTable request for this table.
     pub(super) fn create_table_input(&self, table: Id) -> Option<Value> {
         let definition = &self.state.tables.get(&table)?.definition;
-        let members = definition
-            .data
-            .schema()
-            .definition(|index| definition.has_index(index));
-        Some(merged(
-            members.into(),
-            json!({ "TableName": self.name_of_table(table)? }),
-        ))
+        let members = definition.data.schema().definition(|index| definition.has_index(index));
+        Some(merged(members.into(), json!({ "TableName": self.name_of_table(table)? })))
     }
 
     pub(super) fn create_table(&mut self, id: Id) -> Option<()> {
@@ -33,12 +27,8 @@ impl Writer<'_> {
     /// of the input of `$write`, which is built into the test runner (docs/cases.md).
     pub(super) fn write(&mut self, table: Id, previous: Version, options: Value) -> Option<()> {
         let version = self.state.tables.get(&table)?.timeline.current().newest;
-        let input =
-            json!({ "table": self.name_of_table(table)?, "data": dataset_variable(previous) });
-        let expired_variable = version_name(Version {
-            is_expired: true,
-            ..version
-        });
+        let input = json!({ "table": self.name_of_table(table)?, "data": dataset_variable(previous) });
+        let expired_variable = version_name(Version { is_expired: true, ..version });
         self.set_origin("live table", "ITEM-001");
         self.push(json!({
             "call": "$write",
@@ -55,38 +45,24 @@ impl Writer<'_> {
         self.set_origin("table of the same name elsewhere", "TABLE-004");
         self.script.needs.insert(place.need());
         let describe_until = |until| json!({ "call": "DescribeTable", "in": { "TableName": name }, "as": place, "until": until, "within_s": CHANGE_S_MAX });
-        for (operation, input) in
-            Place::requests(&name, &table.definition.data, table.recovery.is_some())
-        {
+        for (operation, input) in Place::requests(&name, &table.definition.data, table.recovery.is_some()) {
             let call = json!({ "call": operation, "in": input, "as": place });
             match operation {
                 "CreateTable" => {
-                    self.push(unless_rejected(
-                        call,
-                        "a table name belongs to all regions or accounts",
-                    ));
-                    self.push(describe_until(
-                        json!({ "body": { "Table": { "TableStatus": "ACTIVE" } } }),
-                    ));
+                    self.push(unless_rejected(call, "a table name belongs to all regions or accounts"));
+                    self.push(describe_until(json!({ "body": { "Table": { "TableStatus": "ACTIVE" } } })));
                 }
-                "UpdateContinuousBackups" => {
-                    self.push(with_retries(call, &NOT_READY_ERRORS, CHANGE_S_MAX))
-                }
+                "UpdateContinuousBackups" => self.push(with_retries(call, &NOT_READY_ERRORS, CHANGE_S_MAX)),
                 _ => self.push(call),
             }
         }
-        self.push(describe_until(
-            json!({ "error": "ResourceNotFoundException" }),
-        ));
+        self.push(describe_until(json!({ "error": "ResourceNotFoundException" })));
         Some(())
     }
 
     /// Ends the case as unsupported if the service ignores client tokens. Leaves the items as they are.
     pub(super) fn require_tokens(&mut self, id: Id, number: u32) -> Option<()> {
-        let (name, key) = (
-            self.name_of_table(id)?,
-            self.state.tables.get(&id)?.definition.data.unused_key(),
-        );
+        let (name, key) = (self.name_of_table(id)?, self.state.tables.get(&id)?.definition.data.unused_key());
         self.set_origin("client token", "ITEM-019");
         let item = merged(json!(key), json!({ "probe": { "BOOL": true } }));
         let put = json!({ "TableName": name, "Item": item, "ConditionExpression": "attribute_not_exists(probe)" });
@@ -110,9 +86,7 @@ impl Writer<'_> {
     fn expect_items(&mut self, table: Id, options: Value) -> Option<()> {
         let versions = self.state.tables.get(&table)?.timeline.current();
         self.origin.may_be_empty = versions.oldest.is_empty;
-        self.push(
-            json!({ "items": self.name_of_table(table)?, "are": [merged(expected_items(versions), options)] }),
-        );
+        self.push(json!({ "items": self.name_of_table(table)?, "are": [merged(expected_items(versions), options)] }));
         Some(())
     }
 
@@ -134,8 +108,8 @@ impl Writer<'_> {
         Some(())
     }
 
-    /// A pattern that matches a table description with exactly the table's indexes. If `status` is given, the table and its
-    /// global indexes must have it.
+    /// A pattern that matches a table description with exactly the table's indexes. If `status` is given, the table and
+    /// its global indexes must have it.
     fn indexes_pattern(&self, table: Id, status: Option<&str>) -> Option<Value> {
         let definition = &self.state.tables.get(&table)?.definition;
         let pattern = |is_local: bool| {
@@ -146,9 +120,8 @@ impl Writer<'_> {
                 .into_iter()
                 .filter(|index| index.is_local == is_local && definition.has_index(index));
             let status = json!({ "IndexStatus": status.filter(|_| !is_local) });
-            let listed: Vec<Value> = indexes
-                .map(|index| merged(json!({ "IndexName": index.name }), status.clone()))
-                .collect();
+            let listed: Vec<Value> =
+                indexes.map(|index| merged(json!({ "IndexName": index.name }), status.clone())).collect();
             if listed.is_empty() {
                 json!({ "$not": { "$contains": [{ "$any": true }] } })
             } else {
@@ -171,7 +144,9 @@ impl Writer<'_> {
                     json!({ "StreamEnabled": table.has_stream }),
                     json!({ "StreamViewType": table.has_stream.then_some("KEYS_ONLY") }),
                 );
-                self.push_change(json!({ "call": "UpdateTable", "in": { "TableName": name, "StreamSpecification": stream } }));
+                self.push_change(
+                    json!({ "call": "UpdateTable", "in": { "TableName": name, "StreamSpecification": stream } }),
+                );
                 self.await_active(id)?;
             }
             Change::Provision => {
@@ -185,11 +160,12 @@ impl Writer<'_> {
             }
             Change::ToggleTimeToLive => {
                 self.set_origin("time to live", "TTL-005");
-                let specification =
-                    json!({ "Enabled": table.has_ttl, "AttributeName": "expires_s" });
+                let specification = json!({ "Enabled": table.has_ttl, "AttributeName": "expires_s" });
                 self.push_change(json!({ "call": "UpdateTimeToLive", "in": { "TableName": name, "TimeToLiveSpecification": specification } }));
                 if previous.has_expiring {
-                    self.push(json!({ "wait_s": TTL_DELETION_S, "why": "Expired items are deleted within a few days" }));
+                    self.push(
+                        json!({ "wait_s": TTL_DELETION_S, "why": "Expired items are deleted within a few days" }),
+                    );
                     let input = json!({ "TableName": name, "Key": table.definition.data.expiring_key(), "ConsistentRead": true });
                     self.push(json!({ "call": "GetItem", "in": input, "expect": { "absent": ["/Item"] }, "else_unspecified": "expired items are not deleted" }));
                     self.scan(id)?;
@@ -219,10 +195,7 @@ impl Writer<'_> {
 
 /// A call whose rejection ends the case as unsupported, for this reason.
 fn unless_rejected(call: Value, reason: &str) -> Value {
-    merged(
-        call,
-        json!({ "expect": { "status": 200 }, "else_unspecified": reason }),
-    )
+    merged(call, json!({ "expect": { "status": 200 }, "else_unspecified": reason }))
 }
 
 impl Place {

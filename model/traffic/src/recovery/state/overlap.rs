@@ -27,9 +27,7 @@ impl State {
         let is_allowed = match step.parts() {
             [only] => recovers(only),
             // The second step must not need the result of the first.
-            [first, second] => {
-                self.can_overlap(first, second) && succeeds(&mut self.clone(), second)
-            }
+            [first, second] => self.can_overlap(first, second) && succeeds(&mut self.clone(), second),
             _ => false,
         };
         let mut next = self.clone();
@@ -44,10 +42,9 @@ impl State {
             let at = mark.and_then(|mark| self.saved_times.get(&mark));
             at.is_some_and(|at| self.now.since(*at).s_min >= age_s)
         };
-        // An export that was accepted needs neither its table (EXPORT-FULL-019) nor the table's recovery window any more.
-        if let (Step::Export { .. }, Step::DeleteTable { .. } | Step::SetRecovery { .. }) =
-            (first, second)
-        {
+        // An export that was accepted needs neither its table (EXPORT-FULL-019) nor the table's recovery window any
+        // more.
+        if let (Step::Export { .. }, Step::DeleteTable { .. } | Step::SetRecovery { .. }) = (first, second) {
             return true;
         }
         (is_write || starts_job(second))

@@ -28,66 +28,41 @@ pub enum Reason {
 }
 
 fn indeterminate_unless(is_certain: bool) -> StepResult {
-    is_certain
-        .then_some(())
-        .ok_or(Some(Prediction::Indeterminate))
+    is_certain.then_some(()).ok_or(Some(Prediction::Indeterminate))
 }
 
 fn rejected_if(must_be_rejected: bool, reason: Reason) -> StepResult {
-    (!must_be_rejected)
-        .then_some(())
-        .ok_or(Some(Prediction::Rejected(reason)))
+    (!must_be_rejected).then_some(()).ok_or(Some(Prediction::Rejected(reason)))
 }
 
 impl State {
-    pub(super) fn restore_backup(
-        &mut self,
-        backup: Id,
-        target: NewTable,
-        overrides: Overrides,
-    ) -> StepResult {
+    pub(super) fn restore_backup(&mut self, backup: Id, target: NewTable, overrides: Overrides) -> StepResult {
         self.require_unused_name(target)?;
         let backup = self.backups.get(&backup).ok_or(None)?;
         let timeline = &self.tables.get(&backup.table).ok_or(None)?.timeline;
         rejected_if(
-            backup
-                .deleted_at
-                .is_some_and(|at| self.now.since(at).s_min >= BACKUP_TOLERANCE_S),
+            backup.deleted_at.is_some_and(|at| self.now.since(at).s_min >= BACKUP_TOLERANCE_S),
             Reason::BackupDeleted,
         )?;
         indeterminate_unless(backup.deleted_at.is_none())?;
         let versions = if backup.is_system {
             let age = self.now.since(backup.created_at);
             // How soon an expired SYSTEM backup disappears is not documented, so allow a day.
-            rejected_if(
-                age.s_min >= SYSTEM_BACKUP_RETENTION_S + DAY_S,
-                Reason::BackupExpired,
-            )?;
+            rejected_if(age.s_min >= SYSTEM_BACKUP_RETENTION_S + DAY_S, Reason::BackupExpired)?;
             indeterminate_unless(age.s_max + CHANGE_S_MAX < SYSTEM_BACKUP_RETENTION_S)?;
             timeline.current()
         } else {
             timeline.versions_around(backup.created_at, BACKUP_TOLERANCE_S)
         };
-        self.create_table(
-            target,
-            backup.definition.with_overrides(overrides),
-            versions,
-        )
+        self.create_table(target, backup.definition.with_overrides(overrides), versions)
     }
 
     /// The saved time with this id, or else the present, if it is certain to lie in the table's recovery window.
-    pub(super) fn time_in_window(
-        &mut self,
-        table: Id,
-        saved_time_id: Option<Id>,
-    ) -> StepResult<TimeBounds> {
-        let at = saved_time_id
-            .map(|saved_time_id| self.saved_times.get(&saved_time_id).copied().ok_or(None))
-            .transpose()?;
-        let recovery = self
-            .usable_table(table)?
-            .recovery
-            .ok_or(Some(Prediction::Rejected(Reason::RecoveryDisabled)))?;
+    pub(super) fn time_in_window(&mut self, table: Id, saved_time_id: Option<Id>) -> StepResult<TimeBounds> {
+        let at =
+            saved_time_id.map(|saved_time_id| self.saved_times.get(&saved_time_id).copied().ok_or(None)).transpose()?;
+        let recovery =
+            self.usable_table(table)?.recovery.ok_or(Some(Prediction::Rejected(Reason::RecoveryDisabled)))?;
         let Some(at) = at else { return Ok(self.now) };
         let age = self.now.since(at);
         rejected_if(
@@ -96,18 +71,13 @@ impl State {
             Reason::OutsideWindow,
         )?;
         indeterminate_unless(
-            at.since(recovery.enabled_at).s_min >= PITR_TOLERANCE_S
-                && age.s_max + CHANGE_S_MAX < recovery.period_s_min,
+            at.since(recovery.enabled_at).s_min >= PITR_TOLERANCE_S && age.s_max + CHANGE_S_MAX < recovery.period_s_min,
         )?;
         Ok(at)
     }
 
     /// The table versions that an export with this scope may hold.
-    pub(super) fn exported_versions(
-        &mut self,
-        table: Id,
-        scope: Scope,
-    ) -> StepResult<VersionRange> {
+    pub(super) fn exported_versions(&mut self, table: Id, scope: Scope) -> StepResult<VersionRange> {
         if let Scope::Incremental { from, to, .. } = scope {
             require(from < to && self.saved_times.contains_key(&to))?;
             // Without point-in-time recovery, the service may reject either the table or the period.
@@ -115,28 +85,17 @@ impl State {
         }
         let mut versions_around = |saved_time_id| {
             let at = self.time_in_window(table, saved_time_id)?;
-            StepResult::Ok((
-                at,
-                self.usable_table(table)?
-                    .timeline
-                    .versions_around(at, BACKUP_TOLERANCE_S),
-            ))
+            StepResult::Ok((at, self.usable_table(table)?.timeline.versions_around(at, BACKUP_TOLERANCE_S)))
         };
         match scope {
-            Scope::Full {
-                mark: saved_time_id,
-            } => Ok(versions_around(saved_time_id)?.1),
+            Scope::Full { mark: saved_time_id } => Ok(versions_around(saved_time_id)?.1),
             Scope::Filtered => Some(versions_around(None)?.1)
                 .filter(|versions| versions.is_single_version())
                 .ok_or(Some(Prediction::Indeterminate)),
             Scope::Incremental { from, to, .. } => {
-                let ((from, before), (to, after)) =
-                    (versions_around(Some(from))?, versions_around(Some(to))?);
+                let ((from, before), (to, after)) = (versions_around(Some(from))?, versions_around(Some(to))?);
                 let period = to.since(from);
-                rejected_if(
-                    period.s_max + BACKUP_TOLERANCE_S < EXPORT_PERIOD_S_MIN,
-                    Reason::PeriodTooShort,
-                )?;
+                rejected_if(period.s_max + BACKUP_TOLERANCE_S < EXPORT_PERIOD_S_MIN, Reason::PeriodTooShort)?;
                 rejected_if(period.s_min > DAY_S, Reason::PeriodTooLong)?;
                 // Only a period whose length is known exactly may lie on a limit.
                 let margin_s = u64::from(period.s_min != period.s_max);
@@ -146,10 +105,7 @@ impl State {
                         && before.is_single_version()
                         && after.is_single_version(),
                 )?;
-                Ok(VersionRange {
-                    oldest: before.oldest,
-                    newest: after.newest,
-                })
+                Ok(VersionRange { oldest: before.oldest, newest: after.newest })
             }
         }
     }

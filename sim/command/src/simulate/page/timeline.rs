@@ -13,17 +13,8 @@ pub fn render(report: &Report) -> Html {
     let mut timeline = Timeline::default();
     add_nodes(report, &mut timeline);
     for planned in &report.plan.faults {
-        let label = format!(
-            "{}, for {:.1} s",
-            planned.fault,
-            planned.lasts_us as f64 / 1e6
-        );
-        let bar = Bar::new(
-            planned.at_us,
-            planned.at_us + planned.lasts_us,
-            Style::Fault,
-            &label,
-        );
+        let label = format!("{}, for {:.1} s", planned.fault, planned.lasts_us as f64 / 1e6);
+        let bar = Bar::new(planned.at_us, planned.at_us + planned.lasts_us, Style::Fault, &label);
         timeline.add("faults", bar.labelled());
     }
     add_history(report, &mut timeline);
@@ -58,10 +49,7 @@ fn add_nodes(report: &Report, timeline: &mut Timeline) {
     }
     for (node, from_us) in started_us {
         let tooltip = format!("{node} runs to the end");
-        bars.push((
-            node,
-            Bar::new(from_us, report.stats.virtual_us, Style::Running, &tooltip),
-        ));
+        bars.push((node, Bar::new(from_us, report.stats.virtual_us, Style::Running, &tooltip)));
     }
     bars.sort_by_key(|(node, _)| *node);
     for (node, bar) in bars {
@@ -89,24 +77,12 @@ fn add_history(report: &Report, timeline: &mut Timeline) {
                     (None, None) => (style_of(&call.op), "ok"),
                 };
                 let tooltip = format!("{} {} {}: {outcome}", call.id, call.op, call.input.get());
-                bars.push((
-                    call.client,
-                    Bar::new(
-                        elapsed_us(call.at_us),
-                        elapsed_us(returned.at_us),
-                        style,
-                        &tooltip,
-                    ),
-                ));
+                bars.push((call.client, Bar::new(elapsed_us(call.at_us), elapsed_us(returned.at_us), style, &tooltip)));
             }
             Entry::Artefact(backup) => {
                 if let Some(anchor_us) = backup.anchor_us {
                     let (kind, table) = (&backup.kind, &backup.table);
-                    let tooltip = format!(
-                        "{kind} {} of {table}: {}",
-                        backup.id,
-                        counted(backup.items.len(), "item")
-                    );
+                    let tooltip = format!("{kind} {} of {table}: {}", backup.id, counted(backup.items.len(), "item"));
                     timeline.mark(elapsed_us(anchor_us), &tooltip);
                 }
             }
@@ -125,9 +101,7 @@ fn add_history(report: &Report, timeline: &mut Timeline) {
 
 fn style_of(operation: &str) -> Style {
     match operation {
-        "PutItem" | "UpdateItem" | "DeleteItem" | "BatchWriteItem" | "TransactWriteItems" => {
-            Style::Write
-        }
+        "PutItem" | "UpdateItem" | "DeleteItem" | "BatchWriteItem" | "TransactWriteItems" => Style::Write,
         "GetItem" | "BatchGetItem" | "TransactGetItems" | "Query" | "Scan" => Style::Read,
         _ => Style::Admin,
     }

@@ -1,7 +1,9 @@
-//! The picture of a run of the reference model: its promises, and below them what happened to each table over the weeks.
+//! The picture of a run of the reference model: its promises, and below them what happened to each table over the
+//! weeks.
 //!
-//! [`events`] reads the history, [`axis`] gives each instant its position, and [`lanes`] draws the tables. The result is one `svg`
-//! element that needs nothing else. It begins and ends on a line of its own, so that it can be cut out of the page.
+//! [`events`] reads the history, [`axis`] gives each instant its position, and [`lanes`] draws the tables. The result
+//! is one `svg` element that needs nothing else. It begins and ends on a line of its own, so that it can be cut out of
+//! the page.
 
 mod axis;
 mod events;
@@ -106,16 +108,10 @@ fn legend() -> Html {
     let entries = [
         (table, "a table, its writes, and its deletion"),
         (backup, "a backup, and a minute on either side"),
-        (
-            shapes::bar("system", left, right, y(2)),
-            "a SYSTEM backup, until it expires",
-        ),
+        (shapes::bar("system", left, right, y(2)), "a SYSTEM backup, until it expires"),
         (restore, "a restore, from the time of its data"),
         (export, "an export, from the time of its data"),
-        (
-            shapes::refusal(right - 4, y(5)),
-            "a restore fails: the backup is gone",
-        ),
+        (shapes::refusal(right - 4, y(5)), "a restore fails: the backup is gone"),
     ];
     html! {
         @for ((sample, meaning), line) in entries.into_iter().zip(0..) {

@@ -1,4 +1,5 @@
-//! The planted bugs of the reference model, as a plan can name them: mutants, and defects of the process around the model.
+//! The planted bugs of the reference model, as a plan can name them: mutants, and defects of the process around the
+//! model.
 
 #[cfg(all(test, feature = "slow"))]
 mod fault_tests;
@@ -79,22 +80,11 @@ const TRANSFER_BUGS: [(TransferBug, &str, &str); 10] = [
 impl Entry {
     fn new(name: &'static str, about: &'static str, defect: Defect, catch: Catch) -> Self {
         let system_name = format!("reference+{name}");
-        Self {
-            name,
-            about,
-            defect,
-            system_name,
-            catch,
-        }
+        Self { name, about, defect, system_name, catch }
     }
 
     fn of_mutant(mutant: &'static Mutant, catch: Catch) -> Self {
-        Self::new(
-            mutant.name,
-            mutant.description,
-            Defect::Mutant(mutant),
-            catch,
-        )
+        Self::new(mutant.name, mutant.description, Defect::Mutant(mutant), catch)
     }
 }
 
@@ -103,24 +93,16 @@ static FAULT_MUTANTS: LazyLock<Vec<Mutant>> = LazyLock::new(faults::mutants);
 static ENTRIES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
     let planted = simulation::planted();
     let entry = |mutant: &'static Mutant| {
-        let cited = planted
-            .iter()
-            .find_map(|(name, clause)| (*name == mutant.name).then_some(*clause));
+        let cited = planted.iter().find_map(|(name, clause)| (*name == mutant.name).then_some(*clause));
         let (id, is_planted) = (cited.unwrap_or(mutant.clause), cited.is_some());
         Entry::of_mutant(mutant, Catch::Clause { id, is_planted })
     };
     // Simulated calls have no HTTP headers or statuses.
     let is_expressible = |mutant: &&Mutant| !matches!(mutant.layer, Layer::Http(_));
-    let mutants = lookback_mutants::all()
-        .iter()
-        .filter(is_expressible)
-        .map(entry);
-    let of_faults = FAULT_MUTANTS
-        .iter()
-        .map(|it| Entry::of_mutant(it, Catch::AfterFault));
-    let of_transfers = TRANSFER_BUGS.map(|(bug, name, about)| {
-        Entry::new(name, about, Defect::Transfers(bug), Catch::AfterFault)
-    });
+    let mutants = lookback_mutants::all().iter().filter(is_expressible).map(entry);
+    let of_faults = FAULT_MUTANTS.iter().map(|it| Entry::of_mutant(it, Catch::AfterFault));
+    let of_transfers =
+        TRANSFER_BUGS.map(|(bug, name, about)| Entry::new(name, about, Defect::Transfers(bug), Catch::AfterFault));
     mutants.chain(of_faults).chain(of_transfers).collect()
 });
 
@@ -131,15 +113,7 @@ impl ReferenceBug {
 
     /// Those that `--bugs` runs, because the simulation has to catch them.
     pub fn planted() -> impl Iterator<Item = Self> {
-        Self::all().filter(|bug| {
-            !matches!(
-                bug.0.catch,
-                Catch::Clause {
-                    is_planted: false,
-                    ..
-                }
-            )
-        })
+        Self::all().filter(|bug| !matches!(bug.0.catch, Catch::Clause { is_planted: false, .. }))
     }
 
     pub fn named(name: &str) -> Option<Self> {
@@ -174,7 +148,8 @@ impl ReferenceBug {
         &self.0.system_name
     }
 
-    /// The id of the clause that a finding must cite for the bug to count as caught. `None` for a bug that needs a fault.
+    /// The id of the clause that a finding must cite for the bug to count as caught. `None` for a bug that needs a
+    /// fault.
     pub fn clause(self) -> Option<&'static str> {
         match self.0.catch {
             Catch::Clause { id, .. } => Some(id),
@@ -208,9 +183,7 @@ impl<'de> Deserialize<'de> for ReferenceBug {
         let name = String::deserialize(deserializer)?;
         Self::named(&name).ok_or_else(|| {
             let names = Vec::from_iter(Self::planted().map(Self::name)).join(", ");
-            de::Error::custom(format!(
-                "no planted bug is called {name:?}: give one of {names}"
-            ))
+            de::Error::custom(format!("no planted bug is called {name:?}: give one of {names}"))
         })
     }
 }

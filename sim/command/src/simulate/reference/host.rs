@@ -1,7 +1,7 @@
 //! The process around the model: it serves calls, crashes, and starts again.
 //!
-//! The model's state counts as durable, as in a service that commits before it responds. A crash ends the calls that are under way,
-//! the timers, and the uploads and downloads of [`Transfers`].
+//! The model's state counts as durable, as in a service that commits before it responds. A crash ends the calls that
+//! are under way, the timers, and the uploads and downloads of [`Transfers`].
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -36,16 +36,8 @@ fn caller() -> Caller {
 }
 
 impl Host {
-    pub fn new(
-        context: &RunContext,
-        service: Service,
-        items_per_step: usize,
-        bug: Option<ReferenceBug>,
-    ) -> Self {
-        let (service, mutant) = (
-            Rc::new(RefCell::new(service)),
-            bug.and_then(ReferenceBug::mutant),
-        );
+    pub fn new(context: &RunContext, service: Service, items_per_step: usize, bug: Option<ReferenceBug>) -> Self {
+        let (service, mutant) = (Rc::new(RefCell::new(service)), bug.and_then(ReferenceBug::mutant));
         let transfer_bug = bug.and_then(ReferenceBug::of_transfers);
         Self {
             context: context.clone(),
@@ -58,17 +50,10 @@ impl Host {
     }
 
     fn apply(&self, caller: &Caller, request: Request) -> CallResult {
-        let starts_transfer = matches!(
-            request.operation(),
-            Operation::ExportTableToPointInTime | Operation::ImportTable
-        );
+        let starts_transfer =
+            matches!(request.operation(), Operation::ExportTableToPointInTime | Operation::ImportTable);
         let mut mutated = self.mutated.borrow_mut();
-        let result = mutated.apply(
-            &mut self.service.borrow_mut(),
-            time::now_us(),
-            caller,
-            request,
-        );
+        let result = mutated.apply(&mut self.service.borrow_mut(), time::now_us(), caller, request);
         for edit in mutated.take_export_edits() {
             let objects = self.copies_under(edit.prefix());
             for (key, bytes) in edit.apply(&objects) {
@@ -130,9 +115,7 @@ impl Store for Host {
     fn fault(self: Rc<Self>, crash: ScheduledFault) -> LocalBoxFuture<'static, ()> {
         self.complete_due_restores();
         let mut service = self.service.borrow_mut();
-        self.mutated
-            .borrow_mut()
-            .crash(&mut service, time::now_us(), &caller());
+        self.mutated.borrow_mut().crash(&mut service, time::now_us(), &caller());
         let transfers = Rc::clone(&self.transfers);
         transfers.crash();
         Box::pin(async move {

@@ -1,7 +1,7 @@
 //! Writes the exports and reads the imports of the model, in the background and across crashes.
 //!
-//! A job stays in a durable queue until the model knows its result. A restart takes up each one again: an export uploads all its
-//! objects once more, and an import goes on with the first object that it has not loaded.
+//! A job stays in a durable queue until the model knows its result. A restart takes up each one again: an export
+//! uploads all its objects once more, and an import goes on with the first object that it has not loaded.
 
 use std::cell::{Cell, RefCell};
 use std::io::{self, Write};
@@ -19,7 +19,8 @@ use super::bugs::TransferBug as Bug;
 
 const S3_ATTEMPTS: u32 = 3;
 const S3_TIMEOUT_US: i64 = 30 * SECOND_US;
-/// How late a timer may fire before [`Bug::LateTimerIsDropped`] drops it. No step or drift of the clock makes it so late.
+/// How late a timer may fire before [`Bug::LateTimerIsDropped`] drops it. No step or drift of the clock makes it so
+/// late.
 const MISFIRE_US: i64 = 15 * SECOND_US;
 
 /// The objects of an export, in the order of their uploads.
@@ -109,9 +110,7 @@ impl Transfers {
                     self.service.borrow_mut().export_written(arn, Ok(()));
                     continue;
                 }
-                (Job::Import(import), Some(Bug::RestartRepeatsImports)) => {
-                    import.progress.set((0, 0))
-                }
+                (Job::Import(import), Some(Bug::RestartRepeatsImports)) => import.progress.set((0, 0)),
                 _ => {}
             }
             self.run(job);
@@ -131,10 +130,7 @@ impl Transfers {
         while let Some(import) = service.next_due_import(now_us) {
             let (description, progress) = (import.description, Cell::default());
             if service.open_import(description.import_arn.as_deref().unwrap_or_default()) {
-                self.add(Job::Import(Box::new(Import {
-                    description,
-                    progress,
-                })));
+                self.add(Job::Import(Box::new(Import { description, progress })));
             }
         }
         let times_us = service.pending_transfers().map(|it| it.due_us);
@@ -189,10 +185,7 @@ impl Transfers {
 
     async fn gather(self: &Rc<Self>, slot: &RefCell<Option<PartialExport>>) {
         while let Some(partial) = slot.take() {
-            let progress = self
-                .service
-                .borrow_mut()
-                .gather_export(partial, self.items_per_step);
+            let progress = self.service.borrow_mut().gather_export(partial, self.items_per_step);
             match progress {
                 ExportProgress::Part(partial) => {
                     slot.replace(Some(partial));
@@ -202,10 +195,7 @@ impl Transfers {
                     let arn = export.description.export_arn.clone().unwrap_or_default();
                     match files_of(&export) {
                         Ok(files) => self.add(Job::Upload { arn, files }),
-                        Err(error) => self
-                            .service
-                            .borrow_mut()
-                            .export_written(&arn, Err(internal(error))),
+                        Err(error) => self.service.borrow_mut().export_written(&arn, Err(internal(error))),
                     }
                 }
                 ExportProgress::Gone => {}
@@ -226,11 +216,7 @@ impl Transfers {
                 return Ok(());
             }
             let result = self.bucket.put(key, bytes).await;
-            result.or_else(|error| {
-                self.has(Bug::FailedUploadIsIgnored)
-                    .then_some(())
-                    .ok_or(error)
-            })
+            result.or_else(|error| self.has(Bug::FailedUploadIsIgnored).then_some(()).ok_or(error))
         };
         self.with_retries(put).await
     }
@@ -239,12 +225,8 @@ impl Transfers {
     async fn import(&self, arn: &str, import: &Import) -> Result<u64, Failure> {
         let source = ImportSource::of(&import.description).map_err(internal)?;
         let location = import.description.s3_bucket_source.as_ref();
-        let prefix = location
-            .and_then(|it| it.s3_key_prefix.as_deref())
-            .unwrap_or_default();
-        let keys = self
-            .with_retries(async || self.bucket.list(prefix).await)
-            .await?;
+        let prefix = location.and_then(|it| it.s3_key_prefix.as_deref()).unwrap_or_default();
+        let keys = self.with_retries(async || self.bucket.list(prefix).await).await?;
         for key in keys.iter().skip(import.progress.get().0) {
             let get = async || match self.bucket.get(key).await {
                 Err(S3Error) if self.has(Bug::UnreadableObjectIsSkipped) => Ok(None),
@@ -259,17 +241,12 @@ impl Transfers {
                 }
                 bytes = items.bytes();
             }
-            import
-                .progress
-                .update(|(objects, earlier_bytes)| (objects + 1, earlier_bytes + bytes));
+            import.progress.update(|(objects, earlier_bytes)| (objects + 1, earlier_bytes + bytes));
         }
         Ok(import.progress.get().1)
     }
 
-    async fn with_retries<T>(
-        &self,
-        call: impl AsyncFn() -> Result<T, S3Error>,
-    ) -> Result<T, Failure> {
+    async fn with_retries<T>(&self, call: impl AsyncFn() -> Result<T, S3Error>) -> Result<T, Failure> {
         for _ in 0..S3_ATTEMPTS {
             let result = match self.has(Bug::S3CallsHaveNoTimeout) {
                 true => Some(call().await),
@@ -280,10 +257,7 @@ impl Transfers {
                 _ => time::sleep_us(SECOND_US).await,
             }
         }
-        Err(Failure::new(
-            "S3Unavailable",
-            format!("S3 has failed {S3_ATTEMPTS} times"),
-        ))
+        Err(Failure::new("S3Unavailable", format!("S3 has failed {S3_ATTEMPTS} times")))
     }
 }
 
@@ -299,11 +273,7 @@ fn files_of(export: &DueExport) -> io::Result<Files> {
 }
 
 impl Sink for Files {
-    fn put(
-        &mut self,
-        key: &str,
-        write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>,
-    ) -> io::Result<()> {
+    fn put(&mut self, key: &str, write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
         let mut bytes = Vec::new();
         write(&mut bytes)?;
         self.0.push((key.to_owned(), bytes));

@@ -1,5 +1,5 @@
-//! Gives the backups, exports and imports of a trace names that a reader can say, such as `<backup 3 of table-1>`, and writes the
-//! timestamps of the service as the trace's own times.
+//! Gives the backups, exports and imports of a trace names that a reader can say, such as `<backup 3 of table-1>`, and
+//! writes the timestamps of the service as the trace's own times.
 
 use std::collections::BTreeMap;
 
@@ -67,9 +67,7 @@ impl Names {
             Value::Object(fields) => {
                 for (name, field) in fields {
                     match field.as_f64().filter(|_| name.ends_with("Time")) {
-                        Some(epoch_s) => {
-                            *field = super::time((epoch_s * 1e6).round() as i64 - EPOCH_US).into()
-                        }
+                        Some(epoch_s) => *field = super::time((epoch_s * 1e6).round() as i64 - EPOCH_US).into(),
                         None if name.ends_with("Items") || name.ends_with("Item") => {}
                         None => self.replace_in(field),
                     }
@@ -90,9 +88,11 @@ mod tests {
     fn a_job_keeps_its_number_in_arns_and_in_keys() {
         let arn = |job| format!("arn:aws:dynamodb:us-east-1:1:table/music/{job}");
         let mut names = Names::default();
-        let mut body = json!([arn("export/01-a"), arn("export/01-b"), arn("backup/01-a"), { "EndTime": 1_767_225_661.5 }]);
+        let mut body =
+            json!([arn("export/01-a"), arn("export/01-b"), arn("backup/01-a"), { "EndTime": 1_767_225_661.5 }]);
         names.replace_in(&mut body);
-        let short = json!(["<export 1 of music>", "<export 2 of music>", "<backup 1 of music>", { "EndTime": "00:01:01.500" }]);
+        let short =
+            json!(["<export 1 of music>", "<export 2 of music>", "<backup 1 of music>", { "EndTime": "00:01:01.500" }]);
         assert_eq!(body, short);
         assert_eq!(
             names.in_text("PutObject of AWSDynamoDB/01-b/_started fails"),

@@ -1,4 +1,5 @@
-//! Chooses what a trace shows of a response: its items, and the fields that say how far work has come or which time it holds.
+//! Chooses what a trace shows of a response: its items, and the fields that say how far work has come or which time it
+//! holds.
 
 use lookback_command::counted;
 use lookback_reporting::story::plain;
@@ -50,31 +51,19 @@ pub fn text(output: &Value, input: &Value) -> String {
 }
 
 fn add_fields(fields: &Map<String, Value>, input: &Value, parts: &mut Vec<String>) {
-    for name in JOB_ARNS
-        .into_iter()
-        .filter(|it| fields.get(*it) != input.get(it))
-    {
+    for name in JOB_ARNS.into_iter().filter(|it| fields.get(*it) != input.get(it)) {
         parts.extend(fields.get(name).and_then(Value::as_str).map(str::to_owned));
     }
     for (name, field) in fields.iter().filter(|it| !HIDDEN.contains(&it.0.as_str())) {
         match (name.as_str(), field) {
             ("Item" | "Attributes", _) => parts.push(plain::value(field)),
             ("Items", Value::Array(items)) => {
-                parts.push(format!(
-                    "{} {}",
-                    counted(items.len(), "item"),
-                    plain::value(field)
-                ));
+                parts.push(format!("{} {}", counted(items.len(), "item"), plain::value(field)));
             }
             ("LastEvaluatedKey" | "NextToken", _) => parts.push("(more follow)".to_owned()),
             (_, Value::Object(inner)) if inner.is_empty() => {}
             _ if SHOWN_ENDINGS.iter().any(|it| name.ends_with(it)) => {
-                parts.push(format!(
-                    "{name}={}",
-                    field
-                        .as_str()
-                        .map_or_else(|| plain::value(field), str::to_owned)
-                ));
+                parts.push(format!("{name}={}", field.as_str().map_or_else(|| plain::value(field), str::to_owned)));
             }
             (_, Value::Object(inner)) => add_fields(inner, input, parts),
             (_, Value::Array(entries)) => {

@@ -46,8 +46,7 @@ impl<'a> Replacements<'a> {
         };
         let mut outcomes = self.outcomes.subscribe();
         let over = outcomes.wait_for(|it| ids.iter().all(|id| it.contains_key(id)));
-        let are_right =
-            |it: &BTreeMap<String, bool>| ids.iter().all(|id| it.get(id) == Some(&true));
+        let are_right = |it: &BTreeMap<String, bool>| ids.iter().all(|id| it.get(id) == Some(&true));
         !over.await.is_ok_and(|it| are_right(&it))
     }
 
@@ -71,23 +70,17 @@ mod tests {
     #[test]
     fn a_case_is_left_out_only_once_its_replacement_has_found_every_item_right() {
         let corpus = lookback_cases::corpus::shared().unwrap();
-        let cases @ [replacing, replaced] =
-            ["data-export/shared-table-many", "data-export/ion-many"]
-                .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
+        let cases @ [replacing, replaced] = ["data-export/shared-table-many", "data-export/ion-many"]
+            .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
         let by_replaced = corpus.replacements();
-        for (verdict, is_needed) in [
-            (Some("pass"), false),
-            (Some("unsupported"), true),
-            (Some("indeterminate"), true),
-            (None, true),
-        ] {
+        for (verdict, is_needed) in
+            [(Some("pass"), false), (Some("unsupported"), true), (Some("indeterminate"), true), (None, true)]
+        {
             let replacements = Replacements::new(&by_replaced, &cases);
             assert_eq!(replacements.is_needed(replaced).now_or_never(), None);
             let run = verdict.map(|verdict| {
                 let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
-                CaseResult::from(
-                    &serde_json::from_value::<lookback_cases::stored::StoredResult>(run).unwrap(),
-                )
+                CaseResult::from(&serde_json::from_value::<lookback_cases::stored::StoredResult>(run).unwrap())
             });
             replacements.finish(replacing, run.as_ref());
             let decision = replacements.is_needed(replaced).now_or_never();

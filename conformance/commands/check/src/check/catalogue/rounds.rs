@@ -2,8 +2,8 @@
 //!
 //! A case waits for all cases of its path in earlier rounds, so the same verdicts always lead to the same set of cases.
 //!
-//! The rounds are fixed scenarios, listed items, generated data, and many or large items. On a real clock, the first two run
-//! together, and so do the last two. With expectations or `--record`, every case runs.
+//! The rounds are fixed scenarios, listed items, generated data, and many or large items. On a real clock, the first
+//! two run together, and so do the last two. With expectations or `--record`, every case runs.
 
 use std::collections::BTreeMap;
 
@@ -65,16 +65,8 @@ pub(super) struct Rounds<'a> {
 }
 
 impl<'a> Rounds<'a> {
-    pub fn new(
-        question: Option<&'a dyn PathQuestion>,
-        cases: &[&Case],
-        has_two_rounds: bool,
-    ) -> Self {
-        let rounds = Self {
-            question,
-            has_two_rounds,
-            tallies: watch::Sender::default(),
-        };
+    pub fn new(question: Option<&'a dyn PathQuestion>, cases: &[&Case], has_two_rounds: bool) -> Self {
+        let rounds = Self { question, has_two_rounds, tallies: watch::Sender::default() };
         for case in cases {
             rounds.update(case, |tally| tally.unfinished_count += 1);
         }
@@ -83,10 +75,7 @@ impl<'a> Rounds<'a> {
 
     fn place(&self, case: &Case) -> Option<Place> {
         // Those that may break the service run after all others, so nothing can wait for them.
-        let path = self
-            .question?
-            .path_of(case)
-            .filter(|_| !may_break_target(case))?;
+        let path = self.question?.path_of(case).filter(|_| !may_break_target(case))?;
         let round = match self.has_two_rounds {
             true => Round::of(case).clamp(Round::ListedItems, Round::GeneratedData),
             false => Round::of(case),
@@ -96,8 +85,7 @@ impl<'a> Rounds<'a> {
 
     fn update(&self, case: &Case, change: impl FnOnce(&mut Tally)) {
         if let Some(place) = self.place(case) {
-            self.tallies
-                .send_modify(|tallies| change(tallies.entry(place).or_default()));
+            self.tallies.send_modify(|tallies| change(tallies.entry(place).or_default()));
         }
     }
 
@@ -110,9 +98,7 @@ impl<'a> Rounds<'a> {
             let mut earlier = tallies.range((path, Round::Fixed)..place);
             match earlier.clone().any(|(_, it)| it.has_wrong_data) {
                 true => Some(false),
-                false => earlier
-                    .all(|(_, it)| it.unfinished_count == 0)
-                    .then_some(true),
+                false => earlier.all(|(_, it)| it.unfinished_count == 0).then_some(true),
             }
         };
         let mut tallies = self.tallies.subscribe();
@@ -142,9 +128,7 @@ mod tests {
 
     impl PathQuestion for ByName {
         fn path_of(&self, case: &Case) -> Option<&'static str> {
-            ["backup", "import"]
-                .into_iter()
-                .find(|path| case.id.contains(path))
+            ["backup", "import"].into_iter().find(|path| case.id.contains(path))
         }
 
         fn shows_wrong_data(&self, _: &Case, run: &CaseResult) -> bool {
@@ -165,15 +149,9 @@ mod tests {
         .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
         let run = |verdict| {
             let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
-            CaseResult::from(
-                &serde_json::from_value::<lookback_cases::stored::StoredResult>(run).unwrap(),
-            )
+            CaseResult::from(&serde_json::from_value::<lookback_cases::stored::StoredResult>(run).unwrap())
         };
-        for (result, is_needed) in [
-            (Some(run("fail")), false),
-            (Some(run("pass")), true),
-            (None, true),
-        ] {
+        for (result, is_needed) in [(Some(run("fail")), false), (Some(run("pass")), true), (None, true)] {
             let rounds = Rounds::new(Some(&ByName), &cases, false);
             let decision = |case| rounds.is_needed(case).now_or_never();
             assert_eq!(decision(generated), None);

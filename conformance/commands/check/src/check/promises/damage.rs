@@ -1,7 +1,7 @@
 //! Which recovery path a finding of a generated program counts against.
 //!
-//! *Damage* is a lost or wrong item, an export that its manifests do not lead to, a backup that is gone too early or too late, or a
-//! recovery that is refused, fails, leaves an index unusable, or is of a time that cannot be recovered.
+//! *Damage* is a lost or wrong item, an export that its manifests do not lead to, a backup that is gone too early or
+//! too late, or a recovery that is refused, fails, leaves an index unusable, or is of a time that cannot be recovered.
 //! A wrong description or a wrong error is none, and neither is what the live table had wrong before.
 
 use lookback_cases::case::Case;

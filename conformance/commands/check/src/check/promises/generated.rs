@@ -1,4 +1,5 @@
-//! The programs of the state machine as cases. An id says all that its program depends on, so `--case` can draw it again:
+//! The programs of the state machine as cases. An id says all that its program depends on, so `--case` can draw it
+//! again:
 //!
 //! | id | program |
 //! | --- | --- |
@@ -44,7 +45,8 @@ fn name_in_ids(feature: Feature) -> String {
     feature.name().to_lowercase().replace(' ', "-")
 }
 
-/// The history or the rates that the part of an id after [`GENERATED`] stands for, unless that has a spelling of its own.
+/// The history or the rates that the part of an id after [`GENERATED`] stands for, unless that has a spelling of its
+/// own.
 fn planned(name: &str) -> Option<Generated> {
     let value_after = |word: &str| name.split('-').skip_while(|it| *it != word).nth(1);
     let wait_s_max = match value_after("within") {
@@ -72,11 +74,7 @@ fn planned(name: &str) -> Option<Generated> {
 }
 
 /// The end of an id, for a program that has `used` some of `all` its features.
-fn ending(
-    all: impl IntoIterator<Item = Feature>,
-    used: &BTreeSet<Feature>,
-    wait_s_max: Option<i64>,
-) -> String {
+fn ending(all: impl IntoIterator<Item = Feature>, used: &BTreeSet<Feature>, wait_s_max: Option<i64>) -> String {
     let mut ending = String::new();
     let left_out = all.into_iter().filter(|it| !used.contains(it));
     if let bits @ 1.. = left_out.map(bit).sum::<u64>() {
@@ -98,18 +96,11 @@ impl Generated {
             Self::History(plan) => {
                 let all = features(plan.wait_s_max.is_some());
                 let ending = ending(all, &plan.features, plan.wait_s_max);
-                format!(
-                    "{GENERATED}seed-{}-history-{}{ending}",
-                    plan.seed, plan.number
-                )
+                format!("{GENERATED}seed-{}-history-{}{ending}", plan.seed, plan.number)
             }
             Self::Rates(plan) => {
                 let ending = ending(rates::FEATURES, &plan.features, plan.wait_s_max);
-                format!(
-                    "{GENERATED}seed-{}-rates-{}{ending}",
-                    plan.seed,
-                    plan.kind.name()
-                )
+                format!("{GENERATED}seed-{}-rates-{}{ending}", plan.seed, plan.kind.name())
             }
         }
     }
@@ -164,12 +155,7 @@ mod tests {
         for wait_s_max in [None, Some(125)] {
             let mut features = BTreeSet::from_iter(features(wait_s_max.is_some()));
             features.retain(|it| ![Feature::Exports, Feature::Streams].contains(it));
-            let plan = OrdinaryPlan {
-                seed: u64::MAX,
-                number: 1,
-                features,
-                wait_s_max,
-            };
+            let plan = OrdinaryPlan { seed: u64::MAX, number: 1, features, wait_s_max };
             let id = Generated::History(plan.clone()).id();
             let Some(Generated::History(again)) = Generated::of_id(&id) else {
                 panic!("{id}");
@@ -179,10 +165,7 @@ mod tests {
         let rates = Generated::of_id("generated/seed-3-rates-restores-without-2-within-30");
         assert!(rates.is_some_and(|it| it.case().is_some()));
         let probe = Generated::of_id("generated/probe-global-indexes");
-        assert!(matches!(
-            probe,
-            Some(Generated::Probe(Feature::GlobalIndexes))
-        ));
+        assert!(matches!(probe, Some(Generated::Probe(Feature::GlobalIndexes))));
     }
 
     #[test]
@@ -196,10 +179,7 @@ mod tests {
             "seed-0-rates-nothing",
             "",
         ] {
-            assert!(
-                Generated::of_id(&format!("{GENERATED}{name}")).is_none(),
-                "{name}"
-            );
+            assert!(Generated::of_id(&format!("{GENERATED}{name}")).is_none(), "{name}");
         }
     }
 }

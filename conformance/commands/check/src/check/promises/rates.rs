@@ -41,8 +41,8 @@ pub fn about(kind: RateKind) -> &'static str {
     }
 }
 
-/// The features that the cases so far have found. There are none unless the service has kept every rate in full, because a plain case
-/// tells a failure best.
+/// The features that the cases so far have found. There are none unless the service has kept every rate in full,
+/// because a plain case tells a failure best.
 pub fn features(cases: &[&Case], results: &[CaseResult]) -> BTreeSet<Feature> {
     let result = |id: &str| results.iter().find(|it| it.id == id);
     let has_passed = |id: &str| result(id).is_some_and(|it| it.verdict == Verdict::Pass);

@@ -1,8 +1,8 @@
 //! Decides which generated programs try to break the promises.
 //!
-//! Probes find the features that work. The histories of the seed then use those, on the paths that are still open. A history that
-//! damages a path may end there, so it is drawn again without that path. On a real clock, histories do not wait for a SYSTEM backup
-//! that is late: they begin without it, and run again with it if it comes.
+//! Probes find the features that work. The histories of the seed then use those, on the paths that are still open. A
+//! history that damages a path may end there, so it is drawn again without that path. On a real clock, histories do not
+//! wait for a SYSTEM backup that is late: they begin without it, and run again with it if it comes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -23,13 +23,10 @@ use super::generated::{self, Generated};
 use super::rates::RatePlan;
 
 /// The paths that a service has only with point-in-time recovery.
-const OF_CONTINUOUS_BACKUPS: [Feature; 3] = [
-    Feature::PointInTime,
-    Feature::SystemBackups,
-    Feature::Exports,
-];
+const OF_CONTINUOUS_BACKUPS: [Feature; 3] = [Feature::PointInTime, Feature::SystemBackups, Feature::Exports];
 
-/// What DynamoDB lacks, a run on it lacks, or AWS bills by the hour or through KMS. It has all other features, so none is probed.
+/// What DynamoDB lacks, a run on it lacks, or AWS bills by the hour or through KMS. It has all other features, so none
+/// is probed.
 const NOT_ON_AWS: [Feature; 9] = [
     Feature::NoLag,
     // Nobody knows whether DynamoDB has this one.
@@ -48,8 +45,8 @@ const HISTORIES_ON_AWS: u64 = 3;
 /// On a real clock, jobs in a row come after all other programs, and get this part of their time.
 const JOBS_SHARE_OF_WAITS: i64 = 4;
 
-/// How long the histories on a real clock wait for the probes of SYSTEM backups. After that they begin without those backups, and run
-/// once more with them if the probes pass.
+/// How long the histories on a real clock wait for the probes of SYSTEM backups. After that they begin without those
+/// backups, and run once more with them if the probes pass.
 const LATE_PROBES_WAIT: Duration = Duration::from_secs(10);
 
 pub struct Search {
@@ -65,19 +62,11 @@ type Batch = BTreeMap<String, (Case, CaseResult)>;
 
 impl Search {
     pub fn new(seed: u64, wait_s_max: Option<i64>) -> Self {
-        Self {
-            seed,
-            wait_s_max,
-            is_on_aws: false,
-            drawn: Mutex::default(),
-        }
+        Self { seed, wait_s_max, is_on_aws: false, drawn: Mutex::default() }
     }
 
     pub fn on_aws(seed: u64, wait_s_max: i64) -> Self {
-        Self {
-            is_on_aws: true,
-            ..Self::new(seed, Some(wait_s_max))
-        }
+        Self { is_on_aws: true, ..Self::new(seed, Some(wait_s_max)) }
     }
 
     pub fn has_real_clock(&self) -> bool {
@@ -102,8 +91,7 @@ impl Search {
             return Ok(Vec::new());
         }
         let mut features = self.useful_features(open_paths);
-        let (late, early): (Vec<Feature>, _) =
-            features.iter().partition(|it| self.may_be_late(**it));
+        let (late, early): (Vec<Feature>, _) = features.iter().partition(|it| self.may_be_late(**it));
         let mut early_probes = pin!(maybe_done(self.run_probes(&early, &run)));
         let mut late_probes = pin!(maybe_done(self.run_probes(&late, &run)));
         let both = join(early_probes.as_mut(), late_probes.as_mut());
@@ -121,8 +109,7 @@ impl Search {
         }
 
         self.drop_broken(&mut features, &probed);
-        let without_late =
-            BTreeSet::from_iter(features.iter().copied().filter(|it| !late.contains(it)));
+        let without_late = BTreeSet::from_iter(features.iter().copied().filter(|it| !late.contains(it)));
         let with_late = async {
             late_probes.as_mut().await;
             let output = late_probes.as_mut().take_output();
@@ -138,10 +125,7 @@ impl Search {
             };
             Ok(results_of(probed).chain(histories))
         };
-        let (histories, more) = tokio::try_join!(
-            self.run_histories(open_paths, without_late, &run),
-            with_late
-        )?;
+        let (histories, more) = tokio::try_join!(self.run_histories(open_paths, without_late, &run), with_late)?;
         Ok(results_of(probed).chain(histories).chain(more).collect())
     }
 
@@ -187,9 +171,8 @@ impl Search {
                 let ended = batch.get(&self.history(*number, &features).id());
                 ended.map_or_else(Vec::new, |(case, result)| damage::of(case, result))
             };
-            let lost_features = BTreeSet::from_iter(
-                (numbers.iter().flat_map(damaged)).map(|(path, _)| Feature::of_path(path)),
-            );
+            let lost_features =
+                BTreeSet::from_iter((numbers.iter().flat_map(damaged)).map(|(path, _)| Feature::of_path(path)));
             // On a real clock, the time is used up.
             let can_avoid_damage = !self.has_real_clock() && !features.is_disjoint(&lost_features);
             numbers.retain(|number| can_avoid_damage && !damaged(number).is_empty());
@@ -219,8 +202,7 @@ impl Search {
         let features = self.useful_features(&paths.collect());
         let histories = self.numbers().map(|it| self.history(it, &features));
         let patterns = vec![self.rates(RateKind::Patterns, &[Feature::Backups].into())];
-        [patterns, histories.collect()]
-            .map(|batch| batch.iter().filter_map(Generated::case).collect())
+        [patterns, histories.collect()].map(|batch| batch.iter().filter_map(Generated::case).collect())
     }
 
     /// The numbers of the histories.
@@ -351,19 +333,14 @@ mod tests {
             let mut ending = Verdict::Pass;
             if let Some(Generated::History(plan)) = Generated::of_id(&cases[0].id) {
                 let uses_them = plan.features.contains(&Feature::SystemBackups);
-                batches
-                    .lock()
-                    .unwrap()
-                    .push((started.elapsed().as_secs(), uses_them));
+                batches.lock().unwrap().push((started.elapsed().as_secs(), uses_them));
             } else if cases.iter().any(|it| it.id == system_probe) {
                 sleep(Duration::from_secs(system_probe_s)).await;
                 ending = verdict;
             } else {
                 sleep(Duration::from_secs(probes_s)).await;
             }
-            Ok(Vec::from_iter(
-                cases.iter().map(|it| CaseResult::new(&it.id, ending, None)),
-            ))
+            Ok(Vec::from_iter(cases.iter().map(|it| CaseResult::new(&it.id, ending, None))))
         };
         let paths = [RecoveryPath::Backup, RecoveryPath::SystemBackup].into();
         Search::new(0, Some(125)).run(&paths, run).await.unwrap();
@@ -373,10 +350,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn histories_do_not_wait_for_a_late_system_backup() {
         assert_eq!(batches(3, 5, Verdict::Pass).await, [(5, true)]);
-        assert_eq!(
-            batches(3, 40, Verdict::Pass).await,
-            [(10, false), (40, true)]
-        );
+        assert_eq!(batches(3, 40, Verdict::Pass).await, [(10, false), (40, true)]);
         assert_eq!(batches(3, 60, Verdict::Unsupported).await, [(10, false)]);
     }
 

@@ -1,5 +1,5 @@
-//! Compares a changed build of a service with its baseline. Both run the selected cases, and then *turns*: repetitions of the cases that
-//! were worse on the change, until the engine's [`Driver`] knows whether that was chance.
+//! Compares a changed build of a service with its baseline. Both run the selected cases, and then *turns*: repetitions
+//! of the cases that were worse on the change, until the engine's [`Driver`] knows whether that was chance.
 
 mod build;
 mod builds;
@@ -14,9 +14,7 @@ use lookback_cases::corpus::Corpus;
 use lookback_cases::run::CaseResult;
 use lookback_cases::verdict::Throttles;
 use lookback_command::{CommandError, INTERRUPTED, listen, print_diagnostic};
-use lookback_engine::baseline::{
-    Driver, Listing, Logs, LossRecords, Repeater as _, Rules, name_of_loss, try_starts,
-};
+use lookback_engine::baseline::{Driver, Listing, Logs, LossRecords, Repeater as _, Rules, name_of_loss, try_starts};
 use lookback_gate::baseline::{BaselineStanding, Comparison};
 use lookback_reporting::incidents::{IncidentLog, Incidents};
 use lookback_reporting::losses::{Excuse, LossRecord};
@@ -24,9 +22,7 @@ use tokio::sync::OnceCell;
 
 use super::{CheckCommand, generated};
 use crate::cli::args::CheckArgs;
-use crate::report::against::{
-    CaseSighting, CaseSuspects, Troubles, conclude, is_harmful, name_of_cause,
-};
+use crate::report::against::{CaseSighting, CaseSuspects, Troubles, conclude, is_harmful, name_of_cause};
 use crate::report::{CaseReport, Outcome, Report, promises};
 use build::Build;
 use builds::{BothResults, Builds, both, paired};
@@ -53,20 +49,12 @@ impl<'a> CheckCommand<'a> {
                 return self.end_early(error, incidents);
             }
         };
-        let Compared {
-            comparison,
-            report,
-            outcome,
-            generated,
-        } = compared;
+        let Compared { comparison, report, outcome, generated } = compared;
         let corpus = generated::added_to(self.corpus, generated);
-        self.output
-            .publish(&comparison, &report, &outcome, &corpus)?;
+        self.output.publish(&comparison, &report, &outcome, &corpus)?;
         let mut entries = comparison.entries.iter();
         if entries.any(|it| it.standing == BaselineStanding::Worse) {
-            print_diagnostic(
-                "hint: to merge a regression anyway, add the option in its line `accept` (docs/ci.md)",
-            );
+            print_diagnostic("hint: to merge a regression anyway, add the option in its line `accept` (docs/ci.md)");
         }
         Ok(outcome.status)
     }
@@ -77,17 +65,10 @@ impl<'a> CheckCommand<'a> {
     }
 
     /// Starts or connects to the baseline and the change.
-    async fn connect_both(
-        &self,
-        baseline_log: &IncidentLog,
-    ) -> Result<[Build<'a>; 2], CommandError> {
+    async fn connect_both(&self, baseline_log: &IncidentLog) -> Result<[Build<'a>; 2], CommandError> {
         let args = self.args;
         let (start_cmd, at) = args.against.in_place_of(&args.start_cmd, &args.at)?;
-        let of_baseline = CheckArgs {
-            start_cmd,
-            at,
-            ..args.clone()
-        };
+        let of_baseline = CheckArgs { start_cmd, at, ..args.clone() };
         both(
             Build::connect(of_baseline, self, baseline_log, LossRecord::default()),
             Build::connect(args.clone(), self, &self.incidents, self.losses.clone()),
@@ -97,19 +78,13 @@ impl<'a> CheckCommand<'a> {
 
     /// The incidents of a gate that has ended without results.
     async fn try_starts(&self, baseline_log: &IncidentLog) -> Result<Incidents, CommandError> {
-        let logs = Logs {
-            baseline: baseline_log,
-            change: &self.incidents,
-        };
+        let logs = Logs { baseline: baseline_log, change: &self.incidents };
         let start = async || drop(Box::pin(self.connect_both(baseline_log)).await);
         try_starts(logs, self.accepted(), start).await
     }
 
     /// Connects to both builds, or starts them. `None` after a signal.
-    async fn connect_builds(
-        &self,
-        baseline_log: &IncidentLog,
-    ) -> Result<Option<Builds<'a>>, CommandError> {
+    async fn connect_builds(&self, baseline_log: &IncidentLog) -> Result<Option<Builds<'a>>, CommandError> {
         let (args, started) = (self.args, Instant::now());
         let mut signals = listen()?;
         if let Some(level) = self.selection.level.filter(|it| it.soak) {
@@ -123,11 +98,9 @@ impl<'a> CheckCommand<'a> {
             () = signals.next() => return Ok(None),
         };
         // A change that has lost its clock is not judged where the baseline is.
-        let has_clock =
-            baseline.setup.description.movable_clock || change.setup.description.movable_clock;
+        let has_clock = baseline.setup.description.movable_clock || change.setup.description.movable_clock;
         let mut cases = self.cases.clone();
-        self.selection
-            .drop_slow_cases(&mut cases, |case| args.has_time_for(case, has_clock))?;
+        self.selection.drop_slow_cases(&mut cases, |case| args.has_time_for(case, has_clock))?;
         Ok(Some(Builds {
             baseline,
             change,
@@ -148,20 +121,9 @@ impl<'a> CheckCommand<'a> {
         let mut generated = std::mem::take(&mut of_baseline.generated);
         generated.extend_from_slice(&of_change.generated);
         let corpus = &*generated::added_to(self.corpus, generated.clone());
-        let mut builds = Builds {
-            cases: builds
-                .cases
-                .iter()
-                .copied()
-                .chain(&of_change.generated)
-                .collect(),
-            ..builds
-        };
+        let mut builds = Builds { cases: builds.cases.iter().copied().chain(&of_change.generated).collect(), ..builds };
         let mut results = [of_baseline.results, std::mem::take(&mut of_change.results)];
-        builds.took_s = results[1]
-            .iter()
-            .map(|it| (it.id.clone(), it.took_s))
-            .collect();
+        builds.took_s = results[1].iter().map(|it| (it.id.clone(), it.took_s)).collect();
         if !builds.is_interrupted() {
             builds.require_tables(&results[0]).await?;
             Box::pin(builds.complete_baseline(&mut results)).await?;
@@ -182,10 +144,7 @@ impl<'a> CheckCommand<'a> {
         for pair in paired(results.clone()) {
             driver.add(pair);
         }
-        let logs = Logs {
-            baseline: baseline_log,
-            change: &self.incidents,
-        };
+        let logs = Logs { baseline: baseline_log, change: &self.incidents };
         let no_search = std::future::ready(Ok(()));
         Box::pin(driver.decide_beside(&builds, no_search)).await?;
         Box::pin(driver.decide_incidents(&builds, logs)).await?;
@@ -195,18 +154,8 @@ impl<'a> CheckCommand<'a> {
         }
         let throttles = [&of_baseline.throttles, &of_change.throttles];
         let reports = self.reports_of_builds(corpus, &builds, &results, throttles);
-        let compared = self.conclude(
-            corpus,
-            &builds,
-            reports,
-            &results[1],
-            &driver.suspects(),
-            logs,
-        );
-        Ok(Some(Compared {
-            generated,
-            ..compared
-        }))
+        let compared = self.conclude(corpus, &builds, reports, &results[1], &driver.suspects(), logs);
+        Ok(Some(Compared { generated, ..compared }))
     }
 
     /// The report of the baseline and that of the change. `corpus` has the generated programs too.
@@ -219,15 +168,11 @@ impl<'a> CheckCommand<'a> {
     ) -> [Report; 2] {
         let took_s = builds.started.elapsed().as_secs_f64();
         let report = |build: &Build<'_>, runs, throttles| {
-            let mut report =
-                self.report_in(corpus, runs, &build.losses, Some(&build.setup), took_s);
+            let mut report = self.report_in(corpus, runs, &build.losses, Some(&build.setup), took_s);
             promises::add_throttles(&mut report.promises, throttles);
             report
         };
-        [
-            report(&builds.baseline, &results[0], throttles[0]),
-            report(&builds.change, &results[1], throttles[1]),
-        ]
+        [report(&builds.baseline, &results[0], throttles[0]), report(&builds.change, &results[1], throttles[1])]
     }
 
     /// Words what the first runs and the turns have shown.
@@ -242,9 +187,7 @@ impl<'a> CheckCommand<'a> {
     ) -> Compared {
         let args = self.args;
         let took_s = builds.started.elapsed().as_secs_f64();
-        let [baseline, change] = args
-            .names
-            .of(&args.against, args.start_cmd.as_ref(), &args.at);
+        let [baseline, change] = args.names.of(&args.against, args.start_cmd.as_ref(), &args.at);
         let mut comparison = Comparison {
             baseline,
             change,
@@ -259,56 +202,33 @@ impl<'a> CheckCommand<'a> {
         };
         let troubles = Troubles {
             incidents: suspects.incidents(logs),
-            losses: LossRecords {
-                baseline: &builds.baseline.losses,
-                change: &builds.change.losses,
-            },
+            losses: LossRecords { baseline: &builds.baseline.losses, change: &builds.change.losses },
         };
         let command = super::rerun::whole_command(args);
-        let (report, outcome) = conclude(
-            suspects,
-            corpus,
-            reports,
-            &command,
-            troubles,
-            &mut comparison,
-            evidence,
-        );
+        let (report, outcome) = conclude(suspects, corpus, reports, &command, troubles, &mut comparison, evidence);
         self.warn_of_needless_accepts(suspects, &report);
-        Compared {
-            comparison,
-            report,
-            outcome,
-            generated: Vec::new(),
-        }
+        Compared { comparison, report, outcome, generated: Vec::new() }
     }
 
     /// A name may come from a commit that cannot be changed any more, so it is no error.
     fn warn_of_needless_accepts(&self, suspects: &CaseSuspects<'_>, report: &Report) {
         let sightings = suspects.sightings();
         for id in &self.args.accept {
-            let is_worse = sightings.iter().any(|it| {
-                it.standing == BaselineStanding::Accepted
-                    && suspects.accepting_names(it).contains(&id)
-            });
-            let names_loss = report.losses.iter().any(|it| {
-                it.excuse == Some(Excuse::Accepted)
-                    && (it.case == *id || name_of_loss(&it.cause) == *id)
-            });
+            let is_worse = sightings
+                .iter()
+                .any(|it| it.standing == BaselineStanding::Accepted && suspects.accepting_names(it).contains(&id));
+            let names_loss = report
+                .losses
+                .iter()
+                .any(|it| it.excuse == Some(Excuse::Accepted) && (it.case == *id || name_of_loss(&it.cause) == *id));
             let names_promise = report.promises.iter().any(|it| it.id == id);
             let why = match suspects.pairs_of(id).first() {
-                _ if is_worse
-                    || names_loss
-                    || names_promise
-                    || suspects.early_end(id).is_some() =>
-                {
+                _ if is_worse || names_loss || names_promise || suspects.early_end(id).is_some() => {
                     continue;
                 }
                 Some(first) if first.baseline.is_indeterminate() => continue,
                 Some(_) => "that case has not got worse",
-                None => {
-                    "no such case has run, and no entry has that name; give it as the report prints it"
-                }
+                None => "no such case has run, and no entry has that name; give it as the report prints it",
             };
             lookback_command::warn(&format!("--accept {id}: {why}"));
         }

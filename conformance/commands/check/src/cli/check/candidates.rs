@@ -46,12 +46,8 @@ impl CheckCommand<'_> {
         // A candidate only repeats a failure that the run has already counted.
         let losses = LossRecord::default();
         let options = &self.args.separate_options(self.corpus, setup, &losses)?;
-        let owned = setup
-            .own(&self.args.aws, &self.args.at, &options.prefix)
-            .map(|it| it.announced());
-        let guarded = owned
-            .as_ref()
-            .map(|it| it.target.clone() as Arc<dyn Target>);
+        let owned = setup.own(&self.args.aws, &self.args.at, &options.prefix).map(|it| it.announced());
+        let guarded = owned.as_ref().map(|it| it.target.clone() as Arc<dyn Target>);
         let pool = super::execute::pool(self.args, setup, guarded, 1);
         // A candidate has to fail by its own calls, so no other case may have used the process.
         pool.stop_available().await;

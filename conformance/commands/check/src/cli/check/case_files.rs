@@ -21,7 +21,8 @@ const SAMPLE_BYTES: u64 = 1 << 20;
 pub struct OwnCaseFile {
     pub path: PathBuf,
     pub id: String,
-    /// The folder that was given, if the file is in a subfolder. Its id then has the path from there, since names repeat.
+    /// The folder that was given, if the file is in a subfolder. Its id then has the path from there, since names
+    /// repeat.
     pub root: Option<PathBuf>,
 }
 
@@ -56,14 +57,10 @@ pub fn find(paths: &[PathBuf]) -> Result<Vec<OwnCaseFile>, CommandError> {
 }
 
 fn in_folder(folder: &Path) -> Result<Vec<PathBuf>, CommandError> {
-    let error =
-        |path: &Path, why: &str| CommandError(format!("{OPTION} {}: {why}", path.display()));
+    let error = |path: &Path, why: &str| CommandError(format!("{OPTION} {}: {why}", path.display()));
     let mut contents = Contents::of(OPTION, folder)?;
     if let Some(path) = contents.other_files.iter().find(|it| is_misnamed_case(it)) {
-        return Err(error(
-            path,
-            "this seems to be a case; save it as a .json file, or add .disabled to its name",
-        ));
+        return Err(error(path, "this seems to be a case; save it as a .json file, or add .disabled to its name"));
     }
     let others = contents.json_files.extract_if(.., |it| is_other_json(it));
     contents.other_files.extend(others);
@@ -77,7 +74,8 @@ fn in_folder(folder: &Path) -> Result<Vec<PathBuf>, CommandError> {
     }
 }
 
-/// Whether it is surely no case, but a schema, a report or data. In doubt the file is loaded, which says what is wrong with it.
+/// Whether it is surely no case, but a schema, a report or data. In doubt the file is loaded, which says what is wrong
+/// with it.
 fn is_other_json(path: &Path) -> bool {
     let text = lookback_command::read(path).unwrap_or_default();
     // Data of that size would take gigabytes as a `Value`.

@@ -20,14 +20,12 @@ const PROMISES: [(f64, &str); 3] = [
     (86_400.0, "retention and expiry over days"),
 ];
 
-/// Whether the expectations say something of what a case does on a real clock. Those of `--start-cmd` do not, if it needs the
-/// clock, and those of earlier releases do not know that its wait for the lag can be short.
+/// Whether the expectations say something of what a case does on a real clock. Those of `--start-cmd` do not, if it
+/// needs the clock, and those of earlier releases do not know that its wait for the lag can be short.
 pub fn is_comparable(args: &CheckArgs, case: &Case, expectations: Option<&Expectations>) -> bool {
     let is_too_long = case.waits_s() > args.wait_s_max();
     match expectations.map(|it| it.measured_with.as_str()) {
-        Some(START_CMD) if args.start_cmd.is_none() => {
-            !is_too_long && !case.needs.contains(&Need::MovableClock)
-        }
+        Some(START_CMD) if args.start_cmd.is_none() => !is_too_long && !case.needs.contains(&Need::MovableClock),
         Some("") if !args.update_expectations => {
             !is_too_long || case.program().waits_s_without_lag() > args.wait_s_max()
         }
@@ -35,7 +33,8 @@ pub fn is_comparable(args: &CheckArgs, case: &Case, expectations: Option<&Expect
     }
 }
 
-/// One line on the `selected` cases that were not judged for lack of a clock, and on how to get them; empty if there are none.
+/// One line on the `selected` cases that were not judged for lack of a clock, and on how to get them; empty if there
+/// are none.
 pub fn unseen(args: &CheckArgs, selected: &[&Case], runs: &[CaseResult]) -> String {
     let runs: BTreeMap<&str, &CaseResult> = runs.iter().map(|run| (run.id.as_str(), run)).collect();
     let is_unseen = |case: &&&Case| match runs.get(case.id.as_str()) {
@@ -46,14 +45,9 @@ pub fn unseen(args: &CheckArgs, selected: &[&Case], runs: &[CaseResult]) -> Stri
     if unseen.is_empty() || args.aws.aws {
         return String::new();
     }
-    let kind = |case: &Case| {
-        PROMISES
-            .iter()
-            .rposition(|(least_s, _)| case.waits_s() >= *least_s)
-    };
+    let kind = |case: &Case| PROMISES.iter().rposition(|(least_s, _)| case.waits_s() >= *least_s);
     let promises = PROMISES.iter().enumerate();
-    let promises =
-        promises.filter(|(index, _)| unseen.iter().any(|case| kind(case) == Some(*index)));
+    let promises = promises.filter(|(index, _)| unseen.iter().any(|case| kind(case) == Some(*index)));
     let remedy = match args.start_cmd {
         Some(_) => "the clock protocol (docs/server.md)",
         None => "--start-cmd (docs/ci.md)",

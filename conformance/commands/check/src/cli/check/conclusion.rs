@@ -35,18 +35,13 @@ impl CheckCommand<'_> {
             }
         }
         if results.completion.is_complete() {
-            update_message = self
-                .expectation_file
-                .record_rows(&report)
-                .and(update_message);
+            update_message = self.expectation_file.record_rows(&report).and(update_message);
         }
         self.expectation_file.compare_rows(&mut report, self.corpus);
         setup.stop().await;
         let soak_status = self.soak_if_needed(soak, &mut report).await;
         // A full run also checks that the recorded histories in the corpus still get their known verdicts.
-        let histories = self
-            .is_full_run()
-            .then(|| traces::replay(self.corpus_source));
+        let histories = self.is_full_run().then(|| traces::replay(self.corpus_source));
         let replay_status = match &histories {
             None => 0,
             Some(Ok(verdicts)) => u8::from(!traces::all_as_before(verdicts)),
@@ -57,10 +52,7 @@ impl CheckCommand<'_> {
             .output
             .outcome(&report, evidence)
             .and_soak_status(*soak_status.as_ref().unwrap_or(&EXIT_ERROR))
-            .and(
-                replay_status,
-                "recorded histories do not have their known verdicts",
-            );
+            .and(replay_status, "recorded histories do not have their known verdicts");
         let outcome = self.with_troubles(outcome, setup, &results);
 
         self.print_report(&report, &outcome, &results);
@@ -107,8 +99,7 @@ impl CheckCommand<'_> {
 
     fn is_full_run(&self) -> bool {
         let selection = self.selection;
-        let is_sample =
-            selection.smoke.is_some() || selection.is_of_promises || selection.path.is_some();
+        let is_sample = selection.smoke.is_some() || selection.is_of_promises || selection.path.is_some();
         !is_sample && !selection.is_by_name() && selection.level.is_none()
     }
 
@@ -147,21 +138,14 @@ impl CheckCommand<'_> {
         if let Some(store) = &self.resume_store {
             found = store.with_earlier_found(found);
         }
-        let mut evidence = self
-            .args
-            .evidence(self.selection, self.corpus, report, runs);
+        let mut evidence = self.args.evidence(self.selection, self.corpus, report, runs);
         evidence.add_found(found);
         evidence.add_incidents(self.incidents_of(report, runs));
         evidence
     }
 
     /// Adds an early end, a failed clean-up or recording, and the number of throttles.
-    fn with_troubles(
-        &self,
-        mut outcome: Outcome,
-        setup: &TargetSetup,
-        results: &Results,
-    ) -> Outcome {
+    fn with_troubles(&self, mut outcome: Outcome, setup: &TargetSetup, results: &Results) -> Outcome {
         if let Some((status, why)) = results.completion.problem() {
             outcome = outcome.and(status, why);
         }
@@ -180,16 +164,12 @@ impl CheckCommand<'_> {
     fn print_report(&self, report: &Report, outcome: &Outcome, results: &Results) {
         self.output.print(report, outcome, self.corpus);
         for run in results.runs.iter().filter(|it| it.trail.loss_varies) {
-            print(&format!(
-                "unsteady    {}: its known loss varies from run to run\n",
-                run.id
-            ));
+            print(&format!("unsteady    {}: its known loss varies from run to run\n", run.id));
         }
         if !self.args.answers_promises(self.selection) {
             self.print_hints(report, results);
         }
-        self.expectation_file
-            .warn_of_gaps(&self.corpus.ids(), &results.runs);
+        self.expectation_file.warn_of_gaps(&self.corpus.ids(), &results.runs);
         print(&results.advice);
     }
 

@@ -1,4 +1,5 @@
-//! Keeps the evidence of a run on DynamoDB. Such a run takes long and costs money, so it always leaves a recording and a report.
+//! Keeps the evidence of a run on DynamoDB. Such a run takes long and costs money, so it always leaves a recording and
+//! a report.
 
 use std::path::PathBuf;
 use std::sync::LazyLock;
@@ -14,8 +15,7 @@ use crate::cli::args::CheckArgs;
 use crate::cli::profile::Profile;
 
 /// What the names of the run's files begin with.
-static STEM: LazyLock<String> =
-    LazyLock::new(|| format!("lookback-aws-{}-{}", now_ms() / 1_000, std::process::id()));
+static STEM: LazyLock<String> = LazyLock::new(|| format!("lookback-aws-{}-{}", now_ms() / 1_000, std::process::id()));
 
 /// The file of the run with this extension: in the working directory, or else among the temporary files.
 fn spare_path(extension: &str) -> PathBuf {
@@ -27,7 +27,8 @@ fn spare_path(extension: &str) -> PathBuf {
     }
 }
 
-/// The recording of a run on AWS without `--record`. Each case is appended as it ends, so a run that is killed leaves its verdicts.
+/// The recording of a run on AWS without `--record`. Each case is appended as it ends, so a run that is killed leaves
+/// its verdicts.
 pub(super) struct SpareRecording(pub PathBuf);
 
 impl SpareRecording {
@@ -47,17 +48,12 @@ impl CheckArgs {
 }
 
 /// Names the recording of the cases that this invocation has run on AWS, and says what to do about their failures.
-pub(super) fn advice(
-    args: &CheckArgs,
-    runs: &[CaseResult],
-    mut spare: Option<SpareRecording>,
-) -> String {
+pub(super) fn advice(args: &CheckArgs, runs: &[CaseResult], mut spare: Option<SpareRecording>) -> String {
     if !args.aws.aws {
         return String::new();
     }
     // Most invocations of `--resume` only find that nothing is due.
-    if let Some(needless) = spare.take_if(|_| runs.iter().all(|it| it.verdict == Verdict::Pending))
-    {
+    if let Some(needless) = spare.take_if(|_| runs.iter().all(|it| it.verdict == Verdict::Pending)) {
         drop(std::fs::remove_file(needless.0));
     }
     let has_failure = runs.iter().any(|it| it.verdict == Verdict::Fail);
@@ -68,11 +64,7 @@ pub(super) fn advice(
         text += &format!("{MODEL_IS_SUSPECT}\n");
     }
     if let Some(path) = path {
-        let start = if has_failure {
-            "Please send us"
-        } else {
-            "The recording is"
-        };
+        let start = if has_failure { "Please send us" } else { "The recording is" };
         text += &format!(
             "{start} {path}. It has the run's requests and responses, without account numbers, credentials or the names of your \
              own tables. To read it: lookback check --replay {}\n",
@@ -94,8 +86,5 @@ fn never_run(args: &CheckArgs, runs: &[CaseResult]) -> String {
         return String::new();
     }
     let cases = counted(ids.len(), "case");
-    format!(
-        "No run on AWS has the movable clock of {cases}: {}\n",
-        ids.join(", ")
-    )
+    format!("No run on AWS has the movable clock of {cases}: {}\n", ids.join(", "))
 }

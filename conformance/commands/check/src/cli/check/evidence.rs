@@ -10,7 +10,8 @@ use crate::report::Report;
 use crate::report::paths::coverage::{add_compared_items, add_paths};
 
 impl CheckArgs {
-    /// The option other than `--profile` that has chosen the cases, and so has left out the paths that none of them takes.
+    /// The option other than `--profile` that has chosen the cases, and so has left out the paths that none of them
+    /// takes.
     pub(super) fn selecting_option(&self) -> Option<&'static str> {
         let options = [
             ("--case", !self.cases.is_empty()),
@@ -48,10 +49,7 @@ impl CheckArgs {
         }
         if self.persistent {
             let is_judged = |it: &&CaseResult| matches!(it.verdict, Verdict::Pass | Verdict::Fail);
-            let was_restarted = runs
-                .iter()
-                .filter(is_judged)
-                .any(|it| it.trail.was_restarted);
+            let was_restarted = runs.iter().filter(is_judged).any(|it| it.trail.was_restarted);
             let coverage = match self.selecting_option() {
                 _ if was_restarted => Coverage::Judged,
                 Some(option) => Coverage::left_out(option),
@@ -70,11 +68,7 @@ impl CheckArgs {
 pub(super) fn partial_refusals(mut refusals: Vec<PartialRefusal>, report: &Report) -> Vec<String> {
     refusals.retain(|refusal| {
         let mut cases = report.cases.iter();
-        cases.any(|it| {
-            it.id == refusal.refused_in
-                && it.verdict == Verdict::Unsupported
-                && it.expected.is_none()
-        })
+        cases.any(|it| it.id == refusal.refused_in && it.verdict == Verdict::Unsupported && it.expected.is_none())
     });
     refusals.sort_by(|one, other| one.operation.cmp(&other.operation));
     refusals.dedup_by(|one, other| one.operation == other.operation);

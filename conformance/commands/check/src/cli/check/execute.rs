@@ -46,17 +46,8 @@ pub async fn run_cases(
 ) -> Result<(Vec<CaseResult>, Completion), CommandError> {
     let owned = setup.own(&args.aws, &args.at, &options.prefix);
     let owned = owned.map(|it| it.resuming(options.keeper.clone()).announced());
-    let guarded = owned
-        .as_ref()
-        .map(|it| it.target.clone() as Arc<dyn Target>);
-    let run = Run {
-        args,
-        setup,
-        cases,
-        options,
-        steering: &steering,
-        so_far: RefCell::default(),
-    };
+    let guarded = owned.as_ref().map(|it| it.target.clone() as Arc<dyn Target>);
+    let run = Run { args, setup, cases, options, steering: &steering, so_far: RefCell::default() };
     let work = async {
         let ended = match &setup.aws {
             Some(aws) => run.on_aws(aws, guarded, signals).await,
@@ -65,8 +56,7 @@ pub async fn run_cases(
         steering.progress.borrow().finish();
         ended
     };
-    let (ended, mut completion) =
-        supervise(&Vec::from_iter(&owned), supervisor_signals, Box::pin(work)).await?;
+    let (ended, mut completion) = supervise(&Vec::from_iter(&owned), supervisor_signals, Box::pin(work)).await?;
     let Some((mut runs, run_end)) = ended else {
         std::process::exit(INTERRUPTED.into());
     };
@@ -88,13 +78,9 @@ pub async fn run_cases(
     Ok((runs, completion))
 }
 
-/// The processes of a service, of which `case_count` cases may each get one. Requests go through `guarded` if that is given.
-pub fn pool(
-    args: &CheckArgs,
-    setup: &TargetSetup,
-    guarded: Option<Arc<dyn Target>>,
-    case_count: usize,
-) -> Pool {
+/// The processes of a service, of which `case_count` cases may each get one. Requests go through `guarded` if that is
+/// given.
+pub fn pool(args: &CheckArgs, setup: &TargetSetup, guarded: Option<Arc<dyn Target>>, case_count: usize) -> Pool {
     let jobs = args.job_count(setup.description.movable_clock);
     if let Some((launcher, first)) = setup.started.clone() {
         return args.timed(Pool::started(launcher, first, jobs, jobs.min(case_count)));
@@ -114,8 +100,7 @@ impl Run<'_> {
         guarded: Option<Arc<dyn Target>>,
         mut signals: Signals,
     ) -> (Vec<CaseResult>, RunEnd) {
-        let lost =
-            |why: &str| RunEnd::Lost(format!("{why}; check whether the service can be reached"));
+        let lost = |why: &str| RunEnd::Lost(format!("{why}; check whether the service can be reached"));
         aws.set_patient(true);
         let (results, run_end) = tokio::select! {
             biased;
@@ -132,11 +117,7 @@ impl Run<'_> {
     }
 
     /// After a signal, the cases stop at their next step.
-    async fn until_signal(
-        &self,
-        guarded: Option<Arc<dyn Target>>,
-        mut signals: Signals,
-    ) -> (Vec<CaseResult>, RunEnd) {
+    async fn until_signal(&self, guarded: Option<Arc<dyn Target>>, mut signals: Signals) -> (Vec<CaseResult>, RunEnd) {
         let shared = self.options.shared.clone();
         let interrupt = tokio::spawn(async move {
             signals.next().await;

@@ -57,8 +57,7 @@ pub fn register(cases: &[&Case], options: &Options) {
 impl CheckArgs {
     /// `--seed` would otherwise be ignored without a word.
     pub(super) fn check_seed(&self) -> Result<(), CommandError> {
-        let may_draw =
-            self.profile == Profile::Promises || self.tries_promises(&Selection::default(), true);
+        let may_draw = self.profile == Profile::Promises || self.tries_promises(&Selection::default(), true);
         if self.seed.is_some() && self.is_external() && !may_draw {
             return Err(CommandError(
                 "--seed needs --profile promises or a whole gate, which alone draw programs; `lookback explore --seed N` draws more".to_owned(),
@@ -73,11 +72,7 @@ impl CheckArgs {
 
     pub(super) fn search_on_clock(&self, has_real_clock: bool) -> Search {
         let allows_long_waits = self.max_wait.is_some() || self.aws.aws;
-        let waits_s = if allows_long_waits {
-            LONG_REAL_WAITS_S
-        } else {
-            REAL_WAITS_S
-        };
+        let waits_s = if allows_long_waits { LONG_REAL_WAITS_S } else { REAL_WAITS_S };
         let wait_s_max = waits_s.min(self.wait_s_max()) as i64;
         let seed = self.seed.unwrap_or(0);
         match self.aws.aws {
@@ -88,7 +83,8 @@ impl CheckArgs {
 }
 
 impl Generation<'_> {
-    /// The results of the `cases`, and of the histories that `run` runs. These come after the cases, unless both have to wait in real time.
+    /// The results of the `cases`, and of the histories that `run` runs. These come after the cases, unless both have
+    /// to wait in real time.
     pub async fn results(
         &self,
         cases: impl Future<Output = Result<Vec<CaseResult>, TargetLost>>,

@@ -12,7 +12,8 @@ use super::CheckCommand;
 use crate::report::{Outcome, Report};
 
 impl CheckCommand<'_> {
-    /// The incidents of a run without a baseline. Expectations excuse those of the cases that they list for that reason.
+    /// The incidents of a run without a baseline. Expectations excuse those of the cases that they list for that
+    /// reason.
     pub(super) fn incidents_of(&self, report: &Report, runs: &[CaseResult]) -> Incidents {
         let is_listed = |id: &String| {
             let case = report.cases.iter().find(|it| it.id == *id);
@@ -27,11 +28,7 @@ impl CheckCommand<'_> {
 
     /// Ends a run that `error` has stopped before it had results. If `incidents` may be the reason, the reports
     /// show them.
-    pub(super) fn end_early(
-        &self,
-        error: CommandError,
-        incidents: Incidents,
-    ) -> Result<u8, CommandError> {
+    pub(super) fn end_early(&self, error: CommandError, incidents: Incidents) -> Result<u8, CommandError> {
         if !incidents.prevent_pass() {
             return Err(error);
         }
@@ -46,8 +43,8 @@ impl CheckCommand<'_> {
         Ok(outcome.status)
     }
 
-    /// Reports the crashes while failures were shrunk, if they are the service's first. After an earlier one, shrinking repeats
-    /// that on purpose. `status` is the exit status without them.
+    /// Reports the crashes while failures were shrunk, if they are the service's first. After an earlier one, shrinking
+    /// repeats that on purpose. `status` is the exit status without them.
     pub(super) async fn add_late_crashes(
         &self,
         setup: &TargetSetup,
@@ -67,7 +64,8 @@ impl CheckCommand<'_> {
     }
 }
 
-/// Whether the final result of a case still has the incident. One that has struck by chance is gone when the case runs again.
+/// Whether the final result of a case still has the incident. One that has struck by chance is gone when the case runs
+/// again.
 fn shows(run: &CaseResult, incident: &Incident) -> bool {
     !incident.is_outage() || run.trail.outage.is_some() || run.verdict == Verdict::Indeterminate
 }

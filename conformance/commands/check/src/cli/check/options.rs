@@ -41,13 +41,14 @@ impl CheckArgs {
         self.expectations.is_some() || self.target.is_some()
     }
 
-    /// Whether the rows of the promises decide the exit status. A baseline is compared in every check, and a level has its own cases.
+    /// Whether the rows of the promises decide the exit status. A baseline is compared in every check, and a level has
+    /// its own cases.
     pub(super) fn answers_promises(&self, selection: &Selection) -> bool {
         selection.is_of_promises && self.against.name().is_none() && self.level.is_none()
     }
 
-    /// Whether the run tries every promise, by its cases and by generated programs. A gate does so unless cases are left out, or each
-    /// history would take minutes of a real clock.
+    /// Whether the run tries every promise, by its cases and by generated programs. A gate does so unless cases are
+    /// left out, or each history would take minutes of a real clock.
     pub(super) fn tries_promises(&self, selection: &Selection, has_movable_clock: bool) -> bool {
         let is_whole_gate = self.against.name().is_some()
             && self.selecting_option().is_none()
@@ -60,8 +61,7 @@ impl CheckArgs {
     pub(super) fn path_of_rules(&self, selection: &Selection) -> Option<RecoveryPath> {
         let is_gate = self.has_expectations() || self.against.name().is_some();
         let is_about_cases = is_gate || self.level.is_some() || selection.is_by_name();
-        self.path
-            .filter(|_| !is_about_cases && self.profile == Profile::Gate)
+        self.path.filter(|_| !is_about_cases && self.profile == Profile::Gate)
     }
 
     pub(super) fn job_count(&self, has_movable_clock: bool) -> usize {
@@ -69,10 +69,7 @@ impl CheckArgs {
         self.jobs.map_or(default, usize::from)
     }
 
-    pub(super) fn expectation_file(
-        &self,
-        corpus_source: &Source,
-    ) -> Result<ExpectationFile, CommandError> {
+    pub(super) fn expectation_file(&self, corpus_source: &Source) -> Result<ExpectationFile, CommandError> {
         ExpectationFile::open(
             corpus_source,
             self.expectations.as_deref(),
@@ -82,17 +79,13 @@ impl CheckArgs {
     }
 
     /// Locks and reads the state file that `--resume` names, and takes its cases into the corpus.
-    pub(super) fn resume_store(
-        &self,
-        corpus: &mut Corpus,
-    ) -> Result<Option<Arc<ResumeStore>>, CommandError> {
+    pub(super) fn resume_store(&self, corpus: &mut Corpus) -> Result<Option<Arc<ResumeStore>>, CommandError> {
         let Some(path) = &self.resume else {
             return Ok(None);
         };
         if !self.is_external() {
             return Err(CommandError(
-                "--resume needs --endpoint or --aws: the run's own reference server ends with it"
-                    .to_owned(),
+                "--resume needs --endpoint or --aws: the run's own reference server ends with it".to_owned(),
             ));
         }
         let url = self.at.endpoint.as_deref().unwrap_or_default();
@@ -100,11 +93,7 @@ impl CheckArgs {
             target: self.resumed_target_name(),
             endpoint: TargetIdentity::endpoint_of(url),
             region: self.at.region.clone(),
-            access_key: if self.aws.aws {
-                String::new()
-            } else {
-                self.at.access_key.clone()
-            },
+            access_key: if self.aws.aws { String::new() } else { self.at.access_key.clone() },
         };
         let store = ResumeStore::open(path, &identity)?;
         for note in store.restore_cases(corpus)? {
@@ -126,11 +115,9 @@ impl CheckArgs {
         selection: &Selection,
         selected: &[&Case],
     ) -> Result<(String, Estimate), CommandError> {
-        let unsupported = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids())
-            .map_err(CommandError)?;
+        let unsupported = UnsupportedCapabilities::declare_among(&self.lacks, &corpus.ids()).map_err(CommandError)?;
         let can_run = |case: &&Case| {
-            !case.needs.contains(&Need::MovableClock)
-                && (self.resume.is_some() || case.waits_s() <= self.wait_s_max())
+            !case.needs.contains(&Need::MovableClock) && (self.resume.is_some() || case.waits_s() <= self.wait_s_max())
         };
         let cases = Vec::from_iter(selected.iter().copied().filter(can_run));
         let mut name = counted(cases.len(), "case");
@@ -146,10 +133,7 @@ impl CheckArgs {
         let alone = loads.into_iter().chain(patterns).map(|it| vec![it]);
         let batches = Vec::from_iter(alone.chain([others]));
         let estimate = estimate_batches(&batches, self.job_count(false), unsupported).await;
-        Ok((
-            name,
-            estimate.map_err(|error| CommandError(error.to_string()))?,
-        ))
+        Ok((name, estimate.map_err(|error| CommandError(error.to_string()))?))
     }
 
     /// Connects to the service that the options name, or starts the reference model if they name none.
@@ -179,10 +163,7 @@ impl CheckArgs {
     }
 
     pub(super) fn model_settings(&self) -> Settings {
-        let mut settings = model_settings(
-            self.choices.unwrap_or(ChoiceMode::Exact),
-            self.seed.unwrap_or(0),
-        );
+        let mut settings = model_settings(self.choices.unwrap_or(ChoiceMode::Exact), self.seed.unwrap_or(0));
         // Without its limits, the model would keep the promise about rates for nothing.
         if self.profile == Profile::Promises {
             settings.throttling = Throttling::Documented;
@@ -191,17 +172,11 @@ impl CheckArgs {
     }
 
     /// How verdicts are compared with the expected ones. `setup` is absent if the target was not contacted.
-    pub(super) fn criteria(
-        &self,
-        corpus: &Corpus,
-        file: &ExpectationFile,
-        setup: Option<&TargetSetup>,
-    ) -> Criteria {
-        let has_expected_verdicts =
-            file.expectations().is_some() || setup.is_some_and(|it| it.is_reference);
+    pub(super) fn criteria(&self, corpus: &Corpus, file: &ExpectationFile, setup: Option<&TargetSetup>) -> Criteria {
+        let has_expected_verdicts = file.expectations().is_some() || setup.is_some_and(|it| it.is_reference);
         let rules = Rules {
-            // Whether an unexpectedly unsupported case fails the run. The in-process model is exempt: it has no HTTP, so some
-            // cases are always unsupported there.
+            // Whether an unexpectedly unsupported case fails the run. The in-process model is exempt: it has no HTTP,
+            // so some cases are always unsupported there.
             wants_everything: has_expected_verdicts && setup.is_none_or(|it| it.description.http),
             expectations: file.expectations().cloned(),
             strict: self.strict,
@@ -218,8 +193,8 @@ impl CheckArgs {
         }
     }
 
-    /// The options of a run that is neither resumed nor recorded, and shares no state with another: that of one of two builds, or
-    /// that of the shrinker.
+    /// The options of a run that is neither resumed nor recorded, and shares no state with another: that of one of two
+    /// builds, or that of the shrinker.
     pub(super) fn separate_options(
         &self,
         corpus: &Corpus,
@@ -268,11 +243,6 @@ impl CheckArgs {
             true => "selection",
             false => self.profile_name(),
         };
-        RunInfo {
-            target,
-            profile: profile.to_owned(),
-            took_s,
-            repeat: super::rerun::command(self),
-        }
+        RunInfo { target, profile: profile.to_owned(), took_s, repeat: super::rerun::command(self) }
     }
 }

@@ -20,10 +20,7 @@ use crate::cli::args::CheckArgs;
 use crate::report::file::ReportFile;
 use crate::report::levels::Level;
 use crate::report::terminal::Layout;
-use crate::report::{
-    Outcome, Report, RunInfo, actions, changes, json, junit, levels, page, promises, rules,
-    terminal,
-};
+use crate::report::{Outcome, Report, RunInfo, actions, changes, json, junit, levels, page, promises, rules, terminal};
 
 /// The reports that the user has asked for.
 pub struct RequestedReports<'a> {
@@ -48,9 +45,7 @@ fn option_for_build(value: &Path) -> Option<&'static str> {
     if text.contains("{port}") {
         return Some("--baseline-cmd COMMAND");
     }
-    let has_port = text
-        .rsplit_once(':')
-        .is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    let has_port = text.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
     (has_port || text.contains("://")).then_some("--baseline-endpoint URL")
 }
 
@@ -123,7 +118,8 @@ impl<'a> RequestedReports<'a> {
         }
     }
 
-    /// The report for people: the target's name, or the versions that a page shows instead, are followed by the location.
+    /// The report for people: the target's name, or the versions that a page shows instead, are followed by the
+    /// location.
     fn located<'r>(&self, report: &'r Report) -> Cow<'r, Report> {
         if self.location.is_none() {
             return Cow::Borrowed(report);
@@ -154,11 +150,7 @@ impl<'a> RequestedReports<'a> {
                 return;
             }
         }
-        let layout = Layout {
-            verbose: args.verbose,
-            columns: columns(),
-            groups: is_in_github_actions(),
-        };
+        let layout = Layout { verbose: args.verbose, columns: columns(), groups: is_in_github_actions() };
         if let Some(path) = args.path_of_rules(self.selection) {
             let next = super::rerun::stricter_command(args);
             return print_verbatim(&rules::text(&located, path, outcome, &next, layout));
@@ -183,9 +175,7 @@ impl<'a> RequestedReports<'a> {
         let is_reached = Outcome::of_level(report, asked, Evidence::default()).status == 0;
         let cases_pass = report.exit_status() == 0;
         if is_reached != cases_pass && !self.args.gate_on_level {
-            print(
-                "hint: the exit status is that of the cases; with --gate-on-level, only the level decides it\n",
-            );
+            print("hint: the exit status is that of the cases; with --gate-on-level, only the level decides it\n");
         }
     }
 
@@ -193,18 +183,10 @@ impl<'a> RequestedReports<'a> {
     ///
     /// # Errors
     /// A file cannot be written.
-    pub fn write(
-        &self,
-        report: &Report,
-        outcome: &Outcome,
-        corpus: &Corpus,
-    ) -> Result<(), CommandError> {
+    pub fn write(&self, report: &Report, outcome: &Outcome, corpus: &Corpus) -> Result<(), CommandError> {
         let baseline = self.baseline.as_ref();
         if let Some(baseline) = baseline {
-            print(&format!(
-                "\nsince the baseline\n{}",
-                changes::render(baseline, report)
-            ));
+            print(&format!("\nsince the baseline\n{}", changes::render(baseline, report)));
         }
         if let Some(warning) = crate::report::outcome::mostly_unsupported(report) {
             // The terminal has it in the result.
@@ -218,11 +200,7 @@ impl<'a> RequestedReports<'a> {
         if is_in_github_actions() {
             print_verbatim(&actions::render_annotations(report));
             let changes = baseline.map(|baseline| changes::between(baseline, report));
-            append_job_summary(&actions::render_summary(
-                report,
-                changes.as_deref(),
-                outcome,
-            ))?;
+            append_job_summary(&actions::render_summary(report, changes.as_deref(), outcome))?;
         }
         Ok(())
     }
@@ -238,10 +216,7 @@ impl<'a> RequestedReports<'a> {
         outcome: &Outcome,
         corpus: &Corpus,
     ) -> Result<(), CommandError> {
-        let files = Files {
-            junit: self.args.junit.as_ref(),
-            html: None,
-        };
+        let files = Files { junit: self.args.junit.as_ref(), html: None };
         comparison.publish("check", files, columns(), report.took_s)?;
         self.write_files(report, outcome, corpus, Some(comparison))
     }
@@ -259,10 +234,7 @@ impl<'a> RequestedReports<'a> {
             let location = self.location.as_ref();
             let region = location.map(|it| it.region.as_str());
             let account = location.and_then(|it| it.account.as_deref());
-            write_report(
-                path,
-                &json::render(report, outcome, region, account, comparison),
-            )?;
+            write_report(path, &json::render(report, outcome, region, account, comparison))?;
         }
         if let Some(path) = &self.args.html {
             let gate = match comparison {

@@ -13,14 +13,8 @@ pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {
         let (Some(case), Some(failure)) = (case, &mut run.failure) else {
             continue;
         };
-        let on_model = lookback_reproduce::on_model(case)
-            .await
-            .and_then(|it| it.failure)
-            .unwrap_or_default();
-        let mut wrong = on_model
-            .counted()
-            .into_iter()
-            .filter(|it| it.tier().is_some() && it.kind != Kind::NotReturned);
+        let on_model = lookback_reproduce::on_model(case).await.and_then(|it| it.failure).unwrap_or_default();
+        let mut wrong = on_model.counted().into_iter().filter(|it| it.tier().is_some() && it.kind != Kind::NotReturned);
         let Some(shared) = wrong.find(|it| failure.0.iter().any(|own| own.step == it.step)) else {
             continue;
         };

@@ -11,9 +11,7 @@ use lookback_cases::knowledge::rule_of_finding;
 use lookback_cases::words;
 use lookback_command::{Bar, CommandError, counted, print, print_diagnostic};
 use lookback_reproduce::files::{self, Folder};
-use lookback_reproduce::{
-    LikelyDefect, Limits, NotReproduced, Reproduction, TrackedFailure, reproduce,
-};
+use lookback_reproduce::{LikelyDefect, Limits, NotReproduced, Reproduction, TrackedFailure, reproduce};
 use lookback_service::setup::TargetSetup;
 use serde_json::Value;
 
@@ -54,9 +52,7 @@ pub fn hint(args: &CheckArgs, report: &Report) -> Option<String> {
         true => "",
         false => ", or --verbose for the requests and the sources",
     };
-    Some(format!(
-        "hint: add{selector} --pytest tests/ for a short pytest file{details}\n"
-    ))
+    Some(format!("hint: add{selector} --pytest tests/ for a short pytest file{details}\n"))
 }
 
 /// The failures of a case in `tier` or a more severe one, without those that say no more than another.
@@ -68,8 +64,7 @@ fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<TrackedFailure> {
     failures.retain(|it| it.finding.tier() <= Some(tier));
     let mut failures = TrackedFailure::without_consequences(failures);
     // The status of a failed import says no more than its missing items.
-    let is_import =
-        |it: &TrackedFailure| matches!(it.finding.insight, Some(Insight::FailedImport { .. }));
+    let is_import = |it: &TrackedFailure| matches!(it.finding.insight, Some(Insight::FailedImport { .. }));
     if failures.iter().any(is_import) {
         failures.retain(|it| !matches!(it.finding.insight, Some(Insight::Failure { .. })));
     }
@@ -87,8 +82,8 @@ fn distinct_failures(case: &CaseReport, tier: Tier) -> Vec<TrackedFailure> {
 impl CheckCommand<'_> {
     /// A case that the user has named gets its own test. `--failed` names none.
     fn scope<'r>(&self, case: &'r CaseReport) -> Option<&'r String> {
-        let is_named = self.selection.ids.contains(&case.id)
-            && (self.args.failed.is_none() || self.args.cases.contains(&case.id));
+        let is_named =
+            self.selection.ids.contains(&case.id) && (self.args.failed.is_none() || self.args.cases.contains(&case.id));
         is_named.then_some(&case.id)
     }
 
@@ -126,9 +121,7 @@ impl CheckCommand<'_> {
         }
         let bar = Bar::new(failures.len() as u64, "failures shrunk", "");
         let folder = Folder::of_tests(folder.to_owned());
-        let work = async |service: &CandidateRunner<'_>| {
-            self.shrink_each(&folder, &failures, service, &bar).await
-        };
+        let work = async |service: &CandidateRunner<'_>| self.shrink_each(&folder, &failures, service, &bar).await;
         let (written, completion) = self.with_candidate_runner(setup, work).await?;
         bar.finish();
         written.transpose()?;
@@ -177,19 +170,12 @@ impl CheckCommand<'_> {
                         if !is_other {
                             shrunk.name_after(case);
                         }
-                        let others = shrunk.others.iter().filter(|it| {
-                            !is_other && it.failure.finding.tier() <= Some(self.args.tier())
-                        });
-                        open.extend(
-                            others.filter_map(|it| Some((it.case()?, it.failure.clone(), true))),
-                        );
-                        let test = ShrunkTest {
-                            judged,
-                            case,
-                            shrunk: &shrunk,
-                            is_other,
-                            took: started.elapsed(),
-                        };
+                        let others = shrunk
+                            .others
+                            .iter()
+                            .filter(|it| !is_other && it.failure.finding.tier() <= Some(self.args.tier()));
+                        open.extend(others.filter_map(|it| Some((it.case()?, it.failure.clone(), true))));
+                        let test = ShrunkTest { judged, case, shrunk: &shrunk, is_other, took: started.elapsed() };
                         self.write_test(folder, &test, &failure, &mut written)?
                     }
                 };
@@ -235,41 +221,18 @@ impl CheckCommand<'_> {
         let cited = shrunk.clause(reported).unwrap_or_default();
         // A test must not claim more evidence than its case has.
         let rule = self.corpus.clauses.get(cited);
-        let is_overstated = judged.standing == Standing::Weak
-            && !test.is_other
-            && rule.is_none_or(|it| !it.strength.is_weak());
-        let clause = if is_overstated {
-            test.case.clause()
-        } else {
-            cited
-        };
+        let is_overstated =
+            judged.standing == Standing::Weak && !test.is_other && rule.is_none_or(|it| !it.strength.is_weak());
+        let clause = if is_overstated { test.case.clause() } else { cited };
         let origin = format!("`lookback check`, in the case {id}: {}", test.case.title);
-        let (path, _) = folder.add_test(shrunk, |name| {
-            shrunk.pytest(name, self.corpus, clause, &origin)
-        })?;
+        let (path, _) = folder.add_test(shrunk, |name| shrunk.pytest(name, self.corpus, clause, &origin))?;
         let at = &self.args.at;
-        let command =
-            files::pytest_command(&path, at.endpoint.as_deref(), at.s3_endpoint.as_deref());
-        written.push(WrittenTest {
-            calls,
-            defect,
-            case_id: id,
-            title,
-            scope,
-            path,
-        });
+        let command = files::pytest_command(&path, at.endpoint.as_deref(), at.s3_endpoint.as_deref());
+        written.push(WrittenTest { calls, defect, case_id: id, title, scope, path });
         let mut story = shrunk.story(self.corpus.clauses.get(clause));
-        let rest = if shrunk.is_minimal {
-            ""
-        } else {
-            ", when its tries were used up"
-        };
+        let rest = if shrunk.is_minimal { "" } else { ", when its tries were used up" };
         let calls = counted(shrunk.call_count(), "call");
-        story.title = format!(
-            "{id}: shrunk to {calls} in {:.1} s{rest}: {}",
-            test.took.as_secs_f64(),
-            story.title
-        );
+        story.title = format!("{id}: shrunk to {calls} in {:.1} s{rest}: {}", test.took.as_secs_f64(), story.title);
         story.fact("case", &test.case.title);
         story.command("test", &command);
         Ok(story.text(lookback_command::columns()))

@@ -27,7 +27,8 @@ struct Deciding<'a> {
 }
 
 impl CheckCommand<'_> {
-    /// Rewrites the rows of the report, and returns how the clean-up has gone. On a real clock nothing runs, because each try would wait.
+    /// Rewrites the rows of the report, and returns how the clean-up has gone. On a real clock nothing runs, because
+    /// each try would wait.
     pub(super) async fn shrink_breaches(
         &self,
         setup: &TargetSetup,
@@ -54,15 +55,15 @@ impl CheckCommand<'_> {
         Ok(completion)
     }
 
-    /// Shrinks the first damage of each long history that the user has named, as the command `details` of a broken promise does.
+    /// Shrinks the first damage of each long history that the user has named, as the command `details` of a broken
+    /// promise does.
     pub(super) async fn shrink_named_histories(
         &self,
         setup: &TargetSetup,
         report: &mut Report,
     ) -> Result<Completion, CommandError> {
-        let is_named_history = |case: &&Case| {
-            self.args.cases.contains(&case.id) && (case.is_long_history() || is_history(&case.id))
-        };
+        let is_named_history =
+            |case: &&Case| self.args.cases.contains(&case.id) && (case.is_long_history() || is_history(&case.id));
         let mut damaged = Vec::new();
         for case in self.corpus.cases.iter().filter(is_named_history) {
             let run = report.cases.iter().find(|it| it.id == case.id);
@@ -101,12 +102,7 @@ impl CheckCommand<'_> {
         })
     }
 
-    async fn shrink_breach(
-        &self,
-        deciding: &Deciding<'_>,
-        service: &CandidateRunner<'_>,
-        bar: &Bar,
-    ) -> Shrunk {
+    async fn shrink_breach(&self, deciding: &Deciding<'_>, service: &CandidateRunner<'_>, bar: &Bar) -> Shrunk {
         let Deciding { case, run, breach } = deciding;
         let limits = Limits {
             tries_max: TRIES_MAX,
@@ -119,15 +115,11 @@ impl CheckCommand<'_> {
             },
         };
         let mut failures = run.failure.iter().flat_map(TrackedFailure::all_of);
-        let is_breach = |it: &TrackedFailure| {
-            it.finding.step == breach.step && it.finding.blamed == breach.blamed
-        };
+        let is_breach = |it: &TrackedFailure| it.finding.step == breach.step && it.finding.blamed == breach.blamed;
         let mut reproduction = None;
         if let Some(failure) = failures.find(is_breach) {
             let run_candidate = |it| service.run(it, run.trail.time_of_day_s);
-            reproduction = Box::pin(reproduce(case, &failure, limits, run_candidate))
-                .await
-                .ok();
+            reproduction = Box::pin(reproduce(case, &failure, limits, run_candidate)).await.ok();
         }
         Shrunk::new(self.corpus, &case.id, breach, reproduction.as_ref())
     }

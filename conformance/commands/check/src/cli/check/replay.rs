@@ -42,9 +42,7 @@ pub async fn run(
 
     let (started, options) = (Instant::now(), Options::new());
     let mut progress = Progress::of(true, cases.len(), &options);
-    let replay = recording
-        .replay(&cases, |run| progress.record_finished_case(run))
-        .await;
+    let replay = recording.replay(&cases, |run| progress.record_finished_case(run)).await;
     progress.finish();
     let mut replay = replay?;
     for case in std::mem::take(&mut replay.carried) {
@@ -57,13 +55,8 @@ pub async fn run(
         // A verdict without its findings would erase the known differences.
         let mut replayed = replay.results.clone();
         replayed.retain(|it| !replay.not_replayed.contains(&it.id));
-        let updated = expectation_file.record(
-            &args.target_version,
-            &replayed,
-            &corpus.cases,
-            &corpus.ids(),
-            &replay.prefix,
-        );
+        let updated =
+            expectation_file.record(&args.target_version, &replayed, &corpus.cases, &corpus.ids(), &replay.prefix);
         update_error = updated.map(|message| print(&message)).err();
     }
 
@@ -103,8 +96,8 @@ fn cases_to_replay<'c>(
     any_tier.tier = Tier::Wording;
     let placeholders = corpus.cases.iter().filter(|it| it.is_placeholder());
     cases.extend(placeholders.filter(|it| any_tier.includes(it) && !selection.includes(it)));
-    // A case that is selected by id or by conformance level is inconclusive if it was not recorded. Other unrecorded cases
-    // are skipped.
+    // A case that is selected by id or by conformance level is inconclusive if it was not recorded. Other unrecorded
+    // cases are skipped.
     if selection.ids.is_empty() && selection.level.is_none() {
         cases.retain(|case| recorded_ids.contains(&case.id));
     }
@@ -113,7 +106,8 @@ fn cases_to_replay<'c>(
 
 /// Prints where the recording differs from the reference model, or only how many verdicts have changed.
 fn print_comparison(args: &CheckArgs, replay: &Replay) {
-    // The comparison with the model lists every failure again. That is the purpose of a recording only if it is of DynamoDB.
+    // The comparison with the model lists every failure again. That is the purpose of a recording only if it is of
+    // DynamoDB.
     let failures = replay.results.iter().filter(|run| run.failure.is_some());
     let is_summed_up = args.has_expectations() || failures.count() > FEW_CASES;
     match replay.text.split_once("\n\n") {

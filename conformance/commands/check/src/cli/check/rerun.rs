@@ -26,20 +26,14 @@ pub fn command(args: &CheckArgs) -> String {
     }
 }
 
-/// The command line of what to do once a run has found nothing: after the promises the first path, and after a path the edge-case data.
+/// The command line of what to do once a run has found nothing: after the promises the first path, and after a path the
+/// edge-case data.
 pub fn stricter_command(args: &CheckArgs) -> String {
     // On a service, only the promises take a seed.
     let seed = args.seed.filter(|_| !args.is_external());
-    let args = &CheckArgs {
-        seed,
-        ..args.clone()
-    };
+    let args = &CheckArgs { seed, ..args.clone() };
     let command = match args.profile {
-        Profile::Promises => format!(
-            "{} --path {}",
-            without_profile(args),
-            RecoveryPath::Backup.name()
-        ),
+        Profile::Promises => format!("{} --path {}", without_profile(args), RecoveryPath::Backup.name()),
         _ => with_profile(args, "smoke"),
     };
     // On AWS it costs more, and nobody has accepted that yet.
@@ -100,40 +94,23 @@ fn without_profile(args: &CheckArgs) -> String {
 pub fn whole_command(args: &CheckArgs) -> String {
     let options = [
         ("profile", vec![args.profile_name().to_owned()]),
-        (
-            "level",
-            Vec::from_iter(args.level.map(|it| it.name.to_owned())),
-        ),
-        (
-            "path",
-            Vec::from_iter(args.path.map(|it| it.name().to_owned())),
-        ),
+        ("level", Vec::from_iter(args.level.map(|it| it.name.to_owned()))),
+        ("path", Vec::from_iter(args.path.map(|it| it.name().to_owned()))),
         ("case", args.cases.clone()),
         ("filter", args.filters.clone()),
-        (
-            "case-file",
-            args.case_files.iter().map(|it| path(it)).collect(),
-        ),
+        ("case-file", args.case_files.iter().map(|it| path(it)).collect()),
         ("failed", args.failed.iter().map(|it| path(it)).collect()),
         ("jobs", args.jobs.iter().map(ToString::to_string).collect()),
     ];
-    let options = options.iter().flat_map(|(name, values)| {
-        values
-            .iter()
-            .map(move |it| format!(" --{name} {}", quote(it)))
-    });
+    let options =
+        options.iter().flat_map(|(name, values)| values.iter().map(move |it| format!(" --{name} {}", quote(it))));
     without_profile(args) + &String::from_iter(options)
 }
 
 /// For cases loaded from the user's files, makes the rerun command pass `--case-file`, which also
 /// selects the case.
 pub fn add_case_file_options(command: &str, case_files: &[OwnCaseFile], report: &mut Report) {
-    for OwnCaseFile {
-        path: file,
-        id,
-        root,
-    } in case_files
-    {
+    for OwnCaseFile { path: file, id, root } in case_files {
         // A file in a subfolder has its id only as a part of the folder that was given.
         let file = quote(&path(root.as_ref().unwrap_or(file)));
         let is_id_of_a_case_file = |id: &str| case_files.iter().any(|it| it.id == id);
@@ -141,9 +118,7 @@ pub fn add_case_file_options(command: &str, case_files: &[OwnCaseFile], report: 
             if case.id == *id {
                 let filter = root.as_ref().map(|_| format!(" --filter {}", quote(id)));
                 case.repeat = format!("{command} --case-file {file}{}", filter.unwrap_or_default());
-            } else if !is_id_of_a_case_file(&case.id)
-                && case.id.rsplit_once('-').is_some_and(|(stem, _)| stem == id)
-            {
+            } else if !is_id_of_a_case_file(&case.id) && case.id.rsplit_once('-').is_some_and(|(stem, _)| stem == id) {
                 // The file expands into one case per dataset, with the id `<file id>-<dataset>`.
                 case.repeat = format!("{command} --case-file {file} --filter {}", quote(&case.id));
             }
@@ -167,9 +142,7 @@ mod tests {
         let (_, options) = line.split_once(" check ").unwrap();
         let words = ["check"].into_iter().chain(options.split(' '));
         let parsed = Line::try_parse_from(words);
-        let args = parsed
-            .unwrap_or_else(|error| panic!("{line}: {error}"))
-            .args;
+        let args = parsed.unwrap_or_else(|error| panic!("{line}: {error}")).args;
         assert!(args.check_seed().is_ok(), "{line}");
         args
     }

@@ -52,15 +52,13 @@ impl CheckCommand<'_> {
         if let Some(store) = &self.resume_store {
             let location = Location::new(&args.at.region, &setup.account_description);
             let account = location.account.as_deref();
-            invocation::prepare(store, &*target, account, &options, &cases, print_diagnostic)
-                .await?;
+            invocation::prepare(store, &*target, account, &options, &cases, print_diagnostic).await?;
         } else {
             self.drop_slow_cases(&mut cases, setup.description.movable_clock)?;
         }
 
         let account = &setup.account_description;
-        let create =
-            |path| Recorder::create(path, &*target, &cases, &options, &args.lacks, account);
+        let create = |path| Recorder::create(path, &*target, &cases, &options, &args.lacks, account);
         let recorder = args.record.as_deref().map(create).transpose()?;
         let spare = (args.aws.aws && recorder.is_none()).then(SpareRecording::new);
         // Nobody has asked for this recording, so a run does without it if it must.
@@ -84,17 +82,14 @@ impl CheckCommand<'_> {
 
         let reruns = self.rerun_policy(setup);
         let (paths, promises) = (TableOfPaths(self.corpus), TableOfPromises(self.corpus));
-        // On a real clock, a case that waited for another would add its own waits to the run. Expectations and recordings
-        // are about every case.
+        // On a real clock, a case that waited for another would add its own waits to the run. Expectations and
+        // recordings are about every case.
         let asks_promises = args.answers_promises(self.selection)
             && setup.description.movable_clock
             && !args.has_expectations()
             && args.record.is_none();
-        let question: Option<&dyn PathQuestion> = if asks_promises {
-            Some(&promises)
-        } else {
-            self.is_first_look().then_some(&paths)
-        };
+        let question: Option<&dyn PathQuestion> =
+            if asks_promises { Some(&promises) } else { self.is_first_look().then_some(&paths) };
         let started = Instant::now();
         let search = args.search(setup);
         let open_paths = |runs: &[CaseResult]| {
@@ -104,18 +99,11 @@ impl CheckCommand<'_> {
         let progress = Progress::of(true, cases.len(), &options).hinting(reruns.clone());
         let steering = Steering {
             progress: progress.into(),
-            generation: draws_programs.then_some(Generation {
-                search: &search,
-                open_paths: &open_paths,
-            }),
+            generation: draws_programs.then_some(Generation { search: &search, open_paths: &open_paths }),
             reruns,
-            sparing: Sparing {
-                question,
-                replacements: self.replacements(),
-            },
+            sparing: Sparing { question, replacements: self.replacements() },
         };
-        let (mut runs, completion) =
-            execute::run_cases(args, setup, &cases, &options, steering, signals).await?;
+        let (mut runs, completion) = execute::run_cases(args, setup, &cases, &options, steering, signals).await?;
         let took_s = started.elapsed().as_secs_f64();
         let advice = disagreement::advice(args, &runs, spare);
         if let Some(store) = &self.resume_store {
@@ -136,8 +124,7 @@ impl CheckCommand<'_> {
     fn drop_slow_cases(&self, cases: &mut Vec<&Case>, has_clock: bool) -> Result<(), CommandError> {
         let (args, expectations) = (self.args, self.expectation_file.expectations());
         self.selection.drop_slow_cases(cases, |case| {
-            args.has_time_for(case, has_clock)
-                && (has_clock || clock::is_comparable(args, case, expectations))
+            args.has_time_for(case, has_clock) && (has_clock || clock::is_comparable(args, case, expectations))
         })
     }
 
@@ -164,8 +151,8 @@ impl CheckCommand<'_> {
         }
     }
 
-    /// The cases that this run may leave out, each with those that replace it. Expectations hold a case to its verdict, and
-    /// the quick profile has time for every case with little data.
+    /// The cases that this run may leave out, each with those that replace it. Expectations hold a case to its verdict,
+    /// and the quick profile has time for every case with little data.
     fn replacements(&self) -> BTreeMap<String, Vec<String>> {
         let may_leave_out = self.args.profile != Profile::Full
             && self.selection.ids.is_empty()
@@ -177,9 +164,8 @@ impl CheckCommand<'_> {
             self.args.is_smoke() || cases.any(|it| it.id == *id && it.has_bulk_data())
         };
         let mut replacements = self.corpus.replacements();
-        let is_listed = |id: &String| {
-            file.is_some_and(|it| it.ran.contains_key(id) || it.expectations.contains_key(id))
-        };
+        let is_listed =
+            |id: &String| file.is_some_and(|it| it.ran.contains_key(id) || it.expectations.contains_key(id));
         replacements.retain(|id, _| may_leave_out && is_costly(id) && !is_listed(id));
         replacements
     }

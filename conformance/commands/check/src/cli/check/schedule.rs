@@ -1,7 +1,7 @@
 //! The order in which the cases and the generated programs of a run begin, and their results so far.
 //!
-//! A *load* sends whole rates. It would disturb the other cases, and a service that leaks the slots of a quota stays broken after it.
-//! On AWS and among the promises, the loads and the drawn rates therefore run apart:
+//! A *load* sends whole rates. It would disturb the other cases, and a service that leaks the slots of a quota stays
+//! broken after it. On AWS and among the promises, the loads and the drawn rates therefore run apart:
 //!
 //! | service | they run |
 //! | --- | --- |
@@ -55,10 +55,7 @@ impl Run<'_> {
         let (early_kinds, late_kinds): (&[_], &[_]) = match (is_on_aws, has_movable_clock) {
             (true, _) => (&[RateKind::Patterns], &[]),
             (false, true) => (&RateKind::ALL, &[]),
-            (false, false) => (
-                &[RateKind::Patterns],
-                &[RateKind::Restores, RateKind::Exports],
-            ),
+            (false, false) => (&[RateKind::Patterns], &[RateKind::Restores, RateKind::Exports]),
         };
         self.note_unfinished(self.cases);
 
@@ -110,15 +107,7 @@ impl Run<'_> {
         let on_result = |it: &CaseResult| self.note_first(it);
         let results = if setup.embedded_server.is_some() && cases.len() > 1 {
             let (target, model) = (setup.target(), self.args.model_settings());
-            judge_on_two_servers(
-                target,
-                model,
-                cases,
-                self.options,
-                &steering.reruns,
-                on_result,
-            )
-            .await?
+            judge_on_two_servers(target, model, cases, self.options, &steering.reruns, on_result).await?
         } else if pool.is_started() {
             let catalogue = Catalogue::new(cases, &steering.sparing, pool);
             engine.results(&catalogue, on_result).await?
@@ -136,15 +125,13 @@ impl Run<'_> {
         self.run_unexplained(cases, pool).await
     }
 
-    /// Runs cases without the second runs that explain a failure. Shrinking does that better for a history, and a load does it itself.
+    /// Runs cases without the second runs that explain a failure. Shrinking does that better for a history, and a load
+    /// does it itself.
     async fn run_unexplained(&self, cases: &[&Case], pool: &Arc<Pool>) -> Results {
         let mut options = self.options.clone();
         // A service that never deletes expired items would otherwise cost minutes, for what is no promise.
         options.policy.skips_real_timers = true;
-        let reruns = RerunPolicy {
-            expectations: None,
-            ..self.steering.reruns.clone()
-        };
+        let reruns = RerunPolicy { expectations: None, ..self.steering.reruns.clone() };
         let pool = self.pool_without_http().unwrap_or_else(|| pool.clone());
         let engine = Engine::new(pool, options, reruns);
         let results = engine.results(cases, |it| self.note_first(it)).await?;
@@ -164,16 +151,16 @@ impl Run<'_> {
         generation.search.run_rates(kinds, &features, &run).await
     }
 
-    /// The model behind the embedded server, which takes less than half the time without HTTP. A recording is of one target.
+    /// The model behind the embedded server, which takes less than half the time without HTTP. A recording is of one
+    /// target.
     fn pool_without_http(&self) -> Option<Arc<Pool>> {
         if self.setup.embedded_server.is_none() || self.options.shared.recorder().is_some() {
             return None;
         }
         let settings = self.args.model_settings();
         let identities = self.setup.description.identities.clone();
-        let factory: TargetFactory = Arc::new(move || {
-            Arc::new(Model::new(settings.clone()).with_identities(identities.clone()))
-        });
+        let factory: TargetFactory =
+            Arc::new(move || Arc::new(Model::new(settings.clone()).with_identities(identities.clone())));
         Some(Arc::new(Pool::of_target(factory, 1)))
     }
 

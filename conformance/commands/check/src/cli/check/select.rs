@@ -32,20 +32,18 @@ impl CheckArgs {
         }
         let ids = Vec::from_iter(cases.into_iter().map(|it| it.result.id));
         match ids.is_empty() {
-            true => Err(CommandError(format!(
-                "--failed: no case fails in {path_text}; run all again, without this option"
-            ))),
+            true => {
+                Err(CommandError(format!("--failed: no case fails in {path_text}; run all again, without this option")))
+            }
             false => Ok(ids),
         }
     }
 
-    /// A gate and the larger profiles get all cases about the path of `--path`, and a maintainer's loop only those of its rules.
+    /// A gate and the larger profiles get all cases about the path of `--path`, and a maintainer's loop only those of
+    /// its rules.
     fn path_cases(&self) -> Option<PathCases> {
         let is_gate = self.has_expectations() || self.against.name().is_some();
-        self.path.map(|path| PathCases {
-            path,
-            has_generated_data: is_gate || self.profile != Profile::Gate,
-        })
+        self.path.map(|path| PathCases { path, has_generated_data: is_gate || self.profile != Profile::Gate })
     }
 
     /// Generates only the cases that the options name, if they name any.
@@ -58,10 +56,7 @@ impl CheckArgs {
         if names_none && self.profile == Profile::Promises && self.resume.is_none() {
             return Corpus::load_selected(source, &Promise::is_sampled);
         }
-        if let Some(cases) = self
-            .path_cases()
-            .filter(|_| names_none && self.resume.is_none())
-        {
+        if let Some(cases) = self.path_cases().filter(|_| names_none && self.resume.is_none()) {
             return Corpus::load_selected(source, &|id| cases.may_include(id));
         }
         // A resumed run also goes on with the cases in its file.
@@ -110,9 +105,7 @@ impl CheckArgs {
             corpus.adopt(case);
         }
         let known_ids = corpus.ids();
-        let unknown = failed_ids
-            .iter()
-            .find(|id| !known_ids.contains(id.as_str()));
+        let unknown = failed_ids.iter().find(|id| !known_ids.contains(id.as_str()));
         if let Some((id, path)) = unknown.zip(self.failed.as_ref()) {
             return Err(CommandError(format!(
                 "--failed: {id} fails in {}, but is not in the catalogue; give its file with --case-file",

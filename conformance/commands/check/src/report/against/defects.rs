@@ -30,7 +30,8 @@ pub fn name_of_cause(corpus: &Corpus, sighting: &CaseSighting<'_>) -> Option<Str
     Some(Example::of(corpus, sighting)?.cause().name())
 }
 
-/// Whether a defect of the case `id` fails the gate if the baseline lacks it. Users write their own cases for what matters to them.
+/// Whether a defect of the case `id` fails the gate if the baseline lacks it. Users write their own cases for what
+/// matters to them.
 pub fn is_harmful(corpus: &Corpus, criteria: &Criteria, id: &str, defect: &RunDefect) -> bool {
     let case = corpus.cases.iter().find(|it| it.id == id);
     let Some(case) = case.filter(|_| !id.starts_with(OWN)) else {
@@ -65,20 +66,14 @@ impl<'a> Example<'a> {
         let message = body.get("message").or(body.get("Message"))?.as_str()?;
         // A transaction that is cancelled for another reason has got past the check too.
         let pointer = self.finding.pointer().unwrap_or_default();
-        let is_cancelled = pointer.starts_with("/CancellationReasons")
-            && body.get("CancellationReasons").is_none();
+        let is_cancelled = pointer.starts_with("/CancellationReasons") && body.get("CancellationReasons").is_none();
         let has_passed_check = self.finding.is_wrong_acceptance() || is_cancelled;
         (*status == 400 && has_passed_check).then(|| message.to_owned())
     }
 
     fn cause(&self) -> DefectCause {
         let lost_check = self.lost_check();
-        DefectCause::of(
-            &self.finding,
-            lost_check.as_deref(),
-            self.title(),
-            self.clause(),
-        )
+        DefectCause::of(&self.finding, lost_check.as_deref(), self.title(), self.clause())
     }
 
     fn title(&self) -> String {
@@ -88,10 +83,9 @@ impl<'a> Example<'a> {
             (Some(Insight::FailedImport { .. }), Some(Tier::Behaviour)) => {
                 format!("import: {cause}")
             }
-            _ if self.finding.aspect == Aspect::Aftermath => format!(
-                "{} destroys data, although it has to be rejected",
-                self.finding.operation()
-            ),
+            _ if self.finding.aspect == Aspect::Aftermath => {
+                format!("{} destroys data, although it has to be rejected", self.finding.operation())
+            }
             // The baseline may have rejected the request for a wrong reason, which a title must not ask for.
             _ if self.sighting.standing == BaselineStanding::Better
                 && let Some(message) = self.lost_check() =>
@@ -106,24 +100,16 @@ impl<'a> Example<'a> {
     /// The example in one line, below an entry about the case `id`.
     fn outline(&self, id: &str) -> (String, String) {
         let case = (self.case.id != id).then(|| format!("{}, ", self.case.id));
-        let text = format!(
-            "{}{}: {}",
-            case.unwrap_or_default(),
-            words::step(&self.finding),
-            words::difference(&self.finding)
-        );
-        (
-            "also".to_owned(),
-            shortened(&words::plain_names(&text), SHOWN_CHARS_MAX),
-        )
+        let text =
+            format!("{}{}: {}", case.unwrap_or_default(), words::step(&self.finding), words::difference(&self.finding));
+        ("also".to_owned(), shortened(&words::plain_names(&text), SHOWN_CHARS_MAX))
     }
 
-    /// The clause that tells its cause from others with the same title. It is part of the name of an entry, which must not change.
+    /// The clause that tells its cause from others with the same title. It is part of the name of an entry, which must
+    /// not change.
     fn clause(&self) -> &str {
-        let of_path = self
-            .finding
-            .recovery_path()
-            .filter(|_| self.case.has_shared_table() || self.case.kind().is_fixed());
+        let of_path =
+            self.finding.recovery_path().filter(|_| self.case.has_shared_table() || self.case.kind().is_fixed());
         let of_path = of_path.map(|it| it.guarantee_clause());
         (self.finding.clause.as_deref().or(of_path)).unwrap_or(self.case.clause())
     }
@@ -150,12 +136,7 @@ impl<'a> Example<'a> {
     /// Less is plainer.
     fn intricacy(&self) -> (bool, usize, &str, Option<usize>) {
         let is_generated = self.case.has_generated_data() || self.case.kind().is_fixed();
-        (
-            is_generated,
-            flattened(&self.case.steps).len(),
-            &self.case.id,
-            self.finding.step.index.or(Some(usize::MAX)),
-        )
+        (is_generated, flattened(&self.case.steps).len(), &self.case.id, self.finding.step.index.or(Some(usize::MAX)))
     }
 }
 
@@ -167,9 +148,7 @@ fn ids_of(examples: &[Example<'_>]) -> Vec<String> {
 
 /// Makes the last fact of a failing entry the option that accepts all its causes.
 fn add_cause(entry: &mut Entry, cause: &DefectCause, examples: &[Example<'_>]) {
-    entry.is_grave |= examples
-        .iter()
-        .any(|it| it.sighting.is_grave_and_uncompared());
+    entry.is_grave |= examples.iter().any(|it| it.sighting.is_grave_and_uncompared());
     if entry.standing <= BaselineStanding::Undecided {
         let position = entry.facts.iter().position(|(label, _)| label == "accept");
         let option = match position.map(|it| entry.facts.remove(it)) {
@@ -196,22 +175,14 @@ impl Sources<'_> {
     /// An entry for each cause. `command` repeats the whole run.
     pub(super) fn defects(&self, command: &str) -> Vec<Entry> {
         let sightings = self.suspects.sightings();
-        let examples = sightings
-            .iter()
-            .filter_map(|it| Example::of(self.corpus, it));
-        let mut groups =
-            BTreeMap::<BaselineStanding, BTreeMap<DefectCause, Vec<Example<'_>>>>::new();
+        let examples = sightings.iter().filter_map(|it| Example::of(self.corpus, it));
+        let mut groups = BTreeMap::<BaselineStanding, BTreeMap<DefectCause, Vec<Example<'_>>>>::new();
         for example in examples {
             let of_standing = groups.entry(example.sighting.standing).or_default();
-            of_standing
-                .entry(example.cause())
-                .or_default()
-                .push(example);
+            of_standing.entry(example.cause()).or_default().push(example);
         }
         // A defect that depends on chance or on earlier work is proven in some cases, and left open in others.
-        let mut undecided = groups
-            .remove(&BaselineStanding::Undecided)
-            .unwrap_or_default();
+        let mut undecided = groups.remove(&BaselineStanding::Undecided).unwrap_or_default();
         let mut erratic = BTreeSet::new();
         for (cause, _) in groups.get(&BaselineStanding::Worse).into_iter().flatten() {
             if undecided.remove(cause).is_some() {
@@ -220,9 +191,7 @@ impl Sources<'_> {
         }
         groups.insert(BaselineStanding::Undecided, undecided);
         let entries = groups.into_values();
-        entries
-            .flat_map(|causes| self.entries(causes, &erratic, command))
-            .collect()
+        entries.flat_map(|causes| self.entries(causes, &erratic, command)).collect()
     }
 
     /// The entries of causes with one standing, the most important first. `erratic` causes do not show each time.
@@ -241,7 +210,8 @@ impl Sources<'_> {
                 continue;
             };
             let ids = ids_of(&examples);
-            // A cause that shows only where a more important one does, and first in the same case, is most likely a part of it.
+            // A cause that shows only where a more important one does, and first in the same case, is most likely a
+            // part of it.
             let is_whole = |entry: &&mut Entry| {
                 entry.cases.first() == ids.first() && ids.iter().all(|id| entry.cases.contains(id))
             };
@@ -284,11 +254,7 @@ impl Sources<'_> {
             Aspect::Aftermath => words::wanted(finding),
             _ => story::expected(finding),
         };
-        entry.sides = Some(Sides {
-            expected: words::plain_names(&expected),
-            baseline,
-            change,
-        });
+        entry.sides = Some(Sides { expected: words::plain_names(&expected), baseline, change });
         entry.events = story::events(finding);
         // Any other title of a defect already says more than the finding alone does.
         if is_repair || entry.title == mask_volatile(&words::cause(finding)) {

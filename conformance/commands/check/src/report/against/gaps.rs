@@ -1,5 +1,5 @@
-//! Words what two builds of a service could not be compared in: cases that the change has not finished, and steps that neither has
-//! reached.
+//! Words what two builds of a service could not be compared in: cases that the change has not finished, and steps that
+//! neither has reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -80,29 +80,17 @@ fn unreached(cases: &[(&Case, &[RunPair<CheckedRun>])]) -> Option<Entry> {
         let count = step_count(&case.steps).saturating_sub(reached.len());
         if let Some(first) = pairs.first().filter(|_| count > 0) {
             total += count;
-            reasons
-                .entry(mask_volatile(&first.change.why_ended()))
-                .or_default()
-                .push(&case.id);
+            reasons.entry(mask_volatile(&first.change.why_ended())).or_default().push(&case.id);
         }
     }
     let case_count: usize = reasons.values().map(Vec::len).sum();
-    let title = format!(
-        "{} of {} that neither build has reached",
-        counted(total, "step"),
-        counted(case_count, "case")
-    );
+    let title = format!("{} of {} that neither build has reached", counted(total, "step"), counted(case_count, "case"));
     let mut reasons = Vec::from_iter(reasons);
     reasons.sort_by_key(|(_, ids)| std::cmp::Reverse(ids.len()));
-    let facts = reasons.iter().take(REASONS_MAX).filter_map(|(why, ids)| {
-        Some((
-            counted(ids.len(), "case"),
-            format!("{why}, as in {}", ids.first()?),
-        ))
-    });
-    let entry = Entry {
-        facts: facts.collect(),
-        ..Entry::new(BaselineStanding::LeftOut, title)
-    };
+    let facts = reasons
+        .iter()
+        .take(REASONS_MAX)
+        .filter_map(|(why, ids)| Some((counted(ids.len(), "case"), format!("{why}, as in {}", ids.first()?))));
+    let entry = Entry { facts: facts.collect(), ..Entry::new(BaselineStanding::LeftOut, title) };
     (total > 0).then_some(entry)
 }

@@ -1,6 +1,7 @@
 //! Words one difference between two builds for the report of `check`: the request, and what each build has returned.
 //!
-//! A [`CaseSighting`] is such a difference, with the runs of both builds. One of them has the defect, of which a [`Finding`] is an example.
+//! A [`CaseSighting`] is such a difference, with the runs of both builds. One of them has the defect, of which a
+//! [`Finding`] is an example.
 
 use std::collections::BTreeSet;
 
@@ -24,24 +25,18 @@ pub(super) fn request(sighting: &CaseSighting<'_>, finding: &Finding) -> Option<
     Some(shortened(&request, SHOWN_CHARS_MAX))
 }
 
-/// If a finding is about the items of a restore or an import, the request that has started that job. It says more than the Scan by
-/// which the items were read.
+/// If a finding is about the items of a restore or an import, the request that has started that job. It says more than
+/// the Scan by which the items were read.
 fn request_that_started_job(trail: &Trail, finding: &Finding) -> Option<String> {
     if finding.is_of_call() || !finding.is_of_scan() {
         return None;
     }
-    let job = trail
-        .jobs
-        .iter()
-        .find(|job| job.steps.contains(&finding.step.position))?;
+    let job = trail.jobs.iter().find(|job| job.steps.contains(&finding.step.position))?;
     request_of_step(trail, job.steps.first()?)
 }
 
 fn request_of_step(trail: &Trail, position: &str) -> Option<String> {
-    trail
-        .exchanges
-        .get(position)
-        .map(TrailExchange::request_text)
+    trail.exchanges.get(position).map(TrailExchange::request_text)
 }
 
 /// What the build with the defect has returned, and in how many more items or places only this build is wrong.
@@ -64,11 +59,7 @@ pub(super) fn wrong(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
 pub(super) fn other(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
     let other_run = sighting.other;
     let Some(other_result) = sighting.difference.other else {
-        if other_run
-            .results
-            .checks
-            .contains_key(sighting.difference.id)
-        {
+        if other_run.results.checks.contains_key(sighting.difference.id) {
             return "it got another request, because of its own defects".to_owned();
         }
         return format!("not reached: {}", other_run.why_ended());
@@ -92,8 +83,5 @@ pub(super) fn other(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
     if is_wrong_as_a_whole {
         return words::got(&first_defect.example());
     }
-    format!(
-        "as expected here, and wrong in {}",
-        counted(other_defects.len(), "other place")
-    )
+    format!("as expected here, and wrong in {}", counted(other_defects.len(), "other place"))
 }

@@ -9,8 +9,8 @@ use lookback_cases::words;
 use super::most_important;
 use crate::report::CaseReport;
 
-/// How much a reader has to take in to understand a case. The best example has strong evidence, says why, is a simple story or
-/// lists its few items, shows no other defect, and fails early.
+/// How much a reader has to take in to understand a case. The best example has strong evidence, says why, is a simple
+/// story or lists its few items, shows no other defect, and fails early.
 pub(in crate::report) fn size(case: &CaseReport) -> impl Ord + '_ {
     let findings = case.new_findings();
     let judged = findings.iter().filter(|it| it.tier().is_some());
@@ -39,13 +39,11 @@ pub(super) struct Lead {
 impl Lead {
     /// Cases in which no path is blamed are all alike.
     pub fn of(case: &CaseReport, findings: &[&Finding]) -> Self {
-        let Some(finding) = most_important(findings).filter(|it| it.recovery_path().is_some())
-        else {
+        let Some(finding) = most_important(findings).filter(|it| it.recovery_path().is_some()) else {
             return Self::default();
         };
         let mut of_step = findings.iter().filter(|it| it.step == finding.step);
-        let has_why =
-            !words::has_no_known_cause(finding) || of_step.any(|it| words::names_cause(it));
+        let has_why = !words::has_no_known_cause(finding) || of_step.any(|it| words::names_cause(it));
         let dimension = case.dimension.filter(|_| has_why);
         Self {
             has_failed_job: finding.kind == Kind::NotReturned

@@ -5,7 +5,8 @@
 //! Essential behaviour is this:
 //!
 //! - Valid requests are accepted, and those that conflict with the state, such as a restore over a table, are rejected.
-//! - Tables have their status, keys and indexes, recovery is on when enabled, and the checksums and counts of exports agree.
+//! - Tables have their status, keys and indexes, recovery is on when enabled, and the checksums and counts of exports
+//!   agree.
 //! - Settings read back in the groups `infrastructure` and `restored-settings`.
 
 use lookback_cases::case::Case;
@@ -19,8 +20,8 @@ use serde_json::Value;
 use super::Level;
 use crate::report::CaseReport;
 
-/// A case that waits longer than this, in seconds, is optional for the `restores` level. The limit leaves room to wait out the
-/// one-minute window around a backup's creation time, within which a write may or may not be included.
+/// A case that waits longer than this, in seconds, is optional for the `restores` level. The limit leaves room to wait
+/// out the one-minute window around a backup's creation time, within which a write may or may not be included.
 const REQUIRED_WAIT_S_MAX: f64 = 61.0;
 /// The same limit for a `data-*` case. It is the default of `--max-wait`.
 const REQUIRED_DATA_CASE_WAIT_S_MAX: f64 = 90.0;
@@ -40,39 +41,32 @@ const ESSENTIAL_POINTERS: [&str; 8] = [
 ];
 
 impl Level {
-    /// How a case counts towards this level: as a pass, as a failure, as not attempted (any other verdict), or not at all
-    /// (`None`). `run` is `None` if the case was not run.
+    /// How a case counts towards this level: as a pass, as a failure, as not attempted (any other verdict), or not at
+    /// all (`None`). `run` is `None` if the case was not run.
     pub(crate) fn verdict(&self, case: &Case, run: Option<&CaseReport>) -> Option<Verdict> {
         let (verdict, reason) = match run {
             None => (Verdict::Unsupported, None),
-            Some(run) if let Some(failure) = &run.failure => {
-                counting_only(failure, |it| is_essential(case, it))
-            }
+            Some(run) if let Some(failure) = &run.failure => counting_only(failure, |it| is_essential(case, it)),
             Some(run) => (run.verdict, run.reason.clone()),
         };
         let is_weak = run.is_some_and(|run| run.verdict == Verdict::Fail && run.strength.is_weak());
         let is_data_case = case.kind().is_data_case();
-        let state_not_reached = reason
-            .as_ref()
-            .is_some_and(|it| it.kind.is_state_not_reached());
+        let state_not_reached = reason.as_ref().is_some_and(|it| it.kind.is_state_not_reached());
         match verdict {
             _ if case.unspecified.is_some() || has_field(case, needs_kms) => None,
             Verdict::Pass => Some(verdict),
-            // Ignore a case that failed on weak evidence, never reached the state under test, or has no known right response. A
-            // `data-*` case is not ignored for these reasons: it counts even if it could not compare its items.
-            _ if !is_data_case
-                && (is_weak || state_not_reached || verdict == Verdict::Unspecified) =>
-            {
-                None
-            }
+            // Ignore a case that failed on weak evidence, never reached the state under test, or has no known right
+            // response. A `data-*` case is not ignored for these reasons: it counts even if it could not compare its
+            // items.
+            _ if !is_data_case && (is_weak || state_not_reached || verdict == Verdict::Unspecified) => None,
             Verdict::Unsupported if self.is_optional(case) => None,
             _ => Some(verdict),
         }
     }
 
-    /// Whether the level can be reached although the target cannot run this case. Encryption is optional at every level. For
-    /// `restores`, so are slow cases, and those with a prerequisite such as a simulated clock, a second region or a second account.
-    /// `exports` needs no second region either.
+    /// Whether the level can be reached although the target cannot run this case. Encryption is optional at every
+    /// level. For `restores`, so are slow cases, and those with a prerequisite such as a simulated clock, a second
+    /// region or a second account. `exports` needs no second region either.
     fn is_optional(&self, case: &Case) -> bool {
         let wait_s_max = match case.kind().is_data_case() {
             true => REQUIRED_DATA_CASE_WAIT_S_MAX,

@@ -23,15 +23,9 @@ const SHORT_REASON_CHARS_MAX: usize = 160;
 /// The filters and the cases, unexpected ones first.
 pub fn render(report: &Report, corpus: &Corpus, causes: &[Cause]) -> Html {
     let numbered_causes = causes.iter().zip(1..);
-    let cause_numbers: BTreeMap<&String, usize> = numbered_causes
-        .clone()
-        .flat_map(|(cause, number)| cause.cases.iter().map(move |id| (id, number)))
-        .collect();
-    let definitions: BTreeMap<&str, &Case> = corpus
-        .cases
-        .iter()
-        .map(|case| (case.id.as_str(), case))
-        .collect();
+    let cause_numbers: BTreeMap<&String, usize> =
+        numbered_causes.clone().flat_map(|(cause, number)| cause.cases.iter().map(move |id| (id, number))).collect();
+    let definitions: BTreeMap<&str, &Case> = corpus.cases.iter().map(|case| (case.id.as_str(), case)).collect();
     let mut cases: Vec<&CaseReport> = report.cases.iter().collect();
     cases.sort_by_key(|case| {
         let cause = cause_numbers.get(&case.id).unwrap_or(&usize::MAX);
@@ -100,16 +94,9 @@ fn verdict_label(case: &CaseReport) -> &'static str {
     }
 }
 
-fn case_entry(
-    case: &CaseReport,
-    definition: Option<&Case>,
-    cause: Option<&usize>,
-    report: &Report,
-) -> Html {
+fn case_entry(case: &CaseReport, definition: Option<&Case>, cause: Option<&usize>, report: &Report) -> Html {
     let level = definition.and_then(Level::of);
-    let level_verdict = level
-        .zip(definition)
-        .and_then(|(level, definition)| level.verdict(definition, Some(case)));
+    let level_verdict = level.zip(definition).and_then(|(level, definition)| level.verdict(definition, Some(case)));
     let tier = case.tier().map(Tier::word);
     let note = match case.standing {
         Standing::Unexpected => Some("unexpected"),

@@ -1,5 +1,5 @@
-//! The top of the HTML report: the target, its totals and conformance levels, and the changes since the baseline (an earlier
-//! run).
+//! The top of the HTML report: the target, its totals and conformance levels, and the changes since the baseline (an
+//! earlier run).
 
 use lookback_cases::expectations::Standing;
 use lookback_command::counted;
@@ -139,11 +139,8 @@ fn change_counts(changes: &[CaseChange], now: &Report) -> Html {
 pub fn levels(levels: &[LevelReport]) -> Html {
     // A level stands or falls with those that it builds on, so its bar has their cases too.
     let bar_width = |count: fn(&LevelReport) -> usize, level: &LevelReport| {
-        let builds_on =
-            |it: &LevelReport| Level::named(&level.name).is_some_and(|own| own.builds_on(&it.name));
-        let parts = levels
-            .iter()
-            .filter(|it| it.name == level.name || builds_on(it));
+        let builds_on = |it: &LevelReport| Level::named(&level.name).is_some_and(|own| own.builds_on(&it.name));
+        let parts = levels.iter().filter(|it| it.name == level.name || builds_on(it));
         let (counted, all) = parts.fold((0, 0), |sums, it| (sums.0 + count(it), sums.1 + it.cases));
         format!("width:{:.1}%", counted as f64 * 100.0 / all.max(1) as f64)
     };

@@ -4,13 +4,7 @@ use crate::report::tests::{corpus, findings, report};
 use crate::report::{Outcome, Report};
 
 fn text(report: &Report, before: Option<&Report>) -> String {
-    super::render(
-        report,
-        &corpus(),
-        before,
-        &Outcome::of(report),
-        super::PageGate::None,
-    )
+    super::render(report, &corpus(), before, &Outcome::of(report), super::PageGate::None)
 }
 
 #[test]

@@ -3,9 +3,7 @@
 use super::{LIVE_TABLE, table};
 
 /// Each row has how often the items were right, were wrong, and did not come back; nothing if the path is not offered.
-pub fn table_of_counts(
-    rows: impl Iterator<Item = (&'static str, Option<(usize, usize, usize)>)>,
-) -> String {
+pub fn table_of_counts(rows: impl Iterator<Item = (&'static str, Option<(usize, usize, usize)>)>) -> String {
     table(rows.map(|(name, counts)| {
         let Some((right_count, wrong_count, no_data_count)) = counts else {
             return (name, "not offered".to_owned());

@@ -20,41 +20,25 @@ pub fn add_paths(evidence: &mut Evidence, corpus: &Corpus, report: &Report, narr
     let cases = cases.filter_map(|it| Some((it, *runs.get(&it.id)?, column_of(it)?)));
     let cases = Vec::from_iter(cases);
     for path in RecoveryPath::ALL {
-        let own = cases
-            .iter()
-            .filter(|(case, _, column)| *column == Some(path) || shares(case, Some(path)));
+        let own = cases.iter().filter(|(case, _, column)| *column == Some(path) || shares(case, Some(path)));
         let best = own.map(|(case, run, _)| of_case(corpus, case, run, path));
         let coverage = best.min().unwrap_or(Coverage::left_out(narrowed_by));
         evidence.add(path.subject().name, coverage);
     }
 }
 
-/// Adds what `--path` asks for: recovered items that were compared. Neither a missing feature nor a known defect excuses their absence.
-pub fn add_compared_items(
-    evidence: &mut Evidence,
-    corpus: &Corpus,
-    report: &Report,
-    path: RecoveryPath,
-) {
+/// Adds what `--path` asks for: recovered items that were compared. Neither a missing feature nor a known defect
+/// excuses their absence.
+pub fn add_compared_items(evidence: &mut Evidence, corpus: &Corpus, report: &Report, path: RecoveryPath) {
     let runs = BTreeMap::from_iter(report.cases.iter().map(|it| (&it.id, it)));
     let was_compared = corpus.cases.iter().any(|case| {
         let is_own = column_of(case).is_some_and(|it| it == Some(path) || shares(case, Some(path)));
         let run = runs.get(&case.id).filter(|_| is_own);
-        run.is_some_and(|it| {
-            matches!(
-                shows(corpus, case, it, path),
-                Shows::RightData | Shows::WrongData
-            )
-        })
+        run.is_some_and(|it| matches!(shows(corpus, case, it, path), Shows::RightData | Shows::WrongData))
     });
-    let is_said = evidence
-        .missing()
-        .any(|[subject, ..]| subject == path.subject().name);
+    let is_said = evidence.missing().any(|[subject, ..]| subject == path.subject().name);
     if !was_compared && !is_said {
-        let remedy = format!(
-            "`lookback cases --path {}` lists what the path needs",
-            path.name()
-        );
+        let remedy = format!("`lookback cases --path {}` lists what the path needs", path.name());
         let coverage = Coverage::missing("no recovered items were compared", remedy);
         evidence.add(path.subject().name, coverage);
     }
@@ -70,20 +54,14 @@ fn of_case(corpus: &Corpus, case: &Case, run: &CaseReport, path: RecoveryPath) -
     }
     let coverage = match run.ending() {
         (Verdict::Pending, _) => Coverage::left_out("--resume, until a later run"),
-        (Verdict::Fail, _) if run.standing == Standing::Weak => {
-            Coverage::left_out("weak evidence (--strict)")
-        }
+        (Verdict::Fail, _) if run.standing == Standing::Weak => Coverage::left_out("weak evidence (--strict)"),
         (Verdict::Fail, _) => Coverage::missing(
-            format!(
-                "another defect keeps its items from being compared, as in {}",
-                run.id
-            ),
+            format!("another defect keeps its items from being compared, as in {}", run.id),
             "fix that",
         ),
         // Unlike the cases that exist to judge a path, others may need a state that a correct service never has.
         (verdict, why)
-            if !case.kind().is_data_case()
-                && (verdict == Verdict::Unspecified || why.kind.is_state_not_reached()) =>
+            if !case.kind().is_data_case() && (verdict == Verdict::Unspecified || why.kind.is_state_not_reached()) =>
         {
             Coverage::left_out("the preconditions of its cases")
         }

@@ -7,23 +7,11 @@ use lookback_cases::finding::RecoveryPath;
 use lookback_cases::program::{Action, flattened};
 
 /// What none of the cases that found right data has done, if anything.
-pub fn missing<'c>(
-    path: Option<RecoveryPath>,
-    mut right: impl Iterator<Item = &'c Case>,
-) -> Option<&'static str> {
+pub fn missing<'c>(path: Option<RecoveryPath>, mut right: impl Iterator<Item = &'c Case>) -> Option<&'static str> {
     let (proves, words): (fn(&Case) -> bool, _) = match path? {
-        RecoveryPath::Backup => (
-            restores_after_a_change,
-            "restored a backup after its table had changed",
-        ),
-        RecoveryPath::PointInTime => (
-            |it| asks_for_the_past(it, "RestoreDateTime"),
-            "restored an earlier state",
-        ),
-        RecoveryPath::Export => (
-            |it| asks_for_the_past(it, "ExportTime"),
-            "exported an earlier state",
-        ),
+        RecoveryPath::Backup => (restores_after_a_change, "restored a backup after its table had changed"),
+        RecoveryPath::PointInTime => (|it| asks_for_the_past(it, "RestoreDateTime"), "restored an earlier state"),
+        RecoveryPath::Export => (|it| asks_for_the_past(it, "ExportTime"), "exported an earlier state"),
         // The table of a SYSTEM backup is gone, a period has two states, and an import has no live table to copy.
         RecoveryPath::SystemBackup | RecoveryPath::Incremental | RecoveryPath::Import => {
             return None;
@@ -43,13 +31,7 @@ fn is_call(step: &Action, is_wanted: impl Fn(&CallStep) -> bool) -> bool {
 }
 
 fn changes_items(step: &Action) -> bool {
-    let writes = [
-        "PutItem",
-        "UpdateItem",
-        "DeleteItem",
-        "BatchWriteItem",
-        "TransactWriteItems",
-    ];
+    let writes = ["PutItem", "UpdateItem", "DeleteItem", "BatchWriteItem", "TransactWriteItems"];
     matches!(step, Action::Round(_)) || is_call(step, |it| writes.contains(&it.call.as_str()))
 }
 

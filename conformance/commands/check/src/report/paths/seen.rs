@@ -8,8 +8,8 @@ use lookback_cases::finding::RecoveryPath;
 
 use super::shows::Shows;
 
-/// The dimensions that the catalogue has for a path, and in which no case has found right data, or one has ended before it could
-/// compare its items. `unloaded` are those of the cases that the run has not loaded.
+/// The dimensions that the catalogue has for a path, and in which no case has found right data, or one has ended before
+/// it could compare its items. `unloaded` are those of the cases that the run has not loaded.
 pub(super) fn unjudged(
     path: RecoveryPath,
     cases: &[(&Case, Shows)],

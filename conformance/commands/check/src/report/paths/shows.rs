@@ -23,8 +23,8 @@ pub(super) enum Shows {
     Unjudged,
     /// The items were not compared, or their differences rest on weak evidence or belong to another path.
     NotCompared,
-    /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), never reached the
-    /// state under test, or could not fill its live table.
+    /// The case was skipped, needed something that the test setup lacks (such as a movable clock or S3), never reached
+    /// the state under test, or could not fill its live table.
     NotRun,
 }
 
@@ -66,19 +66,14 @@ fn without_differences(ending: &CaseEnding) -> Shows {
 }
 
 fn entries(ending: &CaseEnding) -> Option<Vec<&KnownFinding>> {
-    let differences = ending
-        .differences
-        .as_ref()
-        .filter(|_| ending.verdict == Verdict::Fail);
+    let differences = ending.differences.as_ref().filter(|_| ending.verdict == Verdict::Fail);
     differences.map(|it| it.entries().collect())
 }
 
 /// Whether a step writes or reads items, or sets up a table.
 fn is_of_table(step: &StepId) -> bool {
     match &step.kind {
-        StepKind::Call(operation) => ["Item", "Execute", "Scan", "Query"]
-            .iter()
-            .any(|it| operation.contains(it)),
+        StepKind::Call(operation) => ["Item", "Execute", "Scan", "Query"].iter().any(|it| operation.contains(it)),
         kind => matches!(kind, StepKind::GeneratedWrites | StepKind::Preparation),
     }
 }
@@ -90,35 +85,26 @@ pub(super) fn live_defect(
     entries: &[&KnownFinding],
     entry: &KnownFinding,
 ) -> Option<Shows> {
-    let losses = entries
-        .iter()
-        .filter(|it| it.tier == Some(Tier::Data) && it.recovery_path().is_some());
+    let losses = entries.iter().filter(|it| it.tier == Some(Tier::Data) && it.recovery_path().is_some());
     let first_loss = losses.filter_map(|it| it.step.index).min();
     // A write may rightly get another response once a path has lost or changed its item.
     let follows_a_loss = first_loss.is_some() && entry.step.index > first_loss;
     // The same holds for a copy that lacks an index. Its source has had each kind of generated write before.
     let writes_to_a_copy = entry.step.kind == StepKind::GeneratedWrites
-        && (entry.step.index)
-            .is_some_and(|it| RecoveryPath::last_started(case.program(), it).is_some());
-    let is_own =
-        entry.blamed == Blamed::Step && !follows_a_loss && !corpus.strength(case).is_weak();
+        && (entry.step.index).is_some_and(|it| RecoveryPath::last_started(case.program(), it).is_some());
+    let is_own = entry.blamed == Blamed::Step && !follows_a_loss && !corpus.strength(case).is_weak();
     if writes_to_a_copy || !(is_own || entry.blamed.is_live_table()) {
         return None;
     }
-    let has_stopped_case = matches!(
-        entry.step.operation(),
-        "CreateTable" | "UpdateTable" | "UpdateTimeToLive"
-    ) && (entries.iter())
-        .any(|it| it.tier.is_none() && it.blamed.is_live_table());
+    let has_stopped_case = matches!(entry.step.operation(), "CreateTable" | "UpdateTable" | "UpdateTimeToLive")
+        && (entries.iter()).any(|it| it.tier.is_none() && it.blamed.is_live_table());
     let is_rejection = entry.blamed.is_live_table()
         || entry.step.kind == StepKind::Preparation
         || (!RecoveryPath::all_of(case).is_empty()
             && (is_of_table(&entry.step) || has_stopped_case)
             && entry.is_wrong_status_or_error());
     match entry.tier? {
-        Tier::Data if entry.is_failed_read || entry.blamed == Blamed::MisansweredWrite => {
-            Some(Shows::WrongResponse)
-        }
+        Tier::Data if entry.is_failed_read || entry.blamed == Blamed::MisansweredWrite => Some(Shows::WrongResponse),
         Tier::Data => Some(Shows::WrongData),
         Tier::Behaviour if is_rejection => Some(Shows::WrongResponse),
         _ => None,
@@ -129,9 +115,7 @@ pub(super) fn of_live_table(corpus: &Corpus, case: &Case, ending: &CaseEnding) -
     let Some(entries) = entries(ending) else {
         return without_differences(ending);
     };
-    let defects = entries
-        .iter()
-        .filter_map(|it| live_defect(corpus, case, &entries, it));
+    let defects = entries.iter().filter_map(|it| live_defect(corpus, case, &entries, it));
     // What a path has lost, or nobody has compared, says nothing about the live table.
     let is_compared = entries.iter().all(|it| it.tier > Some(Tier::Data));
     defects.min().unwrap_or(match is_compared {
@@ -140,49 +124,35 @@ pub(super) fn of_live_table(corpus: &Corpus, case: &Case, ending: &CaseEnding) -
     })
 }
 
-pub(super) fn of_path(
-    corpus: &Corpus,
-    case: &Case,
-    column: Option<RecoveryPath>,
-    ending: &CaseEnding,
-) -> Shows {
+pub(super) fn of_path(corpus: &Corpus, case: &Case, column: Option<RecoveryPath>, ending: &CaseEnding) -> Shows {
     let Some(entries) = entries(ending) else {
         return without_differences(ending);
     };
     let data = entries.iter().filter(|it| it.tier == Some(Tier::Data));
     let mut of_paths = data.filter(|it| it.recovery_path().is_some());
     // A case of one path may use another one to fill its table, or to read it.
-    let own = of_paths
-        .clone()
-        .filter(|it| column.is_none() || it.recovery_path() == column);
+    let own = of_paths.clone().filter(|it| column.is_none() || it.recovery_path() == column);
     let own = Vec::from_iter(own);
     let evidence = CaseEvidence::of(corpus, case);
-    let is_strong = |it: &KnownFinding| {
-        !evidence.case_strength.is_weak() || evidence.stronger_clause(it).is_some()
-    };
+    let is_strong = |it: &KnownFinding| !evidence.case_strength.is_weak() || evidence.stronger_clause(it).is_some();
     // Items that nobody is blamed for leave open the path by which they came, and no other.
     let unjudged = entries.iter().filter(|it| it.blamed == Blamed::Unjudged);
     let unjudged = Vec::from_iter(unjudged.map(|it| RecoveryPath::of_comparison(case, &it.step)));
     let uncompared = Vec::from_iter(entries.iter().filter(|it| it.kind == Kind::NotCompared));
     if own.iter().any(|it| is_strong(it)) {
         let has_no_items = own.iter().all(|it| it.kind == Kind::NotReturned);
-        return if has_no_items {
-            Shows::NoData
-        } else {
-            Shows::WrongData
-        };
+        return if has_no_items { Shows::NoData } else { Shows::WrongData };
     }
     let may_be_own = |it: &Option<RecoveryPath>| it.is_none() || column.is_none() || *it == column;
     if unjudged.iter().any(may_be_own) {
         return Shows::Unjudged;
     }
     let has_other_loss = of_paths.next().is_some() || !unjudged.is_empty();
-    let has_crashed = entries
-        .iter()
-        .any(|it| matches!(it.step.kind, StepKind::Crash(_)));
+    let has_crashed = entries.iter().any(|it| matches!(it.step.kind, StepKind::Crash(_)));
     let is_unsupported = |it: &&KnownFinding| it.kind == Kind::EarlyEnd(Verdict::Unsupported);
     if has_other_loss && own.is_empty() && uncompared.is_empty() {
-        // Everything was compared and only another path has lost items, so the case speaks neither for nor against this one.
+        // Everything was compared and only another path has lost items, so the case speaks neither for nor against this
+        // one.
         Shows::NotRun
     } else if has_other_loss || has_crashed {
         // A crash takes the place of all other findings.
@@ -199,12 +169,7 @@ pub(super) fn of_path(
 }
 
 /// What a case of another column shows against a path. Its right items say less than those of the path's own cases.
-pub(super) fn against_path(
-    corpus: &Corpus,
-    case: &Case,
-    path: RecoveryPath,
-    ending: &CaseEnding,
-) -> Option<Shows> {
+pub(super) fn against_path(corpus: &Corpus, case: &Case, path: RecoveryPath, ending: &CaseEnding) -> Option<Shows> {
     let is_about_path = |it: &&KnownFinding| match it.blamed {
         Blamed::Unjudged => RecoveryPath::of_comparison(case, &it.step) == Some(path),
         blamed => blamed == Blamed::Path(path) && it.tier == Some(Tier::Data),
@@ -223,30 +188,15 @@ mod tests {
     #[test]
     fn a_restore_that_crashes_the_service_shows_no_right_data() {
         let corpus = lookback_cases::corpus::shared().unwrap();
-        let case = corpus
-            .cases
-            .iter()
-            .find(|it| it.id == "data-pitr/story-short");
+        let case = corpus.cases.iter().find(|it| it.id == "data-pitr/story-short");
         let operation = "RestoreTableToPointInTime";
-        let step = StepId {
-            kind: StepKind::Crash(operation.to_owned()),
-            ..StepId::of_any_call("crash", operation)
-        };
-        let crash = Finding::new(
-            Place::Status,
-            Wanted::words("a response"),
-            Got::NoResponse { has_crashed: true },
-        );
+        let step = StepId { kind: StepKind::Crash(operation.to_owned()), ..StepId::of_any_call("crash", operation) };
+        let crash = Finding::new(Place::Status, Wanted::words("a response"), Got::NoResponse { has_crashed: true });
         let findings = lookback_cases::finding::Findings(vec![crash]).in_step(&step);
         let mut run = CaseResult::new("", Verdict::Fail, None);
         run.failure = Some(findings);
         let ending = CaseEnding::of_run(&run);
-        let shows = of_path(
-            corpus,
-            case.unwrap(),
-            Some(RecoveryPath::PointInTime),
-            &ending,
-        );
+        let shows = of_path(corpus, case.unwrap(), Some(RecoveryPath::PointInTime), &ending);
         assert_eq!(shows, Shows::NotCompared);
     }
 }

@@ -2,15 +2,14 @@
 //!
 //! Any failure of a promise's own case breaks it, with three exceptions:
 //!
-//! - it is another's: the live table explains it, a limit on restores does, or it is of a call that only prepares the table;
+//! - it is another's: the live table explains it, a limit on restores does, or it is of a call that only prepares the
+//!   table;
 //! - a request was rightly rejected, only with another error or message;
-//! - a case of the promise that it [rests on](Promise::rests_on) has the same failure. A backup that is wrong while its table exists
-//!   says nothing about the deletion of that table.
+//! - a case of the promise that it [rests on](Promise::rests_on) has the same failure. A backup that is wrong while its
+//!   table exists says nothing about the deletion of that table.
 
 use lookback_cases::case::Case;
-use lookback_cases::finding::{
-    Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier, Wanted,
-};
+use lookback_cases::finding::{Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier, Wanted};
 use lookback_cases::words;
 
 use crate::check::Promise;
@@ -23,10 +22,7 @@ pub fn of<'f>(promise: &Promise, case: &Case, findings: &[&'f Finding]) -> Vec<&
     let mut breaches = findings.to_vec();
     breaches.retain(|it| !is_harmless(it) && is_own(promise, case, it));
     // An index is compared with the entries of the right items, which a copy of a wrong table cannot have.
-    if findings
-        .iter()
-        .any(|it| it.blamed.is_live_table() && it.shows_wrong_items() && !is_of_index(it))
-    {
+    if findings.iter().any(|it| it.blamed.is_live_table() && it.shows_wrong_items() && !is_of_index(it)) {
         breaches.retain(|it| !(is_of_index(it) && it.shows_wrong_items()));
     }
     // The items of a restore that a limit has rejected are not the path's loss.
@@ -48,8 +44,7 @@ pub fn is_harmless(finding: &Finding) -> bool {
 /// Whether two cases have found the same. Messages are left out, because they name tables.
 pub fn are_alike(one: &Finding, other: &Finding) -> bool {
     // One defect of backups spoils other items in each case.
-    let has_wrong_items =
-        |it: &Finding| matches!(it.blamed, Blamed::Path(_)) && it.shows_wrong_items();
+    let has_wrong_items = |it: &Finding| matches!(it.blamed, Blamed::Path(_)) && it.shows_wrong_items();
     if has_wrong_items(one) && has_wrong_items(other) {
         return true;
     }
@@ -67,40 +62,27 @@ fn is_own(promise: &Promise, case: &Case, finding: &Finding) -> bool {
         _ if !is_check || finding.is_broken_relation() => false,
         _ if is_of_restore_limit(finding) => promise.path.is_none(),
         Blamed::Path(path) => promise.path == Some(path),
-        Blamed::Step => {
-            operations(promise.path).contains(&finding.operation())
-                || meaning(case, finding).is_some()
-        }
+        Blamed::Step => operations(promise.path).contains(&finding.operation()) || meaning(case, finding).is_some(),
         Blamed::LiveTable | Blamed::MisansweredWrite | Blamed::Unjudged => false,
     }
 }
 
-/// Whether a restore was rejected because others were running. That is a limit which is too low, whatever the case is about.
+/// Whether a restore was rejected because others were running. That is a limit which is too low, whatever the case is
+/// about.
 pub fn is_of_restore_limit(finding: &Finding) -> bool {
     let error = finding.got.reply().and_then(|it| it.error.as_deref());
     error == Some("LimitExceededException")
-        && matches!(
-            finding.operation(),
-            "RestoreTableFromBackup" | "RestoreTableToPointInTime"
-        )
+        && matches!(finding.operation(), "RestoreTableFromBackup" | "RestoreTableToPointInTime")
 }
 
 /// The operations of a path, or else those that have a rate limit.
 pub fn operations(path: Option<RecoveryPath>) -> &'static [&'static str] {
     match path {
-        Some(RecoveryPath::Backup) => &[
-            "CreateBackup",
-            "DescribeBackup",
-            "ListBackups",
-            "DeleteBackup",
-            "RestoreTableFromBackup",
-        ],
-        Some(RecoveryPath::SystemBackup) => {
-            &["DescribeBackup", "ListBackups", "RestoreTableFromBackup"]
+        Some(RecoveryPath::Backup) => {
+            &["CreateBackup", "DescribeBackup", "ListBackups", "DeleteBackup", "RestoreTableFromBackup"]
         }
-        Some(RecoveryPath::PointInTime) => {
-            &["UpdateContinuousBackups", "RestoreTableToPointInTime"]
-        }
+        Some(RecoveryPath::SystemBackup) => &["DescribeBackup", "ListBackups", "RestoreTableFromBackup"],
+        Some(RecoveryPath::PointInTime) => &["UpdateContinuousBackups", "RestoreTableToPointInTime"],
         Some(RecoveryPath::Export | RecoveryPath::Incremental) => {
             &["ExportTableToPointInTime", "DescribeExport", "export"]
         }
@@ -147,12 +129,7 @@ pub struct Breach {
 }
 
 /// How a finding breaks a promise. `otherwise` is what a failure of its case means, if that is known.
-pub fn reason(
-    promise: &Promise,
-    otherwise: Option<&str>,
-    case: &Case,
-    finding: &Finding,
-) -> Breach {
+pub fn reason(promise: &Promise, otherwise: Option<&str>, case: &Case, finding: &Finding) -> Breach {
     let operation = finding.operation();
     let copy = match promise.path {
         Some(RecoveryPath::Export) => "the export",
@@ -184,11 +161,7 @@ pub fn reason(
         }
         _ => lookback_cases::story::title(finding),
     };
-    Breach {
-        words,
-        is_count,
-        finding: Box::new(finding.clone()),
-    }
+    Breach { words, is_count, finding: Box::new(finding.clone()) }
 }
 
 pub fn throttle(finding: &Finding) -> String {

@@ -24,10 +24,7 @@ pub fn expected_rows(report: &Report) -> BTreeMap<String, ExpectedRow> {
     for (row, promise) in report.promises.iter().zip(Promise::all()) {
         if promise.sample.iter().any(|it| run_of(report, it).is_some()) {
             let reason = row.reason.clone().filter(|_| row.answer != Answer::Kept);
-            let expected = ExpectedRow {
-                answer: row.answer,
-                reason: reason.unwrap_or_default(),
-            };
+            let expected = ExpectedRow { answer: row.answer, reason: reason.unwrap_or_default() };
             rows.insert(row.id.to_owned(), expected);
         }
     }
@@ -40,19 +37,12 @@ pub fn compare_with_expectations(report: &mut Report, corpus: &Corpus, file: &Ex
     for (row, promise) in rows.iter_mut().zip(Promise::all()) {
         row.expected_answer = file.promises.get(row.id).map(|it| it.answer);
         let is_listed = row.expected_answer == Some(row.answer);
-        let deciding = report
-            .cases
-            .iter()
-            .find(|it| Some(&it.id) == row.case.as_ref());
+        let deciding = report.cases.iter().find(|it| Some(&it.id) == row.case.as_ref());
         row.is_expected = match (row.answer, deciding) {
             (Answer::Kept | Answer::NotOffered, _) => false,
             (_, None) => is_listed,
-            (Answer::NotJudged, Some(run)) => {
-                is_listed || (run.expected.is_some() && is_as_listed(run))
-            }
-            (Answer::Broken, Some(run)) => {
-                lists_breach(row, run) && !has_new_breach(corpus, report, promise)
-            }
+            (Answer::NotJudged, Some(run)) => is_listed || (run.expected.is_some() && is_as_listed(run)),
+            (Answer::Broken, Some(run)) => lists_breach(row, run) && !has_new_breach(corpus, report, promise),
         };
     }
     report.promises = rows;
@@ -77,7 +67,8 @@ fn lists_breach(row: &PromiseRow, deciding: &CaseReport) -> bool {
     }
 }
 
-/// Whether a case of the promise breaks it in a way that the file does not list. A known defect must not hide a second one.
+/// Whether a case of the promise breaks it in a way that the file does not list. A known defect must not hide a second
+/// one.
 fn has_new_breach(corpus: &Corpus, report: &Report, promise: &Promise) -> bool {
     promise.sample.iter().any(|sampled| {
         let ran = run_of(report, sampled).zip(case_of(corpus, sampled));
@@ -92,16 +83,14 @@ impl PromiseRow {
     }
 }
 
-/// A sentence for each promise that is kept now because a listed case is repaired. Its entry would hide the next regression.
+/// A sentence for each promise that is kept now because a listed case is repaired. Its entry would hide the next
+/// regression.
 pub fn repairs(report: &Report) -> Vec<String> {
     let mut sentences = Vec::new();
     for (row, promise) in report.promises.iter().zip(Promise::all()) {
         let mut runs = promise.sample.iter().filter_map(|it| run_of(report, it));
         if row.is_mended() && runs.any(CaseReport::is_repair) {
-            sentences.push(format!(
-                "got better: {}; add --update-expectations",
-                row.text
-            ));
+            sentences.push(format!("got better: {}; add --update-expectations", row.text));
         }
     }
     sentences

@@ -66,10 +66,7 @@ impl PromiseRow {
 
     /// The command that shows its failure.
     fn repeat<'a>(&self, report: &'a Report) -> Option<&'a str> {
-        let case = report
-            .cases
-            .iter()
-            .find(|it| Some(&it.id) == self.case.as_ref())?;
+        let case = report.cases.iter().find(|it| Some(&it.id) == self.case.as_ref())?;
         Some(&case.repeat)
     }
 }
@@ -78,14 +75,9 @@ fn name(report: &Report) -> String {
     title(&report.target.name, &report.target.versions)
 }
 
-/// The report for a terminal. Unless a report of the cases follows, it ends with the `outcome`, and after a pass with the command
-/// `next`, which is stricter.
-pub fn text(
-    report: &Report,
-    outcome: Option<&Outcome>,
-    next: &str,
-    columns: Option<usize>,
-) -> String {
+/// The report for a terminal. Unless a report of the cases follows, it ends with the `outcome`, and after a pass with
+/// the command `next`, which is stricter.
+pub fn text(report: &Report, outcome: Option<&Outcome>, next: &str, columns: Option<usize>) -> String {
     let rows = &report.promises;
     let width = rows.iter().map(|it| it.text.len()).max().unwrap_or(0);
     let mut table = Lines::new(2, width + 1, columns.map(|it| it.max(COLUMNS_MIN)));

@@ -41,11 +41,7 @@ struct Recoveries<'a> {
 
 pub fn add(rows: &mut [PromiseRow], corpus: &Corpus, report: &Report, shrunk: &[Shrunk]) {
     let mut programs = Vec::new();
-    for run in report
-        .cases
-        .iter()
-        .filter(|it| it.id.starts_with(GENERATED))
-    {
+    for run in report.cases.iter().filter(|it| it.id.starts_with(GENERATED)) {
         let case = corpus.cases.iter().find(|it| it.id == run.id);
         programs.extend(case.map(|case| Ran { case, run }));
     }
@@ -66,16 +62,14 @@ pub fn add(rows: &mut [PromiseRow], corpus: &Corpus, report: &Report, shrunk: &[
     add_damage(rows, &programs, shrunk);
     let all = Vec::from_iter(programs.iter().copied().flat_map(Recoveries::of));
     for (row, promise) in rows.iter_mut().zip(Promise::all()) {
-        if let Some(path) = promise
-            .path
-            .filter(|_| row.is_open() && !row.is_inconclusive())
-        {
+        if let Some(path) = promise.path.filter(|_| row.is_open() && !row.is_inconclusive()) {
             add_gaps(row, &furthest(path, &all), &programs);
         }
     }
 }
 
-/// Breaks each open row for which there is damage. The earliest step decides, because its failure is the cheapest to shrink.
+/// Breaks each open row for which there is damage. The earliest step decides, because its failure is the cheapest to
+/// shrink.
 fn add_damage(rows: &mut [PromiseRow], programs: &[Ran<'_>], shrunk: &[Shrunk]) {
     let mut all = Vec::new();
     for program in programs {
@@ -86,9 +80,7 @@ fn add_damage(rows: &mut [PromiseRow], programs: &[Ran<'_>], shrunk: &[Shrunk]) 
     all.sort_by_key(|(_, _, finding)| finding.step.index);
     // A promise comes after the one that it rests on, so that row is known by then.
     for (position, promise) in Promise::all().iter().enumerate() {
-        let base = rows
-            .iter()
-            .find(|it| Some(it.id) == promise.rests_on.as_deref());
+        let base = rows.iter().find(|it| Some(it.id) == promise.rests_on.as_deref());
         let known = base.and_then(|it| it.breach.clone());
         let is_own = |(program, path, finding): &&(Ran<'_>, RecoveryPath, &Finding)| {
             let shrunk = shrunk::of(shrunk, &program.case.id, finding);
@@ -127,9 +119,7 @@ fn is_breach_of(
     if let Some(needs_deletion) = shrunk.and_then(Shrunk::needs_deletion) {
         return needs_deletion == is_about_survival;
     }
-    let follows_deletion = story::events(finding)
-        .iter()
-        .any(|it| it.operation == "DeleteTable");
+    let follows_deletion = story::events(finding).iter().any(|it| it.operation == "DeleteTable");
     let is_known = known.is_some_and(|it| breach::are_alike(it, finding));
     follows_deletion == is_about_survival && !is_known
 }
@@ -187,8 +177,7 @@ impl<'a> Recoveries<'a> {
                 planned_count: 0,
                 made_count: 0,
             });
-            let is_made =
-                run.verdict == Verdict::Pass || run.trail.has_passed(&format!("steps/{index}"));
+            let is_made = run.verdict == Verdict::Pass || run.trail.has_passed(&format!("steps/{index}"));
             counted.planned_count += 1;
             counted.made_count += usize::from(is_made);
         }
@@ -205,8 +194,7 @@ impl<'a> Recoveries<'a> {
         }
         let is_unjudged = |it: &&Finding| it.blamed == Blamed::Unjudged && it.shows_wrong_items();
         let mut unjudged = run.findings().into_iter().filter(is_unjudged);
-        let of_path =
-            unjudged.find(|it| RecoveryPath::of_comparison(case, &it.step) == Some(self.path));
+        let of_path = unjudged.find(|it| RecoveryPath::of_comparison(case, &it.step) == Some(self.path));
         of_path.map(words::cause)
     }
 }
@@ -215,8 +203,7 @@ impl<'a> Recoveries<'a> {
 fn left_out_features(programs: &[Ran<'_>]) -> Option<String> {
     let mut names = Vec::new();
     for Ran { case, run } in programs {
-        if let Some(Generated::Probe(feature) | Generated::QuickProbe(feature)) =
-            Generated::of_id(&case.id)
+        if let Some(Generated::Probe(feature) | Generated::QuickProbe(feature)) = Generated::of_id(&case.id)
             && !search::works(feature, run)
         {
             names.push(feature.name());

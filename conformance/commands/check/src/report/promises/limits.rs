@@ -7,7 +7,8 @@ use super::{Answer, PromiseRow, breach, run_of};
 use crate::check::Promise;
 use crate::report::Report;
 
-/// For `--strict`: breaks the row of the rate limits if the service has none. Code that passes on it may be throttled on AWS.
+/// For `--strict`: breaks the row of the rate limits if the service has none. Code that passes on it may be throttled
+/// on AWS.
 pub fn demand_limits(rows: &mut [PromiseRow], report: &Report) {
     for (row, promise) in rows.iter_mut().zip(Promise::all()) {
         let lacking = promise.sample.iter().find_map(|sampled| {
@@ -23,9 +24,7 @@ pub fn demand_limits(rows: &mut [PromiseRow], report: &Report) {
 /// Adds to the row of the rate limits what the throttles of all cases have shown.
 pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
     let operations = breach::operations(None).iter();
-    let too_early = operations
-        .copied()
-        .find(|it| throttles.below_limit.contains(*it));
+    let too_early = operations.copied().find(|it| throttles.below_limit.contains(*it));
     let mut rows = rows.iter_mut().zip(Promise::all());
     let Some((row, _)) = rows.find(|(_, promise)| promise.path.is_none()) else {
         return;
@@ -34,9 +33,7 @@ pub fn add_throttles(rows: &mut [PromiseRow], throttles: &Throttles) {
         (Answer::Broken, _) => return,
         (_, Some(operation)) => (Answer::Broken, breach::throttled_too_early(operation)),
         // After such a throttle, no rates are drawn.
-        (answer, None)
-            if throttles.may_be_of_others && (answer == Answer::Kept || row.is_partly_kept) =>
-        {
+        (answer, None) if throttles.may_be_of_others && (answer == Answer::Kept || row.is_partly_kept) => {
             let reason = "calls were throttled, but other clients may share the limits";
             (Answer::NotJudged, reason.to_owned())
         }

@@ -1,4 +1,5 @@
-//! What the record of losses adds to the rows. Any case may see a loss, also one of another promise, or a run whose result was replaced.
+//! What the record of losses adds to the rows. Any case may see a loss, also one of another promise, or a run whose
+//! result was replaced.
 
 use lookback_cases::finding::RecoveryPath;
 use lookback_reporting::losses::Loss;
@@ -9,8 +10,7 @@ use crate::report::Report;
 
 /// Whether a loss is on the path of a promise. That of exports includes the incremental ones.
 fn is_on_path(loss: &Loss, promise: &Promise) -> bool {
-    let incremental =
-        (promise.path == Some(RecoveryPath::Export)).then_some(RecoveryPath::Incremental);
+    let incremental = (promise.path == Some(RecoveryPath::Export)).then_some(RecoveryPath::Incremental);
     let mut paths = promise.path.into_iter().chain(incremental);
     paths.any(|it| loss.path.as_deref() == Some(it.name()))
 }
@@ -23,16 +23,14 @@ fn positions(loss: &Loss) -> Vec<usize> {
     promises.into_iter().map(|(position, _)| position).collect()
 }
 
-/// Breaks a row for each loss on a path whose rows all stand. A loss that is in doubt leaves that row without a verdict.
+/// Breaks a row for each loss on a path whose rows all stand. A loss that is in doubt leaves that row without a
+/// verdict.
 pub fn add(rows: &mut [PromiseRow], report: &Report) {
     let mut losses = Vec::from_iter(report.losses.iter());
     losses.sort_by_key(|it| it.doubt.is_some());
     for loss in losses {
         let positions = positions(loss);
-        let is_broken = |position: &usize| {
-            rows.get(*position)
-                .is_some_and(|it| it.answer == Answer::Broken)
-        };
+        let is_broken = |position: &usize| rows.get(*position).is_some_and(|it| it.answer == Answer::Broken);
         if positions.iter().any(is_broken) {
             continue;
         }

@@ -1,7 +1,7 @@
 //! What the drawn rates and quotas add to the row of the rates, if the cases have left it standing.
 //!
-//! A call that any of them has had refused for a limit breaks it. It is kept only if the patterns have passed. A series of jobs that
-//! another defect or the time has ended is named as left out.
+//! A call that any of them has had refused for a limit breaks it. It is kept only if the patterns have passed. A series
+//! of jobs that another defect or the time has ended is named as left out.
 
 use lookback_cases::case::Case;
 use lookback_cases::finding::{Finding, Place, Verdict};

@@ -1,5 +1,5 @@
-//! The reason of a row that a long history has broken. The history has much that its failure does not need, so only what is left
-//! after shrinking may be named.
+//! The reason of a row that a long history has broken. The history has much that its failure does not need, so only
+//! what is left after shrinking may be named.
 
 use lookback_cases::corpus::Corpus;
 use lookback_cases::finding::{Finding, StepId};
@@ -25,12 +25,7 @@ struct Told {
 }
 
 impl Shrunk {
-    pub fn new(
-        corpus: &Corpus,
-        case_id: &str,
-        breach: &Finding,
-        reproduction: Option<&Reproduction>,
-    ) -> Self {
+    pub fn new(corpus: &Corpus, case_id: &str, breach: &Finding, reproduction: Option<&Reproduction>) -> Self {
         let told = reproduction.map(|shrunk| {
             let clause = shrunk.clause("").and_then(|id| corpus.clauses.get(id));
             let mut story = shrunk.story(clause);
@@ -43,11 +38,7 @@ impl Shrunk {
                 story,
             }
         });
-        Self {
-            case_id: case_id.to_owned(),
-            step: breach.step.clone(),
-            told,
-        }
+        Self { case_id: case_id.to_owned(), step: breach.step.clone(), told }
     }
 
     /// Whether the failure needs a table to be deleted after a backup, if that is known.

@@ -48,19 +48,11 @@ impl PromiseSign {
     }
 
     pub fn has_not_run(&self) -> bool {
-        matches!(
-            self,
-            Self::NotOffered(_) | Self::LeftOut(_) | Self::Hurried(_) | Self::TakesDays(_)
-        )
+        matches!(self, Self::NotOffered(_) | Self::LeftOut(_) | Self::Hurried(_) | Self::TakesDays(_))
     }
 }
 
-pub fn shown(
-    corpus: &Corpus,
-    report: &Report,
-    promise: &Promise,
-    sampled: &Sampled,
-) -> PromiseSign {
+pub fn shown(corpus: &Corpus, report: &Report, promise: &Promise, sampled: &Sampled) -> PromiseSign {
     let Some((run, case)) = run_of(report, sampled).zip(case_of(corpus, sampled)) else {
         return PromiseSign::LeftOut(format!("nothing has tested {}", sampled.about));
     };
@@ -86,25 +78,15 @@ pub fn shown(
         // The case has made every check that applies to the choice of this service.
         (Verdict::Unspecified, _) => PromiseSign::Kept,
         (Verdict::Unsupported, _) if sampled.asks.is_some() => PromiseSign::LeftOut(String::new()),
-        (Verdict::Fail, _) if findings.iter().all(|it| breach::is_harmless(it)) => {
-            PromiseSign::Kept
-        }
+        (Verdict::Fail, _) if findings.iter().all(|it| breach::is_harmless(it)) => PromiseSign::Kept,
         // A defect of a call that only prepares the table hides nothing if all items were compared, and were right.
-        (Verdict::Fail, _)
-            if run.trail.calls.is_complete && !findings.iter().any(is_about_items) =>
-        {
-            PromiseSign::Kept
-        }
+        (Verdict::Fail, _) if run.trail.calls.is_complete && !findings.iter().any(is_about_items) => PromiseSign::Kept,
         // Generated programs take the place of a long history, with the settings that the service has.
-        (Verdict::Fail, _)
-            if (sampled.is_optional || case.is_long_history()) && lacks_setting(&findings) =>
-        {
+        (Verdict::Fail, _) if (sampled.is_optional || case.is_long_history()) && lacks_setting(&findings) => {
             PromiseSign::LacksSetting
         }
         (Verdict::Fail, _) => PromiseSign::Stopped(other_defect(run, &findings)),
-        (Verdict::Pending, _) => {
-            PromiseSign::LeftOut("a later run with --resume finishes it".to_owned())
-        }
+        (Verdict::Pending, _) => PromiseSign::LeftOut("a later run with --resume finishes it".to_owned()),
         (verdict, reason) => without_verdict(case, verdict, &reason, report.target.name == "aws"),
     }
 }

@@ -10,7 +10,8 @@ use crate::check::{PathQuestion, Promise};
 
 pub struct TableOfPromises<'a>(pub &'a Corpus);
 
-/// The promise of a case, unless another one shares its path. Only all their cases together tell which of the two a defect breaks.
+/// The promise of a case, unless another one shares its path. Only all their cases together tell which of the two a
+/// defect breaks.
 fn independent_promise(case: &Case) -> Option<&'static Promise> {
     let all = Promise::all();
     let own = all.iter().find(|promise| {
@@ -28,8 +29,7 @@ impl PathQuestion for TableOfPromises<'_> {
 
     fn shows_wrong_data(&self, case: &Case, run: &CaseResult) -> bool {
         let findings = run.failure.as_ref().map(Findings::counted);
-        let is_broken =
-            |promise| !breach::of(promise, case, &findings.unwrap_or_default()).is_empty();
+        let is_broken = |promise| !breach::of(promise, case, &findings.unwrap_or_default()).is_empty();
         independent_promise(case).is_some_and(is_broken) && !self.0.strength(case).is_weak()
     }
 }

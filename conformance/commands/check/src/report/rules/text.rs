@@ -22,16 +22,8 @@ const REASON_CHARS_MAX: usize = 160;
 fn share_that_holds(rows: &[&RuleRow]) -> String {
     let holding = rows.iter().filter(|it| it.answer == RuleAnswer::Holds);
     let verb = if rows.len() == 1 { "holds" } else { "hold" };
-    let share = format!(
-        "{} of {} {verb}",
-        holding.count(),
-        counted(rows.len(), "rule")
-    );
-    match rows
-        .iter()
-        .filter(|it| it.answer == RuleAnswer::NotJudged)
-        .count()
-    {
+    let share = format!("{} of {} {verb}", holding.count(), counted(rows.len(), "rule"));
+    match rows.iter().filter(|it| it.answer == RuleAnswer::NotJudged).count() {
         0 => share,
         count => format!("{share}; {count} not judged"),
     }
@@ -84,13 +76,7 @@ fn stage_text(stage: Stage, rows: &[&RuleRow], layout: Layout) -> String {
 }
 
 /// The whole report. `next` is the command to go on with if no rule is broken.
-pub fn text(
-    report: &Report,
-    path: RecoveryPath,
-    outcome: &Outcome,
-    next: &str,
-    layout: Layout,
-) -> String {
+pub fn text(report: &Report, path: RecoveryPath, outcome: &Outcome, next: &str, layout: Layout) -> String {
     let mut rows = Vec::from_iter(&report.rules);
     let service = title(&report.target.name, &report.target.versions);
     let mut text = sanitised(&format!("{service}: {}\n\n", path.display_name()));
@@ -119,11 +105,7 @@ pub fn text(
         foot.line("details", &format!("--verbose tells {stories} in this way"));
     }
     let cases = counted(report.cases.len(), "case");
-    let mut result = format!(
-        "{} ({cases}, {:.1} s)",
-        share_that_holds(&rows),
-        report.took_s
-    );
+    let mut result = format!("{} ({cases}, {:.1} s)", share_that_holds(&rows), report.took_s);
     // A failure that no line explains, such as a crash, must not go unsaid.
     let is_explained = outcome.status == FAILED && has_strong_failure;
     if outcome.status != 0 && !is_explained {

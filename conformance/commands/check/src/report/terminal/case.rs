@@ -1,5 +1,5 @@
-//! Prints all details of one case for the reports of `check`: the clause that it tests, the evidence for that, each difference with
-//! its request and response, and the command that repeats the case.
+//! Prints all details of one case for the reports of `check`: the clause that it tests, the evidence for that, each
+//! difference with its request and response, and the command that repeats the case.
 //!
 //! A case's [`Standing`] says whether its verdict is the one that the user's file of expectations lists.
 
@@ -61,19 +61,11 @@ pub fn render(case: &CaseReport, chars_max: usize, columns: Option<usize>) -> St
     }
     if let Some(failure) = &case.failure {
         lines.line("tier", failure.tier().word());
-        add_differences(
-            &mut lines,
-            case,
-            &failure.counted(),
-            Extra::Exchanges { chars_max },
-        );
+        add_differences(&mut lines, case, &failure.counted(), Extra::Exchanges { chars_max });
     }
     for observed in &case.observed {
         let answer = shortened(&observed.answer, chars_max);
-        lines.line(
-            "observed",
-            &format!("{}: {answer}", words::plain_names(&observed.step)),
-        );
+        lines.line("observed", &format!("{}: {answer}", words::plain_names(&observed.step)));
     }
     add_import_hint(&mut lines, case);
     lines.command("repeat", &case.repeat);
@@ -92,10 +84,7 @@ fn add_clause(lines: &mut Lines, case: &CaseReport, chars_max: usize) {
         lines.line("clause", &case.clause);
     } else {
         lines.line("clause", &format!("{}: {}", case.clause, case.statement));
-        lines.line(
-            "evidence",
-            &case.strength.with_date(case.last_seen.as_deref()),
-        );
+        lines.line("evidence", &case.strength.with_date(case.last_seen.as_deref()));
     }
     for source in &case.evidence {
         if links::is_link(source) {
@@ -109,15 +98,10 @@ fn add_clause(lines: &mut Lines, case: &CaseReport, chars_max: usize) {
 
 /// Says how to get the objects of an import whose generated items are wrong.
 fn add_import_hint(lines: &mut Lines, case: &CaseReport) {
-    let is_imported = |it: &Finding| {
-        it.recovery_path() == Some(RecoveryPath::Import)
-            && matches!(it.kind, Kind::Generated { .. })
-    };
+    let is_imported =
+        |it: &Finding| it.recovery_path() == Some(RecoveryPath::Import) && matches!(it.kind, Kind::Generated { .. });
     if case.findings().into_iter().any(is_imported) {
-        let text = format!(
-            "--explain {} --verbose prints a script that has the imported objects",
-            case.id
-        );
+        let text = format!("--explain {} --verbose prints a script that has the imported objects", case.id);
         lines.line("source", &text);
     }
 }
@@ -188,9 +172,7 @@ fn share_step_and_blame(one: &Finding, other: &Finding) -> bool {
 /// The findings within the limits [`ALIKE_MAX`] and [`DIFFERENCES_MAX`].
 fn findings_to_show<'f>(findings: &[&'f Finding]) -> Vec<&'f Finding> {
     let mut shown = Vec::new();
-    for alike in
-        findings.chunk_by(|one, next| share_step_and_blame(one, next) && one.has_place_of(next))
-    {
+    for alike in findings.chunk_by(|one, next| share_step_and_blame(one, next) && one.has_place_of(next)) {
         shown.extend(alike.iter().copied().take(ALIKE_MAX));
     }
     shown.truncate(DIFFERENCES_MAX);
@@ -222,10 +204,7 @@ fn add_values(lines: &mut Lines, case: &CaseReport, findings: &[&Finding], extra
     differences.dedup();
     for same_counts in differences.chunk_by(|one, next| one.counts == next.counts) {
         for values in same_counts {
-            lines.line(
-                "expected",
-                &shortened(&values.expected, DIFFERENCE_CHARS_MAX),
-            );
+            lines.line("expected", &shortened(&values.expected, DIFFERENCE_CHARS_MAX));
             lines.line("got", &shortened(&values.got, DIFFERENCE_CHARS_MAX));
         }
         if let Some(counts) = same_counts.first().and_then(|it| it.counts.as_ref()) {

@@ -1,10 +1,11 @@
 //! Chooses and builds the [`Story`]s, the short descriptions of failures, that the reports of `check` print.
 //!
-//! Failing cases are grouped by their [cause](causes), the symptom that they share. Each cause gets the story of its simplest case, and
-//! the worst cause comes first. If only a few cases have run, each gets a story.
+//! Failing cases are grouped by their [cause](causes), the symptom that they share. Each cause gets the story of its
+//! simplest case, and the worst cause comes first. If only a few cases have run, each gets a story.
 //!
-//! The terminal report and the HTML page call [`of`] for a list of cases, and the report for GitHub Actions calls [`of_case`] for one.
-//! A *finding* is one difference from what a case expects. It is *new* if the target's file of expectations does not list it.
+//! The terminal report and the HTML page call [`of`] for a list of cases, and the report for GitHub Actions calls
+//! [`of_case`] for one. A *finding* is one difference from what a case expects. It is *new* if the target's file of
+//! expectations does not list it.
 
 use std::collections::BTreeSet;
 
@@ -58,42 +59,32 @@ pub(in crate::report) struct Stories {
     pub without_finding: Vec<Story>,
 }
 
-/// The stories of these cases. `blocked_ids` are the cases whose failure prevented a recovery path, such as backups, from being judged.
-/// Their causes are ranked like wrong items.
+/// The stories of these cases. `blocked_ids` are the cases whose failure prevented a recovery path, such as backups,
+/// from being judged. Their causes are ranked like wrong items.
 pub(in crate::report) fn of(cases: &[&CaseReport], blocked_ids: &[String]) -> Stories {
-    let detail = if cases.len() <= super::FEW_CASES {
-        Detail::StoryPerCase
-    } else {
-        Detail::StoryPerGroup
-    };
+    let detail = if cases.len() <= super::FEW_CASES { Detail::StoryPerCase } else { Detail::StoryPerGroup };
     // Each cause takes its cases out of this list, which leaves those that belong to no cause.
     let mut remaining = cases.to_vec();
     let mut ranked = Vec::new();
     for cause in causes::group_by(cases.iter().copied(), CaseReport::new_findings) {
-        let mut of_cause: Vec<&CaseReport> = remaining
-            .extract_if(.., |case| cause.cases.contains(&case.id))
-            .collect();
+        let mut of_cause: Vec<&CaseReport> = remaining.extract_if(.., |case| cause.cases.contains(&case.id)).collect();
         // The simplest case comes first.
         of_cause.sort_by_cached_key(|case| causes::size(case));
         let blocks_path = cause.cases.iter().any(|id| blocked_ids.contains(id));
-        for (index, (case, case_count)) in detail.representatives(&of_cause).into_iter().enumerate()
-        {
+        for (index, (case, case_count)) in detail.representatives(&of_cause).into_iter().enumerate() {
             let mut story = of_case(case, case_count);
             story.is_repetition = index > 0;
             let rank = StoryRank {
                 is_repetition: story.is_repetition,
                 needs_no_attention: !case.needs_attention(),
                 has_weak_evidence: cause.is_weak,
-                severity: if blocks_path {
-                    Severity::WrongItems
-                } else {
-                    story.severity
-                },
+                severity: if blocks_path { Severity::WrongItems } else { story.severity },
             };
             ranked.push((rank, story));
         }
     }
-    // The sort is stable, so stories of equal rank keep the order of `group_by`, which is the order in which to fix the causes.
+    // The sort is stable, so stories of equal rank keep the order of `group_by`, which is the order in which to fix the
+    // causes.
     ranked.sort_by_key(|(rank, _)| *rank);
     Stories {
         failures: ranked.into_iter().map(|(_, story)| story).collect(),
@@ -124,7 +115,8 @@ pub(in crate::report) fn of_case(case: &CaseReport, case_count: usize) -> Story 
         None => Story::new(Severity::Field, &case.title),
     };
     story.fact("because", &plain::names(&case.why().unwrap_or_default()));
-    // `changes` lists how a known failure differs from its expectation. If it does, the expectation no longer describes the case.
+    // `changes` lists how a known failure differs from its expectation. If it does, the expectation no longer describes
+    // the case.
     if case.changes.is_empty() {
         story.fact("known as", case.expected.as_deref().unwrap_or_default());
     }
@@ -151,28 +143,25 @@ pub(super) fn as_preface(case: &CaseReport, columns: Option<usize>) -> String {
     wrapped(&format!("  {}", story.title), 6, columns) + &story.body(columns) + "\n"
 }
 
-/// The finding that the story of a case describes, which is normally its most important new one. Two rules replace that by a finding
-/// which explains it. The second rule applies to the result of the first.
+/// The finding that the story of a case describes, which is normally its most important new one. Two rules replace that
+/// by a finding which explains it. The second rule applies to the result of the first.
 fn leading_finding(case: &CaseReport) -> Option<Finding> {
     let findings = case.new_findings();
     let mut leading = causes::most_important(&findings)?;
     // `failure` begins with the findings of the most severe step.
     let worst_step = &case.failure.as_ref()?.first()?.step;
-    // "The restore returned no items" is the most severe finding, but the rejection or wrong status behind it explains more.
+    // "The restore returned no items" is the most severe finding, but the rejection or wrong status behind it explains
+    // more.
     if leading.kind == Kind::NotReturned
-        && let Some(reason) = findings
-            .iter()
-            .copied()
-            .find(|it| it.step == *worst_step && is_milder_than_wrong_data(it))
+        && let Some(reason) =
+            findings.iter().copied().find(|it| it.step == *worst_step && is_milder_than_wrong_data(it))
     {
         leading = reason;
     }
-    // If the items are wrong only because a write was wrongly rejected or accepted, describe that write: it went wrong first.
+    // If the items are wrong only because a write was wrongly rejected or accepted, describe that write: it went wrong
+    // first.
     if leading.blamed == Blamed::MisansweredWrite
-        && let Some(write) = findings
-            .iter()
-            .copied()
-            .find(|it| it.is_wrong_rejection() || it.is_wrong_acceptance())
+        && let Some(write) = findings.iter().copied().find(|it| it.is_wrong_rejection() || it.is_wrong_acceptance())
     {
         leading = write;
     }
@@ -206,17 +195,15 @@ fn of_failure(case: &CaseReport, finding: &Finding) -> Story {
     story
 }
 
-/// Cites the *clause*, the rule of DynamoDB, that `finding` violates. Unless the case itself states that rule, its title is added too.
+/// Cites the *clause*, the rule of DynamoDB, that `finding` violates. Unless the case itself states that rule, its
+/// title is added too.
 fn add_violated_rule(story: &mut Story, case: &CaseReport, finding: &Finding) {
     let rule = knowledge::rule_of_finding(finding, &[&case.clause]);
-    // For the case's own clause, give the strength of the case's evidence. It may cite recorded responses of DynamoDB, which are
-    // stronger evidence than the sources of the clause.
+    // For the case's own clause, give the strength of the case's evidence. It may cite recorded responses of DynamoDB,
+    // which are stronger evidence than the sources of the clause.
     if rule == Some(&case.clause) && !case.statement.is_empty() {
         let strength = case.strength.with_date(case.last_seen.as_deref());
-        story.fact(
-            "rule",
-            &format!("{} ({}, {strength})", case.statement, case.clause),
-        );
+        story.fact("rule", &format!("{} ({}, {strength})", case.statement, case.clause));
         return;
     }
     if let Some(clause) = rule.and_then(knowledge::clause) {

@@ -26,10 +26,7 @@ pub(in crate::report) fn repairs(cases: &[&CaseReport]) -> String {
         *counts.entry(case.capability()).or_default() += 1;
     }
     let counts = Vec::from_iter(counts.iter().map(|(name, count)| format!("{count} {name}")));
-    let passes = cases
-        .iter()
-        .filter(|it| it.verdict == Verdict::Pass)
-        .count();
+    let passes = cases.iter().filter(|it| it.verdict == Verdict::Pass).count();
     let partial = match cases.len() - passes {
         0 => String::new(),
         count => format!(", and {} with fewer differences", counted(count, "failure")),
@@ -63,9 +60,7 @@ fn write_figures(lines: &mut Lines, report: &Report) {
         write_levels(lines, report);
     }
     let (it, all) = (&report.figures, report.figures.specified);
-    let share = |share: f64, count, verb| {
-        format!("{:.1} %  {count} {verb} of {all} specified", share * 100.0)
-    };
+    let share = |share: f64, count, verb| format!("{:.1} %  {count} {verb} of {all} specified", share * 100.0);
     lines.line("divergence", &share(it.divergence, it.fail, "fail"));
     lines.line("by tier", &causes::failure_counts_by_tier(report));
     lines.line("coverage", &share(it.coverage, it.attempted, "judged"));
@@ -96,23 +91,14 @@ fn some_of<'a>(names: impl Iterator<Item = &'a str>) -> String {
 /// Counts the unsupported cases, and gives their most frequent reason. Empty if there are none.
 fn why_unsupported(report: &Report) -> String {
     let mut counts = BTreeMap::<&str, usize>::new();
-    for case in report
-        .cases
-        .iter()
-        .filter(|it| it.verdict == Verdict::Unsupported)
-    {
+    for case in report.cases.iter().filter(|it| it.verdict == Verdict::Unsupported) {
         let reason = case.reason.as_deref().unwrap_or_default();
-        *counts
-            .entry(reason.trim_start_matches(ReasonKind::StateNotReached.prefix()))
-            .or_default() += 1;
+        *counts.entry(reason.trim_start_matches(ReasonKind::StateNotReached.prefix())).or_default() += 1;
     }
     let Some((reason, count)) = counts.iter().max_by_key(|(_, count)| **count) else {
         return String::new();
     };
-    let reason = shortened(
-        &lookback_cases::words::plain_names(reason),
-        REASON_CHARS_MAX,
-    );
+    let reason = shortened(&lookback_cases::words::plain_names(reason), REASON_CHARS_MAX);
     match counts.values().sum::<usize>() {
         all if all == *count => format!("{}: {reason}", counted(all, "case")),
         all => format!("{all} cases; {count} of them: {reason}"),
@@ -133,14 +119,8 @@ fn write_second_runs(lines: &mut Lines, report: &Report) {
 fn write_tolerated(lines: &mut Lines, report: &Report, paths: Option<&PathsRow>) {
     let cells = paths.into_iter().flat_map(|it| &it.cells);
     let wrong = cells.filter(|cell| cell.has_wrong_data());
-    lines.line(
-        "wrong data",
-        &Vec::from_iter(wrong.map(|cell| cell.name)).join(", "),
-    );
-    let weak = report
-        .cases
-        .iter()
-        .filter(|it| it.standing == Standing::Weak);
+    lines.line("wrong data", &Vec::from_iter(wrong.map(|cell| cell.name)).join(", "));
+    let weak = report.cases.iter().filter(|it| it.standing == Standing::Weak);
     let weak = some_of(weak.map(|case| case.id.as_str()));
     if !weak.is_empty() {
         lines.line("weak fail", &format!("{weak}; --strict counts them"));
@@ -182,8 +162,7 @@ pub(super) fn render(
     } else {
         lines.line("not judged", &why_unsupported(report));
         if let count @ 1.. = figures.fail_weak {
-            let why =
-                "on inferred, ambiguous or single-source evidence, which only --strict counts";
+            let why = "on inferred, ambiguous or single-source evidence, which only --strict counts";
             lines.line("weak", &format!("{} {why}", counted(count, "failure")));
         }
     }
@@ -205,7 +184,8 @@ pub(super) fn render(
     let outdated = report.cases.iter().filter(|case| case.needs_update);
     let outdated = some_of(outdated.map(|case| case.id.as_str()));
     if !outdated.is_empty() {
-        let advice = "the expectations are older than these cases: read what they have found, then add --update-expectations";
+        let advice =
+            "the expectations are older than these cases: read what they have found, then add --update-expectations";
         lines.line("outdated", &format!("{outdated}; {advice}"));
     }
     let repaired = Vec::from_iter(report.cases.iter().filter(|case| case.is_repair()));

@@ -1,6 +1,8 @@
-//! Builds the command lines that reports print: to repeat the run, to shrink its cases, and to run the files that it has saved.
+//! Builds the command lines that reports print: to repeat the run, to shrink its cases, and to run the files that it
+//! has saved.
 //!
-//! Each method of [`ExploreArgs`] here returns one line, quoted for a shell, with the options of this run that the command needs.
+//! Each method of [`ExploreArgs`] here returns one line, quoted for a shell, with the options of this run that the
+//! command needs.
 
 use std::path::Path;
 
@@ -54,26 +56,18 @@ impl ExploreArgs {
     /// The command that updates the expectations if `--update-expectations` is added.
     pub(in crate::cli) fn command_to_update(&self, seed: u64) -> String {
         if let Some(report) = &self.report {
-            let options = [
-                ("report", Some(path_text(report))),
-                ("expectations", self.expectations.as_deref().map(path_text)),
-            ];
+            let options =
+                [("report", Some(path_text(report))), ("expectations", self.expectations.as_deref().map(path_text))];
             return format!("lookback explore{}", options_text(&options));
         }
         // A shard sees only some of the causes.
-        let whole_run = Self {
-            shard: Shard::default(),
-            ..self.clone()
-        };
+        let whole_run = Self { shard: Shard::default(), ..self.clone() };
         whole_run.repeat_command(seed)
     }
 
     /// The command that runs a saved case on the explored service.
     pub(in crate::cli) fn check_command(&self, case: &Path) -> String {
-        let options = [
-            ("endpoint", self.url().map(str::to_owned)),
-            ("case-file", Some(path_text(case))),
-        ];
+        let options = [("endpoint", self.url().map(str::to_owned)), ("case-file", Some(path_text(case)))];
         self.command_line("check", &options, restart_flags_for_case(case))
     }
 
@@ -97,12 +91,7 @@ impl ExploreArgs {
     }
 
     /// A command with its own `options`, followed by those that say how to reach the service.
-    fn command_line(
-        &self,
-        name: &str,
-        options: &[(&str, Option<String>)],
-        restart_flags: RestartFlags,
-    ) -> String {
+    fn command_line(&self, name: &str, options: &[(&str, Option<String>)], restart_flags: RestartFlags) -> String {
         // A key from the environment may be a real credential, so it is not printed.
         let access_key = (!self.at.has_environment_keys).then(|| self.at.access_key.clone());
         let mut line = format!("lookback {name}{}", options_text(options));
@@ -116,10 +105,7 @@ impl ExploreArgs {
             ("max-wait", self.max_wait.map(|it| it.to_string())),
         ]);
         if restart_flags == RestartFlags::Repeat {
-            line += &flags_text(&[
-                ("persistent", self.persistent),
-                ("clean-stops", self.clean_stops),
-            ]);
+            line += &flags_text(&[("persistent", self.persistent), ("clean-stops", self.clean_stops)]);
         }
         if let Some(baseline) = self.baseline.option() {
             line += &format!(" {baseline}");
@@ -128,8 +114,8 @@ impl ExploreArgs {
     }
 }
 
-/// The restart flags for the command that runs the case saved at `path`. They are omitted if the case has no restart, because `check`
-/// would then add restarts of its own. If the case cannot be read, they stay.
+/// The restart flags for the command that runs the case saved at `path`. They are omitted if the case has no restart,
+/// because `check` would then add restarts of its own. If the case cannot be read, they stay.
 fn restart_flags_for_case(path: &Path) -> RestartFlags {
     let Ok(text) = lookback_command::read(path) else {
         return RestartFlags::Repeat;

@@ -1,5 +1,5 @@
-//! Interprets the options of `lookback explore` for the rest of `cli`: applies defaults, rejects contradictions, and derives the settings
-//! of each stage.
+//! Interprets the options of `lookback explore` for the rest of `cli`: applies defaults, rejects contradictions, and
+//! derives the settings of each stage.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,8 +15,9 @@ use crate::judge::expectations::ExpectedCauses;
 use crate::save;
 use crate::settings;
 
-/// The times after the start at which the stages of a run with `--minutes` end. With `--minutes 10 --focus all`, recovery programs (of
-/// backups, restores, exports and imports) end after 6 minutes, and item programs after 8. That leaves 2 of the `whole` 10 for shrinking.
+/// The times after the start at which the stages of a run with `--minutes` end. With `--minutes 10 --focus all`,
+/// recovery programs (of backups, restores, exports and imports) end after 6 minutes, and item programs after 8. That
+/// leaves 2 of the `whole` 10 for shrinking.
 pub(in crate::cli) struct TimeBudget {
     pub for_recovery: Duration,
     pub for_search: Duration,
@@ -33,7 +34,8 @@ const SHARE_OF_RECOVERY: f64 = 0.75;
 const SHRINKING_MAX: Duration = Duration::from_secs(600);
 /// The minimum time limit for shrinking with `--minutes`.
 const SHRINKING_MIN: Duration = Duration::from_secs(60);
-/// The minimum overrun allowed beyond `--minutes`. On a real clock, even a short run needs several one-minute waits for its verdict.
+/// The minimum overrun allowed beyond `--minutes`. On a real clock, even a short run needs several one-minute waits for
+/// its verdict.
 const EXCESS_MIN: Duration = Duration::from_secs(600);
 /// A step count that no run reaches, used when only `--minutes` limits the run.
 const STEPS_WITHOUT_LIMIT: u64 = 1 << 56;
@@ -62,11 +64,7 @@ impl ExploreArgs {
     }
 
     fn default_focus(&self) -> Focus {
-        if self.choices.is_some() || self.has_faults() {
-            Focus::Recovery
-        } else {
-            Focus::All
-        }
+        if self.choices.is_some() || self.has_faults() { Focus::Recovery } else { Focus::All }
     }
 
     /// The error message for the first contradiction among the options that clap cannot detect.
@@ -77,17 +75,13 @@ impl ExploreArgs {
             return Some(problem);
         }
         if self.choices.is_some() && (focus != Focus::Recovery || self.url().is_some()) {
-            return Some(
-                "--choices is for recovery programs on the model or the reference server; leave it out",
-            );
+            return Some("--choices is for recovery programs on the model or the reference server; leave it out");
         }
         if self.aws.aws && self.at.endpoint.as_deref() == Some(MODEL) {
             return Some("--aws cannot explore the model; leave out --endpoint");
         }
         if self.has_faults() && focus == Focus::Items {
-            return Some(
-                "only recovery programs have faults; leave out --focus items, or --faults and --persistent",
-            );
+            return Some("only recovery programs have faults; leave out --focus items, or --faults and --persistent");
         }
         if self.sdk && focus == Focus::Items {
             return Some("--sdk checks recovery programs; use --focus recovery");
@@ -99,13 +93,9 @@ impl ExploreArgs {
         if self.has_baseline() {
             Some("--against URL and a baseline each name a second service; give one of them")
         } else if self.expectations.is_some() || self.target.is_some() {
-            Some(
-                "--expectations and --target list differences from the model; leave them out, or --against URL",
-            )
+            Some("--expectations and --target list differences from the model; leave them out, or --against URL")
         } else if self.aws.aws || self.sdk || self.persistent {
-            Some(
-                "--aws, --sdk and --persistent are for one service; leave them out, or --against URL",
-            )
+            Some("--aws, --sdk and --persistent are for one service; leave them out, or --against URL")
         } else if self.url() == Some(self.against.as_str()) {
             Some("--against URL and --endpoint name the same service; give two services")
         } else {
@@ -151,8 +141,9 @@ impl ExploreArgs {
         self.keep_going || self.update_expectations || self.is_long_run()
     }
 
-    /// A *long run* is one with `--minutes` or faults. It continues after a failure even without `--keep-going`: with `--minutes` it
-    /// should use all its time, and with faults an ordinary failure must not end it before the faults are tested.
+    /// A *long run* is one with `--minutes` or faults. It continues after a failure even without `--keep-going`: with
+    /// `--minutes` it should use all its time, and with faults an ordinary failure must not end it before the faults
+    /// are tested.
     fn is_long_run(&self) -> bool {
         self.minutes.is_some() || self.has_faults()
     }
@@ -168,21 +159,12 @@ impl ExploreArgs {
     /// How the time of `--minutes` is divided.
     pub(in crate::cli) fn time_budget(&self) -> Option<TimeBudget> {
         let whole = self.allotted_time()?;
-        let for_search = if self.shrink_count() > 0 {
-            whole.mul_f64(1.0 - SHARE_OF_SHRINKING)
-        } else {
-            whole
-        };
+        let for_search = if self.shrink_count() > 0 { whole.mul_f64(1.0 - SHARE_OF_SHRINKING) } else { whole };
         let for_recovery = match self.focus() {
             Ok(Focus::All) => for_search.mul_f64(SHARE_OF_RECOVERY),
             _ => for_search,
         };
-        Some(TimeBudget {
-            for_recovery,
-            for_search,
-            whole,
-            excess_max: whole.max(EXCESS_MIN),
-        })
+        Some(TimeBudget { for_recovery, for_search, whole, excess_max: whole.max(EXCESS_MIN) })
     }
 
     /// The value of `--minutes`.
@@ -190,8 +172,8 @@ impl ExploreArgs {
         Some(Duration::from_secs_f64(self.minutes? * 60.0))
     }
 
-    /// The time limit for all shrinking, counted from its start. With `--minutes`, it is that whole time again, and not only the share that
-    /// the search has left for shrinking.
+    /// The time limit for all shrinking, counted from its start. With `--minutes`, it is that whole time again, and not
+    /// only the share that the search has left for shrinking.
     fn shrinking_time(&self) -> Duration {
         match self.allotted_time() {
             Some(time) => time.max(SHRINKING_MIN),
@@ -199,8 +181,8 @@ impl ExploreArgs {
         }
     }
 
-    /// How many findings are shrunk: `--shrink`, or its default. The first option that applies decides, so `--keep-going` turns
-    /// shrinking off only without `--regressions`, `--minutes`, faults and a second service.
+    /// How many findings are shrunk: `--shrink`, or its default. The first option that applies decides, so
+    /// `--keep-going` turns shrinking off only without `--regressions`, `--minutes`, faults and a second service.
     fn shrink_count(&self) -> usize {
         if let Some(count) = self.shrink {
             count
@@ -232,31 +214,26 @@ impl ExploreArgs {
         }
     }
 
-    /// The settings that the reference model gets when it is the service under test. They decide undocumented behaviour.
+    /// The settings that the reference model gets when it is the service under test. They decide undocumented
+    /// behaviour.
     pub(in crate::cli) fn model_settings(&self, seed: u64) -> Settings {
-        Settings {
-            choices: self
-                .choices
-                .map(|mode| mode.choices(seed))
-                .unwrap_or_default(),
-            ..Settings::default()
-        }
+        Settings { choices: self.choices.map(|mode| mode.choices(seed)).unwrap_or_default(), ..Settings::default() }
     }
 
     /// What `--lacks` declares that the service does not offer.
     pub(in crate::cli) fn declared_lacks(&self) -> Result<UnsupportedCapabilities, CommandError> {
-        UnsupportedCapabilities::declare(&self.lacks, &[])
-            .map_err(|error| CommandError(format!("--lacks: {error}")))
+        UnsupportedCapabilities::declare(&self.lacks, &[]).map_err(|error| CommandError(format!("--lacks: {error}")))
     }
 
-    /// How many steps the recovery programs get. Only one divisor applies: on a real clock, `--focus all` gives a tenth of the default,
-    /// and not a hundredth.
+    /// How many steps the recovery programs get. Only one divisor applies: on a real clock, `--focus all` gives a tenth
+    /// of the default, and not a hundredth.
     fn recovery_steps(&self, has_movable_clock: bool) -> Result<u64, CommandError> {
         let divisor_of_focus = match self.focus()? {
             Focus::All => FOCUS_ALL_STEPS_DIVISOR,
             Focus::Recovery | Focus::Items => 1,
         };
-        // The clock and the faults matter only without `--steps`. They then take precedence over the focus, and the clock over the faults.
+        // The clock and the faults matter only without `--steps`. They then take precedence over the focus, and the
+        // clock over the faults.
         let divisor = match self.steps {
             None if !has_movable_clock => REAL_CLOCK_STEPS_DIVISOR,
             None if self.has_faults() => FAULT_STEPS_DIVISOR,
@@ -265,8 +242,8 @@ impl ExploreArgs {
         Ok(self.item_steps().div_ceil(divisor))
     }
 
-    /// The settings of the recovery programs, as far as the options alone decide them. `prefix` starts the names of the resources that
-    /// the programs create.
+    /// The settings of the recovery programs, as far as the options alone decide them. `prefix` starts the names of the
+    /// resources that the programs create.
     pub(in crate::cli) fn base_recovery_settings(
         &self,
         seed: u64,
@@ -277,11 +254,7 @@ impl ExploreArgs {
         let unsupported = self.declared_lacks()?;
         let steps = self.recovery_steps(has_movable_clock)?;
         let defaults = settings::Settings::default();
-        let default_wait_s_max = if self.aws.aws {
-            AWS_WAIT_S_MAX
-        } else {
-            defaults.wait_s_max
-        };
+        let default_wait_s_max = if self.aws.aws { AWS_WAIT_S_MAX } else { defaults.wait_s_max };
         let mut settings = settings::Settings {
             seed,
             steps,

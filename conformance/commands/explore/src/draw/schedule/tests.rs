@@ -11,12 +11,7 @@ use crate::settings::{Settings, Support};
 const SEED: u64 = 7;
 
 fn settings() -> Settings {
-    Settings {
-        seed: SEED,
-        steps: 1_200,
-        has_small_data: true,
-        ..Settings::default()
-    }
+    Settings { seed: SEED, steps: 1_200, has_small_data: true, ..Settings::default() }
 }
 
 /// The random programs of a run.
@@ -26,14 +21,9 @@ struct Drawing {
     avoided: BTreeMap<String, Support>,
 }
 
-/// Draws for a service with this `support` for some features, on which all others work. Up to `start_count` programs start at a time, and
-/// the one that has started last ends first.
-fn draw(
-    settings: &Settings,
-    features: &[Feature],
-    support: Support,
-    start_count: usize,
-) -> Drawing {
+/// Draws for a service with this `support` for some features, on which all others work. Up to `start_count` programs
+/// start at a time, and the one that has started last ends first.
+fn draw(settings: &Settings, features: &[Feature], support: Support, start_count: usize) -> Drawing {
     let mut schedule = Schedule::on_movable_clock(settings);
     let mut running = Vec::new();
     let mut programs = BTreeMap::new();
@@ -88,10 +78,7 @@ fn a_service_without_recovery_gets_no_random_program() {
 fn the_repair_of_an_avoided_feature_changes_no_program() {
     for support in [Support::Broken, Support::Missing] {
         let before = draw(&settings(), &[Feature::Backups], support, 1);
-        let settings = Settings {
-            avoided: before.avoided,
-            ..settings()
-        };
+        let settings = Settings { avoided: before.avoided, ..settings() };
         let after = draw(&settings, &[], Support::Works, 1);
         assert!(before.programs == after.programs, "{support:?}");
     }
@@ -100,15 +87,9 @@ fn the_repair_of_an_avoided_feature_changes_no_program() {
 #[test]
 fn the_shards_draw_the_programs_of_the_whole_run() {
     let programs_of = |shard: &str| {
-        let settings = Settings {
-            steps: 1_800,
-            shard: shard.parse().unwrap(),
-            ..settings()
-        };
+        let settings = Settings { steps: 1_800, shard: shard.parse().unwrap(), ..settings() };
         draw(&settings, &[], Support::Works, 1).programs
     };
-    let of_shards = ["0/4", "1/4", "2/4", "3/4"]
-        .into_iter()
-        .flat_map(programs_of);
+    let of_shards = ["0/4", "1/4", "2/4", "3/4"].into_iter().flat_map(programs_of);
     assert!(BTreeMap::from_iter(of_shards) == programs_of("0/1"));
 }

@@ -30,7 +30,8 @@ const REFUSAL_MAX: Duration = Duration::from_secs(120);
 const TABLE_QUOTA: usize = 2_500;
 
 impl Lockstep<'_> {
-    /// Sends a step to both services. Of the outcomes that are allowed, the one that is nearest to the target's is expected.
+    /// Sends a step to both services. Of the outcomes that are allowed, the one that is nearest to the target's is
+    /// expected.
     pub async fn call_within_doubts(self, step: &ProgramStep) -> Responses {
         let is_update = operation_of(step) == Some(Operation::UpdateTable);
         let mut before = Value::Null;
@@ -67,10 +68,7 @@ impl Lockstep<'_> {
         if !is_allowed(Proviso::AtFirst, step, responses) {
             return;
         }
-        let repeated = ProgramStep {
-            gap_s: 0,
-            ..step.clone()
-        };
+        let repeated = ProgramStep { gap_s: 0, ..step.clone() };
         let awaited = Awaited::Response(step.operation.clone());
         let mut patience = Patience::new(self.target, awaited, REFUSAL_MAX);
         while let Some(pause) = patience.pause().await {
@@ -89,17 +87,13 @@ impl Lockstep<'_> {
     async fn is_account_full(self) -> bool {
         let (mut input, mut count) = (json!({}), 0);
         while count < TABLE_QUOTA {
-            let listing = ProgramStep {
-                reading: Reading::Outcome,
-                ..immediate_step(Operation::ListTables.name(), input)
-            };
+            let listing =
+                ProgramStep { reading: Reading::Outcome, ..immediate_step(Operation::ListTables.name(), input) };
             let page = body(&self.target.call(&listing).await);
             let names = page.list("TableNames");
             count += names.len();
             match page.text("LastEvaluatedTableName") {
-                Some(last) if !names.is_empty() => {
-                    input = json!({ "ExclusiveStartTableName": last })
-                }
+                Some(last) if !names.is_empty() => input = json!({ "ExclusiveStartTableName": last }),
                 _ => break,
             }
         }
@@ -125,9 +119,7 @@ impl Lockstep<'_> {
             "ExpressionAttributeNames",
             "ExpressionAttributeValues",
         ]);
-        has_projection
-            && self.reference.call(&of_table).await.is_ok()
-            && self.reference.call(&of_index).await.is_ok()
+        has_projection && self.reference.call(&of_table).await.is_ok() && self.reference.call(&of_index).await.is_ok()
     }
 
     /// Expects the rejection that the transaction gets without its token, if that is for an invalid action.

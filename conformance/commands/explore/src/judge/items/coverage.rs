@@ -1,7 +1,8 @@
-//! Counts the operations, parameters and errors that item programs (random lists of item and table requests) exercise. A call is *accepted*
-//! if the reference service responds without an error, whatever the service under test does.
+//! Counts the operations, parameters and errors that item programs (random lists of item and table requests) exercise.
+//! A call is *accepted* if the reference service responds without an error, whatever the service under test does.
 //!
-//! The report uses the counts to find *gaps* in coverage, such as a parameter that was never sent. A gap makes a run inconclusive.
+//! The report uses the counts to find *gaps* in coverage, such as a parameter that was never sent. A gap makes a run
+//! inconclusive.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,9 +40,9 @@ pub const OPERATIONS: [&str; 21] = [
     "UpdateTimeToLive",
 ];
 
-/// Parameters that need not be covered. Other services lack replicas, vectors, policies and these capacity settings, and
-/// `NextToken` is never needed, because a table cannot have enough tags for a second page. `Unknown` is not part of the API:
-/// the generator adds it to deliberately malformed requests. No SDK has `TableThroughputMode`.
+/// Parameters that need not be covered. Other services lack replicas, vectors, policies and these capacity settings,
+/// and `NextToken` is never needed, because a table cannot have enough tags for a second page. `Unknown` is not part of
+/// the API: the generator adds it to deliberately malformed requests. No SDK has `TableThroughputMode`.
 const EXCLUDED_PARAMETERS: [&str; 16] = [
     "DisassociationProtectionEnabled",
     "GlobalTableSettingsReplicationMode",
@@ -96,10 +97,7 @@ pub struct CallCoverage {
 impl CallCoverage {
     /// Counts one call. `outcome` is the reference service's response to it.
     pub fn add(&mut self, step: &ProgramStep, outcome: &CallOutcome) {
-        let one_call = CallCounts {
-            sent: 1,
-            accepted: u64::from(outcome.is_ok()),
-        };
+        let one_call = CallCounts { sent: 1, accepted: u64::from(outcome.is_ok()) };
         if let Some(error) = outcome.error() {
             let name = format!("{} {error}", step.operation);
             *self.errors.entry(name).or_default() += 1;
@@ -110,10 +108,7 @@ impl CallCoverage {
                 self.parameters.entry(parameter).or_default().add(one_call);
             }
         }
-        self.operations
-            .entry(step.operation.clone())
-            .or_default()
-            .add(one_call);
+        self.operations.entry(step.operation.clone()).or_default().add(one_call);
     }
 
     /// Adds the counts of another part of the run.
@@ -132,18 +127,13 @@ impl CallCoverage {
     /// How many different parameters of `operation` were sent.
     pub(crate) fn parameter_count(&self, operation: &str) -> usize {
         let names = self.parameters.keys();
-        names
-            .filter(|it| it.split('.').next() == Some(operation))
-            .count()
+        names.filter(|it| it.split('.').next() == Some(operation)).count()
     }
 
     /// The types of the errors that `operation` has returned.
     pub(crate) fn errors_of(&self, operation: &str) -> Vec<&str> {
         let prefix = format!("{operation} ");
-        self.errors
-            .keys()
-            .filter_map(|it| it.strip_prefix(&prefix))
-            .collect()
+        self.errors.keys().filter_map(|it| it.strip_prefix(&prefix)).collect()
     }
 
     /// The sum over all operations.
@@ -155,8 +145,8 @@ impl CallCoverage {
         total
     }
 
-    /// Describes the gaps in coverage, ignoring the `missing` operations, which the target does not have. A run of fewer
-    /// than [`STEPS_JUDGED_MIN`] calls is not checked.
+    /// Describes the gaps in coverage, ignoring the `missing` operations, which the target does not have. A run of
+    /// fewer than [`STEPS_JUDGED_MIN`] calls is not checked.
     pub fn gaps(&self, missing: &BTreeSet<String>) -> Vec<String> {
         let total = self.total();
         if total.sent < STEPS_JUDGED_MIN {
@@ -164,10 +154,7 @@ impl CallCoverage {
         }
         let mut gaps = Vec::new();
         if total.accepted * 100 < total.sent * ACCEPTED_PERCENT_MIN {
-            gaps.push(format!(
-                "only {} of {} calls were accepted",
-                total.accepted, total.sent
-            ));
+            gaps.push(format!("only {} of {} calls were accepted", total.accepted, total.sent));
         }
         for operation in OPERATIONS {
             if !missing.contains(operation) {
@@ -195,8 +182,8 @@ impl CallCoverage {
     }
 }
 
-/// The parameters of an operation that a run must cover, such as `PutItem.Item`. They come from the built-in model of DynamoDB's API. The
-/// list is empty if that model cannot be read, or lacks the operation.
+/// The parameters of an operation that a run must cover, such as `PutItem.Item`. They come from the built-in model of
+/// DynamoDB's API. The list is empty if that model cannot be read, or lacks the operation.
 fn parameters_to_cover(operation: &str) -> Vec<String> {
     let Some(definition) = api().ok().and_then(|api| api.operations.get(operation)) else {
         return Vec::new();
@@ -204,10 +191,6 @@ fn parameters_to_cover(operation: &str) -> Vec<String> {
     let Kind::Structure(members) = &definition.input.kind else {
         return Vec::new();
     };
-    let included = members
-        .iter()
-        .filter(|member| !EXCLUDED_PARAMETERS.contains(&member.name.as_str()));
-    included
-        .map(|member| format!("{operation}.{}", member.name))
-        .collect()
+    let included = members.iter().filter(|member| !EXCLUDED_PARAMETERS.contains(&member.name.as_str()));
+    included.map(|member| format!("{operation}.{}", member.name)).collect()
 }

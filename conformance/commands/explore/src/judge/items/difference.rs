@@ -1,10 +1,11 @@
-//! Compares the reference service's response with that of the *target*, the service under test, and groups the differences into classes.
-//! Such a class is called a [`ItemCause`], although it only describes a symptom.
+//! Compares the reference service's response with that of the *target*, the service under test, and groups the
+//! differences into classes. Such a class is called a [`ItemCause`], although it only describes a symptom.
 //!
-//! Differences have the same cause if they agree in the operation, the kind, the place in the body, and the two responses
-//! without their names and values. The kind is `accepted` or `refused` if only the target accepts or rejects the request, and
-//! `unanswered` if one service does not respond. Otherwise it says what differs: the `error`, the `message` or the `body`. A
-//! response that differs in several places has several causes, so that a known one cannot hide another.
+//! Differences have the same cause if they agree in the operation, the kind, the place in the body, and the two
+//! responses without their names and values. The kind is `accepted` or `refused` if only the target accepts or rejects
+//! the request, and `unanswered` if one service does not respond. Otherwise it says what differs: the `error`, the
+//! `message` or the `body`. A response that differs in several places has several causes, so that a known one cannot
+//! hide another.
 
 use std::collections::BTreeSet;
 
@@ -57,8 +58,8 @@ pub struct ItemCause {
     /// The path in the response body at which they differ. Empty unless the kind is [`DifferenceKind::Body`].
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub at: String,
-    /// The response of the reference service, without quoted names and values. For [`DifferenceKind::Body`], the shape of its value at
-    /// `at`, such as "a list" or "nothing".
+    /// The response of the reference service, without quoted names and values. For [`DifferenceKind::Body`], the shape
+    /// of its value at `at`, such as "a list" or "nothing".
     pub expected: String,
     /// The response of the target, in the same form as `expected`.
     pub found: String,
@@ -89,14 +90,14 @@ impl ItemCause {
         self.at.split('/').nth(1).unwrap_or_default()
     }
 
-    /// Whether `at` lies in a member of the response that holds, counts or orders items. `INDEX_ORDER` is a member that Lookback adds to
-    /// the response to a Query of an index, to compare the order of its items.
+    /// Whether `at` lies in a member of the response that holds, counts or orders items. `INDEX_ORDER` is a member that
+    /// Lookback adds to the response to a Query of an index, to compare the order of its items.
     fn is_in_items(&self) -> bool {
         match self.outermost_member() {
             "Item" | "Items" | "Responses" | "Count" | INDEX_ORDER => true,
             "Attributes" => {
-                // A target that sends `"Attributes": {}` where the reference omits the member returns no wrong data. The two texts are
-                // those of `describe_shape`.
+                // A target that sends `"Attributes": {}` where the reference omits the member returns no wrong data.
+                // The two texts are those of `describe_shape`.
                 let is_only_an_empty_map = self.expected == "nothing" && self.found == "{}";
                 !is_only_an_empty_map
             }
@@ -109,17 +110,13 @@ impl ItemCause {
 impl std::fmt::Display for ItemCause {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let at = if self.at.is_empty() { "" } else { " at " };
-        write!(
-            out,
-            "{}{at}{}: expected {}, got {}",
-            self.operation, self.at, self.expected, self.found
-        )
+        write!(out, "{}{at}{}: expected {}, got {}", self.operation, self.at, self.expected, self.found)
     }
 }
 
-/// Compares the reference service's response to a step (`expected`) with the target's (`found`). If they differ in more than their bodies,
-/// as when only one is an error, returns one cause. Otherwise returns one for each path at which the bodies differ. `equivalent` says which
-/// error messages count as equal despite different wording.
+/// Compares the reference service's response to a step (`expected`) with the target's (`found`). If they differ in more
+/// than their bodies, as when only one is an error, returns one cause. Otherwise returns one for each path at which the
+/// bodies differ. `equivalent` says which error messages count as equal despite different wording.
 pub fn between(
     program: &Program,
     step: &ProgramStep,
@@ -130,7 +127,8 @@ pub fn between(
     if are_identical(expected, found) {
         return Vec::new();
     }
-    // `Reading::Outcome` marks a step for which correct services may return different bodies, so only its acceptance is compared.
+    // `Reading::Outcome` marks a step for which correct services may return different bodies, so only its acceptance is
+    // compared.
     if step.reading == Reading::Outcome && expected.is_ok() && found.is_ok() {
         return Vec::new();
     }
@@ -147,8 +145,8 @@ pub fn between(
     between_bodies(program, step, expected, found)
 }
 
-/// One cause for each path at which the bodies differ, apart from the type and the message of an error. Numbers are compared by value.
-/// Only if nothing else differs, their spelling counts, such as `1.0` for `1`.
+/// One cause for each path at which the bodies differ, apart from the type and the message of an error. Numbers are
+/// compared by value. Only if nothing else differs, their spelling counts, such as `1.0` for `1`.
 pub(super) fn between_bodies(
     program: &Program,
     step: &ProgramStep,
@@ -184,11 +182,7 @@ fn are_identical(expected: &CallOutcome, found: &CallOutcome) -> bool {
 }
 
 /// The first respect in which two outcomes differ. [`DifferenceKind::Body`] means that at most their bodies do.
-fn kind_of_difference(
-    equivalent: &EquivalentMessages,
-    expected: &CallOutcome,
-    found: &CallOutcome,
-) -> DifferenceKind {
+fn kind_of_difference(equivalent: &EquivalentMessages, expected: &CallOutcome, found: &CallOutcome) -> DifferenceKind {
     if matches!(expected, CallOutcome::Nothing(_)) || matches!(found, CallOutcome::Nothing(_)) {
         return DifferenceKind::Unanswered;
     }
@@ -196,12 +190,8 @@ fn kind_of_difference(
         (true, true) => DifferenceKind::Body,
         (true, false) => DifferenceKind::Refused,
         (false, true) => DifferenceKind::Accepted,
-        (false, false) if status_and_error(expected) != status_and_error(found) => {
-            DifferenceKind::Error
-        }
-        (false, false)
-            if equivalent.equal(&message_template(expected), &message_template(found)) =>
-        {
+        (false, false) if status_and_error(expected) != status_and_error(found) => DifferenceKind::Error,
+        (false, false) if equivalent.equal(&message_template(expected), &message_template(found)) => {
             DifferenceKind::Body
         }
         (false, false) => DifferenceKind::Message,
@@ -227,7 +217,8 @@ pub(crate) fn body(outcome: &CallOutcome) -> Value {
     }
 }
 
-/// The HTTP status and the error type. An outcome that is not a single response, such as the merged pages of a Scan, counts as HTTP 200.
+/// The HTTP status and the error type. An outcome that is not a single response, such as the merged pages of a Scan,
+/// counts as HTTP 200.
 fn status_and_error(outcome: &CallOutcome) -> (u16, Option<&str>) {
     match outcome {
         CallOutcome::Answer(answer) => (answer.raw.status, answer.error()),
@@ -235,7 +226,8 @@ fn status_and_error(outcome: &CallOutcome) -> (u16, Option<&str>) {
     }
 }
 
-/// The error message without its names and values, so that messages about different data compare equal. Empty if there is none.
+/// The error message without its names and values, so that messages about different data compare equal. Empty if there
+/// is none.
 fn message_template(outcome: &CallOutcome) -> String {
     match outcome {
         CallOutcome::Answer(answer) => template(answer.message().unwrap_or_default()),
@@ -252,8 +244,8 @@ pub(crate) struct Rejection {
     pub message: String,
 }
 
-/// The error of a rejected request. `None` if the request was accepted or got no response, or if the error only says that the service does
-/// not implement the operation.
+/// The error of a rejected request. `None` if the request was accepted or got no response, or if the error only says
+/// that the service does not implement the operation.
 pub(super) fn rejection(outcome: &CallOutcome) -> Option<Rejection> {
     let CallOutcome::Answer(answer) = outcome else {
         return None;
@@ -262,11 +254,7 @@ pub(super) fn rejection(outcome: &CallOutcome) -> Option<Rejection> {
         return None;
     }
     Some(Rejection {
-        error: format!(
-            "HTTP {} {}",
-            answer.raw.status,
-            answer.error().unwrap_or(NO_TYPE)
-        ),
+        error: format!("HTTP {} {}", answer.raw.status, answer.error().unwrap_or(NO_TYPE)),
         message: message_template(outcome),
     })
 }
@@ -286,8 +274,9 @@ fn summarise_outcome(outcome: &CallOutcome) -> String {
     }
 }
 
-/// Parses a text of [`summarise_outcome`] back into its outcome, because a [`ItemCause`] keeps only that text. For example, `accepted` is an
-/// acceptance, `HTTP 500 InternalFailure: ...` a server error, and `ValidationException: ...` a rejection with that error type.
+/// Parses a text of [`summarise_outcome`] back into its outcome, because a [`ItemCause`] keeps only that text. For
+/// example, `accepted` is an acceptance, `HTTP 500 InternalFailure: ...` a server error, and `ValidationException: ...`
+/// a rejection with that error type.
 pub(super) fn outcome_of_summary(summary: &str) -> knowledge::AnswerKind<'_> {
     match summary.split_once(": ") {
         None => knowledge::AnswerKind::Accepted,
@@ -296,8 +285,8 @@ pub(super) fn outcome_of_summary(summary: &str) -> knowledge::AnswerKind<'_> {
     }
 }
 
-/// The paths at which two bodies differ, with the JSON type on each side. The paths omit the names of tables and attributes and the
-/// positions of items, so wrong strings in two items both become `/Items/../S`, and count once.
+/// The paths at which two bodies differ, with the JSON type on each side. The paths omit the names of tables and
+/// attributes and the positions of items, so wrong strings in two items both become `/Items/../S`, and count once.
 fn differing_paths(operation: &str, expected: &Value, found: &Value) -> BTreeSet<ItemCause> {
     let places = differing_places(expected, found);
     places.iter().map(|it| it.cause(operation)).collect()
@@ -311,7 +300,8 @@ mod tests {
 
     #[test]
     fn each_differing_path_is_reported_once() {
-        let expected = json!({ "Count": 1, "Items": [{ "a": { "S": "x" } }, { "b": { "S": "x" } }], "Table": { "Id": "1" } });
+        let expected =
+            json!({ "Count": 1, "Items": [{ "a": { "S": "x" } }, { "b": { "S": "x" } }], "Table": { "Id": "1" } });
         let found = json!({ "Count": 2, "Items": [{ "a": { "S": "y" } }, { "b": { "S": "y" } }], "Table": {} });
         let differences: Vec<String> = differing_paths("Scan", &expected, &found)
             .into_iter()
@@ -319,19 +309,12 @@ mod tests {
             .collect();
         assert_eq!(
             differences,
-            [
-                "/Count: a number, a number",
-                "/Items/../S: a text, a text",
-                "/Table/Id: a text, nothing",
-            ]
+            ["/Count: a number, a number", "/Items/../S: a text, a text", "/Table/Id: a text, nothing",]
         );
     }
 
     #[test]
     fn json_numbers_are_compared_by_value() {
-        assert!(
-            differing_paths("Scan", &json!({ "n": [1, 2.0] }), &json!({ "n": [1.0, 2] }))
-                .is_empty()
-        );
+        assert!(differing_paths("Scan", &json!({ "n": [1, 2.0] }), &json!({ "n": [1.0, 2] })).is_empty());
     }
 }

@@ -1,14 +1,17 @@
-//! Runs one *item program*, a random list of item and table requests, on the *target* (the service under test) and on the reference
-//! service, and compares their responses. Each service, with the program's tables on it, is a [`Side`](crate::run::side::Side). Throughout, `expected` comes from
-//! the reference service and `found` from the target.
+//! Runs one *item program*, a random list of item and table requests, on the *target* (the service under test) and on
+//! the reference service, and compares their responses. Each service, with the program's tables on it, is a
+//! [`Side`](crate::run::side::Side). Throughout, `expected` comes from the reference service and `found` from the
+//! target.
 //!
-//! Each updated item is read back, and every table and index is scanned at the end. Scans and limited index reads are compared after their
-//! last page. If such a read repeats a cursor, or exceeds 200 pages in a segment, the report gives `/(no last page)` as the place of the
-//! difference. The program lets time pass between steps only if the clocks of both services can be moved.
+//! Each updated item is read back, and every table and index is scanned at the end. Scans and limited index reads are
+//! compared after their last page. If such a read repeats a cursor, or exceeds 200 pages in a segment, the report gives
+//! `/(no last page)` as the place of the difference. The program lets time pass between steps only if the clocks of
+//! both services can be moved.
 //!
-//! A program ends at the first difference after which the two services may hold different items, because later differences could be mere
-//! consequences of it. It also ends at the first difference after a write that may have been applied twice. That difference is not
-//! recorded: the attempt is *spoilt*, and [`Pair`](super::ServicePair) starts another.
+//! A program ends at the first difference after which the two services may hold different items, because later
+//! differences could be mere consequences of it. It also ends at the first difference after a write that may have been
+//! applied twice. That difference is not recorded: the attempt is *spoilt*, and [`Pair`](super::ServicePair) starts
+//! another.
 
 use std::collections::BTreeSet;
 
@@ -34,10 +37,10 @@ const FIRST_READ_BACK: usize = 1;
 /// What the log of incidents says about a step that `intervals` leaves out.
 const EXPIRED_ON_ONE_SIDE: &str = "a request whose token or limit had expired on only one of the two services, because their work takes different times";
 /// What it says about a step that depends on a timer which may stand still.
-const NEEDS_TIMER: &str = "a request whose token or limit was to expire, which the service may time by a clock that Lookback does not move";
+const NEEDS_TIMER: &str =
+    "a request whose token or limit was to expire, which the service may time by a clock that Lookback does not move";
 /// What it says about a call whose throttle no retry can outlast.
-const LIMITED_PER_MINUTE: &str =
-    "a throttled call of DescribeLimits, which allows one call a minute";
+const LIMITED_PER_MINUTE: &str = "a throttled call of DescribeLimits, which allows one call a minute";
 /// The address of the wrong part that stands for a server error which a retry has got past.
 const RETRIED_ERROR: &str = "(retried error)";
 
@@ -58,8 +61,8 @@ pub struct DifferingStep {
     pub clause: Option<&'static str>,
 }
 
-/// One wrong part of a response, such as a single attribute. When a changed build of the target is compared with its baseline, that is done
-/// part by part, so that a defect of both builds cannot hide a new one in the same response.
+/// One wrong part of a response, such as a single attribute. When a changed build of the target is compared with its
+/// baseline, that is done part by part, so that a defect of both builds cannot hide a new one in the same response.
 #[derive(Clone, Debug)]
 pub struct DifferingPart {
     pub(crate) difference: DifferingStep,
@@ -90,8 +93,8 @@ pub struct ProgramResult {
     pub unfinished: Option<Incident>,
     /// One for each step that was not sent, because both services could rightly have answered it differently.
     pub left_out: Vec<Incident>,
-    /// The judged responses, for comparing two builds. Each id is `STEP/READ`: the index of the step, and then 0 for the step's own
-    /// call or the number of a read-back after it.
+    /// The judged responses, for comparing two builds. Each id is `STEP/READ`: the index of the step, and then 0 for
+    /// the step's own call or the number of a read-back after it.
     pub results: CheckResults<DifferingPart>,
     /// The index of the write that may have been applied twice, if a difference has followed it.
     pub(super) spoilt_by: Option<usize>,
@@ -109,8 +112,7 @@ impl ProgramResult {
     /// Adds the differences of an earlier attempt that this one has not found again.
     pub(super) fn add_unrepeated(&mut self, earlier: Vec<DifferingStep>) {
         for difference in earlier {
-            let is_same =
-                |it: &DifferingStep| it.step == difference.step && it.cause == difference.cause;
+            let is_same = |it: &DifferingStep| it.step == difference.step && it.cause == difference.cause;
             if !self.differences.iter().any(is_same) {
                 self.different += 1;
                 self.differences.push(difference);
@@ -120,9 +122,10 @@ impl ProgramResult {
     }
 }
 
-/// Runs a program on both services, up to the first difference after which their states may differ. At `steady_failure`, the index of a
-/// step, a server error or a lost connection counts as the response, even if a retry gets past it. With `tolerates_wording`, the other
-/// members of two errors, such as `CancellationReasons`, are compared even if their messages differ, which would otherwise hide them.
+/// Runs a program on both services, up to the first difference after which their states may differ. At
+/// `steady_failure`, the index of a step, a server error or a lost connection counts as the response, even if a retry
+/// gets past it. With `tolerates_wording`, the other members of two errors, such as `CancellationReasons`, are compared
+/// even if their messages differ, which would otherwise hide them.
 pub(super) async fn execute(
     services: Lockstep<'_>,
     tolerates_wording: bool,
@@ -189,17 +192,10 @@ impl Comparison<'_> {
             if let Some(interval) = RequestInterval::of(step)
                 && let Some(now) = self.clocks_at(step).await
             {
-                let needs_timer =
-                    self.services.has_unmoved_timers && starts.has_expired_on_target(interval, now);
+                let needs_timer = self.services.has_unmoved_timers && starts.has_expired_on_target(interval, now);
                 if needs_timer || starts.has_expired_on_one_side(interval, now) {
-                    let why = if needs_timer {
-                        NEEDS_TIMER
-                    } else {
-                        EXPIRED_ON_ONE_SIDE
-                    };
-                    self.result
-                        .left_out
-                        .push(Incident::new(IncidentKind::NotJudged, why));
+                    let why = if needs_timer { NEEDS_TIMER } else { EXPIRED_ON_ONE_SIDE };
+                    self.result.left_out.push(Incident::new(IncidentKind::NotJudged, why));
                     continue;
                 }
                 starts.add(interval, now);
@@ -257,10 +253,7 @@ impl Comparison<'_> {
         let of_reference = self.services.reference.take_setback(step);
         let of_target = self.services.target.take_setback(step);
         if self.steady_failure == Some(index) {
-            return Responses {
-                expected: of_reference.unwrap_or(expected),
-                found: of_target.unwrap_or(found),
-            };
+            return Responses { expected: of_reference.unwrap_or(expected), found: of_target.unwrap_or(found) };
         }
         // A write that has to be rejected has no effect, however often it is sent.
         let is_resent = of_reference.is_some() || (of_target.is_some() && expected.is_ok());
@@ -286,8 +279,7 @@ impl Comparison<'_> {
     }
 
     fn causes(&self, exchange: AnsweredRequest<'_>) -> Vec<ItemCause> {
-        self.services
-            .causes(exchange.request, exchange.expected, exchange.found)
+        self.services.causes(exchange.request, exchange.expected, exchange.found)
     }
 
     /// Spoils the attempt if these differences may come from a write that was applied twice. Returns whether it has.
@@ -298,7 +290,8 @@ impl Comparison<'_> {
         self.result.spoilt_by.is_some()
     }
 
-    /// Reads the items that `write` has updated from both services, and compares them. The program stops if they differ.
+    /// Reads the items that `write` has updated from both services, and compares them. The program stops if they
+    /// differ.
     async fn read_back(&mut self, write: IndexedStep<'_>) -> Next {
         let mut next = Next::Continue;
         for (position, read) in read_backs(write.step).iter().enumerate() {
@@ -327,8 +320,8 @@ impl Comparison<'_> {
         next
     }
 
-    /// Counts and compares one call. The program stops if the services may now hold different items, or if the target has
-    /// throttled the call or cannot be connected to.
+    /// Counts and compares one call. The program stops if the services may now hold different items, or if the target
+    /// has throttled the call or cannot be connected to.
     fn compare_call(&mut self, current: IndexedStep<'_>, exchange: AnsweredRequest<'_>) -> Next {
         self.result.steps += 1;
         self.result.coverage.add(current.step, exchange.expected);
@@ -338,13 +331,8 @@ impl Comparison<'_> {
         match exchange.found {
             CallOutcome::Answer(answer) if answer.not_implemented().is_some() => {
                 self.note_missing_operation(current, exchange);
-                let only_reference_has_written =
-                    is_write(current.step) && exchange.expected.is_ok();
-                if only_reference_has_written {
-                    Next::Stop
-                } else {
-                    Next::Continue
-                }
+                let only_reference_has_written = is_write(current.step) && exchange.expected.is_ok();
+                if only_reference_has_written { Next::Stop } else { Next::Continue }
             }
             // Only a call that is limited per minute gets here with a throttle.
             CallOutcome::Answer(answer) if answer.is_throttle() => {
@@ -369,11 +357,7 @@ impl Comparison<'_> {
     }
 
     /// Records each way in which the two responses differ. The program stops if a write may have had different effects.
-    fn compare_responses(
-        &mut self,
-        current: IndexedStep<'_>,
-        exchange: AnsweredRequest<'_>,
-    ) -> Next {
+    fn compare_responses(&mut self, current: IndexedStep<'_>, exchange: AnsweredRequest<'_>) -> Next {
         let mut causes = self.causes(exchange);
         if self.is_spoilt_by(&causes) {
             return Next::Stop;
@@ -383,12 +367,7 @@ impl Comparison<'_> {
         // Add these causes only after `wrong_parts`, which takes the kind of the first cause for that of all.
         let is_reworded = causes.iter().any(|it| it.kind == DifferenceKind::Message);
         if is_reworded && self.tolerates_wording {
-            causes.extend(between_bodies(
-                self.services.program,
-                current.step,
-                exchange.expected,
-                exchange.found,
-            ));
+            causes.extend(between_bodies(self.services.program, current.step, exchange.expected, exchange.found));
         }
         if !causes.is_empty() {
             self.result.different += 1;
@@ -403,11 +382,10 @@ impl Comparison<'_> {
         next
     }
 
-    /// Stops the program if either service has given up waiting for a table. Its later responses would then mean nothing.
+    /// Stops the program if either service has given up waiting for a table. Its later responses would then mean
+    /// nothing.
     fn stop_if_timed_out(&mut self) -> Next {
-        let Lockstep {
-            target, reference, ..
-        } = self.services;
+        let Lockstep { target, reference, .. } = self.services;
         let Some(why) = target.timed_out().or(reference.timed_out()) else {
             return Next::Continue;
         };
@@ -417,12 +395,7 @@ impl Comparison<'_> {
     }
 
     /// Records a difference from the reference service, which is what a run without a baseline is judged by.
-    fn note_difference(
-        &mut self,
-        current: IndexedStep<'_>,
-        cause: ItemCause,
-        exchange: AnsweredRequest<'_>,
-    ) {
+    fn note_difference(&mut self, current: IndexedStep<'_>, cause: ItemCause, exchange: AnsweredRequest<'_>) {
         self.result.differences.push(DifferingStep {
             step: current.index,
             request: current.step.text(),
@@ -433,8 +406,9 @@ impl Comparison<'_> {
         });
     }
 
-    /// Records that the target lacks an operation. That does not count as a difference from the reference service. It is still recorded as
-    /// a wrong response for the comparison of two builds, where it is a regression if the baseline has the operation.
+    /// Records that the target lacks an operation. That does not count as a difference from the reference service. It
+    /// is still recorded as a wrong response for the comparison of two builds, where it is a regression if the baseline
+    /// has the operation.
     fn note_missing_operation(&mut self, current: IndexedStep<'_>, exchange: AnsweredRequest<'_>) {
         let operation = &current.step.operation;
         self.result.missing.insert(operation.clone());
@@ -449,25 +423,16 @@ impl Comparison<'_> {
         self.note_for_comparing_builds(current, OWN_CALL, parts);
     }
 
-    /// Records a judged response with its wrong parts, for the comparison of two builds. A right response is recorded too, with no
-    /// parts, so that it can be told from one that the program never reached.
-    fn note_for_comparing_builds(
-        &mut self,
-        current: IndexedStep<'_>,
-        read_number: usize,
-        parts: Vec<ResponsePiece>,
-    ) {
+    /// Records a judged response with its wrong parts, for the comparison of two builds. A right response is recorded
+    /// too, with no parts, so that it can be told from one that the program never reached.
+    fn note_for_comparing_builds(&mut self, current: IndexedStep<'_>, read_number: usize, parts: Vec<ResponsePiece>) {
         let IndexedStep { index, step } = current;
         let is_read_back = read_number != OWN_CALL;
         let id = CheckId::of_step(format!("{index}/{read_number}"));
         let checked = self.result.results.checks.entry(id).or_default();
         for part in parts {
             let row = part.row(step, is_read_back);
-            let cause = if is_read_back {
-                as_read_back(step, part.cause)
-            } else {
-                part.cause
-            };
+            let cause = if is_read_back { as_read_back(step, part.cause) } else { part.cause };
             let tier = cause.tier();
             let difference = DifferingStep {
                 step: index,
@@ -477,10 +442,7 @@ impl Comparison<'_> {
                 found: part.found,
                 clause: None,
             };
-            let wrong_part = DifferingPart {
-                difference,
-                rejection: part.rejection,
-            };
+            let wrong_part = DifferingPart { difference, rejection: part.rejection };
             checked.add(part.address, row, tier, wrong_part);
         }
     }
@@ -488,11 +450,7 @@ impl Comparison<'_> {
 
 /// Attributes a difference that was found by reading an item back to the step that wrote the item.
 fn as_read_back(step: &ProgramStep, cause: ItemCause) -> ItemCause {
-    ItemCause {
-        operation: step.operation.clone(),
-        at: format!("{READ_BACK_PREFIX}{}", cause.at),
-        ..cause
-    }
+    ItemCause { operation: step.operation.clone(), at: format!("{READ_BACK_PREFIX}{}", cause.at), ..cause }
 }
 
 /// Whether this difference in the responses to a write means that the two services may now hold different items.

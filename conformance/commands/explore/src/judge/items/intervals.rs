@@ -1,7 +1,8 @@
 //! Finds the steps of an item program whose responses depend on how long ago an earlier request was.
 //!
-//! The two services do not spend the same time on a program: one may build an index at once, and the other in half an hour. So a client
-//! token may have expired on one and not on the other, and both may be right. Such a step is left out.
+//! The two services do not spend the same time on a program: one may build an index at once, and the other in half an
+//! hour. So a client token may have expired on one and not on the other, and both may be right. Such a step is left
+//! out.
 
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, ProgramStep};
@@ -82,10 +83,7 @@ mod tests {
 
     #[test]
     fn only_an_expiry_on_one_side_of_the_same_interval_counts() {
-        let at = |reference_s, target_s| Clocks {
-            reference_s,
-            target_s,
-        };
+        let at = |reference_s, target_s| Clocks { reference_s, target_s };
         let token = RequestInterval::Token(Some("a"));
         let mut starts = Starts::default();
         starts.add(token, at(0.0, 1_000.0));
@@ -93,8 +91,6 @@ mod tests {
         assert!(starts.has_expired_on_one_side(token, at(601.0, 1_599.0)));
         assert!(!starts.has_expired_on_one_side(token, at(5.0, 1_500.0)));
         assert!(!starts.has_expired_on_one_side(token, at(601.0, 1_700.0)));
-        assert!(
-            !starts.has_expired_on_one_side(RequestInterval::Token(Some("b")), at(5.0, 1_700.0))
-        );
+        assert!(!starts.has_expired_on_one_side(RequestInterval::Token(Some("b")), at(5.0, 1_700.0)));
     }
 }

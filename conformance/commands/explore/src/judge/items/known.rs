@@ -1,14 +1,15 @@
 //! The known differences between a target and the model, classified by evidence: `corpus/exploration/NAME.json`.
 //!
-//! A [`ItemCause`] is a class of differences that a run has found. Each entry in the file's list `causes` is a [`Classification`], which
-//! matches causes by patterns. The first entry that matches counts, and it has these fields:
+//! A [`ItemCause`] is a class of differences that a run has found. Each entry in the file's list `causes` is a
+//! [`Classification`], which matches causes by patterns. The first entry that matches counts, and it has these fields:
 //!
 //! - `about`: a sentence on what differs.
-//! - `class`, `cite`: `record-says-model` or `document-says-model` if a recorded response or the documentation shows the model
-//!   to be right, with the ids of that evidence; else `undecided`.
+//! - `class`, `cite`: `record-says-model` or `document-says-model` if a recorded response or the documentation shows
+//!   the model to be right, with the ids of that evidence; else `undecided`.
 //! - `kinds`: the [kinds of difference](Kind) that match, or all if it is empty.
-//! - `operation`, `at`, `request`, `model`, `found`: regular expressions for the operation, the place, the request, the model's
-//!   response and the service's. An entry needs at least one, and an `undecided` entry needs one besides `operation`.
+//! - `operation`, `at`, `request`, `model`, `found`: regular expressions for the operation, the place, the request, the
+//!   model's response and the service's. An entry needs at least one, and an `undecided` entry needs one besides
+//!   `operation`.
 
 use std::collections::BTreeMap;
 
@@ -22,8 +23,8 @@ use crate::settings::FailingCauses;
 /// The newest supported version of the format of these files.
 const FILE_VERSION: u32 = 1;
 
-/// A sentinel for the index of a classification: the response differs from the model's, but no clause or record shows it to be wrong.
-/// JSON reports store this value, so it must not change.
+/// A sentinel for the index of a classification: the response differs from the model's, but no clause or record shows
+/// it to be wrong. JSON reports store this value, so it must not change.
 pub(crate) const WITHOUT_EVIDENCE: usize = 1_000_000;
 
 /// The kind of evidence that shows who is right where a target and the model differ.
@@ -132,10 +133,9 @@ impl KnownCauses {
             return Ok(None);
         };
         let parsed: Result<Self, _> = lookback_files::read(&text, FILE_VERSION);
-        parsed.map(Some).map_err(|error| CorpusError::Malformed {
-            path: source.display(&path),
-            reason: error.to_string(),
-        })
+        parsed
+            .map(Some)
+            .map_err(|error| CorpusError::Malformed { path: source.display(&path), reason: error.to_string() })
     }
 
     /// Reads the files of all targets.
@@ -145,10 +145,9 @@ impl KnownCauses {
     pub fn all(source: &Source) -> Result<Vec<Self>, CorpusError> {
         let mut all = Vec::new();
         for (path, _) in source.files("exploration")? {
-            let name = path
-                .trim_start_matches("exploration/")
-                .trim_end_matches(".json");
-            // These two files hold shared data, not the known differences of a target. Only earlier corpora have the first.
+            let name = path.trim_start_matches("exploration/").trim_end_matches(".json");
+            // These two files hold shared data, not the known differences of a target. Only earlier corpora have the
+            // first.
             if !["evidence", "messages"].contains(&name) {
                 all.extend(Self::load(source, name)?);
             }
@@ -221,10 +220,7 @@ impl Matchers {
                 compiled.map_err(|error| format!("{:?}: {error}", classification.about))
             };
             // The operation must match as a whole, so that `GetItem` does not match `BatchGetItem`.
-            let whole_operation = classification
-                .operation
-                .as_ref()
-                .map(|name| format!("^(?:{name})$"));
+            let whole_operation = classification.operation.as_ref().map(|name| format!("^(?:{name})$"));
             matchers.push(Matcher {
                 kinds: classification.kinds.clone(),
                 operation: compile(&whole_operation)?,
@@ -234,10 +230,7 @@ impl Matchers {
                 request: compile(&classification.request)?,
             });
         }
-        Ok(Self {
-            patterns: matchers,
-            gate: FailingCauses::default(),
-        })
+        Ok(Self { patterns: matchers, gate: FailingCauses::default() })
     }
 
     /// Also treats as known the differences that `gate` does not count as failures. [`Self::find`] gives them the index
@@ -250,7 +243,8 @@ impl Matchers {
     /// Classifies a difference, given the body of its request. The result is the first of these that applies:
     ///
     /// - the index of the first classification that matches;
-    /// - the index after the last classification, if the difference is expected or not severe enough (see [`Self::with_gate`]);
+    /// - the index after the last classification, if the difference is expected or not severe enough (see
+    ///   [`Self::with_gate`]);
     /// - 1,000,000, if the difference lacks the evidence to fail the run;
     /// - `None`, which means that the difference fails the run.
     ///

@@ -1,6 +1,7 @@
 //! Repeats an eventually consistent read of an item program while lag may be why its two responses differ.
 //!
-//! A stale response has to show a state that has existed, and the read has to converge. Otherwise its last response is compared as it is.
+//! A stale response has to show a state that has existed, and the read has to converge. Otherwise its last response is
+//! compared as it is.
 
 use std::time::Duration;
 
@@ -45,13 +46,7 @@ impl<'a> Lockstep<'a> {
         expected: &'a CallOutcome,
         found: &'a CallOutcome,
     ) -> AnsweredRequest<'a> {
-        AnsweredRequest {
-            request,
-            reference: self.reference,
-            expected,
-            target: self.target,
-            found,
-        }
+        AnsweredRequest { request, reference: self.reference, expected, target: self.target, found }
     }
 
     /// Sends a step to both services. A read is repeated until it is no longer stale, or has had its time.
@@ -64,10 +59,7 @@ impl<'a> Lockstep<'a> {
             Awaited::Items | Awaited::Counts => Duration::from_secs_f64(INDEX_WITHIN_S),
             Awaited::Response(_) => DESCRIPTION_LAG_MAX,
         };
-        let repeated = ProgramStep {
-            gap_s: 0,
-            ..step.clone()
-        };
+        let repeated = ProgramStep { gap_s: 0, ..step.clone() };
         let mut patience = Patience::new(self.target, awaited, limit);
         while let Some(pause) = patience.pause().await {
             self.reference.keep_up(pause).await;
@@ -81,8 +73,7 @@ impl<'a> Lockstep<'a> {
     }
 
     async fn call_once(self, step: &ProgramStep) -> Responses {
-        let (mut expected, mut found) =
-            futures::join!(self.reference.call(step), self.target.call(step));
+        let (mut expected, mut found) = futures::join!(self.reference.call(step), self.target.call(step));
         // What several pages have consumed cannot be compared with one page.
         if matches!(expected, CallOutcome::Pages(_)) || matches!(found, CallOutcome::Pages(_)) {
             expected = expected.without_capacity();
@@ -91,12 +82,7 @@ impl<'a> Lockstep<'a> {
         Responses { expected, found }
     }
 
-    pub fn causes(
-        self,
-        step: &ProgramStep,
-        expected: &CallOutcome,
-        found: &CallOutcome,
-    ) -> Vec<ItemCause> {
+    pub fn causes(self, step: &ProgramStep, expected: &CallOutcome, found: &CallOutcome) -> Vec<ItemCause> {
         between(self.program, step, self.equivalent, expected, found)
     }
 

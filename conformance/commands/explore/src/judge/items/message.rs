@@ -1,9 +1,9 @@
 //! Compares error messages. When both services reject a call of an item program, `difference.rs` asks
 //! [`EquivalentMessages::equal`] whether their messages mean the same.
 //!
-//! DynamoDB's messages differ by region and release (clause VALIDATION-002; AWS records 7.x in `corpus/records`). So they are compared as
-//! [templates](template): without quoted parts, and with the validation errors that they list in sorted order. The messages
-//! of one set in `corpus/exploration/messages.json` count as equal.
+//! DynamoDB's messages differ by region and release (clause VALIDATION-002; AWS records 7.x in `corpus/records`). So
+//! they are compared as [templates](template): without quoted parts, and with the validation errors that they list in
+//! sorted order. The messages of one set in `corpus/exploration/messages.json` count as equal.
 
 use std::sync::LazyLock;
 
@@ -48,32 +48,26 @@ impl EquivalentMessages {
         let Some(text) = source.file(path)? else {
             return Ok(Self::default());
         };
-        let malformed = |reason: String| CorpusError::Malformed {
-            path: source.display(path),
-            reason,
-        };
-        let file: MessagesFile = lookback_files::read(&text, FILE_VERSION)
-            .map_err(|error| malformed(error.to_string()))?;
+        let malformed = |reason: String| CorpusError::Malformed { path: source.display(path), reason };
+        let file: MessagesFile =
+            lookback_files::read(&text, FILE_VERSION).map_err(|error| malformed(error.to_string()))?;
         let mut sets = Vec::new();
         for set in file.sets {
-            let texts: Result<Vec<Regex>, _> =
-                set.texts.iter().map(|text| Regex::new(text)).collect();
+            let texts: Result<Vec<Regex>, _> = set.texts.iter().map(|text| Regex::new(text)).collect();
             sets.push(texts.map_err(|error| malformed(error.to_string()))?);
         }
         Ok(Self { sets })
     }
 
-    /// Whether two results of [`template`] are equivalent. The prefix "1 validation error detected" is ignored, because it
-    /// varies by region (AWS record 11.1 in `corpus/records`).
+    /// Whether two results of [`template`] are equivalent. The prefix "1 validation error detected" is ignored, because
+    /// it varies by region (AWS record 11.1 in `corpus/records`).
     pub fn equal(&self, left: &str, right: &str) -> bool {
         let left = without_count(left);
         let right = without_count(right);
         if left == right {
             return true;
         }
-        self.sets
-            .iter()
-            .any(|set| is_in_set(set, left) && is_in_set(set, right))
+        self.sets.iter().any(|set| is_in_set(set, left) && is_in_set(set, right))
     }
 }
 
@@ -87,8 +81,8 @@ fn without_count(template: &str) -> &str {
     rest.unwrap_or(template)
 }
 
-/// A message without its quoted names, values and numbers, and with its validation errors sorted. For example, `Value 'b' exceeds 255`
-/// becomes `Value '_' exceeds 0`.
+/// A message without its quoted names, values and numbers, and with its validation errors sorted. For example,
+/// `Value 'b' exceeds 255` becomes `Value '_' exceeds 0`.
 pub fn template(text: &str) -> String {
     let text = with_sorted_validation_errors(text);
     let Some(variable_parts) = &*VARIABLE_PARTS else {
@@ -126,7 +120,8 @@ fn mask(part: &str) -> String {
     }
 }
 
-/// Turns `2 validation errors detected: B; A` into `2 validation errors detected: A; B`. Any other message stays as it is.
+/// Turns `2 validation errors detected: B; A` into `2 validation errors detected: A; B`. Any other message stays as it
+/// is.
 fn with_sorted_validation_errors(text: &str) -> String {
     let Some((count, list)) = text.split_once("detected: ") else {
         return text.to_owned();
@@ -157,10 +152,7 @@ mod tests {
     #[test]
     fn the_order_of_validation_errors_is_ignored() {
         let in_order = template("2 validation errors detected: A at 'x'; B at 'y'");
-        assert_eq!(
-            in_order,
-            template("2 validation errors detected: B at 'y'; A at 'x'")
-        );
+        assert_eq!(in_order, template("2 validation errors detected: B at 'y'; A at 'x'"));
     }
 
     #[test]
@@ -176,9 +168,7 @@ mod tests {
     #[test]
     fn messages_in_the_same_set_are_equivalent() {
         let set = |texts: &[&str]| texts.iter().map(|text| Regex::new(text).unwrap()).collect();
-        let equivalent = EquivalentMessages {
-            sets: vec![set(&["^Start", "^Begin"]), set(&["^End"])],
-        };
+        let equivalent = EquivalentMessages { sets: vec![set(&["^Start", "^Begin"]), set(&["^End"])] };
         assert!(equivalent.equal("Start of it", "Begin it"));
         assert!(!equivalent.equal("Start of it", "End of it"));
         assert!(equivalent.equal("Other", "Other"));

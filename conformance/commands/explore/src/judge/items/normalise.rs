@@ -1,8 +1,9 @@
-//! Normalises responses by removing what may legally differ between two services: identifiers, times, transient statuses and
-//! unspecified orders.
+//! Normalises responses by removing what may legally differ between two services: identifiers, times, transient
+//! statuses and unspecified orders.
 //!
-//! Also removed are the item counts and sizes in a table description, the result of ListTables, and the capacity that a Scan consumes.
-//! For example, `{"TableId": "4f1c", "ItemCount": 3, "TableName": "t"}` in a description becomes `{"TableId": "~", "TableName": "t"}`.
+//! Also removed are the item counts and sizes in a table description, the result of ListTables, and the capacity that a
+//! Scan consumes. For example, `{"TableId": "4f1c", "ItemCount": 3, "TableName": "t"}` in a description becomes
+//! `{"TableId": "~", "TableName": "t"}`.
 
 use lookback_cases::json::Json;
 use lookback_protocol::number::Number;
@@ -12,25 +13,14 @@ use serde_json::{Value, json};
 
 use crate::run::side::operation_of;
 
-/// The name of a member that this module adds to the response to a Query of an index. It lists the items' sort keys in the order in
-/// which they were returned. That order has to be compared, and would be lost when the items are sorted.
+/// The name of a member that this module adds to the response to a Query of an index. It lists the items' sort keys in
+/// the order in which they were returned. That order has to be compared, and would be lost when the items are sorted.
 pub(crate) const INDEX_ORDER: &str = "(order of the index)";
 
 /// The identifiers and transient statuses in a table description, which may differ between any two services.
-const MASKED_MEMBERS: [&str; 5] = [
-    "TableId",
-    "LatestStreamLabel",
-    "LatestStreamArn",
-    "TableStatus",
-    "IndexStatus",
-];
+const MASKED_MEMBERS: [&str; 5] = ["TableId", "LatestStreamLabel", "LatestStreamArn", "TableStatus", "IndexStatus"];
 /// The statistics in a table description, which lag behind the table's content (TABLE-019).
-const STATISTICS: [&str; 4] = [
-    "ItemCount",
-    "TableSizeBytes",
-    "IndexSizeBytes",
-    "Backfilling",
-];
+const STATISTICS: [&str; 4] = ["ItemCount", "TableSizeBytes", "IndexSizeBytes", "Backfilling"];
 /// DynamoDB sends this member of a table description without documenting it (AWS record 21.6 in `corpus/records`), so a
 /// service may have it or not.
 const UNDOCUMENTED_MEMBER: &str = "TableThroughputModeSummary";
@@ -44,12 +34,7 @@ pub(super) enum Numbers {
 }
 
 /// Normalises a response body for comparison; masked values become "~".
-pub(super) fn normalised(
-    program: &Program,
-    step: &ProgramStep,
-    mut json: Value,
-    numbers: Numbers,
-) -> Value {
+pub(super) fn normalised(program: &Program, step: &ProgramStep, mut json: Value, numbers: Numbers) -> Value {
     // Numbers come first, because lists are sorted by their text.
     if numbers == Numbers::Canonical {
         normalise_numbers(&mut json);
@@ -65,15 +50,14 @@ pub(super) fn normalised(
         ) => {}
         Some(Operation::Query) => normalise_query(program, step, &mut json),
         Some(Operation::Scan) => normalise_scan(step, &mut json),
-        Some(
-            Operation::BatchGetItem | Operation::BatchWriteItem | Operation::TransactWriteItems,
-        ) => {
+        Some(Operation::BatchGetItem | Operation::BatchWriteItem | Operation::TransactWriteItems) => {
             sort_lists(&mut json, &["Responses", "ItemCollectionMetrics"]);
         }
         // The listing includes the tables of other programs that run at the same time.
         Some(Operation::ListTables) => return json!({ "TableNames": "~" }),
         Some(Operation::ListTagsOfResource) => sort(json.get_mut("Tags")),
-        // The other operations of item programs, such as CreateTable and DescribeTimeToLive, describe a table or one of its settings.
+        // The other operations of item programs, such as CreateTable and DescribeTimeToLive, describe a table or one of
+        // its settings.
         _ => mask_table_description(&mut json),
     }
     if let Some(Value::Array(consumed)) = json.get_mut("ConsumedCapacity") {
@@ -83,7 +67,8 @@ pub(super) fn normalised(
     json
 }
 
-/// Sorts the items of a Scan, which has no guaranteed order, and removes the members of its response that may legally differ.
+/// Sorts the items of a Scan, which has no guaranteed order, and removes the members of its response that may legally
+/// differ.
 fn normalise_scan(step: &ProgramStep, json: &mut Value) {
     let Body::Json(request) = &step.body else {
         return;
@@ -94,8 +79,8 @@ fn normalise_scan(step: &ProgramStep, json: &mut Value) {
     remove_traces_of_paging(request, json);
 }
 
-/// The same for a Query of an index, which has no guaranteed order among equal keys. A Query of the table itself has one, and stays as it
-/// is.
+/// The same for a Query of an index, which has no guaranteed order among equal keys. A Query of the table itself has
+/// one, and stays as it is.
 fn normalise_query(program: &Program, step: &ProgramStep, json: &mut Value) {
     let Body::Json(request) = &step.body else {
         return;
@@ -107,18 +92,16 @@ fn normalise_query(program: &Program, step: &ProgramStep, json: &mut Value) {
         && let Some(items) = json.get("Items").and_then(Value::as_array)
     {
         // The order of the sort keys is guaranteed, so save it in a synthetic field before the items are sorted.
-        let sort_key_values: Vec<Value> = items
-            .iter()
-            .map(|item| item.get(&sort_key).cloned().unwrap_or_default())
-            .collect();
+        let sort_key_values: Vec<Value> =
+            items.iter().map(|item| item.get(&sort_key).cloned().unwrap_or_default()).collect();
         json.set(INDEX_ORDER, sort_key_values);
     }
     sort(json.get_mut("Items"));
     remove_traces_of_paging(request, json);
 }
 
-/// If `request` reads in parts, removes the consumed capacity and the last key. They depend on where a page ends, and that depends on the
-/// unspecified order.
+/// If `request` reads in parts, removes the consumed capacity and the last key. They depend on where a page ends, and
+/// that depends on the unspecified order.
 fn remove_traces_of_paging(request: &Value, json: &mut Value) {
     let reads_in_parts = request.get("Limit").is_some() || request.get("TotalSegments").is_some();
     if reads_in_parts {
@@ -130,19 +113,11 @@ fn remove_traces_of_paging(request: &Value, json: &mut Value) {
 /// The name of the sort key of an index of the table that `request` reads.
 pub(crate) fn index_sort_key(program: &Program, request: &Value, index: &str) -> Option<String> {
     let name = request.get("TableName")?;
-    let table = program
-        .tables
-        .iter()
-        .find(|table| table.get("TableName") == Some(name))?;
-    let mut indexes = table
-        .list("LocalSecondaryIndexes")
-        .iter()
-        .chain(table.list("GlobalSecondaryIndexes"));
+    let table = program.tables.iter().find(|table| table.get("TableName") == Some(name))?;
+    let mut indexes = table.list("LocalSecondaryIndexes").iter().chain(table.list("GlobalSecondaryIndexes"));
     let definition = indexes.find(|it| it.is("IndexName", index))?;
     // The sort key is the second element of a key schema.
-    definition
-        .text("/KeySchema/1/AttributeName")
-        .map(str::to_owned)
+    definition.text("/KeySchema/1/AttributeName").map(str::to_owned)
 }
 
 /// Sorts the members with these names. Each is a list, or has one list for each table.
@@ -159,7 +134,8 @@ fn sort_lists(json: &mut Value, names: &[&str]) {
     }
 }
 
-/// Sorts a list of items or tags, if it is one. The sets in its elements are sorted first, because they affect the order.
+/// Sorts a list of items or tags, if it is one. The sets in its elements are sorted first, because they affect the
+/// order.
 fn sort(list: Option<&mut Value>) {
     if let Some(Value::Array(list)) = list {
         list.iter_mut().for_each(sort_sets);
@@ -197,8 +173,7 @@ fn sort_sets(value: &mut Value) {
             for (name, inner) in members.iter_mut() {
                 match inner {
                     Value::Array(list)
-                        if matches!(name.as_str(), "SS" | "NS" | "BS")
-                            && list.iter().all(Value::is_string) =>
+                        if matches!(name.as_str(), "SS" | "NS" | "BS") && list.iter().all(Value::is_string) =>
                     {
                         list.sort_by_key(Value::to_string);
                     }
@@ -210,8 +185,8 @@ fn sort_sets(value: &mut Value) {
     }
 }
 
-/// Masks identifiers, times and statuses in a table description, and removes its statistics. Also sorts every list in it, such as that
-/// of the indexes.
+/// Masks identifiers, times and statuses in a table description, and removes its statistics. Also sorts every list in
+/// it, such as that of the indexes.
 fn mask_table_description(value: &mut Value) {
     match value {
         Value::Array(elements) => {
@@ -219,9 +194,7 @@ fn mask_table_description(value: &mut Value) {
             elements.sort_by_key(Value::to_string);
         }
         Value::Object(members) => {
-            members.retain(|name, _| {
-                !STATISTICS.contains(&name.as_str()) && name != UNDOCUMENTED_MEMBER
-            });
+            members.retain(|name, _| !STATISTICS.contains(&name.as_str()) && name != UNDOCUMENTED_MEMBER);
             for (name, inner) in members.iter_mut() {
                 mask_member(name, inner);
             }

@@ -1,11 +1,13 @@
-//! Splits a wrong response to an item program into its smallest wrong parts, so that two builds can be compared part by part.
-//! `execute.rs` calls this for each judged response.
+//! Splits a wrong response to an item program into its smallest wrong parts, so that two builds can be compared part by
+//! part. `execute.rs` calls this for each judged response.
 //!
-//! The *address* of a part is its path within the response, in which an element of a list is named by its key. For example, a Scan may
-//! lack the item with the key `a`, and have a wrong `colour` in the item `b`. That makes two parts, `Items/a` and `Items/b/colour/S`. If
-//! an earlier build only lacked `a`, the second part is a regression, although both builds "return wrong items".
+//! The *address* of a part is its path within the response, in which an element of a list is named by its key. For
+//! example, a Scan may lack the item with the key `a`, and have a wrong `colour` in the item `b`. That makes two parts,
+//! `Items/a` and `Items/b/colour/S`. If an earlier build only lacked `a`, the second part is a regression, although
+//! both builds "return wrong items".
 //!
-//! Addresses are nested: a wrong `error` also makes `error/message` wrong, and the empty address stands for the whole response.
+//! Addresses are nested: a wrong `error` also makes `error/message` wrong, and the empty address stands for the whole
+//! response.
 
 use std::collections::BTreeMap;
 
@@ -27,17 +29,12 @@ use crate::run::side::{CallOutcome, Side, operation_of};
 /// The members that identify an element in the lists of a response, such as the indexes or tags of a table.
 const IDENTIFYING_MEMBERS: [&str; 4] = ["IndexName", "AttributeName", "TableName", "Key"];
 /// The outermost segments of the addresses whose values merely follow from the returned items.
-const DERIVED_MEMBERS: [&str; 5] = [
-    "Count",
-    "ScannedCount",
-    "LastEvaluatedKey",
-    "ConsumedCapacity",
-    NUMBER_SPELLING,
-];
+const DERIVED_MEMBERS: [&str; 5] = ["Count", "ScannedCount", "LastEvaluatedKey", "ConsumedCapacity", NUMBER_SPELLING];
 /// The last segment of the address of a list whose elements are in a wrong order.
 const ORDER: &str = "(order)";
 
-/// One request, with what each service has answered: `reference` has answered `expected`, and `target`, the service under test, `found`.
+/// One request, with what each service has answered: `reference` has answered `expected`, and `target`, the service
+/// under test, `found`.
 #[derive(Clone, Copy)]
 pub(super) struct AnsweredRequest<'a> {
     pub request: &'a ProgramStep,
@@ -62,8 +59,9 @@ pub(crate) struct ResponsePiece {
 }
 
 impl ResponsePiece {
-    /// Classifies the part for the comparison of two builds. A table of rules decides which build is worse, and has one [`BaselineRow`] for each
-    /// class. `is_read_back` is set if the response is not that of `step` itself, but of a read of what `step` has written.
+    /// Classifies the part for the comparison of two builds. A table of rules decides which build is worse, and has one
+    /// [`BaselineRow`] for each class. `is_read_back` is set if the response is not that of `step` itself, but of a
+    /// read of what `step` has written.
     pub fn row(&self, step: &ProgramStep, is_read_back: bool) -> BaselineRow {
         let member = self.address.first().map_or("", String::as_str);
         if DERIVED_MEMBERS.contains(&member) {
@@ -72,15 +70,12 @@ impl ResponsePiece {
         if self.cause.tier() != Tier::Data {
             return BaselineRow::Field;
         }
-        // The request has a parameter such as `FilterExpression` or `Limit`. An item that is absent from its response may then be wrongly
-        // selected instead of lost, so the result is judged as a set.
+        // The request has a parameter such as `FilterExpression` or `Limit`. An item that is absent from its response
+        // may then be wrongly selected instead of lost, so the result is judged as a set.
         if !is_read_back && is_selective(&step.text()) {
             return BaselineRow::ResultSet;
         }
-        BaselineRow::Item {
-            depth: item_depth(member, step),
-            damage: self.damage,
-        }
+        BaselineRow::Item { depth: item_depth(member, step), damage: self.damage }
     }
 }
 
@@ -111,8 +106,7 @@ pub(super) fn wrong_parts(
     }
 
     let request = exchange.request;
-    let comparable =
-        |side, outcome, numbers| comparable_body(program, request, side, outcome, numbers);
+    let comparable = |side, outcome, numbers| comparable_body(program, request, side, outcome, numbers);
     let expected = comparable(exchange.reference, exchange.expected, Numbers::Canonical);
     let found = comparable(exchange.target, exchange.found, Numbers::Canonical);
     let found_as_written = comparable(exchange.target, exchange.found, Numbers::AsWritten);
@@ -127,15 +121,12 @@ pub(super) fn wrong_parts(
     walk.compare(Some(&expected), Some(&found));
     let mut parts = walk.parts;
 
-    // A number may have the right value and a wrong spelling, such as `1.0` for `1`. If the walk has found nothing, that must be the
-    // difference. `causes` mentions a spelling only if nothing else is wrong, but here it is recorded beside other wrong parts too.
-    // Otherwise it would look like a regression in the build that fixes those.
+    // A number may have the right value and a wrong spelling, such as `1.0` for `1`. If the walk has found nothing,
+    // that must be the difference. `causes` mentions a spelling only if nothing else is wrong, but here it is recorded
+    // beside other wrong parts too. Otherwise it would look like a regression in the build that fixes those.
     let has_misspelt_number = parts.is_empty() || found != found_as_written;
     if has_misspelt_number {
-        let cause = ItemCause {
-            at: NUMBER_SPELLING.to_owned(),
-            ..first.clone()
-        };
+        let cause = ItemCause { at: NUMBER_SPELLING.to_owned(), ..first.clone() };
         let mut address = root;
         address.push(NUMBER_SPELLING.to_owned());
         parts.push(exchange.whole_response(address, cause));
@@ -146,20 +137,21 @@ pub(super) fn wrong_parts(
 /// The address at or below which all wrong parts of a difference of this kind lie.
 fn root_address(kind: DifferenceKind, found: &CallOutcome) -> Vec<String> {
     match kind {
-        // The target has wrongly accepted or rejected the request, or one side has not responded. The whole response is wrong.
-        DifferenceKind::Accepted | DifferenceKind::Refused | DifferenceKind::Unanswered => {
-            Vec::new()
-        }
+        // The target has wrongly accepted or rejected the request, or one side has not responded. The whole response is
+        // wrong.
+        DifferenceKind::Accepted | DifferenceKind::Refused | DifferenceKind::Unanswered => Vec::new(),
         DifferenceKind::Body if found.is_ok() => Vec::new(),
         DifferenceKind::Error => vec!["error".to_owned()],
-        // The rest of a rejection's body is compared only if the message is right, so it counts as a part of the message.
+        // The rest of a rejection's body is compared only if the message is right, so it counts as a part of the
+        // message.
         DifferenceKind::Message | DifferenceKind::Body => {
             vec!["error".to_owned(), "message".to_owned()]
         }
     }
 }
 
-/// The normalised body of a response. Its table names are replaced by placeholders, because each build has names of its own.
+/// The normalised body of a response. Its table names are replaced by placeholders, because each build has names of its
+/// own.
 fn comparable_body(
     program: &Program,
     request: &ProgramStep,
@@ -172,7 +164,8 @@ fn comparable_body(
     serde_json::from_str(&side.unnamed(&json.to_string())).unwrap_or(json)
 }
 
-/// The members that tell the elements of a list apart: the key attributes of the program's tables, and [`IDENTIFYING_MEMBERS`].
+/// The members that tell the elements of a list apart: the key attributes of the program's tables, and
+/// [`IDENTIFYING_MEMBERS`].
 fn identifying_members(program: &Program) -> Vec<&str> {
     let mut members = Vec::new();
     for table in &program.tables {
@@ -205,7 +198,8 @@ struct PartsWalk<'a> {
     operation: &'a str,
     /// The current place, with the id of each element of a list, such as `Items/b/colour/S`.
     address: Vec<String>,
-    /// The same place with [`ANY`] (`*`) for each element of a list, such as `Items/*/colour/S`. The cause of a part is made from this.
+    /// The same place with [`ANY`] (`*`) for each element of a list, such as `Items/*/colour/S`. The cause of a part is
+    /// made from this.
     path: Vec<String>,
     parts: Vec<ResponsePiece>,
 }
@@ -231,8 +225,7 @@ impl PartsWalk<'_> {
         match (expected, found) {
             _ if expected == found => {}
             // 1 and 1.0 are one JSON number.
-            (Some(Value::Number(expected)), Some(Value::Number(found)))
-                if expected.as_f64() == found.as_f64() => {}
+            (Some(Value::Number(expected)), Some(Value::Number(found))) if expected.as_f64() == found.as_f64() => {}
             (Some(Value::Object(expected)), Some(Value::Object(found))) => {
                 let extra_names = found.keys().filter(|it| !expected.contains_key(*it));
                 for name in expected.keys().chain(extra_names) {
@@ -249,13 +242,7 @@ impl PartsWalk<'_> {
     }
 
     /// Compares the values one level down. The new segment is `in_address` for the address, and `in_path` for the path.
-    fn descend(
-        &mut self,
-        in_address: &str,
-        in_path: &str,
-        expected: Option<&Value>,
-        found: Option<&Value>,
-    ) {
+    fn descend(&mut self, in_address: &str, in_path: &str, expected: Option<&Value>, found: Option<&Value>) {
         self.address.push(in_address.to_owned());
         self.path.push(in_path.to_owned());
         self.compare(expected, found);
@@ -280,34 +267,28 @@ impl PartsWalk<'_> {
         }
     }
 
-    /// Gives each element an id: its key or name. If that is absent or not unique, the count of earlier elements with the same name is
-    /// appended.
+    /// Gives each element an id: its key or name. If that is absent or not unique, the count of earlier elements with
+    /// the same name is appended.
     fn identify<'v>(&self, list: &'v [Value]) -> Vec<PairedElement<'v>> {
         let mut counts: BTreeMap<String, usize> = BTreeMap::new();
         let mut elements = Vec::new();
         for value in list {
             let name = self.name_of(value);
             let earlier_count = counts.entry(name.clone()).or_default();
-            let id = if *earlier_count == 0 && !name.is_empty() {
-                name
-            } else {
-                format!("{name}{earlier_count}")
-            };
+            let id = if *earlier_count == 0 && !name.is_empty() { name } else { format!("{name}{earlier_count}") };
             *earlier_count += 1;
             elements.push(PairedElement { id, value });
         }
         elements
     }
 
-    /// The values of an element's identifying members, joined; empty if it has none. A string, as in a set, is its own name.
+    /// The values of an element's identifying members, joined; empty if it has none. A string, as in a set, is its own
+    /// name.
     fn name_of(&self, element: &Value) -> String {
         if element.is_string() {
             return element.to_string();
         }
-        let members = self
-            .identifying_members
-            .iter()
-            .filter_map(|name| element.get(name));
+        let members = self.identifying_members.iter().filter_map(|name| element.get(name));
         members.map(Value::to_string).collect()
     }
 
@@ -315,11 +296,7 @@ impl PartsWalk<'_> {
     fn add(&mut self, damage: Damage, expected: Option<&Value>, found: Option<&Value>) {
         let shown = |value: Option<&Value>| value.map_or("nothing".to_owned(), Value::to_string);
         let path = self.path.clone();
-        let place = DifferingPlace {
-            path,
-            expected,
-            found,
-        };
+        let place = DifferingPlace { path, expected, found };
         self.parts.push(ResponsePiece {
             address: self.address.clone(),
             cause: place.cause(self.operation),

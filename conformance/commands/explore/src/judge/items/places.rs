@@ -1,8 +1,10 @@
-//! Finds the places at which two JSON bodies differ, and describes them without the names and values of one particular run.
+//! Finds the places at which two JSON bodies differ, and describes them without the names and values of one particular
+//! run.
 //!
-//! For example, `{"Item": {"colour": {"S": "red"}}}` and `{"Item": {"colour": {"S": "blue"}}}` differ at the path `Item`, `colour`, `S`.
-//! Its [`generic_path`] is `/Item/../S`, and the [shape](describe_shape) on both sides is "a text". A wrong string in any other
-//! attribute gets the same description, and so falls into the same class of differences.
+//! For example, `{"Item": {"colour": {"S": "red"}}}` and `{"Item": {"colour": {"S": "blue"}}}` differ at the path
+//! `Item`, `colour`, `S`. Its [`generic_path`] is `/Item/../S`, and the [shape](describe_shape) on both sides is "a
+//! text". A wrong string in any other attribute gets the same description, and so falls into the same class of
+//! differences.
 
 use std::collections::BTreeSet;
 
@@ -17,19 +19,11 @@ pub(crate) const ANY: &str = "*";
 pub(crate) const OMITTED_SEGMENTS: &str = "/../";
 
 /// The members of a response below which the names of attributes may occur.
-const MEMBERS_WITH_ITEMS: [&str; 7] = [
-    "Item",
-    "Attributes",
-    "Items",
-    "Responses",
-    "CancellationReasons",
-    "LastEvaluatedKey",
-    INDEX_ORDER,
-];
-/// The last segments that [`generic_path`] keeps below those members: the types of attributes, and the members of a cancellation reason.
-const KEPT_LAST_SEGMENTS: [&str; 12] = [
-    "S", "N", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M", "Code", "Message",
-];
+const MEMBERS_WITH_ITEMS: [&str; 7] =
+    ["Item", "Attributes", "Items", "Responses", "CancellationReasons", "LastEvaluatedKey", INDEX_ORDER];
+/// The last segments that [`generic_path`] keeps below those members: the types of attributes, and the members of a
+/// cancellation reason.
+const KEPT_LAST_SEGMENTS: [&str; 12] = ["S", "N", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M", "Code", "Message"];
 
 /// A place at which two bodies differ, with the value that each has there, if any.
 pub(crate) struct DifferingPlace<'v> {
@@ -52,10 +46,7 @@ impl DifferingPlace<'_> {
 }
 
 /// The innermost places at which two bodies differ. Lists of different lengths differ as a whole.
-pub(crate) fn differing_places<'v>(
-    expected: &'v Value,
-    found: &'v Value,
-) -> Vec<DifferingPlace<'v>> {
+pub(crate) fn differing_places<'v>(expected: &'v Value, found: &'v Value) -> Vec<DifferingPlace<'v>> {
     let mut walk = PlacesWalk::default();
     walk.compare(Some(expected), Some(found));
     walk.places
@@ -76,26 +67,19 @@ impl<'v> PlacesWalk<'v> {
         }
         match (expected, found) {
             // 1 and 1.0 are one JSON number.
-            (Some(Value::Number(expected)), Some(Value::Number(found)))
-                if expected.as_f64() == found.as_f64() => {}
+            (Some(Value::Number(expected)), Some(Value::Number(found))) if expected.as_f64() == found.as_f64() => {}
             (Some(Value::Object(expected)), Some(Value::Object(found))) => {
                 let names: BTreeSet<&String> = expected.keys().chain(found.keys()).collect();
                 for name in names {
                     self.descend(name, expected.get(name), found.get(name));
                 }
             }
-            (Some(Value::Array(expected)), Some(Value::Array(found)))
-                if expected.len() == found.len() =>
-            {
+            (Some(Value::Array(expected)), Some(Value::Array(found))) if expected.len() == found.len() => {
                 for (expected, found) in expected.iter().zip(found) {
                     self.descend(ANY, Some(expected), Some(found));
                 }
             }
-            _ => self.places.push(DifferingPlace {
-                path: self.path.clone(),
-                expected,
-                found,
-            }),
+            _ => self.places.push(DifferingPlace { path: self.path.clone(), expected, found }),
         }
     }
 
@@ -106,8 +90,9 @@ impl<'v> PlacesWalk<'v> {
     }
 }
 
-/// A path as text, without the names of tables and attributes. It ends at the first member that holds items, and of the rest it keeps at
-/// most the last segment. So `Item`, `colour`, `S` gives `/Item/../S`, and `Item`, `colour` gives `/Item`.
+/// A path as text, without the names of tables and attributes. It ends at the first member that holds items, and of the
+/// rest it keeps at most the last segment. So `Item`, `colour`, `S` gives `/Item/../S`, and `Item`, `colour` gives
+/// `/Item`.
 pub(crate) fn generic_path(segments: &[String]) -> String {
     let mut path = String::new();
     for name in segments {

@@ -1,10 +1,13 @@
-//! The results of many item programs: [`CampaignResult`] collects them during the search, and [`ItemReport`] is their form in JSON.
+//! The results of many item programs: [`CampaignResult`] collects them during the search, and [`ItemReport`] is their
+//! form in JSON.
 //!
-//! An *item program* is a random series of item operations. It runs on the service under test (the *target*) and on a reference service,
-//! and each pair of responses is compared. Differences of one operation that look alike are grouped into one [cause](Cause).
+//! An *item program* is a random series of item operations. It runs on the service under test (the *target*) and on a
+//! reference service, and each pair of responses is compared. Differences of one operation that look alike are grouped
+//! into one [cause](Cause).
 //!
-//! Each difference is then looked up in the target's file of known differences, whose entries are called *classifications*. A difference
-//! is *new*, and fails the run, if it has no classification and none of the other reasons to pass that [`CauseReport::judged`] lists.
+//! Each difference is then looked up in the target's file of known differences, whose entries are called
+//! *classifications*. A difference is *new*, and fails the run, if it has no classification and none of the other
+//! reasons to pass that [`CauseReport::judged`] lists.
 //!
 //! Some public names are older than these terms: `judged` means "classified", and `unjudged` means "new".
 
@@ -50,8 +53,8 @@ pub struct CampaignResult {
     pub different: u64,
     /// The operations and parameters that were used.
     pub coverage: CallCoverage,
-    /// The differences, grouped by their classification and their cause. The classification is an index as in [`CauseReport::judged`],
-    /// and `None` for new differences.
+    /// The differences, grouped by their classification and their cause. The classification is an index as in
+    /// [`CauseReport::judged`], and `None` for new differences.
     pub causes: BTreeMap<(Option<usize>, ItemCause), Occurrences>,
     /// Operations that the target does not have.
     pub missing: BTreeSet<String>,
@@ -63,7 +66,8 @@ pub struct CampaignResult {
     pub lost: Option<String>,
     /// Whether the run was interrupted.
     pub interrupted: bool,
-    /// Set if the run ended early, and without a verdict, because a wait timed out. It says what the run was waiting for.
+    /// Set if the run ended early, and without a verdict, because a wait timed out. It says what the run was waiting
+    /// for.
     pub timed_out: Option<String>,
     /// The causes whose first difference did not come again in a second run.
     pub flaky: BTreeSet<ItemCause>,
@@ -78,7 +82,8 @@ impl CampaignResult {
         self.missing.extend(program_result.missing);
         self.indeterminate += program_result.indeterminate;
         self.different += program_result.different;
-        // Programs that had already started are still added after one has lost the service or timed out, and must not erase that.
+        // Programs that had already started are still added after one has lost the service or timed out, and must not
+        // erase that.
         if program_result.lost.is_some() {
             self.lost = program_result.lost;
         }
@@ -87,26 +92,19 @@ impl CampaignResult {
         }
         for difference in program_result.differences {
             let key = (pair.known(&difference), difference.cause.clone());
-            let example = DifferingExample {
-                program: number,
-                request: difference.request.clone(),
-            };
-            let occurrences = self.causes.entry(key).or_insert_with(|| Occurrences {
-                first: difference,
-                examples: Vec::new(),
-            });
+            let example = DifferingExample { program: number, request: difference.request.clone() };
+            let occurrences =
+                self.causes.entry(key).or_insert_with(|| Occurrences { first: difference, examples: Vec::new() });
             occurrences.examples.push(example);
         }
     }
 
     /// The classes of differences that match no known classification, and so are new.
     pub fn unjudged(&self) -> impl Iterator<Item = (&ItemCause, &Occurrences)> {
-        self.causes
-            .iter()
-            .filter_map(|(key, occurrences)| match key {
-                (None, cause) => Some((cause, occurrences)),
-                (Some(_classification), _) => None,
-            })
+        self.causes.iter().filter_map(|(key, occurrences)| match key {
+            (None, cause) => Some((cause, occurrences)),
+            (Some(_classification), _) => None,
+        })
     }
 }
 
@@ -161,7 +159,8 @@ pub struct CauseReport {
     /// Why the difference does not fail the run; `None` if it is new, and so does. The number is one of these:
     ///
     /// - the index of the matching entry in the target's file of known differences;
-    /// - the number of entries in that file, if none matches, but the difference is in `--expectations` or less severe than `--tier`;
+    /// - the number of entries in that file, if none matches, but the difference is in `--expectations` or less severe
+    ///   than `--tier`;
     /// - 1,000,000, if neither DynamoDB's documentation nor a recorded response of it shows which service is right.
     pub judged: Option<usize>,
     /// The reference service's response to the first request.
@@ -239,17 +238,15 @@ impl ItemReport {
         }
     }
 
-    /// Classifies every example again, by the known differences in `matchers`. A classification may depend on the request, so the examples
-    /// of one cause may end up in several [`CauseReport`]s.
+    /// Classifies every example again, by the known differences in `matchers`. A classification may depend on the
+    /// request, so the examples of one cause may end up in several [`CauseReport`]s.
     pub fn judge(&mut self, matchers: &Matchers) {
         let mut by_key: BTreeMap<(Option<usize>, ItemCause), CauseReport> = BTreeMap::new();
         for old in &self.causes {
             for (position, example) in old.examples.iter().enumerate() {
                 let classification = matchers.find(&old.cause, &example.request);
                 let key = (classification, old.cause.clone());
-                let new = by_key
-                    .entry(key)
-                    .or_insert_with(|| old.split_off_at(position, classification));
+                let new = by_key.entry(key).or_insert_with(|| old.split_off_at(position, classification));
                 new.examples.push(example.clone());
             }
         }
@@ -271,9 +268,7 @@ impl ItemReport {
 
     /// The classes of differences that pass only because nothing shows which of the two services behaves like DynamoDB.
     pub(crate) fn without_evidence(&self) -> impl Iterator<Item = &CauseReport> {
-        self.causes
-            .iter()
-            .filter(|it| it.judged == Some(WITHOUT_EVIDENCE))
+        self.causes.iter().filter(|it| it.judged == Some(WITHOUT_EVIDENCE))
     }
 
     /// The number of occurrences for each classification, by its index.
@@ -324,15 +319,12 @@ impl CauseReport {
         })
     }
 
-    /// A report of the same cause under `classification`, still without examples. `position` is the index in `self.examples` of the one
-    /// that will be its first.
+    /// A report of the same cause under `classification`, still without examples. `position` is the index in
+    /// `self.examples` of the one that will be its first.
     fn split_off_at(&self, position: usize, classification: Option<usize>) -> Self {
         // The full responses are stored only for the first example. A later one has only the cause's summary of them.
-        let (expected, found) = if position == 0 {
-            (&self.expected, &self.found)
-        } else {
-            (&self.cause.expected, &self.cause.found)
-        };
+        let (expected, found) =
+            if position == 0 { (&self.expected, &self.found) } else { (&self.cause.expected, &self.cause.found) };
         Self {
             is_flaky: self.is_flaky,
             first_step: self.first_step.filter(|_| position == 0),
@@ -345,7 +337,8 @@ impl CauseReport {
         }
     }
 
-    /// The number of the first program that showed this difference, and the request that did. `(0, "")` if there is no example.
+    /// The number of the first program that showed this difference, and the request that did. `(0, "")` if there is no
+    /// example.
     pub fn first(&self) -> (u64, &str) {
         let first = self.examples.first();
         first.map_or((0, ""), |first| (first.program, first.request.as_str()))

@@ -1,20 +1,20 @@
-//! Looks up what is known about a difference between the service's and the model's responses to a request of an item program.
+//! Looks up what is known about a difference between the service's and the model's responses to a request of an item
+//! program.
 //!
-//! The answer is a [`RowRuling`], usually from a row of `corpus/api/fields.txt`. It is either a *rule* that the service breaks, or a *doubt*
-//! that allows its outcome. A rule is the id of a *clause* (a stated rule of DynamoDB) or of a *record* (a recorded response of AWS). The
-//! [`Weight`] of the ruling says whether the difference fails the run. One without a ruling does.
+//! The answer is a [`RowRuling`], usually from a row of `corpus/api/fields.txt`. It is either a *rule* that the service
+//! breaks, or a *doubt* that allows its outcome. A rule is the id of a *clause* (a stated rule of DynamoDB) or of a
+//! *record* (a recorded response of AWS). The [`Weight`] of the ruling says whether the difference fails the run. One
+//! without a ruling does.
 //!
-//! This file translates a [`ItemCause`], the class of a difference, into the terms of [`lookback_cases::knowledge`]. Reports store a cause as
-//! text, so the code has to inspect that text. For two bodies that differ, `at` is the place, such as `/Item/../S`, where `..` stands for
-//! the names of attributes. `expected` and `found` are the *shapes* of the model's and the service's values there, such as `a list`, `{}`
-//! or `nothing`.
+//! This file translates a [`ItemCause`], the class of a difference, into the terms of [`lookback_cases::knowledge`].
+//! Reports store a cause as text, so the code has to inspect that text. For two bodies that differ, `at` is the place,
+//! such as `/Item/../S`, where `..` stands for the names of attributes. `expected` and `found` are the *shapes* of the
+//! model's and the service's values there, such as `a list`, `{}` or `nothing`.
 
 use lookback_cases::baseline::harm::protects_items;
 use lookback_cases::finding::Tier;
 use lookback_cases::json::{Json as _, anywhere};
-use lookback_cases::knowledge::{
-    self, AnswerKind, DifferingRequest, MemberDeviation, RowRuling, Weight,
-};
+use lookback_cases::knowledge::{self, AnswerKind, DifferingRequest, MemberDeviation, RowRuling, Weight};
 use lookback_traffic::program::{FIRST_TABLE, SECOND_TABLE};
 use serde_json::Value;
 
@@ -30,13 +30,10 @@ const EMPTY_BODY: &str = "WIRE-014";
 const MEMBERS_OF_REASON: [&str; 2] = ["Code", "Message"];
 const REASONS: &str = "/CancellationReasons";
 
-/// The placeholders of the tables that a program has created, and of their ARNs, each with a text that could stand in its place.
-const PLACEHOLDERS: [(&str, &str); 4] = [
-    (FIRST_TABLE, "first"),
-    (SECOND_TABLE, "second"),
-    ("${t.arn}", "arn:first"),
-    ("${u.arn}", "arn:second"),
-];
+/// The placeholders of the tables that a program has created, and of their ARNs, each with a text that could stand in
+/// its place.
+const PLACEHOLDERS: [(&str, &str); 4] =
+    [(FIRST_TABLE, "first"), (SECOND_TABLE, "second"), ("${t.arn}", "arn:first"), ("${u.arn}", "arn:second")];
 
 impl ItemCause {
     /// How much a difference of this class counts against the service, given its `request`.
@@ -53,8 +50,7 @@ impl ItemCause {
 
     /// Whether the response has a member that the API lacks.
     pub(crate) fn is_of_unknown_member(&self) -> bool {
-        self.kind == DifferenceKind::Body
-            && matches!(self.ruling_of_body(), Some(RowRuling::UnknownMember))
+        self.kind == DifferenceKind::Body && matches!(self.ruling_of_body(), Some(RowRuling::UnknownMember))
     }
 
     /// Why the difference is not [firm](Weight::Firm).
@@ -62,13 +58,9 @@ impl ItemCause {
         self.ruling(request)?.excuse()
     }
 
-    /// The id of the clause or record that the service breaks, if the difference alone says which. `of_model` is the clause by which the
-    /// model has rejected the request.
-    pub(crate) fn rule(
-        &self,
-        request: &str,
-        of_model: Option<&'static str>,
-    ) -> Option<&'static str> {
+    /// The id of the clause or record that the service breaks, if the difference alone says which. `of_model` is the
+    /// clause by which the model has rejected the request.
+    pub(crate) fn rule(&self, request: &str, of_model: Option<&'static str>) -> Option<&'static str> {
         let [expected, found] = [&self.expected, &self.found].map(|it| outcome_of_summary(it));
         if of_model.is_some() && knowledge::is_wrongly_valid(expected, found) {
             return of_model;
@@ -94,9 +86,7 @@ impl ItemCause {
 
     fn ruling_of_message(&self) -> Option<RowRuling> {
         match outcome_of_summary(&self.expected) {
-            AnswerKind::Rejected(error) => {
-                Some(knowledge::ruling_of_message(&self.operation, error))
-            }
+            AnswerKind::Rejected(error) => Some(knowledge::ruling_of_message(&self.operation, error)),
             _ => None,
         }
     }
@@ -125,32 +115,27 @@ impl ItemCause {
         if self.at.ends_with(NUMBER_SPELLING) {
             return knowledge::ruling_of_spelling();
         }
-        // A later read has shown that a write stored a wrong item. Only shrinking can tell which part of the write is at fault.
+        // A later read has shown that a write stored a wrong item. Only shrinking can tell which part of the write is
+        // at fault.
         if self.is_of_stored_item() {
             return None;
         }
         let is_whole_body = self.at.is_empty();
         if is_whole_body {
-            return self
-                .are_both_bodies_empty()
-                .then_some(RowRuling::Rule(EMPTY_BODY));
+            return self.are_both_bodies_empty().then_some(RowRuling::Rule(EMPTY_BODY));
         }
         let (pointer, mut deviation) = self.differing_member();
         let is_number_or_absent = ["a number", "nothing", "null"].contains(&self.found.as_str());
         if !is_number_or_absent && knowledge::is_number(&self.operation, &pointer) {
             deviation = MemberDeviation::Type;
         }
-        Some(knowledge::ruling_of_member(
-            &self.operation,
-            &pointer,
-            deviation,
-        ))
+        Some(knowledge::ruling_of_member(&self.operation, &pointer, deviation))
     }
 
     /// The pointer to the member of DynamoDB's response that `at` lies in, and how that member differs.
     fn differing_member(&self) -> (String, MemberDeviation) {
-        // Lookback itself adds two members to a response: one for the order of the items of an index, and one for a read whose pages
-        // never end. Each gets the ruling of the real member that it is about.
+        // Lookback itself adds two members to a response: one for the order of the items of an index, and one for a
+        // read whose pages never end. Each gets the ruling of the real member that it is about.
         match self.outermost_member() {
             INDEX_ORDER => ("/Items".to_owned(), MemberDeviation::Value),
             NO_LAST_PAGE => ("/LastEvaluatedKey".to_owned(), MemberDeviation::Value),
@@ -158,8 +143,8 @@ impl ItemCause {
         }
     }
 
-    /// Like [`Self::differing_member`], for a place in what the service has sent. A difference inside an attribute makes the value of the
-    /// enclosing member wrong, whatever is missing or extra there.
+    /// Like [`Self::differing_member`], for a place in what the service has sent. A difference inside an attribute
+    /// makes the value of the enclosing member wrong, whatever is missing or extra there.
     ///
     /// | `at` | member |
     /// | --- | --- |
@@ -175,15 +160,15 @@ impl ItemCause {
             }
             Some((REASONS, _attribute_type)) => (item_of_reason, MemberDeviation::Value),
             Some((member, _attribute_type)) => (member.to_owned(), MemberDeviation::Value),
-            // The place is cut off at the list of reasons, but the value that differs is an object. Within a reason, that is its item.
-            None if self.at == REASONS && self.has_shape("an object") => {
-                (item_of_reason, self.deviation())
-            }
+            // The place is cut off at the list of reasons, but the value that differs is an object. Within a reason,
+            // that is its item.
+            None if self.at == REASONS && self.has_shape("an object") => (item_of_reason, self.deviation()),
             None => (self.at.clone(), self.deviation()),
         }
     }
 
-    /// Whether either response has this shape at `at`. The words for shapes in this file have to match `places::describe_shape`.
+    /// Whether either response has this shape at `at`. The words for shapes in this file have to match
+    /// `places::describe_shape`.
     fn has_shape(&self, shape: &str) -> bool {
         self.expected == shape || self.found == shape
     }
@@ -210,11 +195,7 @@ impl ItemCause {
 
 /// Whether a request names a table other than those that its program has created.
 fn names_missing_table(request: &Value) -> bool {
-    let is_missing = |name: &str| {
-        PLACEHOLDERS
-            .iter()
-            .all(|(placeholder, _)| *placeholder != name)
-    };
+    let is_missing = |name: &str| PLACEHOLDERS.iter().all(|(placeholder, _)| *placeholder != name);
     let mut tables_of_batch = request.fields("RequestItems");
     let names_one = |part: &Value| {
         let name = part.text("TableName").or(part.text("ResourceArn"));
@@ -232,13 +213,7 @@ mod tests {
     const ACCEPTED: &str = "accepted";
     const INVALID: &str = "ValidationException: no";
 
-    fn ruled(
-        operation: &str,
-        kind: DifferenceKind,
-        at: &str,
-        sides: [&str; 2],
-        request: &str,
-    ) -> &'static str {
+    fn ruled(operation: &str, kind: DifferenceKind, at: &str, sides: [&str; 2], request: &str) -> &'static str {
         let cause = ItemCause {
             operation: operation.to_owned(),
             kind,
@@ -246,90 +221,29 @@ mod tests {
             expected: sides[0].to_owned(),
             found: sides[1].to_owned(),
         };
-        cause
-            .ruling(request)
-            .map_or(NO_RULE, |it| it.rule().unwrap_or(DOUBT))
+        cause.ruling(request).map_or(NO_RULE, |it| it.rule().unwrap_or(DOUBT))
     }
 
     #[test]
     fn a_place_in_a_body_has_the_ruling_of_its_member() {
         let transaction = "TransactWriteItems";
         for (operation, at, sides, expected) in [
-            (
-                "Query",
-                "/LastEvaluatedKey",
-                ["an object", "nothing"],
-                "ITEM-022",
-            ),
-            (
-                "Query",
-                "/(no last page)",
-                ["nothing", "a text"],
-                "ITEM-022",
-            ),
-            (
-                "Query",
-                "/ScannedCount",
-                ["a number", "a number"],
-                "ITEM-042",
-            ),
-            (
-                "UpdateItem",
-                "/Attributes/../M",
-                ["{}", "nothing"],
-                "API-001",
-            ),
+            ("Query", "/LastEvaluatedKey", ["an object", "nothing"], "ITEM-022"),
+            ("Query", "/(no last page)", ["nothing", "a text"], "ITEM-022"),
+            ("Query", "/ScannedCount", ["a number", "a number"], "ITEM-042"),
+            ("UpdateItem", "/Attributes/../M", ["{}", "nothing"], "API-001"),
             ("UpdateItem", "/Attributes", ["nothing", "{}"], DOUBT),
-            (
-                "UpdateItem",
-                "(stored)/Item/../S",
-                ["a text", "a text"],
-                NO_RULE,
-            ),
-            (
-                "TransactGetItems",
-                "/Responses/../S",
-                ["a text", "a text"],
-                "API-012",
-            ),
-            (
-                transaction,
-                "/CancellationReasons",
-                ["a list", "nothing"],
-                "ITEM-018",
-            ),
-            (
-                transaction,
-                "/CancellationReasons",
-                ["nothing", "an object"],
-                "API-002",
-            ),
-            (
-                transaction,
-                "/CancellationReasons/../Message",
-                ["a text", "a text"],
-                DOUBT,
-            ),
+            ("UpdateItem", "(stored)/Item/../S", ["a text", "a text"], NO_RULE),
+            ("TransactGetItems", "/Responses/../S", ["a text", "a text"], "API-012"),
+            (transaction, "/CancellationReasons", ["a list", "nothing"], "ITEM-018"),
+            (transaction, "/CancellationReasons", ["nothing", "an object"], "API-002"),
+            (transaction, "/CancellationReasons/../Message", ["a text", "a text"], DOUBT),
             ("GetItem", "", ["an object", "null"], NO_RULE),
             ("TagResource", "", ["null", "{}"], "WIRE-014"),
-            (
-                "GetItem",
-                "/ConsumedCapacity/ReadCapacityUnits",
-                ["nothing", "a number"],
-                DOUBT,
-            ),
-            (
-                "GetItem",
-                "/ConsumedCapacity/ReadCapacityUnits",
-                ["nothing", "a text"],
-                "API-003",
-            ),
+            ("GetItem", "/ConsumedCapacity/ReadCapacityUnits", ["nothing", "a number"], DOUBT),
+            ("GetItem", "/ConsumedCapacity/ReadCapacityUnits", ["nothing", "a text"], "API-003"),
         ] {
-            assert_eq!(
-                ruled(operation, DifferenceKind::Body, at, sides, "{}"),
-                expected,
-                "{operation} {at}"
-            );
+            assert_eq!(ruled(operation, DifferenceKind::Body, at, sides, "{}"), expected, "{operation} {at}");
         }
     }
 
@@ -359,55 +273,16 @@ mod tests {
         let with_size = r#"{"TableName":"${t}","FilterExpression":"size(a) > size(b)"}"#;
         let not_found = "ResourceNotFoundException: no";
         for (kind, sides, request, expected) in [
-            (
-                DifferenceKind::Refused,
-                [ACCEPTED, INVALID],
-                scan,
-                "ITEM-021",
-            ),
-            (
-                DifferenceKind::Refused,
-                [ACCEPTED, INVALID],
-                with_size,
-                NO_RULE,
-            ),
-            (
-                DifferenceKind::Accepted,
-                [INVALID, ACCEPTED],
-                scan,
-                "API-023",
-            ),
+            (DifferenceKind::Refused, [ACCEPTED, INVALID], scan, "ITEM-021"),
+            (DifferenceKind::Refused, [ACCEPTED, INVALID], with_size, NO_RULE),
+            (DifferenceKind::Accepted, [INVALID, ACCEPTED], scan, "API-023"),
             (DifferenceKind::Error, [INVALID, not_found], scan, "API-023"),
-            (
-                DifferenceKind::Error,
-                [INVALID, not_found],
-                of_missing_table,
-                DOUBT,
-            ),
-            (
-                DifferenceKind::Error,
-                [INVALID, "HTTP 500 InternalFailure: "],
-                "{",
-                "WIRE-008",
-            ),
-            (
-                DifferenceKind::Error,
-                [INVALID, "HTTP 422 ValidationException: no"],
-                scan,
-                "API-023",
-            ),
-            (
-                DifferenceKind::Message,
-                [INVALID, "ValidationException: other"],
-                scan,
-                DOUBT,
-            ),
+            (DifferenceKind::Error, [INVALID, not_found], of_missing_table, DOUBT),
+            (DifferenceKind::Error, [INVALID, "HTTP 500 InternalFailure: "], "{", "WIRE-008"),
+            (DifferenceKind::Error, [INVALID, "HTTP 422 ValidationException: no"], scan, "API-023"),
+            (DifferenceKind::Message, [INVALID, "ValidationException: other"], scan, DOUBT),
         ] {
-            assert_eq!(
-                ruled("Scan", kind, "", sides, request),
-                expected,
-                "{sides:?} {request}"
-            );
+            assert_eq!(ruled("Scan", kind, "", sides, request), expected, "{sides:?} {request}");
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Builds the extra requests that an item program needs, which create its tables and read back what it has updated. Also tells writes
-//! from reads.
+//! Builds the extra requests that an item program needs, which create its tables and read back what it has updated.
+//! Also tells writes from reads.
 
 use lookback_cases::json::Json as _;
 use lookback_protocol::wire::Operation;
@@ -10,12 +10,7 @@ use crate::run::side::operation_of;
 
 /// A step that no wait precedes, and whose whole response is compared.
 pub(super) fn immediate_step(operation: &str, body: Value) -> ProgramStep {
-    ProgramStep {
-        gap_s: 0,
-        operation: operation.to_owned(),
-        body: Body::Json(body),
-        reading: Reading::Whole,
-    }
+    ProgramStep { gap_s: 0, operation: operation.to_owned(), body: Body::Json(body), reading: Reading::Whole }
 }
 
 /// The step that creates one of the tables of a program.
@@ -23,8 +18,8 @@ pub(crate) fn creation(table: &Value) -> ProgramStep {
     immediate_step(Operation::CreateTable.name(), table.clone())
 }
 
-/// GetItem requests for the items that a step updates. They are sent right after the step, so that a wrongly stored item is blamed on the
-/// update, and not on a later step that happens to read it.
+/// GetItem requests for the items that a step updates. They are sent right after the step, so that a wrongly stored
+/// item is blamed on the update, and not on a later step that happens to read it.
 pub(crate) fn read_backs(step: &ProgramStep) -> Vec<ProgramStep> {
     let Body::Json(body) = &step.body else {
         return Vec::new();
@@ -61,7 +56,6 @@ pub(crate) fn is_write(step: &ProgramStep) -> bool {
                 | Operation::TransactGetItems
         )
     );
-    let reads_metadata =
-        step.operation.starts_with("Describe") || step.operation.starts_with("List");
+    let reads_metadata = step.operation.starts_with("Describe") || step.operation.starts_with("List");
     !reads_items && !reads_metadata
 }

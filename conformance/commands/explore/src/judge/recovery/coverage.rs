@@ -1,11 +1,12 @@
-//! Determines whether a run has judged each *path* (a way to recover items, such as a backup or an export), and if not, why.
+//! Determines whether a run has judged each *path* (a way to recover items, such as a backup or an export), and if not,
+//! why.
 //!
-//! The reason comes from the *probes*, the short programs that test whether the service offers a feature. The recovery search notes how
-//! each ended in [`ProbeEndings`], and finally calls [`RecoverySummary::set_path_coverage`].
+//! The reason comes from the *probes*, the short programs that test whether the service offers a feature. The recovery
+//! search notes how each ended in [`ProbeEndings`], and finally calls [`RecoverySummary::set_path_coverage`].
 //!
-//! For example, if the service does not implement point-in-time recovery, exports need not be judged either, because they depend on it.
-//! Such a reason is an *excuse*, and the run can still pass. If the probe of exports merely timed out, that path is *missing*, and the run
-//! is inconclusive.
+//! For example, if the service does not implement point-in-time recovery, exports need not be judged either, because
+//! they depend on it. Such a reason is an *excuse*, and the run can still pass. If the probe of exports merely timed
+//! out, that path is *missing*, and the run is inconclusive.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,11 +44,7 @@ impl ProbeEnding {
             None if probe.run.failure.is_some() => (Verdict::Fail, explanation(&probe.run).into()),
             None => return None,
         };
-        Some(Self {
-            verdict,
-            why,
-            after_crash: of_crash(&probe.run),
-        })
+        Some(Self { verdict, why, after_crash: of_crash(&probe.run) })
     }
 
     fn coverage(&self, path: RecoveryPath) -> Coverage {
@@ -65,7 +62,8 @@ impl ProbeEndings {
         };
     }
 
-    /// Why the path need not be judged, according to its own probe or to that of a feature which it needs, directly or not.
+    /// Why the path need not be judged, according to its own probe or to that of a feature which it needs, directly or
+    /// not.
     fn excuse(&self, path: RecoveryPath) -> Option<Coverage> {
         let mut to_visit = vec![Feature::of_path(path)];
         while let Some(feature) = to_visit.pop() {
@@ -76,8 +74,8 @@ impl ProbeEndings {
             if ending.verdict != Verdict::Unsupported {
                 continue;
             }
-            // "Unsupported" is an excuse if, for example, `--lacks` declares it or no S3 endpoint was given. For a reason that it does not
-            // recognise, `of_ending` reports the path as missing.
+            // "Unsupported" is an excuse if, for example, `--lacks` declares it or no S3 endpoint was given. For a
+            // reason that it does not recognise, `of_ending` reports the path as missing.
             let coverage = ending.coverage(path);
             if !coverage.is_missing() {
                 return Some(coverage);
@@ -88,11 +86,7 @@ impl ProbeEndings {
 
     /// The features of the paths that must still be judged, because no probe has shown that they can be skipped.
     pub fn open_paths(&self) -> BTreeSet<Feature> {
-        RecoveryPath::ALL
-            .into_iter()
-            .filter(|it| self.excuse(*it).is_none())
-            .map(Feature::of_path)
-            .collect()
+        RecoveryPath::ALL.into_iter().filter(|it| self.excuse(*it).is_none()).map(Feature::of_path).collect()
     }
 
     /// Why no program has judged a path. `narrowed_by` is the command-line option, if any, that may have excluded it.
@@ -105,15 +99,14 @@ impl ProbeEndings {
         }
         match narrowed_by {
             Some(option) => Coverage::left_out(option),
-            None => path
-                .subject()
-                .missing("no program has compared its items", "run again"),
+            None => path.subject().missing("no program has compared its items", "run again"),
         }
     }
 }
 
 impl RecoverySummary {
-    /// Sets the final coverage of each path. `narrowed_by` is the command-line option, if any, that may have excluded paths.
+    /// Sets the final coverage of each path. `narrowed_by` is the command-line option, if any, that may have excluded
+    /// paths.
     pub(crate) fn set_path_coverage(&mut self, endings: &ProbeEndings, narrowed_by: Option<&str>) {
         for path in RecoveryPath::ALL {
             let coverage = if self.paths.contains_key(path.display_name()) {
@@ -125,15 +118,14 @@ impl RecoverySummary {
         }
     }
 
-    /// Marks every path as left out by `option`. Callers set this as the default, and `set_path_coverage` overwrites it later.
+    /// Marks every path as left out by `option`. Callers set this as the default, and `set_path_coverage` overwrites it
+    /// later.
     pub(crate) fn leave_out_paths(&mut self, option: &str) {
-        self.coverage = RecoveryPath::ALL
-            .map(|it| (it, Coverage::left_out(option)))
-            .into();
+        self.coverage = RecoveryPath::ALL.map(|it| (it, Coverage::left_out(option))).into();
     }
 
-    /// Changes a missing path to one that is left out, if the file of `--expectations` lists it as not offered. It then no longer keeps the
-    /// run from passing.
+    /// Changes a missing path to one that is left out, if the file of `--expectations` lists it as not offered. It then
+    /// no longer keeps the run from passing.
     pub(crate) fn accept_known_gaps(&mut self, gate: &FailingCauses) {
         for (path, coverage) in &mut self.coverage {
             let cause = not_offered(Feature::of_path(*path).name());

@@ -1,12 +1,12 @@
-//! Reports wrong fields, such as an item count or a size, in the responses and files of a program of backups, restores, exports and
-//! imports.
+//! Reports wrong fields, such as an item count or a size, in the responses and files of a program of backups, restores,
+//! exports and imports.
 //!
-//! A wrong field does not stop a program. The runner lists it among the `further_findings`, with an `assertion` that says which step and
-//! which field are wrong. The assertion's *topic* is the same for all responses that show this field wrong. `findings.rs` calls this file
-//! to report each topic once.
+//! A wrong field does not stop a program. The runner lists it among the `further_findings`, with an `assertion` that
+//! says which step and which field are wrong. The assertion's *topic* is the same for all responses that show this
+//! field wrong. `findings.rs` calls this file to report each topic once.
 //!
-//! Two types are named `Finding` here. A [`finding::Finding`] is one difference that the runner has observed in one step. A plain
-//! [`FailureGroup`] is a class of such differences, as the report of the whole run lists it.
+//! Two types are named `Finding` here. A [`finding::Finding`] is one difference that the runner has observed in one
+//! step. A plain [`FailureGroup`] is a class of such differences, as the report of the whole run lists it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,9 +22,11 @@ use crate::run::recovery::Execution;
 const STEPS_UNTIL_READ: usize = 3;
 
 impl Execution {
-    /// One finding for each wrong field, at the first response that shows it. `others` are the program's other findings.
+    /// One finding for each wrong field, at the first response that shows it. `others` are the program's other
+    /// findings.
     pub(super) fn wrong_fields(&self, others: &[FailureGroup]) -> Vec<FailureGroup> {
-        // A *loss* is a finding of missing or wrong items, and `first_loss` is the index of the first step that has one.
+        // A *loss* is a finding of missing or wrong items, and `first_loss` is the index of the first step that has
+        // one.
         let losses = others.iter().filter(|it| it.tier == Tier::Data);
         let first_loss = losses.filter_map(|it| it.step).min();
         let mut seen_topics = BTreeSet::new();
@@ -33,9 +35,10 @@ impl Execution {
             let Some(assertion) = &wrong.assertion else {
                 continue;
             };
-            // Skip a wrong count or size if wrong data was found before it or shortly after, because it is then only a consequence.
-            let follows_from_loss = assertion.may_follow_loss
-                && first_loss.is_some_and(|step| step <= assertion.step + STEPS_UNTIL_READ);
+            // Skip a wrong count or size if wrong data was found before it or shortly after, because it is then only a
+            // consequence.
+            let follows_from_loss =
+                assertion.may_follow_loss && first_loss.is_some_and(|step| step <= assertion.step + STEPS_UNTIL_READ);
             if follows_from_loss || is_reported_among(others, wrong) {
                 continue;
             }
@@ -83,14 +86,16 @@ impl FailureGroup {
         self.topic().is_some()
     }
 
-    /// Whether both findings are about the same wrong field. Two programs may have first seen it in different responses.
+    /// Whether both findings are about the same wrong field. Two programs may have first seen it in different
+    /// responses.
     pub(super) fn has_field_of(&self, other: &Self) -> bool {
         self.is_of_field() && self.topic() == other.topic()
     }
 }
 
 impl RecoverySummary {
-    /// Whether any new finding ends the search. A wrong field does not, because stopping for it could hide a loss of data.
+    /// Whether any new finding ends the search. A wrong field does not, because stopping for it could hide a loss of
+    /// data.
     pub(crate) fn ends_search(&self) -> bool {
         self.new_findings().any(|it| !it.is_of_field())
     }

@@ -1,12 +1,13 @@
-//! Decides which differences of a *recovery program*, a random program of backups, restores, exports and imports, are reported as
-//! [findings](Finding). The search calls [`Execution::findings`] for each program that has run.
+//! Decides which differences of a *recovery program*, a random program of backups, restores, exports and imports, are
+//! reported as [findings](Finding). The search calls [`Execution::findings`] for each program that has run.
 //!
-//! Some differences are left out, because one defect causes further ones. Once a restore has lost an item, every later read of that copy
-//! lacks it too. So after the first *loss* (a finding of wrong or unrecoverable data), later steps count only if they show a defect of
-//! their own. Only a loss that fails the run hides anything: an expected one would hide new defects.
+//! Some differences are left out, because one defect causes further ones. Once a restore has lost an item, every later
+//! read of that copy lacks it too. So after the first *loss* (a finding of wrong or unrecoverable data), later steps
+//! count only if they show a defect of their own. Only a loss that fails the run hides anything: an expected one would
+//! hide new defects.
 //!
-//! A *live table* is one that clients write to, as opposed to a recovered copy. The *cause* of a finding is the text that names its class,
-//! such as `point in time: missing items`.
+//! A *live table* is one that clients write to, as opposed to a recovered copy. The *cause* of a finding is the text
+//! that names its class, such as `point in time: missing items`.
 
 use lookback_cases::finding::{Blamed, Harm, Tier};
 use lookback_cases::run::Verdict;
@@ -25,9 +26,11 @@ use crate::settings::FailingCauses;
 const OUTPUT_LINES: usize = 3;
 
 impl Execution {
-    /// The findings from the program's steps and from its response fields. `gate` holds the settings that say what counts.
+    /// The findings from the program's steps and from its response fields. `gate` holds the settings that say what
+    /// counts.
     ///
-    /// If a finding occurs only with the program's injected fault, such as a restart, `name_fault` adds that fault to its cause.
+    /// If a finding occurs only with the program's injected fault, such as a restart, `name_fault` adds that fault to
+    /// its cause.
     pub fn findings(&self, gate: &FailingCauses) -> Vec<FailureGroup> {
         let mut findings = self.findings_of_steps(gate);
         for mut finding in self.wrong_fields(&findings) {
@@ -57,8 +60,7 @@ impl Execution {
         match self.explanations.get(&finding.cause) {
             Some(Explanation::Sometimes) => {
                 finding.is_flaky = true;
-                finding.detail =
-                    format!("flaky, since it did not happen again: {}", finding.detail);
+                finding.detail = format!("flaky, since it did not happen again: {}", finding.detail);
             }
             Some(Explanation::Beside(company)) => {
                 finding.company.clone_from(company);
@@ -77,9 +79,7 @@ impl Execution {
         let mut findings: Vec<FailureGroup> = Vec::new();
         let mut first_loss: Option<FailedStep<'_>> = None;
         for difference in of_literal_items(observed, &self.program) {
-            let follows_loss = first_loss
-                .as_ref()
-                .is_some_and(|loss| loss.difference.step != difference.step);
+            let follows_loss = first_loss.as_ref().is_some_and(|loss| loss.difference.step != difference.step);
             if follows_loss && !shows_own_defect(&difference) {
                 continue;
             }
@@ -89,10 +89,7 @@ impl Execution {
             let step = FailedStep::new(self, difference);
             let mut finding = step.finding(&failures);
             self.name_fault(&mut finding);
-            if first_loss.is_none()
-                && may_have_consequences(&step)
-                && gate.lets_hide(finding.tier, &finding.cause)
-            {
+            if first_loss.is_none() && may_have_consequences(&step) && gate.lets_hide(finding.tier, &finding.cause) {
                 first_loss = Some(step);
             }
             findings.push(finding);
@@ -110,10 +107,7 @@ impl Execution {
 
     /// The cause that the clock may have had a part in, if nothing else makes the program inconclusive.
     pub(crate) fn only_unconfirmed_cause(&self) -> Option<&String> {
-        let mut open = self
-            .explanations
-            .iter()
-            .filter(|(_, it)| it.ruling() == Ruling::NotJudged);
+        let mut open = self.explanations.iter().filter(|(_, it)| it.ruling() == Ruling::NotJudged);
         let (cause, explanation) = open.next()?;
         let is_alone = open.next().is_none() && self.early_end().is_none();
         (matches!(explanation, Explanation::ClockInDoubt) && is_alone).then_some(cause)
@@ -128,26 +122,23 @@ impl Execution {
     }
 }
 
-/// Whether this step is a loss of which later differences may be mere consequences. Wrong items in a live table hide nothing, so that
-/// backups and restores are still tested.
+/// Whether this step is a loss of which later differences may be mere consequences. Wrong items in a live table hide
+/// nothing, so that backups and restores are still tested.
 fn may_have_consequences(step: &FailedStep<'_>) -> bool {
     step.tier() == Tier::Data && !step.is_live_read() && !step.blames_live_table()
 }
 
-/// Whether a difference counts even after a loss: the runner blames one particular backup, restore or export for its wrong items.
+/// Whether a difference counts even after a loss: the runner blames one particular backup, restore or export for its
+/// wrong items.
 fn shows_own_defect(difference: &StepDifference) -> bool {
     difference.is_about_items && difference.blamed.path().is_some()
 }
 
-/// Whether to leave out wrong items that merely follow from a write that the service has wrongly accepted or rejected. No shrunk case
-/// could show them without that wrong response. They are left out only if one of the `earlier` findings already fails the run.
-fn repeats_wrong_response(
-    difference: &StepDifference,
-    earlier: &[FailureGroup],
-    gate: &FailingCauses,
-) -> bool {
-    difference.blamed == Blamed::MisansweredWrite
-        && earlier.iter().any(|it| gate.lets_hide(it.tier, &it.cause))
+/// Whether to leave out wrong items that merely follow from a write that the service has wrongly accepted or rejected.
+/// No shrunk case could show them without that wrong response. They are left out only if one of the `earlier` findings
+/// already fails the run.
+fn repeats_wrong_response(difference: &StepDifference, earlier: &[FailureGroup], gate: &FailingCauses) -> bool {
+    difference.blamed == Blamed::MisansweredWrite && earlier.iter().any(|it| gate.lets_hide(it.tier, &it.cause))
 }
 
 /// The last lines that the service has printed, if the finding is an outage.
@@ -157,11 +148,6 @@ fn output_before_outage(finding: &FailureGroup) -> Option<String> {
         return None;
     }
     let skipped_count = failure.printed.len().saturating_sub(OUTPUT_LINES);
-    let lines: Vec<&str> = failure
-        .printed
-        .iter()
-        .skip(skipped_count)
-        .map(|it| it.trim())
-        .collect();
+    let lines: Vec<&str> = failure.printed.iter().skip(skipped_count).map(|it| it.trim()).collect();
     Some(lines.join(" | "))
 }

@@ -37,9 +37,7 @@ pub(crate) fn table(all: BTreeSet<Goal>, reached: &BTreeSet<Goal>) -> GoalTable 
         let kind = match goal {
             Goal::During(..) | Goal::After(..) | Goal::Kept(..) => GoalKind::Faults,
             Goal::Refusal(..) => GoalKind::Refusals,
-            Goal::SecondPage(_) | Goal::BetweenPages(..) | Goal::Order(_) | Goal::ReportedTime => {
-                GoalKind::Reads
-            }
+            Goal::SecondPage(_) | Goal::BetweenPages(..) | Goal::Order(_) | Goal::ReportedTime => GoalKind::Reads,
             Goal::Field(..) => GoalKind::Fields,
         };
         let of_kind = table.entry(kind).or_default();
@@ -56,8 +54,8 @@ pub(crate) fn most_important_open(all: &BTreeSet<Goal>, reached: &BTreeSet<Goal>
 }
 
 impl Execution {
-    /// The goals that this program has reached. Each goal spans the steps from a request to the check of its result. It is reached if
-    /// the program got past the last of those steps, or failed at any of them.
+    /// The goals that this program has reached. Each goal spans the steps from a request to the check of its result. It
+    /// is reached if the program got past the last of those steps, or failed at any of them.
     pub(crate) fn reached_goals(&self) -> BTreeSet<Goal> {
         let failed_steps = self.failed_steps();
         let mut reached = BTreeSet::new();

@@ -1,6 +1,7 @@
-//! Reads the [record of losses](lookback_reporting::losses) at the end of a search. Most losses have become findings by then. The others
-//! were seen in a run whose result the search does not keep, such as a second run or a probe with a short time limit, or in a finding that
-//! a second run has withdrawn. They become findings here, so that every report and the expectations treat them like any other.
+//! Reads the [record of losses](lookback_reporting::losses) at the end of a search. Most losses have become findings by
+//! then. The others were seen in a run whose result the search does not keep, such as a second run or a probe with a
+//! short time limit, or in a finding that a second run has withdrawn. They become findings here, so that every report
+//! and the expectations treat them like any other.
 
 use lookback_cases::finding::Tier;
 use lookback_cases::verdict::SeenLoss;
@@ -18,28 +19,21 @@ impl FailureGroup {
 
 impl RecoverySummary {
     /// Notes the causes of those `losses` of one program for which its `findings` stand.
-    pub(crate) fn note_told_losses(
-        &mut self,
-        losses: &[SeenLoss],
-        findings: &[FailureGroup],
-        gate: &FailingCauses,
-    ) {
+    pub(crate) fn note_told_losses(&mut self, losses: &[SeenLoss], findings: &[FailureGroup], gate: &FailingCauses) {
         for loss in losses {
             let step = loss.finding.step.index;
-            // A loss that fails the run stands for its consequences, and the finding of a saved case for the whole case.
-            let stands_for_it = |it: &FailureGroup| {
-                it.step == step || it.replayed.is_some() || gate.lets_hide(it.tier, &it.cause)
-            };
-            if findings
-                .iter()
-                .any(|it| it.is_accounted_for(gate) && stands_for_it(it))
-            {
+            // A loss that fails the run stands for its consequences, and the finding of a saved case for the whole
+            // case.
+            let stands_for_it =
+                |it: &FailureGroup| it.step == step || it.replayed.is_some() || gate.lets_hide(it.tier, &it.cause);
+            if findings.iter().any(|it| it.is_accounted_for(gate) && stands_for_it(it)) {
                 self.told_losses.insert(loss.entry.cause().to_owned());
             }
         }
     }
 
-    /// Adds each loss of the `record` for which no finding stands. One that is in doubt leaves the run without a verdict.
+    /// Adds each loss of the `record` for which no finding stands. One that is in doubt leaves the run without a
+    /// verdict.
     pub(crate) fn add_untold_losses(&mut self, record: &LossRecord, gate: &FailingCauses) {
         let mut losses = Losses::from_iter(record.losses());
         losses.mark_told(|it| self.told_losses.contains(&it.cause));
@@ -47,15 +41,10 @@ impl RecoverySummary {
             let loss = group.first;
             match &loss.doubt {
                 Some(_) if gate.expects(&loss.cause) => {}
-                Some(why) => self
-                    .not_compared
-                    .push(format!("{}: {why}: {}", loss.cause, loss.detail)),
+                Some(why) => self.not_compared.push(format!("{}: {why}: {}", loss.cause, loss.detail)),
                 None => {
                     let detail = format!("seen in a probe or a second run: {}", loss.detail);
-                    self.add(
-                        FailureGroup::new(Tier::Data, loss.cause.clone(), detail),
-                        gate,
-                    );
+                    self.add(FailureGroup::new(Tier::Data, loss.cause.clone(), detail), gate);
                 }
             }
         }

@@ -1,8 +1,9 @@
 //! Finds a new defect that has the symptom of a known one.
 //!
-//! Expectations list causes, such as `backup: missing items`, and a second defect may have the same cause. But it shows at other steps. So
-//! the expectations also record which steps of each program have passed, and a listed cause that has *spread* to such a step gets a cause
-//! of its own. A program is known by a checksum of its steps, so a record never applies to a program of another seed or other options.
+//! Expectations list causes, such as `backup: missing items`, and a second defect may have the same cause. But it shows
+//! at other steps. So the expectations also record which steps of each program have passed, and a listed cause that has
+//! *spread* to such a step gets a cause of its own. A program is known by a checksum of its steps, so a record never
+//! applies to a program of another seed or other options.
 
 use lookback_engine::Explanation;
 
@@ -40,9 +41,8 @@ impl Execution {
         };
         for finding in findings {
             // The cause of a wrong field names that field, so it hides no other defect.
-            let is_steady_symptom = gate.expects(&finding.cause)
-                && !gate.intermittent.contains(&finding.cause)
-                && !finding.is_of_field();
+            let is_steady_symptom =
+                gate.expects(&finding.cause) && !gate.intermittent.contains(&finding.cause) && !finding.is_of_field();
             let mark = finding.step.and_then(|step| marks.chars().nth(step));
             if !is_steady_symptom || mark != Some(PASSED) {
                 continue;

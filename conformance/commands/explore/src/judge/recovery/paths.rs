@@ -1,8 +1,8 @@
-//! Counts right and wrong recoveries for each *path*: a way to recover items, such as a backup, a point-in-time restore or an export.
-//! Reads of the *live table*, the one that clients write to, are counted beside them.
+//! Counts right and wrong recoveries for each *path*: a way to recover items, such as a backup, a point-in-time restore
+//! or an export. Reads of the *live table*, the one that clients write to, are counted beside them.
 //!
-//! `search::record` gets the outcomes of each program from [`Execution::recovery_outcomes`], and adds them up with [`RecoverySummary::count`].
-//! The report prints the result as its table of paths.
+//! `search::record` gets the outcomes of each program from [`Execution::recovery_outcomes`], and adds them up with
+//! [`RecoverySummary::count`]. The report prints the result as its table of paths.
 
 use std::collections::BTreeMap;
 
@@ -56,15 +56,8 @@ impl Execution {
 
         let mut judged = Vec::new();
         for (step, (origin, action)) in self.program.origins().zip(&self.case.steps).enumerate() {
-            let own_losses: Vec<&FailureGroup> =
-                losses.iter().filter(|it| it.step == Some(step)).collect();
-            let mut add = |path, returned| {
-                judged.push(JudgedRecovery {
-                    path,
-                    origin,
-                    returned,
-                })
-            };
+            let own_losses: Vec<&FailureGroup> = losses.iter().filter(|it| it.step == Some(step)).collect();
+            let mut add = |path, returned| judged.push(JudgedRecovery { path, origin, returned });
             for (path, returned) in outcomes_of_blamed_paths(&own_losses) {
                 add(path, returned);
             }
@@ -72,7 +65,8 @@ impl Execution {
                 add(origin.path, Returned::Nothing);
                 continue;
             }
-            // A step whose wrong items were dismissed as a possible consequence of an earlier loss counts as neither right nor wrong.
+            // A step whose wrong items were dismissed as a possible consequence of an earlier loss counts as neither
+            // right nor wrong.
             let has_wrong_items = wrong_items.iter().any(|it| it.step.index == Some(step));
             if has_wrong_items && own_losses.is_empty() {
                 continue;
@@ -98,17 +92,13 @@ fn compared_path(case: &Program, finding: &finding::Finding) -> Option<RecoveryP
     RecoveryPath::of_compared_items(case, index, case.steps.get(index)?)
 }
 
-/// What each path that is blamed in `losses` returned. The key `None` is the live table. If a path has several losses, the first
-/// decides.
+/// What each path that is blamed in `losses` returned. The key `None` is the live table. If a path has several losses,
+/// the first decides.
 fn outcomes_of_blamed_paths(losses: &[&FailureGroup]) -> BTreeMap<Option<RecoveryPath>, Returned> {
     let mut outcomes = BTreeMap::new();
     for loss in losses {
         if loss.path.is_some() || loss.is_of_live_table {
-            let returned = if loss.has_wrong_items {
-                Returned::WrongItems
-            } else {
-                Returned::Nothing
-            };
+            let returned = if loss.has_wrong_items { Returned::WrongItems } else { Returned::Nothing };
             outcomes.entry(loss.path).or_insert(returned);
         }
     }
@@ -117,8 +107,8 @@ fn outcomes_of_blamed_paths(losses: &[&FailureGroup]) -> BTreeMap<Option<Recover
 
 /// Whether a step with these `losses` shows that its path, or its live table, has returned the right items.
 fn shows_right_items(origin: &Origin, action: &Action, losses: &[&FailureGroup]) -> bool {
-    // Do not count a second read of the same items as another recovery. Nor count a read that may legally be empty: it proves
-    // nothing.
+    // Do not count a second read of the same items as another recovery. Nor count a read that may legally be empty: it
+    // proves nothing.
     if origin.first_read.is_some() || origin.may_be_empty {
         return false;
     }
@@ -138,17 +128,11 @@ fn row_name(path: Option<RecoveryPath>) -> &'static str {
 fn needed_features(path: RecoveryPath) -> &'static [Feature] {
     match path {
         RecoveryPath::Backup => &[Feature::Backups],
-        RecoveryPath::SystemBackup => &[
-            Feature::Backups,
-            Feature::PointInTime,
-            Feature::SystemBackups,
-        ],
+        RecoveryPath::SystemBackup => &[Feature::Backups, Feature::PointInTime, Feature::SystemBackups],
         RecoveryPath::PointInTime => &[Feature::PointInTime],
-        // The feature of incremental exports is not required: it is also left out when there is too little time to wait, which says
-        // nothing about the service.
-        RecoveryPath::Export | RecoveryPath::Incremental => {
-            &[Feature::PointInTime, Feature::Exports]
-        }
+        // The feature of incremental exports is not required: it is also left out when there is too little time to
+        // wait, which says nothing about the service.
+        RecoveryPath::Export | RecoveryPath::Incremental => &[Feature::PointInTime, Feature::Exports],
         RecoveryPath::Import => &[Feature::Imports],
     }
 }
@@ -156,10 +140,7 @@ fn needed_features(path: RecoveryPath) -> &'static [Feature] {
 impl RecoverySummary {
     /// Adds one outcome to the counts of its path. A right recovery also counts as `verified`.
     pub(crate) fn count(&mut self, judged: &JudgedRecovery<'_>) {
-        let counts = self
-            .paths
-            .entry(row_name(judged.path).to_owned())
-            .or_default();
+        let counts = self.paths.entry(row_name(judged.path).to_owned()).or_default();
         match judged.returned {
             Returned::RightItems => counts.right += 1,
             Returned::WrongItems => counts.wrong += 1,
@@ -171,9 +152,11 @@ impl RecoverySummary {
         }
     }
 
-    /// Counts a failing saved case, once in the row of each path (or the live table) that its `findings` blame for lost or wrong items.
+    /// Counts a failing saved case, once in the row of each path (or the live table) that its `findings` blame for lost
+    /// or wrong items.
     pub(crate) fn count_saved_failure(&mut self, case: &Program, findings: &Findings) {
-        // For each blamed row, whether any of its findings shows wrong items. Otherwise it has returned no items at all.
+        // For each blamed row, whether any of its findings shows wrong items. Otherwise it has returned no items at
+        // all.
         let mut blamed_rows: BTreeMap<&'static str, bool> = BTreeMap::new();
         for finding in findings.counted() {
             if finding.tier() == Some(Tier::Data) && finding.blamed != Blamed::Unjudged {
@@ -194,8 +177,8 @@ impl RecoverySummary {
         }
     }
 
-    /// The rows of the report's table: the live table, then each path. The counts are `None` for a path that the service does not
-    /// offer. There are no rows if nothing was counted.
+    /// The rows of the report's table: the live table, then each path. The counts are `None` for a path that the
+    /// service does not offer. There are no rows if nothing was counted.
     pub fn table_of_paths(&self) -> Vec<(&'static str, Option<PathCounts>)> {
         if self.paths.is_empty() {
             return Vec::new();
@@ -215,8 +198,8 @@ impl RecoverySummary {
         rows
     }
 
-    /// Whether the service offers `path`, as far as the run knows. `Missing` means that the run failed to judge the path, and not that
-    /// the service lacks it.
+    /// Whether the service offers `path`, as far as the run knows. `Missing` means that the run failed to judge the
+    /// path, and not that the service lacks it.
     fn is_offered(&self, path: RecoveryPath) -> bool {
         match self.coverage.get(&path) {
             Some(Coverage::Judged | Coverage::Missing { .. }) => true,
@@ -241,10 +224,7 @@ mod tests {
     #[test]
     fn a_saved_case_that_loses_an_item_counts_against_a_path_whose_probe_was_right() {
         let mut summary = RecoverySummary::default();
-        let probe = PathCounts {
-            right: 1,
-            ..PathCounts::default()
-        };
+        let probe = PathCounts { right: 1, ..PathCounts::default() };
         summary.paths.insert("import".to_owned(), probe);
         let mut loss = finding::Finding::at("", Wanted::words("the item"), Got::Nothing);
         loss.step.kind = StepKind::Items { reads_index: false };

@@ -1,11 +1,12 @@
-//! The results of the recovery programs and of the saved regression cases. `search` fills in the [`RecoverySummary`], and `report` and `save`
-//! read it. It is also the member `recovery` of the JSON report.
+//! The results of the recovery programs and of the saved regression cases. `search` fills in the [`RecoverySummary`],
+//! and `report` and `save` read it. It is also the member `recovery` of the JSON report.
 //!
-//! Failures with the same *cause*, such as "backup: missing items", are merged into one [`FailureGroup`], which keeps the simplest example.
-//! Many counts are by *path*: a way to recover items, such as a backup, a point-in-time restore or an export.
+//! Failures with the same *cause*, such as "backup: missing items", are merged into one [`FailureGroup`], which keeps
+//! the simplest example. Many counts are by *path*: a way to recover items, such as a backup, a point-in-time restore
+//! or an export.
 //!
-//! The case runner has a type of the same name, [`finding::Finding`], which describes one difference in one run. A finding here holds
-//! one of those as its example.
+//! The case runner has a type of the same name, [`finding::Finding`], which describes one difference in one run. A
+//! finding here holds one of those as its example.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -44,7 +45,8 @@ pub struct FailureGroup {
     pub tier: Tier,
     /// What differs, without names, times or values.
     pub cause: String,
-    /// The causes of the findings that were merged into this one. Expectations list them too, because another run may not merge them.
+    /// The causes of the findings that were merged into this one. Expectations list them too, because another run may
+    /// not merge them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) other_causes: BTreeSet<String>,
     /// The id of the rule of DynamoDB behind the expectation, such as RESTORE-012; empty if there is none.
@@ -73,7 +75,8 @@ pub struct FailureGroup {
     /// The failure that a case made from the program must reproduce.
     #[serde(skip)]
     pub(crate) failure: Option<Arc<TrackedFailure>>,
-    /// A description of the defect behind the wrong items, if known. It is separate from `cause`, because it depends on the data.
+    /// A description of the defect behind the wrong items, if known. It is separate from `cause`, because it depends on
+    /// the data.
     #[serde(skip)]
     pub(crate) title: Option<String>,
     /// Whether the failure did not recur when its case was rerun alone.
@@ -135,22 +138,14 @@ struct GroupRank {
 impl FailureGroup {
     /// A file name, without its extension, that is made of the first words of the cause.
     pub fn file_name(&self) -> String {
-        // Long words are left out of the name, but the cause of a wrong field consists of little more than the long names of an
-        // operation and a field. So it has a higher limit.
-        let word_bytes_max = if self.is_of_field() {
-            FIELD_WORD_BYTES_MAX
-        } else {
-            WORD_BYTES_MAX
-        };
+        // Long words are left out of the name, but the cause of a wrong field consists of little more than the long
+        // names of an operation and a field. So it has a higher limit.
+        let word_bytes_max = if self.is_of_field() { FIELD_WORD_BYTES_MAX } else { WORD_BYTES_MAX };
         let words = self
             .cause
             .split(|it: char| !it.is_ascii_alphanumeric())
             .filter(|word| (1..=word_bytes_max).contains(&word.len()));
-        words
-            .take(FILE_NAME_WORDS_MAX)
-            .collect::<Vec<_>>()
-            .join("-")
-            .to_lowercase()
+        words.take(FILE_NAME_WORDS_MAX).collect::<Vec<_>>().join("-").to_lowercase()
     }
 
     /// One occurrence, as the case runner reported it.
@@ -167,7 +162,8 @@ impl FailureGroup {
         Some(&self.failure.as_deref()?.finding)
     }
 
-    /// Where the finding ranks among the failures that a report tells. A crash stays a crash even if it has also lost data.
+    /// Where the finding ranks among the failures that a report tells. A crash stays a crash even if it has also lost
+    /// data.
     pub(crate) fn severity(&self) -> Severity {
         match self.example().map(story::severity) {
             Some(Severity::Crash) => Severity::Crash,
@@ -211,7 +207,8 @@ impl FailureGroup {
         self.is_excused = self.is_unexpected(gate) && !self.is_new;
     }
 
-    /// Whether both are reported as one finding: they have the same cause, apart from a related fault, or concern the same wrong field.
+    /// Whether both are reported as one finding: they have the same cause, apart from a related fault, or concern the
+    /// same wrong field.
     fn is_same_as(&self, other: &Self) -> bool {
         // A new finding must not be reported under an expected cause.
         let may_merge_causes = self.is_new == other.is_new;
@@ -219,8 +216,9 @@ impl FailureGroup {
             || (may_merge_causes && (self.differs_only_in_fault(other) || self.has_field_of(other)))
     }
 
-    /// Whether both have the same cause under related faults: either both faults are restarts, or neither is. A kill breaks whatever
-    /// a clean stop breaks, so reporting both would repeat one defect. The same holds among network faults.
+    /// Whether both have the same cause under related faults: either both faults are restarts, or neither is. A kill
+    /// breaks whatever a clean stop breaks, so reporting both would repeat one defect. The same holds among network
+    /// faults.
     fn differs_only_in_fault(&self, other: &Self) -> bool {
         let (Some(own), Some(other)) = (&self.fault, &other.fault) else {
             return false;
@@ -235,8 +233,8 @@ impl FailureGroup {
         if self.company.is_empty() != other.company.is_empty() {
             return other.company.is_empty();
         }
-        // One wrong field can show in the responses of several operations, under different causes. Keep the first cause, unless that
-        // needed a fault and this one does not.
+        // One wrong field can show in the responses of several operations, under different causes. Keep the first
+        // cause, unless that needed a fault and this one does not.
         if other.is_of_field() && other.cause != self.cause {
             return self.fault.is_none() && other.fault.is_some();
         }
@@ -279,15 +277,7 @@ impl FailureGroup {
 
     /// A finding that has occurred once, and has no example yet.
     pub(crate) fn new(tier: Tier, cause: String, detail: String) -> Self {
-        Self {
-            tier,
-            cause,
-            detail,
-            count: 1,
-            is_new: true,
-            weight: Weight::Firm,
-            ..Self::default()
-        }
+        Self { tier, cause, detail, count: 1, is_new: true, weight: Weight::Firm, ..Self::default() }
     }
 }
 
@@ -321,15 +311,15 @@ pub struct RecoverySummary {
     /// The counts of right and wrong results for each path, and for live tables.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) paths: BTreeMap<String, PathCounts>,
-    /// The same for the saved cases that fail. They are kept apart because they do not make a path count as judged. The table of paths
-    /// adds them, so that it does not call a path right on which a saved case has lost items.
+    /// The same for the saved cases that fail. They are kept apart because they do not make a path count as judged. The
+    /// table of paths adds them, so that it does not call a path right on which a saved case has lost items.
     #[serde(skip)]
     pub(crate) saved_losses: BTreeMap<&'static str, PathCounts>,
     /// For each path, whether it was judged, or else why not.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) coverage: BTreeMap<RecoveryPath, Coverage>,
-    /// Set if only probes ran, the short programs that test whether a feature is offered: the option (`--minutes` or `--steps`) that left
-    /// no room for random programs.
+    /// Set if only probes ran, the short programs that test whether a feature is offered: the option (`--minutes` or
+    /// `--steps`) that left no room for random programs.
     #[serde(rename = "only_probes_by")]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) option_that_left_only_probes: Option<String>,
@@ -382,12 +372,11 @@ pub struct RecoverySummary {
 }
 
 impl RecoverySummary {
-    /// If saved cases were replayed, appends to their list each new cause that no saved case covers. `items` has the results of the
-    /// item programs, whose causes are listed too.
+    /// If saved cases were replayed, appends to their list each new cause that no saved case covers. `items` has the
+    /// results of the item programs, whose causes are listed too.
     pub(crate) fn note_new_causes(&mut self, items: &ItemReport) {
         // A report that `--report` has read from a file already has such entries, so remove them first.
-        self.saved_cases
-            .retain(|it| it.outcome != ReplayOutcome::New);
+        self.saved_cases.retain(|it| it.outcome != ReplayOutcome::New);
         if self.saved_cases.is_empty() {
             return;
         }
@@ -403,11 +392,7 @@ impl RecoverySummary {
             }
         }
         for name in names {
-            self.saved_cases.push(Replayed {
-                name,
-                outcome: ReplayOutcome::New,
-                cause: None,
-            });
+            self.saved_cases.push(Replayed { name, outcome: ReplayOutcome::New, cause: None });
         }
     }
 
@@ -423,11 +408,7 @@ impl RecoverySummary {
 
     /// Withdraws the doubt about each cause that is not judged in one program, but that another has confirmed.
     pub(crate) fn settle_confirmed_causes(&mut self) {
-        let confirmed: BTreeSet<&String> = self
-            .findings
-            .iter()
-            .flat_map(FailureGroup::causes)
-            .collect();
+        let confirmed: BTreeSet<&String> = self.findings.iter().flat_map(FailureGroup::causes).collect();
         self.not_compared.retain(|reason| {
             let cause = self.unconfirmed.get(reason);
             cause.is_none_or(|it| !confirmed.contains(it))

@@ -1,9 +1,10 @@
-//! Builds typed SDK calls from the JSON of requests, for `sdk::target`. The SDK's types cannot be deserialised, so tables in macros map
-//! each JSON member to its setter. They list only the members that recovery programs use.
+//! Builds typed SDK calls from the JSON of requests, for `sdk::target`. The SDK's types cannot be deserialised, so
+//! tables in macros map each JSON member to its setter. They list only the members that recovery programs use.
 //!
-//! For example, the row `DeleteTable delete_table { TableName set_table_name }` turns the JSON `{"TableName": "t"}` into
-//! `client.delete_table().set_table_name(Some("t"))`. To support another member, add its name and its setter to the row of its operation
-//! or structure. If the member has a new type, add that to `structures!`, or to the list of enums in `from_json!`.
+//! For example, the row `DeleteTable delete_table { TableName set_table_name }` turns the JSON `{"TableName": "t"}`
+//! into `client.delete_table().set_table_name(Some("t"))`. To support another member, add its name and its setter to
+//! the row of its operation or structure. If the member has a new type, add that to `structures!`, or to the list of
+//! enums in `from_json!`.
 
 use std::collections::HashMap;
 
@@ -15,7 +16,8 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use futures::future::BoxFuture;
 use serde_json::Value;
 
-/// Converts JSON to a type of the SDK. Returns `None` if the JSON has a member or a type that the conversion does not support.
+/// Converts JSON to a type of the SDK. Returns `None` if the JSON has a member or a type that the conversion does not
+/// support.
 trait FromJson: Sized {
     fn from_json(json: &Value) -> Option<Self>;
 }
@@ -37,7 +39,8 @@ macro_rules! from_json {
     )+};
 }
 
-/// Calls a setter of the builder for each member of the JSON. Returns `None` from the enclosing function if a member is not listed.
+/// Calls a setter of the builder for each member of the JSON. Returns `None` from the enclosing function if a member is
+/// not listed.
 macro_rules! fill_builder {
     ($builder:expr, $json:ident, $($member:ident $setter:ident),*) => {
         $json.as_object()?.iter().try_fold($builder, |builder, (name, value)| match name.as_str() {
@@ -65,9 +68,7 @@ impl<T: FromJson> FromJson for Vec<T> {
 impl<T: FromJson> FromJson for HashMap<String, T> {
     fn from_json(json: &Value) -> Option<Self> {
         let members = json.as_object()?.iter();
-        members
-            .map(|(name, value)| Some((name.clone(), parse(value)?)))
-            .collect()
+        members.map(|(name, value)| Some((name.clone(), parse(value)?))).collect()
     }
 }
 
@@ -76,7 +77,8 @@ from_json! {
     i32 => |json| json.as_i64()?.try_into().ok();
     i64 => |json| json.as_i64();
     Blob => |json| BASE64_STANDARD.decode(json.as_str()?).ok().map(Self::new);
-    // The JSON has seconds since the epoch. They are rounded to microseconds, because an `f64` of that size has no exact nanoseconds.
+    // The JSON has seconds since the epoch. They are rounded to microseconds, because an `f64` of that size has no
+    // exact nanoseconds.
     DateTime => |json| Self::from_nanos((json.as_f64()? * 1e6).round() as i128 * 1_000).ok();
     // Strings, and the enums that the API writes as strings.
     String, types::AttributeAction, types::BackupTypeFilter, types::BillingMode,
@@ -160,13 +162,9 @@ structures! { Some:
     WriteRequest { PutRequest set_put_request, DeleteRequest set_delete_request }
 }
 
-/// The SDK call for a request, or `None` if the tables lack its operation or one of its members. The future yields a message if the
-/// call fails without an error code from the service, as when the SDK cannot parse the response.
-pub(super) fn call(
-    client: &Client,
-    operation: &str,
-    json: &Value,
-) -> Option<BoxFuture<'static, Option<String>>> {
+/// The SDK call for a request, or `None` if the tables lack its operation or one of its members. The future yields a
+/// message if the call fails without an error code from the service, as when the SDK cannot parse the response.
+pub(super) fn call(client: &Client, operation: &str, json: &Value) -> Option<BoxFuture<'static, Option<String>>> {
     // Expands to a `match` on the operation. Each row reads `Operation client_method { Member setter, Member setter }`.
     macro_rules! operations {
         ($($name:ident $method:ident { $($members:tt)* })*) => {

@@ -1,13 +1,16 @@
-//! Reduces the body of a response to the parts in which it differs from another, so that a report shows the wrong item and not the whole
-//! Scan. `report::stories` calls [`without_common_parts`] once for the expected body and once for the actual one.
+//! Reduces the body of a response to the parts in which it differs from another, so that a report shows the wrong item
+//! and not the whole Scan. `report::stories` calls [`without_common_parts`] once for the expected body and once for the
+//! actual one.
 
 use serde_json::{Map, Value};
 
-/// The key attributes of the tables of item programs. They are kept even if they are equal, because they say which item is meant.
+/// The key attributes of the tables of item programs. They are kept even if they are equal, because they say which item
+/// is meant.
 const KEY_NAMES: [&str; 2] = ["pk", "sk"];
 const SET_TYPES: [&str; 3] = ["SS", "NS", "BS"];
 const OTHER_TYPES: [&str; 7] = ["S", "N", "B", "BOOL", "NULL", "L", "M"];
-/// The type and the message of an error. They are omitted, because a difference in them is reported separately from one in the body.
+/// The type and the message of an error. They are omitted, because a difference in them is reported separately from one
+/// in the body.
 const ERROR_FIELDS: [&str; 3] = ["__type", "message", "Message"];
 
 /// `own` without the fields and the elements that `other` has too. The value of an attribute stays whole.
@@ -16,25 +19,19 @@ pub(super) fn without_common_parts(own: &Value, other: &Value) -> Value {
         (Value::Object(fields), Value::Object(others)) if !is_attribute_value(fields) => {
             Value::Object(differing_fields(fields, others))
         }
-        (Value::Array(elements), Value::Array(others)) => {
-            Value::Array(differing_elements(elements, others))
-        }
+        (Value::Array(elements), Value::Array(others)) => Value::Array(differing_elements(elements, others)),
         _ => own.clone(),
     }
 }
 
 /// Whether an object is a typed value of DynamoDB, such as `{"S": "a"}`.
 fn is_attribute_value(fields: &Map<String, Value>) -> bool {
-    let is_type =
-        |name: &String| SET_TYPES.contains(&name.as_str()) || OTHER_TYPES.contains(&name.as_str());
+    let is_type = |name: &String| SET_TYPES.contains(&name.as_str()) || OTHER_TYPES.contains(&name.as_str());
     fields.len() == 1 && fields.keys().all(is_type)
 }
 
 /// The `fields` that `others` lacks or has with another value, each reduced in turn, and the key attributes.
-fn differing_fields(
-    fields: &Map<String, Value>,
-    others: &Map<String, Value>,
-) -> Map<String, Value> {
+fn differing_fields(fields: &Map<String, Value>, others: &Map<String, Value>) -> Map<String, Value> {
     let is_error = fields.contains_key("__type");
     let mut kept = Map::new();
     for (name, value) in fields {
@@ -53,8 +50,8 @@ fn differing_fields(
     kept
 }
 
-/// The `elements` that `others` lacks. An item is reduced further if `others` has a different item with the same key. If both lists have
-/// the same elements, only their order can differ, so the whole list is returned.
+/// The `elements` that `others` lacks. An item is reduced further if `others` has a different item with the same key.
+/// If both lists have the same elements, only their order can differ, so the whole list is returned.
 fn differing_elements(elements: &[Value], others: &[Value]) -> Vec<Value> {
     let own_only = elements_not_in(elements, others);
     let other_only = elements_not_in(others, elements);
@@ -63,11 +60,7 @@ fn differing_elements(elements: &[Value], others: &[Value]) -> Vec<Value> {
     }
     let mut kept = Vec::new();
     for element in own_only {
-        let has_same_key = |other: &&&Value| {
-            KEY_NAMES
-                .iter()
-                .all(|name| other.get(name) == element.get(name))
-        };
+        let has_same_key = |other: &&&Value| KEY_NAMES.iter().all(|name| other.get(name) == element.get(name));
         kept.push(match other_only.iter().find(has_same_key) {
             Some(other) => without_common_parts(element, other),
             None => element.clone(),
@@ -87,9 +80,7 @@ fn are_equal(first: &Value, second: &Value) -> bool {
     match (first, second) {
         (Value::Object(fields), Value::Object(others)) => {
             let is_in_others = |(name, value): (&String, &Value)| match (value, others.get(name)) {
-                (Value::Array(members), Some(Value::Array(other)))
-                    if SET_TYPES.contains(&name.as_str()) =>
-                {
+                (Value::Array(members), Some(Value::Array(other))) if SET_TYPES.contains(&name.as_str()) => {
                     members.len() == other.len() && elements_not_in(members, other).is_empty()
                 }
                 (_, other) => other.is_some_and(|other| are_equal(value, other)),
@@ -98,8 +89,7 @@ fn are_equal(first: &Value, second: &Value) -> bool {
         }
         (Value::Array(elements), Value::Array(others)) => {
             let mut pairs = elements.iter().zip(others);
-            elements.len() == others.len()
-                && pairs.all(|(element, other)| are_equal(element, other))
+            elements.len() == others.len() && pairs.all(|(element, other)| are_equal(element, other))
         }
         _ => first == second,
     }

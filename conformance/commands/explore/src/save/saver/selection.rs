@@ -1,10 +1,12 @@
-//! The first stage of `Saver`: chooses which findings of a run are shrunk. Shrinking is slow, so only a few are, and they should show
-//! different defects.
+//! The first stage of `Saver`: chooses which findings of a run are shrunk. Shrinking is slow, so only a few are, and
+//! they should show different defects.
 //!
-//! Suppose that a run has found missing items in a backup, extra items in a backup, and a wrong error of UpdateItem, and may shrink two
-//! findings. It takes the first and the third, because the second is probably the same defect as the first.
+//! Suppose that a run has found missing items in a backup, extra items in a backup, and a wrong error of UpdateItem,
+//! and may shrink two findings. It takes the first and the third, because the second is probably the same defect as the
+//! first.
 //!
-//! A finding's *cause* is the text that identifies its symptom. `Drafts` holds the cases that the search has already saved.
+//! A finding's *cause* is the text that identifies its symptom. `Drafts` holds the cases that the search has already
+//! saved.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +27,8 @@ pub(super) enum UnshrunkFinding<'a> {
     Items(&'a CauseReport),
 }
 
-/// How important a candidate is. The smallest comes first. The fields are compared in this order, and `false` is less than `true`.
+/// How important a candidate is. The smallest comes first. The fields are compared in this order, and `false` is less
+/// than `true`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct CandidateRank {
     /// The opposite of [`UnshrunkFinding::has_evidence`], so that candidates with evidence sort first.
@@ -71,8 +74,8 @@ impl UnshrunkFinding<'_> {
         }
     }
 
-    /// Whether a clause or a recorded AWS response shows that the service is wrong. This always holds for recovery programs, which
-    /// assert only guaranteed behaviour.
+    /// Whether a clause or a recorded AWS response shows that the service is wrong. This always holds for recovery
+    /// programs, which assert only guaranteed behaviour.
     pub fn has_evidence(self) -> bool {
         match self {
             Self::Recovery(_) => true,
@@ -88,13 +91,10 @@ pub(super) struct SaveQueue<'a> {
 }
 
 impl<'a> SaveQueue<'a> {
-    /// Selects up to `findings_max` candidates, in the order of their [`Priority`]. One difference of an item program may be selected on
-    /// top of that limit; see [`selects_one_item_difference`].
+    /// Selects up to `findings_max` candidates, in the order of their [`Priority`]. One difference of an item program
+    /// may be selected on top of that limit; see [`selects_one_item_difference`].
     pub fn of(run: &'a Exploration, options: &SaveOptions, drafts: &Drafts) -> Self {
-        let UnshrunkFindings {
-            recovery,
-            mut items,
-        } = UnshrunkFindings::of(run, drafts);
+        let UnshrunkFindings { recovery, mut items } = UnshrunkFindings::of(run, drafts);
         let mut others = Vec::new();
 
         let mut beyond_limit = None;
@@ -106,8 +106,9 @@ impl<'a> SaveQueue<'a> {
         }
 
         let mut recovery = Split::by_kind(recovery);
-        // One defect of a recovery often has several causes (see `DefectKey`), so by default only one of each kind is shrunk, even if places
-        // stay free. The option is about those kinds only: repeats of item programs may always take the places that are left.
+        // One defect of a recovery often has several causes (see `DefectKey`), so by default only one of each kind is
+        // shrunk, even if places stay free. The option is about those kinds only: repeats of item programs may always
+        // take the places that are left.
         if !options.repeats_kinds {
             others.append(&mut recovery.repeats);
         }
@@ -121,8 +122,9 @@ impl<'a> SaveQueue<'a> {
     }
 }
 
-/// Whether the top-ranked difference of the item programs is selected regardless of `findings_max`, and none of their others. That is the
-/// default for a run that is set to stop at its first new difference. A number that the user has given with `--shrink` applies to all.
+/// Whether the top-ranked difference of the item programs is selected regardless of `findings_max`, and none of their
+/// others. That is the default for a run that is set to stop at its first new difference. A number that the user has
+/// given with `--shrink` applies to all.
 fn selects_one_item_difference(options: &SaveOptions) -> bool {
     let is_set_to_stop_at_first = !options.keeps_going;
     // `Options` has no field for this, but the command sets `repeats_kinds` exactly if `--shrink` is given.
@@ -130,7 +132,8 @@ fn selects_one_item_difference(options: &SaveOptions) -> bool {
     is_set_to_stop_at_first && has_default_limit
 }
 
-/// The order in which candidates get the places within the limit. The smallest comes first, and the fields are compared from the top.
+/// The order in which candidates get the places within the limit. The smallest comes first, and the fields are compared
+/// from the top.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Priority {
     /// A candidate without evidence follows all that have some, even the repeats.
@@ -138,7 +141,8 @@ struct Priority {
     turn: VarietyTurn,
 }
 
-/// For variety, the first candidate of each group of similar ones precedes all repeats. The variants are in order of priority.
+/// For variety, the first candidate of each group of similar ones precedes all repeats. The variants are in order of
+/// priority.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum VarietyTurn {
     FirstOfGroup(CandidateRank),
@@ -146,14 +150,12 @@ enum VarietyTurn {
     ItemRepeat,
 }
 
-/// All candidates in the order of their [`Priority`]. Equal ones keep the order in which they are passed, so recovery findings win ties.
+/// All candidates in the order of their [`Priority`]. Equal ones keep the order in which they are passed, so recovery
+/// findings win ties.
 fn by_priority<'a>(recovery: Split<'a>, items: Split<'a>) -> Vec<UnshrunkFinding<'a>> {
     let mut queue: Vec<(Priority, UnshrunkFinding<'a>)> = Vec::new();
     let mut add = |candidate: UnshrunkFinding<'a>, turn: VarietyTurn| {
-        let priority = Priority {
-            lacks_evidence: !candidate.has_evidence(),
-            turn,
-        };
+        let priority = Priority { lacks_evidence: !candidate.has_evidence(), turn };
         queue.push((priority, candidate));
     };
     for candidate in recovery.firsts.into_iter().chain(items.firsts) {
@@ -169,8 +171,8 @@ fn by_priority<'a>(recovery: Split<'a>, items: Split<'a>) -> Vec<UnshrunkFinding
     queue.into_iter().map(|(_, candidate)| candidate).collect()
 }
 
-/// The new findings of a run that can be shrunk further, one for each cause. The order of each list decides which candidate is the first
-/// of its group in a [`Split`].
+/// The new findings of a run that can be shrunk further, one for each cause. The order of each list decides which
+/// candidate is the first of its group in a [`Split`].
 struct UnshrunkFindings<'a> {
     /// In the order of the report.
     recovery: Vec<&'a FailureGroup>,
@@ -183,11 +185,7 @@ impl<'a> UnshrunkFindings<'a> {
         // The causes of the saved cases that are still worth shrinking.
         let unshrunk = drafts.unshrunk();
         let can_shrink = |cause: &str, has_program: bool| {
-            if drafts.has_case_for(cause) {
-                unshrunk.iter().any(|it| it == cause)
-            } else {
-                has_program
-            }
+            if drafts.has_case_for(cause) { unshrunk.iter().any(|it| it == cause) } else { has_program }
         };
         let mut seen_causes = BTreeSet::new();
 
@@ -195,8 +193,7 @@ impl<'a> UnshrunkFindings<'a> {
         for finding in run.recovery.new_findings() {
             // Some findings have no failing program to shrink, such as a feature that the service no longer offers.
             let has_program = finding.failure.is_some();
-            if can_shrink(&finding.cause, has_program) && seen_causes.insert(finding.cause.clone())
-            {
+            if can_shrink(&finding.cause, has_program) && seen_causes.insert(finding.cause.clone()) {
                 recovery.push(finding);
             }
         }
@@ -219,10 +216,11 @@ impl<'a> UnshrunkFindings<'a> {
 /// A key that groups recovery findings which probably show the same defect.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum DefectKey<'a> {
-    /// A way to recover items, such as a backup or an export. One defect of it often shows as missing, extra and changed items at once, and
-    /// in each format.
+    /// A way to recover items, such as a backup or an export. One defect of it often shows as missing, extra and
+    /// changed items at once, and in each format.
     Path(RecoveryPath),
-    /// For any other finding: what its cause is about. That is the text before the first colon, such as the name of an operation.
+    /// For any other finding: what its cause is about. That is the text before the first colon, such as the name of an
+    /// operation.
     Subject(&'a str),
 }
 
@@ -254,9 +252,7 @@ impl<'a> Split<'a> {
             };
             let kind = match finding.path {
                 Some(path) => DefectKey::Path(path),
-                None => {
-                    DefectKey::Subject(cause_without_fault.split(':').next().unwrap_or_default())
-                }
+                None => DefectKey::Subject(cause_without_fault.split(':').next().unwrap_or_default()),
             };
             let is_first = seen.insert((fault, kind));
             split.add(UnshrunkFinding::Recovery(finding), is_first);

@@ -1,10 +1,11 @@
 //! The second stage of `Saver`: shrinks one finding by running smaller versions of its case on the service.
 //!
-//! It starts from the finding's *whole* case, the one that has not been shrunk yet. The search may have saved that as a *draft* in
-//! [`Drafts`]; otherwise it is made now. A [`FailingProgram`] is such a case with all that is needed to save it.
+//! It starts from the finding's *whole* case, the one that has not been shrunk yet. The search may have saved that as a
+//! *draft* in [`Drafts`]; otherwise it is made now. A [`FailingProgram`] is such a case with all that is needed to save
+//! it.
 //!
-//! [`reproduce`] shrinks the case, whether it comes from a recovery program or from an item program. There is one exception: if no case
-//! can assert the difference that an item program has found, the item program itself is shrunk.
+//! [`reproduce`] shrinks the case, whether it comes from a recovery program or from an item program. There is one
+//! exception: if no case can assert the difference that an item program has found, the item program itself is shrunk.
 
 use lookback_cases::program::{Circumstances, DAY_S, Program};
 use lookback_cases::run::{CaseResult, Verdict};
@@ -53,15 +54,12 @@ pub(super) struct FindingShrinker<'s> {
 
 impl FindingShrinker<'_> {
     /// Shrinks the finding `candidate` in at most `tries_max` attempts. `None` if it has no case to shrink.
-    pub async fn shrink(
-        &self,
-        candidate: UnshrunkFinding<'_>,
-        tries_max: u32,
-    ) -> Option<Shrinking> {
+    pub async fn shrink(&self, candidate: UnshrunkFinding<'_>, tries_max: u32) -> Option<Shrinking> {
         let draft = self.drafts.entry(&candidate.cause());
         let entry = match (candidate, draft) {
             (UnshrunkFinding::Recovery(_), Some(draft)) if draft.is_from_earlier_run => draft,
-            // The search may have found a shorter program since it saved the draft. So make the entry anew, and keep only the draft's file.
+            // The search may have found a shorter program since it saved the draft. So make the entry anew, and keep
+            // only the draft's file.
             (UnshrunkFinding::Recovery(finding), draft) => FailingProgram {
                 file: draft.and_then(|it| it.file),
                 ..FailingProgram::of_finding(finding, &self.drafts.command)?
@@ -79,32 +77,16 @@ impl FindingShrinker<'_> {
         let (number, _request) = report.first();
         // With no tries, `shrink` only reruns the program and truncates it after the difference.
         let no_tries = 0;
-        let Some(whole) = shrink(self.pair, self.plan, number, &report.cause, no_tries).await
-        else {
+        let Some(whole) = shrink(self.pair, self.plan, number, &report.cause, no_tries).await else {
             return self.keep_unrepeated(report).await;
         };
         // Convert the item program to a case, with its waits between calls (its gaps).
-        let entry = FailingProgram::of_difference(
-            self.pair,
-            &whole,
-            self.target,
-            &self.drafts.command,
-            Gaps::Kept,
-        );
+        let entry = FailingProgram::of_difference(self.pair, &whole, self.target, &self.drafts.command, Gaps::Kept);
         if let Some(entry) = entry.await {
-            return self
-                .shrink_entry(UnshrunkFinding::Items(report), entry, tries_max)
-                .await;
+            return self.shrink_entry(UnshrunkFinding::Items(report), entry, tries_max).await;
         }
         // No case can assert the difference, so shrink the item program itself.
-        let shrunk = shrink_until(
-            self.pair,
-            self.plan,
-            number,
-            &report.cause,
-            tries_max,
-            self.stops,
-        );
+        let shrunk = shrink_until(self.pair, self.plan, number, &report.cause, tries_max, self.stops);
         match shrunk.await {
             Some(shrunk) => Some(Shrinking::Observed(Box::new(shrunk))),
             None => self.keep_unrepeated(report).await,
@@ -114,16 +96,11 @@ impl FindingShrinker<'_> {
     /// Keeps an item program that has not shown its difference again, as far as the step that did.
     async fn keep_unrepeated(&self, report: &CauseReport) -> Option<Shrinking> {
         let (number, _request) = report.first();
-        let whole =
-            ShrunkItemProgram::as_found(report.first_difference()?, self.plan.program(number));
+        let whole = ShrunkItemProgram::as_found(report.first_difference()?, self.plan.program(number));
         let command = &self.drafts.command;
-        let entry =
-            FailingProgram::of_unrepeated_difference(self.pair, &whole, self.target, command);
+        let entry = FailingProgram::of_unrepeated_difference(self.pair, &whole, self.target, command);
         match entry.await {
-            Some(entry) => {
-                self.shrink_entry(UnshrunkFinding::Items(report), entry, 0)
-                    .await
-            }
+            Some(entry) => self.shrink_entry(UnshrunkFinding::Items(report), entry, 0).await,
             None => Some(Shrinking::Observed(Box::new(whole))),
         }
     }
@@ -138,21 +115,13 @@ impl FindingShrinker<'_> {
         let case = entry.case_for_shrinker()?;
         let mut entry = Box::new(entry);
         if entry.is_unrepeated {
-            return Some(Shrinking::Failed {
-                entry,
-                why: NotReproduced::ByService,
-                shows_defect: true,
-            });
+            return Some(Shrinking::Failed { entry, why: NotReproduced::ByService, shows_defect: true });
         }
         let circumstances = &entry.program.circumstances;
-        // The failure needs other programs to have run on its process. The shrinker's earlier tries would take their place, so each
-        // try would need a new process.
+        // The failure needs other programs to have run on its process. The shrinker's earlier tries would take their
+        // place, so each try would need a new process.
         if !circumstances.company.is_empty() {
-            return Some(Shrinking::Failed {
-                entry,
-                why: NotReproduced::NeedsCompany,
-                shows_defect: true,
-            });
+            return Some(Shrinking::Failed { entry, why: NotReproduced::NeedsCompany, shows_defect: true });
         }
         let time_of_day_s = circumstances.time_of_day_s;
         let note_progress = |tries, steps| self.progress.note(tries, steps);
@@ -162,27 +131,17 @@ impl FindingShrinker<'_> {
             Ok(shrunk) => Box::new(shrunk),
             Err(why) => {
                 let shows_defect = self.shows_defect(candidate, &mut entry, &why).await;
-                return Some(Shrinking::Failed {
-                    entry,
-                    why,
-                    shows_defect,
-                });
+                return Some(Shrinking::Failed { entry, why, shows_defect });
             }
         };
         let Some(program) = entry.shrunk_program(&shrunk) else {
             return Some(Shrinking::Done { entry, shrunk });
         };
         let (failure, is_flaky) = (&shrunk.failure, shrunk.is_flaky);
-        if candidate.is_recovery()
-            && !Box::pin(self.explorer.holds_by_itself(&program, failure, is_flaky)).await
-        {
-            // Shrinking has drifted to something that is no defect, or that needs what earlier tries have left. The search has confirmed
-            // the whole case, so keep that.
-            return Some(Shrinking::Failed {
-                entry,
-                why: NotReproduced::ByService,
-                shows_defect: true,
-            });
+        if candidate.is_recovery() && !Box::pin(self.explorer.holds_by_itself(&program, failure, is_flaky)).await {
+            // Shrinking has drifted to something that is no defect, or that needs what earlier tries have left. The
+            // search has confirmed the whole case, so keep that.
+            return Some(Shrinking::Failed { entry, why: NotReproduced::ByService, shows_defect: true });
         }
         if !shrunk.is_flaky {
             shrunk.times_of_day = self.deciding_times(candidate, program).await;
@@ -197,8 +156,8 @@ impl FindingShrinker<'_> {
         }
     }
 
-    /// Whether the whole case of an entry that could not be shrunk passes on the model. If it now passes on the service too, its
-    /// failure stands, and the entry is marked as flaky.
+    /// Whether the whole case of an entry that could not be shrunk passes on the model. If it now passes on the service
+    /// too, its failure stands, and the entry is marked as flaky.
     async fn shows_defect(
         &self,
         candidate: UnshrunkFinding<'_>,
@@ -223,11 +182,7 @@ impl FindingShrinker<'_> {
     }
 
     /// If a case that fails at its own time of day passes half a day later, those two times.
-    async fn deciding_times(
-        &self,
-        candidate: UnshrunkFinding<'_>,
-        program: Program,
-    ) -> Option<TimesOfDay> {
+    async fn deciding_times(&self, candidate: UnshrunkFinding<'_>, program: Program) -> Option<TimesOfDay> {
         let failing_s = program.circumstances.time_of_day_s?;
         if !self.explorer.has_movable_clock || (self.stops)() {
             return None;
@@ -239,23 +194,12 @@ impl FindingShrinker<'_> {
         };
         // A failure that comes and goes is not mistaken for one of the hour.
         let passing_s = (failing_s + DAY_S / 2) % DAY_S;
-        let is_decided = has_passed(passing_s).await
-            && !has_passed(failing_s).await
-            && has_passed(passing_s).await;
-        is_decided.then_some(TimesOfDay {
-            failing_s,
-            passing_s,
-        })
+        let is_decided = has_passed(passing_s).await && !has_passed(failing_s).await && has_passed(passing_s).await;
+        is_decided.then_some(TimesOfDay { failing_s, passing_s })
     }
 }
 
 fn at_time_of_day(program: Program, time_of_day_s: Option<u32>) -> Program {
-    let circumstances = Circumstances {
-        time_of_day_s,
-        ..Circumstances::default()
-    };
-    Program {
-        circumstances,
-        ..program
-    }
+    let circumstances = Circumstances { time_of_day_s, ..Circumstances::default() };
+    Program { circumstances, ..program }
 }

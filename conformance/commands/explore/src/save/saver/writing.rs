@@ -1,10 +1,11 @@
 //! The last stage of `Saver`: writes the result of shrinking a finding, and reports it as a [`SaveEvent`].
 //!
-//! A *regression* is a case that passes on the reference model and fails on the service, and that has *evidence*: a documented rule of
-//! DynamoDB (a *clause*) or a recorded AWS response shows the service to be wrong. It goes into the folder that later runs replay. Any
-//! other case is *unconfirmed*, and goes into a subfolder that they do not replay.
+//! A *regression* is a case that passes on the reference model and fails on the service, and that has *evidence*: a
+//! documented rule of DynamoDB (a *clause*) or a recorded AWS response shows the service to be wrong. It goes into the
+//! folder that later runs replay. Any other case is *unconfirmed*, and goes into a subfolder that they do not replay.
 //!
-//! A *draft* is the case that the search saved when it found the failure, before any shrinking. [`Drafts`] knows which causes have a case.
+//! A *draft* is the case that the search saved when it found the failure, before any shrinking. [`Drafts`] knows which
+//! causes have a case.
 
 use std::path::Path;
 
@@ -34,29 +35,18 @@ pub(super) struct CaseWriter<'w> {
 
 impl CaseWriter<'_> {
     /// Writes the files for one finding, the `candidate`, according to how its shrinking has ended.
-    pub fn write(
-        &self,
-        candidate: UnshrunkFinding<'_>,
-        result: Shrinking,
-    ) -> Result<(), CommandError> {
+    pub fn write(&self, candidate: UnshrunkFinding<'_>, result: Shrinking) -> Result<(), CommandError> {
         let cause = &candidate.cause();
         let has_evidence = candidate.has_evidence();
         // Forget the draft of this cause, because the result takes its place. This deletes no file.
         self.drafts.entries().remove(cause);
         match result {
-            Shrinking::Done { entry, shrunk } if has_evidence => {
-                self.write_regression(cause, *entry, &shrunk)
-            }
+            Shrinking::Done { entry, shrunk } if has_evidence => self.write_regression(cause, *entry, &shrunk),
             Shrinking::Done { entry, shrunk } => self.write_unconfirmed(cause, *entry, &shrunk),
-            Shrinking::Failed {
-                why: NotReproduced::Internal(why),
-                ..
-            } => Err(internal_error(&why, self.run.items.seed)),
-            Shrinking::Failed {
-                entry,
-                why,
-                shows_defect,
-            } => {
+            Shrinking::Failed { why: NotReproduced::Internal(why), .. } => {
+                Err(internal_error(&why, self.run.items.seed))
+            }
+            Shrinking::Failed { entry, why, shows_defect } => {
                 if has_evidence && shows_defect {
                     self.write_unshrunk_regression(cause, *entry, &why)
                 } else {
@@ -69,20 +59,11 @@ impl CaseWriter<'_> {
     }
 
     fn report(&self, cause: &str, case: Option<&Path>, outcome: SaveOutcome<'_>) {
-        (self.observe)(SaveEvent {
-            cause,
-            case,
-            outcome,
-        });
+        (self.observe)(SaveEvent { cause, case, outcome });
     }
 
     /// Saves a shrunk regression, and any different defects that the shrinker found along the way.
-    fn write_regression(
-        &self,
-        cause: &str,
-        entry: FailingProgram,
-        shrunk: &Reproduction,
-    ) -> Result<(), CommandError> {
+    fn write_regression(&self, cause: &str, entry: FailingProgram, shrunk: &Reproduction) -> Result<(), CommandError> {
         let mut others = Vec::new();
         for other_defect in &shrunk.others {
             let other = entry.of_other(other_defect, &self.drafts.command);
@@ -99,7 +80,8 @@ impl CaseWriter<'_> {
         Ok(())
     }
 
-    /// Saves a different defect that the shrinker found, unless the run has already reported it or a saved case covers it.
+    /// Saves a different defect that the shrinker found, unless the run has already reported it or a saved case covers
+    /// it.
     fn write_other(&self, mut other: FailingProgram) -> Result<(), CommandError> {
         if self.is_reported(&other.failure) || self.drafts.has_case_for(&other.title) {
             return Ok(());
@@ -136,7 +118,8 @@ impl CaseWriter<'_> {
         Ok(())
     }
 
-    /// Saves the whole case of a regression that could not be shrunk. If an earlier run has already saved it, that file stays as it is.
+    /// Saves the whole case of a regression that could not be shrunk. If an earlier run has already saved it, that file
+    /// stays as it is.
     fn write_unshrunk_regression(
         &self,
         cause: &str,
@@ -152,7 +135,8 @@ impl CaseWriter<'_> {
         Ok(())
     }
 
-    /// Moves a case that could not be shrunk to the folder of unconfirmed cases, because it has no evidence or the model fails it too.
+    /// Moves a case that could not be shrunk to the folder of unconfirmed cases, because it has no evidence or the
+    /// model fails it too.
     fn write_unshrunk_unconfirmed(
         &self,
         cause: &str,

@@ -1,10 +1,11 @@
 //! Examines the new differences of an item program by second runs. `search::items` calls this before it records them.
 //!
-//! The rules are those of the engine's table: a wrong response stands, whatever the second run does, and a call without a response
-//! counts only if it has none again.
+//! The rules are those of the engine's table: a wrong response stands, whatever the second run does, and a call without
+//! a response counts only if it has none again.
 //!
-//! A difference is new if its *cause*, the symptom by which differences are grouped, is neither listed as known nor seen earlier in this
-//! run. A [`ServicePair`] is the two services whose responses are compared: the target and the reference.
+//! A difference is new if its *cause*, the symptom by which differences are grouped, is neither listed as known nor
+//! seen earlier in this run. A [`ServicePair`] is the two services whose responses are compared: the target and the
+//! reference.
 
 use lookback_traffic::program::Program;
 
@@ -34,13 +35,9 @@ impl Examiner<'_> {
             // Give a supervisor the time to restart the service before the next program.
             self.pair.reconnects().await;
         }
-        let has_compared_all =
-            second.timed_out.is_none() && second.indeterminate == 0 && second.steps >= first.steps;
+        let has_compared_all = second.timed_out.is_none() && second.indeterminate == 0 && second.steps >= first.steps;
         for difference in std::mem::take(&mut first.differences) {
-            let differs_again = second
-                .differences
-                .iter()
-                .any(|it| it.step == difference.step);
+            let differs_again = second.differences.iter().any(|it| it.step == difference.step);
             let has_passed = self.is_new(&difference, result) && has_compared_all && !differs_again;
             if has_passed && difference.cause.kind == DifferenceKind::Unanswered {
                 continue;

@@ -4,11 +4,12 @@
 //!
 //! 1. The program is cut after step 40, as it would be saved.
 //! 2. It runs on the reference model. If that fails too, the defect is in Lookback.
-//! 3. The engine runs it on the service again, alone and as `lookback check` would, and gives its [`Explanation`]. That holds for the
-//!    finding's *cause*, the symptom by which findings are grouped, so a cause that always shows is not examined again.
+//! 3. The engine runs it on the service again, alone and as `lookback check` would, and gives its [`Explanation`]. That
+//!    holds for the finding's *cause*, the symptom by which findings are grouped, so a cause that always shows is not
+//!    examined again.
 //!
-//! A listed cause that has spread to a step which used to pass may be the known defect, if that strikes at random. So it has to fail in
-//! each of several runs.
+//! A listed cause that has spread to a step which used to pass may be the known defect, if that strikes at random. So
+//! it has to fail in each of several runs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -44,19 +45,14 @@ impl Explained {
 }
 
 impl Explorer {
-    /// Examines each cause of the program that would fail the run, and stores its explanation in `execution`. If a finding can be
-    /// neither upheld nor withdrawn, `execution` is also marked as not judged.
+    /// Examines each cause of the program that would fail the run, and stores its explanation in `execution`. If a
+    /// finding can be neither upheld nor withdrawn, `execution` is also marked as not judged.
     pub(crate) async fn rule_on(&self, execution: &mut Execution) -> Result<(), TargetLost> {
         let gate = &self.settings.gate;
         let mut seen_causes = BTreeSet::new();
         let mut findings = execution.findings(gate);
         // A cause that has so far only come and gone is examined again.
-        let is_open = |cause: &str| {
-            matches!(
-                self.explanation_of(cause),
-                None | Some(Explanation::Sometimes)
-            )
-        };
+        let is_open = |cause: &str| matches!(self.explanation_of(cause), None | Some(Explanation::Sometimes));
         findings.retain(|it| it.fails(gate) && is_open(&it.cause));
         // Keep the first finding of each cause.
         findings.retain(|it| seen_causes.insert(it.cause.clone()));
@@ -66,9 +62,7 @@ impl Explorer {
             execution.explanations.insert(finding.cause, explanation);
         }
         // The findings are examined at the same time, so that their waits overlap on a real clock.
-        let examinations = findings
-            .iter()
-            .map(|it| self.examine_finding(execution, it));
+        let examinations = findings.iter().map(|it| self.examine_finding(execution, it));
         let explained = futures::future::try_join_all(examinations).await?;
 
         for (FailureGroup { cause, step, .. }, explained) in findings.into_iter().zip(explained) {
@@ -106,12 +100,9 @@ impl Explorer {
         lock(&self.explained).insert(cause.to_owned(), explanation.clone());
     }
 
-    /// `Always` if a listed cause shows a new defect at a step that used to pass. Otherwise it remains the listed cause.
-    async fn examine_spread(
-        &self,
-        execution: &Execution,
-        finding: &FailureGroup,
-    ) -> Result<Explanation, TargetLost> {
+    /// `Always` if a listed cause shows a new defect at a step that used to pass. Otherwise it remains the listed
+    /// cause.
+    async fn examine_spread(&self, execution: &Execution, finding: &FailureGroup) -> Result<Explanation, TargetLost> {
         let is_unsteady = lock(&self.unsteady).contains(&finding.cause);
         if is_unsteady || !self.may_rerun() {
             return Ok(Explanation::Sometimes);
@@ -122,13 +113,8 @@ impl Explorer {
         let step = entry.failure.finding().step.index;
         let engine = self.engine(self.options_for(execution, finding), self.reruns());
         for _ in 0..RERUNS_OF_SPREAD_CAUSE {
-            let reruns = engine
-                .results(std::slice::from_ref(&entry.program), |_| {})
-                .await?;
-            let mut failures = reruns
-                .iter()
-                .flat_map(|it| &it.failure)
-                .flat_map(TrackedFailure::all_of);
+            let reruns = engine.results(std::slice::from_ref(&entry.program), |_| {}).await?;
+            let mut failures = reruns.iter().flat_map(|it| &it.failure).flat_map(TrackedFailure::all_of);
             if !failures.any(|it| it.finding().step.index == step) {
                 lock(&self.unsteady).insert(finding.cause.clone());
                 return Ok(Explanation::Sometimes);
@@ -145,18 +131,11 @@ impl Explorer {
 
     /// The options for a run without the writes before `finding` that the service had to reject.
     fn options_for(&self, execution: &Execution, finding: &FailureGroup) -> Options {
-        Options {
-            omitted: execution.wrong_writes_before(finding),
-            ..self.options(self.settings.wait_s_max)
-        }
+        Options { omitted: execution.wrong_writes_before(finding), ..self.options(self.settings.wait_s_max) }
     }
 
     /// Examines the case that would be saved for a finding of `execution`.
-    async fn examine_finding(
-        &self,
-        execution: &Execution,
-        finding: &FailureGroup,
-    ) -> Result<Explained, TargetLost> {
+    async fn examine_finding(&self, execution: &Execution, finding: &FailureGroup) -> Result<Explained, TargetLost> {
         // This entry is not saved, so it cites no command. There is none if no valid case can show the finding alone.
         let entry = FailingProgram::of_finding(finding, "");
         let program = entry.as_ref().map_or(&execution.case, |it| &it.program);
@@ -171,7 +150,8 @@ impl Explorer {
             return Ok(unknown);
         }
         let failure = &entry.failure;
-        // The programs that have shared its process may be what it needs to fail. That is looked into only once for each cause.
+        // The programs that have shared its process may be what it needs to fail. That is looked into only once for
+        // each cause.
         let company = match self.explanation_of(&finding.cause) {
             Some(_) => &[][..],
             None => &execution.company,
@@ -203,7 +183,8 @@ impl Explorer {
         Ok(explained)
     }
 
-    /// Lets the engine run `program` again, alone and then perhaps beside its `company`, to see whether `failure` comes back.
+    /// Lets the engine run `program` again, alone and then perhaps beside its `company`, to see whether `failure` comes
+    /// back.
     async fn explain(
         &self,
         program: &Program,
@@ -213,32 +194,21 @@ impl Explorer {
     ) -> Result<Explained, TargetLost> {
         let engine = self.engine(options, self.reruns());
         // The comparison that has found a wrong field is made again too, and not only the step that stands for it.
-        let program = &Program {
-            compares_fields: failure.finding().assertion.is_some(),
-            ..program.clone()
-        };
+        let program = &Program { compares_fields: failure.finding().assertion.is_some(), ..program.clone() };
         let explaining = engine.explain(program, company, |rerun| recheck(rerun, program, failure));
         let (explained, rerun) = Box::pin(explaining).await?;
-        let has_shown_nothing =
-            matches!(explained, Explanation::Unknown) && self.time_limit().has_given_up();
+        let has_shown_nothing = matches!(explained, Explanation::Unknown) && self.time_limit().has_given_up();
         if has_shown_nothing && self.pool.has_forced_clock() {
             return Ok(Explained::new(Explanation::ClockInDoubt, GIVEN_UP));
         }
         Ok(Explained::new(explained, explanation(&rerun)))
     }
 
-    /// Whether a shrunk case still shows a defect by itself: it passes on the model, and fails on a process on which the shrinker
-    /// has left nothing behind, without the help of a jump of the clock. A case that `is_flaky` need not fail each time.
-    pub(crate) async fn holds_by_itself(
-        &self,
-        program: &Program,
-        failure: &TrackedFailure,
-        is_flaky: bool,
-    ) -> bool {
-        if model_failure(program, self.pool.identities())
-            .await
-            .is_some()
-        {
+    /// Whether a shrunk case still shows a defect by itself: it passes on the model, and fails on a process on which
+    /// the shrinker has left nothing behind, without the help of a jump of the clock. A case that `is_flaky` need not
+    /// fail each time.
+    pub(crate) async fn holds_by_itself(&self, program: &Program, failure: &TrackedFailure, is_flaky: bool) -> bool {
+        if model_failure(program, self.pool.identities()).await.is_some() {
             return false;
         }
         if !self.pool.is_started() || !self.may_rerun() || self.pool.is_shared() {
@@ -289,7 +259,8 @@ fn recheck(rerun: &CaseResult, program: &Program, first: &TrackedFailure) -> Rec
 impl Execution {
     /// The positions of the requests before `finding` that the service accepted although it had to reject them.
     fn wrong_writes_before(&self, finding: &FailureGroup) -> Vec<String> {
-        // The case for a wrong field numbers its steps differently from the program, so these positions would not apply to it.
+        // The case for a wrong field numbers its steps differently from the program, so these positions would not apply
+        // to it.
         if finding.is_of_field() {
             return Vec::new();
         }

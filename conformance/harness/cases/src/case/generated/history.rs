@@ -1,4 +1,5 @@
-//! The ordinary history: what an everyday application does to its table, for the cases that take it through a recovery path.
+//! The ordinary history: what an everyday application does to its table, for the cases that take it through a recovery
+//! path.
 //!
 //! A case file refers to it in three ways, which are spelled out when the file is loaded:
 //!
@@ -26,8 +27,7 @@ use crate::json::{Json, anywhere};
 use crate::pattern::index::entries;
 
 const HISTORY: &str = "$history";
-const HELP: &str =
-    "the history has the rounds 0 to 3, and the indexes by-team, by-badge and by-score";
+const HELP: &str = "the history has the rounds 0 to 3, and the indexes by-team, by-badge and by-score";
 
 /// The `in` of a step.
 #[derive(Deserialize)]
@@ -90,8 +90,7 @@ fn substitute(at: &str, value: &mut Value, is_small: bool) -> Result<(), Problem
                 && only.has(HISTORY)
             {
                 let listed = listed(&deserialize_at(at, only)?, is_small);
-                *elements = listed
-                    .ok_or_else(|| Problem::new(at, "there is no such round or index", HELP))?;
+                *elements = listed.ok_or_else(|| Problem::new(at, "there is no such round or index", HELP))?;
                 return Ok(());
             }
             for (position, element) in elements.iter_mut().enumerate() {
@@ -126,13 +125,7 @@ fn listed(reference: &Reference, is_small: bool) -> Option<Vec<Value>> {
 /// Both kinds of index, and each kind of projection and of key.
 fn definition() -> Value {
     let key = |name, role| json!({ "AttributeName": name, "KeyType": role });
-    let attributes = [
-        ("pk", "S"),
-        ("sk", "N"),
-        ("team", "S"),
-        ("score", "N"),
-        ("badge", "B"),
-    ];
+    let attributes = [("pk", "S"), ("sk", "N"), ("team", "S"), ("score", "N"), ("badge", "B")];
     json!({
         "BillingMode": "PAY_PER_REQUEST",
         "AttributeDefinitions": attributes.map(|(name, kind)| json!({ "AttributeName": name, "AttributeType": kind })),

@@ -22,10 +22,7 @@ fn failure(step: &str, differences: &[&str]) -> Findings {
 
 #[test]
 fn the_same_wrong_items_are_new_only_if_a_path_is_newly_blamed() {
-    let (live, open) = (
-        " (a live table shows the same difference)",
-        " (path or live table)",
-    );
+    let (live, open) = (" (a live table shows the same difference)", " (path or live table)");
     let with_origin = |origin| failure(&format!("steps/1 items of c{origin}"), &["=x"]);
     for (known, now, standing) in [
         (" (backup)", " (backup)", Standing::Expected),
@@ -60,19 +57,12 @@ fn a_known_difference_excuses_only_what_varies_with_it() {
         ("ListExports", &["/E=[]"], &["/E/0/Type=nothing"], false),
         ("ListExports", &["/E/0/Type=2"], &["/E=[]"], false),
         ("Import", &[], &["/D/ImportStatus=x", "/D/EndTime=2"], true),
-        (
-            "Import",
-            &[],
-            &["/D/ImportStatus=x", "/D/ImportArn=nothing"],
-            false,
-        ),
+        ("Import", &[], &["/D/ImportStatus=x", "/D/ImportArn=nothing"], false),
     ];
     for (operation, known, found, expected) in rows {
         let step = format!("steps/1 {operation}");
         let known = KnownDifferences::of(&failure(&step, known));
-        let is_excused = |step: &str| {
-            known.compare(&failure(step, found), Tier::Wording).0 == Standing::Expected
-        };
+        let is_excused = |step: &str| known.compare(&failure(step, found), Tier::Wording).0 == Standing::Expected;
         assert_eq!(is_excused(&step), expected, "{known:?} {found:?}");
         assert!(operation == "Import" || !is_excused("steps/2 Scan"));
     }
@@ -85,29 +75,13 @@ fn a_change_counts_the_differences_at_its_place() {
         let known = KnownDifferences::of(&failure(step, &[known]));
         known.compare(&failure(step, &[found]), Tier::Data).1
     };
-    let new = |before, now| Change::New {
-        position: 0,
-        counts: Some(CountsAtPlace {
-            before,
-            is_rounded: false,
-            now,
-        }),
-    };
+    let new = |before, now| Change::New { position: 0, counts: Some(CountsAtPlace { before, is_rounded: false, now }) };
     assert_eq!(
-        changes(
-            "/Items/missing=a (3 missing, 9 expected in all)",
-            "/Items/missing=a (5 missing, 9 expected in all)"
-        ),
+        changes("/Items/missing=a (3 missing, 9 expected in all)", "/Items/missing=a (5 missing, 9 expected in all)"),
         [new(3, 5)]
     );
     assert_eq!(
         changes("=a [id 0000000a]", "=b [id 0000000b 0000000c]"),
-        [
-            new(1, 2),
-            Change::Gone {
-                step: "steps/4 items of t".to_owned(),
-                pointer: String::new()
-            }
-        ]
+        [new(1, 2), Change::Gone { step: "steps/4 items of t".to_owned(), pointer: String::new() }]
     );
 }

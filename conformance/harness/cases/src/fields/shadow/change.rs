@@ -47,15 +47,8 @@ impl Shadow {
             return Err(OpenRecoveryPeriod);
         }
         // After a fault, the response may be that to another request.
-        let given = if self.is_disturbed {
-            &Value::Null
-        } else {
-            input
-        };
-        let call = DescribedCall {
-            open: &open,
-            ..DescribedCall::new(operation, given, step, now_s)
-        };
+        let given = if self.is_disturbed { &Value::Null } else { input };
+        let call = DescribedCall { open: &open, ..DescribedCall::new(operation, given, step, now_s) };
         let found = self.compare_responses(call, [&model, shown]);
         if operation == "CreateTable" {
             let flaws = found.iter().filter_map(|it| Flaw::of(it, step));
@@ -64,14 +57,11 @@ impl Shadow {
         Ok(found)
     }
 
-    /// Makes the change on the model, and returns what the service has to show for it. `None` if the model cannot follow.
+    /// Makes the change on the model, and returns what the service has to show for it. `None` if the model cannot
+    /// follow.
     async fn repeat(&self, operation: &str, input: &Value, shown: &Value) -> Option<Value> {
         let tables = [source_table(input), changed_table(operation, input)];
-        if tables
-            .iter()
-            .flatten()
-            .any(|it| self.stale_tables.contains(*it))
-        {
+        if tables.iter().flatten().any(|it| self.stale_tables.contains(*it)) {
             return None;
         }
         if changes_of(operation).next().is_none() {
@@ -85,13 +75,9 @@ impl Shadow {
         Some(response)
     }
 
-    /// Whether either side has returned an earlier job for the request's token. If only one has, they disagree from now on.
-    fn note_repeated_token(
-        &mut self,
-        operation: &str,
-        input: &Value,
-        responses: [&Value; 2],
-    ) -> bool {
+    /// Whether either side has returned an earlier job for the request's token. If only one has, they disagree from now
+    /// on.
+    fn note_repeated_token(&mut self, operation: &str, input: &Value, responses: [&Value; 2]) -> bool {
         let [model, shown] = responses.map(|it| arn_of(description(it)).unwrap_or_default());
         let counterpart = self.memory.arns.get(shown);
         let is_known = self.memory.arn(model).is_some() || counterpart.is_some();
@@ -103,14 +89,7 @@ impl Shadow {
     }
 
     /// Notes the table or the backup that a change has made or deleted. `model` is the model's response.
-    fn note_result(
-        &mut self,
-        operation: &str,
-        input: &Value,
-        model: &Value,
-        sent_s: f64,
-        open: &[&'static str],
-    ) {
+    fn note_result(&mut self, operation: &str, input: &Value, model: &Value, sent_s: f64, open: &[&'static str]) {
         let arn = arn_of(description(model)).unwrap_or_default().to_owned();
         match operation {
             "CreateTable" if self.writes.are_complete => {
@@ -130,10 +109,8 @@ impl Shadow {
                 if SHAPE.iter().any(|it| open.contains(it)) {
                     self.make_stale(operation, input);
                 }
-                let copy = Copy {
-                    summary: model.pointer("/TableDescription/RestoreSummary").cloned(),
-                    open: open.to_vec(),
-                };
+                let copy =
+                    Copy { summary: model.pointer("/TableDescription/RestoreSummary").cloned(), open: open.to_vec() };
                 let table = changed_table(operation, input).unwrap_or_default();
                 self.copies.insert(table.to_owned(), copy);
             }

@@ -2,7 +2,8 @@
 
 use crate::finding::{Finding, Got};
 
-/// A wrong value in the response to a CreateTable. It is reported there, and not again for a recovery that only repeats it.
+/// A wrong value in the response to a CreateTable. It is reported there, and not again for a recovery that only repeats
+/// it.
 pub(super) struct Flaw {
     step: usize,
     field: String,
@@ -22,9 +23,7 @@ impl Flaw {
 
     pub fn is_repeated_by(&self, finding: &Finding) -> bool {
         let is_later = finding.assertion.iter().any(|it| it.step != self.step);
-        let has_field = finding
-            .pointer()
-            .is_some_and(|it| it.ends_with(&self.field));
+        let has_field = finding.pointer().is_some_and(|it| it.ends_with(&self.field));
         is_later && has_field && finding.got == self.value
     }
 }

@@ -26,8 +26,7 @@ fn new_model(table_arn: &str, now_s: f64) -> Box<dyn Target> {
 impl Shadow {
     /// Gives the model an object that an import may read.
     pub fn note_object(&mut self, bucket: &str, key: &str, bytes: &[u8]) {
-        self.objects
-            .insert((bucket.to_owned(), key.to_owned()), bytes.to_vec());
+        self.objects.insert((bucket.to_owned(), key.to_owned()), bytes.to_vec());
     }
 
     /// Moves the model's clock on to this time, and returns its reading.
@@ -56,9 +55,7 @@ impl Shadow {
     pub(in crate::fields) async fn describe_table(&self, table: &str) -> Value {
         let input = json!({ "TableName": table });
         let response = self.ask("DescribeTable", &input).await;
-        response
-            .and_then(|mut it| it.unset("Table"))
-            .unwrap_or_default()
+        response.and_then(|mut it| it.unset("Table")).unwrap_or_default()
     }
 
     pub(in crate::fields) async fn read_object(&self, bucket: &str, key: &str) -> Option<Value> {
@@ -67,13 +64,7 @@ impl Shadow {
     }
 
     /// Makes the model, which needs the ARN of the first table, and gives it the objects that a request imports.
-    pub(super) async fn equip(
-        &mut self,
-        env: Env<'_>,
-        input: &Value,
-        shown: &Value,
-        sent_s: f64,
-    ) -> Option<()> {
+    pub(super) async fn equip(&mut self, env: Env<'_>, input: &Value, shown: &Value, sent_s: f64) -> Option<()> {
         if self.memory.changes.is_empty() {
             let arn = match arn_of(description(shown)) {
                 Some(arn) => Some(arn.to_owned()),
@@ -88,9 +79,7 @@ impl Shadow {
         }
         if let Some(source) = input.get("S3BucketSource") {
             let prefix = source.text("S3KeyPrefix").unwrap_or_default();
-            let objects = self
-                .objects
-                .extract_if(.., |it, _| it.1.starts_with(prefix));
+            let objects = self.objects.extract_if(.., |it, _| it.1.starts_with(prefix));
             for ((bucket, key), bytes) in objects {
                 let buckets = self.model.as_ref()?.buckets()?;
                 buckets.put(&bucket, &key, bytes).await.ok()?;

@@ -7,8 +7,8 @@ use crate::fields::description::source_table;
 use crate::json::Json;
 use crate::margins::LAG_WAIT_S;
 
-/// What a SYSTEM backup may or may not record (SYSTEM-BACKUP-011), and what a restore to a time before an update may take from
-/// either time (PITR-RESTORE-021, RESTORED-SETTINGS-005).
+/// What a SYSTEM backup may or may not record (SYSTEM-BACKUP-011), and what a restore to a time before an update may
+/// take from either time (PITR-RESTORE-021, RESTORED-SETTINGS-005).
 pub(super) const SHAPE: [&str; 9] = [
     "SourceTableFeatureDetails",
     "AttributeDefinitions",
@@ -27,18 +27,12 @@ pub(super) const SETTINGS_LAG_S: f64 = 600.0;
 /// How long before its instant a restore may already take the settings of a later update.
 const RESTORE_MARGIN_S: f64 = 60.0;
 
-const RECOVERY_PERIOD: &str =
-    "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
+const RECOVERY_PERIOD: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
 const DEFAULT_PERIOD_DAYS: u8 = 35;
 
 impl Shadow {
     /// Notes what a change leaves open from now on, and returns the fields that are open in its own response.
-    pub(super) async fn note_change(
-        &mut self,
-        operation: &str,
-        input: &Value,
-        sent_s: f64,
-    ) -> Vec<&'static str> {
+    pub(super) async fn note_change(&mut self, operation: &str, input: &Value, sent_s: f64) -> Vec<&'static str> {
         let table = source_table(input).unwrap_or_default().to_owned();
         let mut open = self.open_fields(input);
         if matches!(operation, "UpdateTable" | "DeleteTable") {
@@ -102,8 +96,7 @@ impl Shadow {
     pub(in crate::fields) fn open_fields(&self, input: &Value) -> Vec<&'static str> {
         let arn = input.text("BackupArn");
         let backup = arn.and_then(|it| self.memory.arns.get(it));
-        let has_open_settings =
-            |it: &String| self.system_backups.contains(it) || self.early_backups.contains(it);
+        let has_open_settings = |it: &String| self.system_backups.contains(it) || self.early_backups.contains(it);
         match backup.is_some_and(has_open_settings) {
             true => SHAPE.into(),
             false => Vec::new(),

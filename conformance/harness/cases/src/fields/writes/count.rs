@@ -1,5 +1,5 @@
-//! Checks the ItemCount of a backup against the writes. It may be stale, but the table must have had it in the hours before the
-//! backup (BACKUP-CREATE-019).
+//! Checks the ItemCount of a backup against the writes. It may be stale, but the table must have had it in the hours
+//! before the backup (BACKUP-CREATE-019).
 
 use std::collections::BTreeMap;
 
@@ -58,13 +58,7 @@ impl KeyWrites {
         let wanted = format!("{wanted}, as the table had in the 12 hours before the backup");
         let pointer = "/BackupDescription/SourceTableDetails/ItemCount";
         let got = Got::of(Some(&count.into()));
-        Ok(vec![finding(
-            pointer,
-            "BACKUP-CREATE-019",
-            wanted,
-            got,
-            assertion,
-        )])
+        Ok(vec![finding(pointer, "BACKUP-CREATE-019", wanted, got, assertion)])
     }
 
     /// The fewest and the most items that the writes can have left in a table in the hours before its backup.
@@ -80,14 +74,8 @@ impl KeyWrites {
             }
             let is_certain = write.is_accepted && !self.racing_steps.contains(&write.step);
             let is_settled = is_certain && self.done_s(write) < backup_s - STALE_S_MAX;
-            for action in write
-                .actions()
-                .iter()
-                .filter(|it| table.is("TableName", &it.table))
-            {
-                let key = keys
-                    .entry(canonical_key(&names, &action.item_or_key))
-                    .or_default();
+            for action in write.actions().iter().filter(|it| table.is("TableName", &it.table)) {
+                let key = keys.entry(canonical_key(&names, &action.item_or_key)).or_default();
                 if is_settled && let Some(leaves_item) = action.leaves_item {
                     // The write may belong to an earlier table of this name.
                     key.is_there_throughout = leaves_item && self.sent_s(write) >= created_s;
@@ -98,9 +86,7 @@ impl KeyWrites {
                 }
             }
         }
-        let certain = keys
-            .values()
-            .filter(|it| it.is_there_throughout && !self.has_expiry);
+        let certain = keys.values().filter(|it| it.is_there_throughout && !self.has_expiry);
         let possible = keys.values().filter(|it| it.may_have_been_there);
         let min = (certain.count() as u64).saturating_sub(statement_count);
         (min, possible.count() as u64 + statement_count)

@@ -1,7 +1,8 @@
 //! Checks the time of each record of an incremental export against the writes.
 //!
-//! A record has the time of the last write of its key (EXPORT-INCR-017), but one that changes nothing may or may not count
-//! (EXPORT-INCR-018). So any write will do since the last that has certainly left something else than the record shows.
+//! A record has the time of the last write of its key (EXPORT-INCR-017), but one that changes nothing may or may not
+//! count (EXPORT-INCR-018). So any write will do since the last that has certainly left something else than the record
+//! shows.
 
 use std::collections::BTreeMap;
 
@@ -33,13 +34,7 @@ struct Period<'w> {
 
 impl KeyWrites {
     /// `export` is the model's description, and `latency_s` the longest time that a call has taken.
-    pub fn first_wrong_time(
-        &self,
-        step: usize,
-        export: &Value,
-        records: &[Value],
-        latency_s: f64,
-    ) -> Differences {
+    pub fn first_wrong_time(&self, step: usize, export: &Value, records: &[Value], latency_s: f64) -> Differences {
         let keys = records.first().into_iter().flat_map(|it| it.fields("keys"));
         let names = Vec::from_iter(keys.map(|(name, _)| name.clone()));
         let table = table_name(export.text("TableArn").ok_or(UnknownToModel)?);
@@ -64,9 +59,7 @@ impl KeyWrites {
         }
         let mut result = Ok(Vec::new());
         for (index, record) in records.iter().enumerate() {
-            let of_key = by_key
-                .entry(canonical_key(&names, record.at("keys")))
-                .or_default();
+            let of_key = by_key.entry(canonical_key(&names, record.at("keys"))).or_default();
             match period.compare(record, of_key) {
                 Ok(None) => {}
                 Ok(Some(wrong)) => return report(step, index, record, wrong),
@@ -79,19 +72,13 @@ impl KeyWrites {
 
 impl<'w> Period<'w> {
     /// The writes whose time a record with this new image may have.
-    fn candidates(
-        &self,
-        new: Option<&Value>,
-        of_key: &[(&'w KeyWrite, &KeyAction)],
-    ) -> Vec<&'w KeyWrite> {
+    fn candidates(&self, new: Option<&Value>, of_key: &[(&'w KeyWrite, &KeyAction)]) -> Vec<&'w KeyWrite> {
         // An export without an end may stop at the latest restorable time.
         let certain_s = self.end_s - self.slack_s - LAG_WAIT_S;
         let mut since_reading = 0;
         let mut candidates = Vec::new();
         for &(write, action) in of_key {
-            let left = action
-                .leaves_item
-                .map(|it| it.then_some(&action.item_or_key));
+            let left = action.leaves_item.map(|it| it.then_some(&action.item_or_key));
             let differs = self.shows_whole_items && left.is_some_and(|it| !are_equal(it, new));
             let is_overwritten = write.is_accepted && differs;
             if !is_overwritten {
@@ -106,34 +93,19 @@ impl<'w> Period<'w> {
     }
 
     /// What the time of a record should have been, if it is wrong.
-    fn compare(
-        &self,
-        record: &Value,
-        of_key: &[(&'w KeyWrite, &KeyAction)],
-    ) -> Result<Option<Wrong>, NotCompared> {
+    fn compare(&self, record: &Value, of_key: &[(&'w KeyWrite, &KeyAction)]) -> Result<Option<Wrong>, NotCompared> {
         let new = record.get("new");
         let candidates = self.candidates(new, of_key);
-        let first = candidates
-            .iter()
-            .min_by_key(|it| it.step)
-            .ok_or(UnknownToModel)?;
-        let last = candidates
-            .iter()
-            .max_by_key(|it| it.step)
-            .ok_or(UnknownToModel)?;
+        let first = candidates.iter().min_by_key(|it| it.step).ok_or(UnknownToModel)?;
+        let last = candidates.iter().max_by_key(|it| it.step).ok_or(UnknownToModel)?;
         // An item may expire before a delete, which then changes nothing, or after the last write.
         let (from_s, to_s) = match self.writes.has_expiry && new.is_none() {
             true => (0.0, self.end_s + self.slack_s),
-            false => (
-                self.writes.sent_s(first) - self.slack_s,
-                self.writes.done_s(last) + self.slack_s,
-            ),
+            false => (self.writes.sent_s(first) - self.slack_s, self.writes.done_s(last) + self.slack_s),
         };
         let wrong = |pattern| {
             let keys = record.at("keys");
-            let wanted = format!(
-                "the time of the last write of {keys}, from {from_s:.0} to {to_s:.0} in seconds"
-            );
+            let wanted = format!("the time of the last write of {keys}, from {from_s:.0} to {to_s:.0} in seconds");
             Wrong::new(wanted, pattern)
         };
         Ok(match record.at("at_s").as_f64() {
@@ -155,10 +127,7 @@ fn report(step: usize, index: usize, record: &Value, wrong: Wrong) -> Difference
     let row = sections_of("record").find_map(|(it, _)| it.row("Metadata/WriteTimestampMicros"));
     let row = row.ok_or(UnknownToModel)?;
     // In a pattern, `${` would begin a variable.
-    let escaped = record
-        .at("keys")
-        .to_string()
-        .replace("${", "${repeat:$:1}{");
+    let escaped = record.at("keys").to_string().replace("${", "${repeat:$:1}{");
     let key: Value = escaped.parse().or(Err(UnusableResponse))?;
     let title = format!("a record of an incremental export has a wrong {}", row.path);
     let assertion = Assertion {
@@ -173,13 +142,7 @@ fn report(step: usize, index: usize, record: &Value, wrong: Wrong) -> Difference
     };
     let got = Got::of(record.get("at_us").filter(|it| !it.is_null()));
     let pointer = format!("/records/{index}/at_us");
-    Ok(vec![finding(
-        &pointer,
-        row.clause,
-        wrong.wanted,
-        got,
-        assertion,
-    )])
+    Ok(vec![finding(&pointer, row.clause, wrong.wanted, got, assertion)])
 }
 
 #[cfg(test)]
@@ -191,14 +154,10 @@ mod tests {
     #[test]
     fn an_item_may_expire_before_it_is_deleted() {
         let key = json!({ "pk": { "S": "a" } });
-        let export =
-            json!({ "TableArn": "t", "IncrementalExportSpecification": { "ExportToTime": 9000 } });
+        let export = json!({ "TableArn": "t", "IncrementalExportSpecification": { "ExportToTime": 9000 } });
         let deleted_early = [json!({ "keys": key, "at_s": 3000 })];
         for (has_expiry, finding_count) in [(true, 0), (false, 1)] {
-            let mut writes = KeyWrites {
-                has_expiry,
-                ..KeyWrites::default()
-            };
+            let mut writes = KeyWrites { has_expiry, ..KeyWrites::default() };
             let steps = [("PutItem", "Item", 1000.0), ("DeleteItem", "Key", 5000.0)];
             for (step, (operation, field, at_s)) in steps.into_iter().enumerate() {
                 let request = Request::of(operation, &json!({ "TableName": "t", field: key }));

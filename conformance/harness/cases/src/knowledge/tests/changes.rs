@@ -14,10 +14,7 @@ fn table(read_units: u8, indexes: &[&str]) -> Value {
 
 /// Whether a service may show this, for a change from 5 to 8 units that also adds the index `b`.
 fn is_allowed(operation: &str, shown: &Value) -> bool {
-    let states = States {
-        before: &table(5, &["a"]),
-        after: &table(8, &["a", "b"]),
-    };
+    let states = States { before: &table(5, &["a"]), after: &table(8, &["a", "b"]) };
     let mut expected = json!({ "TableDescription": table(5, &["a"]) });
     let shown = json!({ "TableDescription": shown });
     expect_nearest_state(operation, &mut expected, &shown, states);
@@ -31,13 +28,7 @@ fn an_update_shows_the_state_before_or_after() {
     for shown in [table(8, &["a"]), table(8, &["a", "b"]), creating] {
         assert!(is_allowed("UpdateTable", &shown), "{shown}");
     }
-    let wrong = [
-        table(6, &["a"]),
-        table(8, &["b"]),
-        table(8, &["a", "c"]),
-        table(8, &["a", "a"]),
-        json!({}),
-    ];
+    let wrong = [table(6, &["a"]), table(8, &["b"]), table(8, &["a", "c"]), table(8, &["a", "a"]), json!({})];
     for shown in wrong {
         assert!(!is_allowed("UpdateTable", &shown), "{shown}");
     }

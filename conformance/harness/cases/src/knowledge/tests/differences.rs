@@ -15,19 +15,9 @@ fn word(ruling: RowRuling) -> &'static str {
 }
 
 /// The ruling on a shrunk request to the table `music`.
-fn ruled(
-    operation: &str,
-    mut request: Value,
-    expected: AnswerKind<'_>,
-    found: AnswerKind<'_>,
-) -> &'static str {
+fn ruled(operation: &str, mut request: Value, expected: AnswerKind<'_>, found: AnswerKind<'_>) -> &'static str {
     request["TableName"] = "music".into();
-    let call = DifferingRequest {
-        operation,
-        request: &request,
-        has_missing_table: false,
-        is_minimal: true,
-    };
+    let call = DifferingRequest { operation, request: &request, has_missing_table: false, is_minimal: true };
     word(ruling_of_outcomes(call, expected, found).unwrap())
 }
 
@@ -46,77 +36,23 @@ fn a_member_of_a_response_has_the_ruling_of_its_row() {
         ("PutItem", "/Item/pk/S", MemberDeviation::Value, "API-002"),
         ("PutItem", "/Invented", extra, DOUBT),
         ("Scan", "/ConsumedCapacity/ReadCapacityUnits", extra, DOUBT),
-        (
-            "Scan",
-            "/ConsumedCapacity/ReadCapacityUnits",
-            MemberDeviation::Type,
-            "API-003",
-        ),
+        ("Scan", "/ConsumedCapacity/ReadCapacityUnits", MemberDeviation::Type, "API-003"),
         ("DescribeTable", "/Table/Replicas", extra, "API-031"),
         ("ListTagsOfResource", "/NextToken", extra, "API-019"),
         ("DeleteTable", "/TableDescription/KeySchema", missing, DOUBT),
-        (
-            "UpdateTable",
-            "/TableDescription/GlobalSecondaryIndexes",
-            missing,
-            "API-014",
-        ),
-        (
-            "DescribeTable",
-            "/Table/ProvisionedThroughput/LastDecreaseDateTime",
-            missing,
-            "API-015",
-        ),
+        ("UpdateTable", "/TableDescription/GlobalSecondaryIndexes", missing, "API-014"),
+        ("DescribeTable", "/Table/ProvisionedThroughput/LastDecreaseDateTime", missing, "API-015"),
         ("PutItem", "/ConsumedCapacity", extra, "API-003"),
-        (
-            "PutItem",
-            "/ConsumedCapacity/GlobalSecondaryIndexes/by-name/CapacityUnits",
-            missing,
-            "ITEM-049",
-        ),
-        (
-            "TransactWriteItems",
-            "/CancellationReasons/1/Code",
-            MemberDeviation::Value,
-            "ITEM-018",
-        ),
-        (
-            "TransactWriteItems",
-            "/CancellationReasons/1/Message",
-            MemberDeviation::Value,
-            DOUBT,
-        ),
-        (
-            "DescribeTable",
-            &format!("/Table{date}"),
-            missing,
-            "API-018",
-        ),
-        (
-            "CreateTable",
-            &format!("/TableDescription{date}"),
-            missing,
-            DOUBT,
-        ),
-        (
-            "DescribeLimits",
-            "/TableMaxReadCapacityUnits",
-            MemberDeviation::Value,
-            DOUBT,
-        ),
-        (
-            "DescribeLimits",
-            "/TableMaxReadCapacityUnits",
-            missing,
-            "TABLE-023",
-        ),
+        ("PutItem", "/ConsumedCapacity/GlobalSecondaryIndexes/by-name/CapacityUnits", missing, "ITEM-049"),
+        ("TransactWriteItems", "/CancellationReasons/1/Code", MemberDeviation::Value, "ITEM-018"),
+        ("TransactWriteItems", "/CancellationReasons/1/Message", MemberDeviation::Value, DOUBT),
+        ("DescribeTable", &format!("/Table{date}"), missing, "API-018"),
+        ("CreateTable", &format!("/TableDescription{date}"), missing, DOUBT),
+        ("DescribeLimits", "/TableMaxReadCapacityUnits", MemberDeviation::Value, DOUBT),
+        ("DescribeLimits", "/TableMaxReadCapacityUnits", missing, "TABLE-023"),
     ] {
         let ruling = ruling_of_member(operation, pointer, deviation);
-        assert_eq!(
-            word(ruling),
-            expected,
-            "{operation} {pointer} {deviation:?}"
-        );
+        assert_eq!(word(ruling), expected, "{operation} {pointer} {deviation:?}");
     }
 }
 
@@ -135,26 +71,11 @@ fn an_accepted_request_breaks_the_rule_of_its_fault() {
     }
     for (request, expected) in [
         (json!({ "Limit": 0 }), "VALIDATION-033"),
-        (
-            json!({ "FilterExpression": "a = :none", "Limit": 1 }),
-            "API-005",
-        ),
-        (
-            json!({ "ProjectionExpression": "a,", "Limit": 1 }),
-            "ITEM-048",
-        ),
-        (
-            json!({ "IndexName": "by-name", "ConsistentRead": true }),
-            "ITEM-013",
-        ),
-        (
-            json!({ "IndexName": "by-name", "ProjectionExpression": "a" }),
-            "ITEM-048",
-        ),
-        (
-            json!({ "IndexName": "by-name", "ProjectionExpression": "a," }),
-            "ITEM-048",
-        ),
+        (json!({ "FilterExpression": "a = :none", "Limit": 1 }), "API-005"),
+        (json!({ "ProjectionExpression": "a,", "Limit": 1 }), "ITEM-048"),
+        (json!({ "IndexName": "by-name", "ConsistentRead": true }), "ITEM-013"),
+        (json!({ "IndexName": "by-name", "ProjectionExpression": "a" }), "ITEM-048"),
+        (json!({ "IndexName": "by-name", "ProjectionExpression": "a," }), "ITEM-048"),
     ] {
         assert_eq!(ruled("Scan", request, INVALID, Accepted), expected);
     }
@@ -164,10 +85,7 @@ fn an_accepted_request_breaks_the_rule_of_its_fault() {
 fn a_rejected_request_breaks_the_rule_of_its_option_unless_it_is_irregular() {
     for (request, expected) in [
         (json!({}), "ITEM-021"),
-        (
-            json!({ "FilterExpression": "size(a) > size(b)" }),
-            "ITEM-042",
-        ),
+        (json!({ "FilterExpression": "size(a) > size(b)" }), "ITEM-042"),
         (json!({ "Limit": 1.5 }), DOUBT),
         (json!({ "Limit": null }), DOUBT),
         (json!({ "Unknown": 1 }), DOUBT),
@@ -184,12 +102,7 @@ fn a_replaced_error_breaks_the_rule_of_the_expected_one() {
     let limited = Rejected("LimitExceededException");
     let not_found = Rejected("ResourceNotFoundException");
     for (operation, expected, found, rule) in [
-        (
-            "TransactWriteItems",
-            cancelled,
-            FAILED_CONDITION,
-            "ITEM-018",
-        ),
+        ("TransactWriteItems", cancelled, FAILED_CONDITION, "ITEM-018"),
         ("DeleteItem", FAILED_CONDITION, Accepted, "ITEM-014"),
         ("Scan", not_found, INVALID, "ERRORS-001"),
         ("Scan", not_found, limited, "ERRORS-001"),
@@ -198,11 +111,7 @@ fn a_replaced_error_breaks_the_rule_of_the_expected_one() {
         ("Scan", malformed, INVALID, "WIRE-002"),
         ("Scan", malformed, ServerError, "WIRE-008"),
     ] {
-        assert_eq!(
-            ruled(operation, json!({}), expected, found),
-            rule,
-            "{operation} {found:?}"
-        );
+        assert_eq!(ruled(operation, json!({}), expected, found), rule, "{operation} {found:?}");
     }
 }
 
@@ -212,8 +121,7 @@ fn a_doubt_allows_only_its_own_outcomes() {
     let malformed = Rejected("SerializationException");
     let mismatch = Rejected("IdempotentParameterMismatchException");
     let key = json!({ "pk": { "S": "a" } });
-    let from_key =
-        |total: u8| json!({ "Segment": 0, "TotalSegments": total, "ExclusiveStartKey": key });
+    let from_key = |total: u8| json!({ "Segment": 0, "TotalSegments": total, "ExclusiveStartKey": key });
     let counted = json!({ "IndexName": "by-name", "ProjectionExpression": "a", "Select": "COUNT" });
     for (request, expected, found, rule) in [
         (json!({ "Limit": null }), Accepted, not_found, "ITEM-022"),
@@ -221,26 +129,11 @@ fn a_doubt_allows_only_its_own_outcomes() {
         (json!({ "Limit": "ten" }), malformed, Accepted, "WIRE-002"),
         (json!({ "Limit": true }), malformed, Accepted, "WIRE-002"),
         (json!({ "Limit": true }), malformed, INVALID, DOUBT),
-        (
-            json!({ "ConsistentRead": "yes" }),
-            Accepted,
-            malformed,
-            DOUBT,
-        ),
+        (json!({ "ConsistentRead": "yes" }), Accepted, malformed, DOUBT),
         (json!({ "ConsistentRead": 0 }), malformed, Accepted, DOUBT),
-        (
-            json!({ "ConsistentRead": "x" }),
-            malformed,
-            Accepted,
-            "WIRE-002",
-        ),
+        (json!({ "ConsistentRead": "x" }), malformed, Accepted, "WIRE-002"),
         (json!({ "IndexName": 1 }), malformed, INVALID, "WIRE-002"),
-        (
-            json!({ "ExclusiveStartKey": { "pk": { "N": 1 } } }),
-            malformed,
-            Accepted,
-            "WIRE-002",
-        ),
+        (json!({ "ExclusiveStartKey": { "pk": { "N": 1 } } }), malformed, Accepted, "WIRE-002"),
         (json!({ "Limit": [1] }), malformed, Accepted, "WIRE-002"),
         (json!({ "Limit": 1 }), not_found, INVALID, "ERRORS-001"),
         (json!({ "Select": "COUNT" }), not_found, INVALID, DOUBT),
@@ -253,23 +146,10 @@ fn a_doubt_allows_only_its_own_outcomes() {
     }
     let transaction = "TransactWriteItems";
     let cancelled = Rejected("TransactionCanceledException");
-    assert_eq!(
-        ruled(transaction, json!({}), mismatch, cancelled),
-        "ITEM-019"
-    );
-    assert!(is_allowed(
-        Proviso::InvalidAction,
-        transaction,
-        mismatch,
-        INVALID
-    ));
+    assert_eq!(ruled(transaction, json!({}), mismatch, cancelled), "ITEM-019");
+    assert!(is_allowed(Proviso::InvalidAction, transaction, mismatch, INVALID));
     let limited = Rejected("LimitExceededException");
-    assert!(is_allowed(
-        Proviso::AtFirst,
-        "TagResource",
-        Accepted,
-        limited
-    ));
+    assert!(is_allowed(Proviso::AtFirst, "TagResource", Accepted, limited));
     assert!(!is_allowed(Proviso::AtFirst, "PutItem", Accepted, limited));
 }
 

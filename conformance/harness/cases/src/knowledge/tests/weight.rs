@@ -1,7 +1,7 @@
 //! Tests the *weight* of a failure: a firm one fails the run, and a weak one is only reported.
 //!
-//! It usually follows the evidence for the case's clause. But the loss of an item, a table or a backup is firm even on a single source,
-//! and a member that the API does not have is weak even under a documented clause.
+//! It usually follows the evidence for the case's clause. But the loss of an item, a table or a backup is firm even on
+//! a single source, and a member that the API does not have is weak even under a documented clause.
 
 use serde_json::{Value, json};
 
@@ -14,21 +14,13 @@ const SINGLE_SOURCE: &str = "BACKUP-DELETE-007";
 
 fn at_call(operation: &str, mut findings: Vec<Finding>) -> Vec<Finding> {
     for finding in &mut findings {
-        finding.step = StepId {
-            index: Some(1),
-            kind: StepKind::Call(operation.to_owned()),
-            ..StepId::default()
-        };
+        finding.step = StepId { index: Some(1), kind: StepKind::Call(operation.to_owned()), ..StepId::default() };
     }
     findings
 }
 
 fn rejected(operation: &str, error: &str) -> Vec<Finding> {
-    let reply = Reply {
-        status: 400,
-        error: Some(error.to_owned()),
-        message: None,
-    };
+    let reply = Reply { status: 400, error: Some(error.to_owned()), message: None };
     let finding = Finding::new(Place::Status, Wanted::HttpStatus(200), Got::Reply(reply));
     at_call(operation, vec![finding])
 }
@@ -63,18 +55,13 @@ fn a_loss_is_firm_on_a_single_source() {
         let found = weight(&findings, SINGLE_SOURCE, Strength::ObservedByOne);
         assert_eq!(found, Weight::Firm, "{findings:?}");
     }
-    // The first two are no losses. The clauses of the others are themselves about whether something is listed, or exists yet.
+    // The first two are no losses. The clauses of the others are themselves about whether something is listed, or
+    // exists yet.
     for (findings, clause) in [
         (listed(json!([{ "BackupArn": "a" }, {}])), SINGLE_SOURCE),
-        (
-            rejected("DeleteBackup", "BackupInUseException"),
-            SINGLE_SOURCE,
-        ),
+        (rejected("DeleteBackup", "BackupInUseException"), SINGLE_SOURCE),
         (one_missing, "LIST-BACKUPS-015"),
-        (
-            rejected("DescribeTable", "ResourceNotFoundException"),
-            "RESTORE-009",
-        ),
+        (rejected("DescribeTable", "ResourceNotFoundException"), "RESTORE-009"),
     ] {
         let found = weight(&findings, clause, Strength::ObservedByOne);
         assert_eq!(found, Weight::Weak, "{findings:?}");
@@ -90,10 +77,7 @@ fn an_unknown_member_is_weak_and_a_known_one_is_not() {
         (json!({ "Engine": "ours", "Attributes": {} }), Weight::Firm),
     ] {
         let findings = compared("PutItem", &nothing, &body);
-        assert_eq!(
-            weight(&findings, "ITEM-003", Strength::Documented),
-            expected
-        );
+        assert_eq!(weight(&findings, "ITEM-003", Strength::Documented), expected);
     }
     assert_eq!(RowRuling::UnknownMember.weight(), Weight::Weak);
 }
@@ -101,10 +85,7 @@ fn an_unknown_member_is_weak_and_a_known_one_is_not() {
 /// Beside expectations or a baseline, a weak difference that is new fails. One that a stated doubt allows never does.
 #[test]
 fn only_a_weak_difference_fails_because_it_is_new() {
-    let strictness = Strictness {
-        is_strict: false,
-        has_earlier_result: true,
-    };
+    let strictness = Strictness { is_strict: false, has_earlier_result: true };
     let weak = RowRuling::Rule(SINGLE_SOURCE).weight();
     assert!(weak.fails(strictness) && !weak.fails(Strictness::default()));
     assert!(!RowRuling::Doubt("why").weight().fails(strictness));

@@ -36,11 +36,7 @@ fn state_round_trips_and_leaves_no_temporary_file() {
     assert_eq!(file.read().unwrap(), Some(state()));
     file.write(&RunProgress::default()).unwrap();
     assert_eq!(file.read().unwrap(), Some(RunProgress::default()));
-    assert_eq!(
-        fs::read_dir(&folder).unwrap().count(),
-        2,
-        "only run.json and its lock file remain"
-    );
+    assert_eq!(fs::read_dir(&folder).unwrap().count(), 2, "only run.json and its lock file remain");
     drop(file);
     fs::remove_dir_all(folder).unwrap();
 }
@@ -69,13 +65,8 @@ fn a_held_lock_blocks_and_a_stale_lock_file_does_not() {
 
 #[test]
 fn a_missing_folder_is_reported() {
-    let message = StateFile::lock(Path::new("/nonexistent/run.json"))
-        .unwrap_err()
-        .to_string();
-    assert!(
-        message.starts_with("/nonexistent/run.json.lock: "),
-        "{message}"
-    );
+    let message = StateFile::lock(Path::new("/nonexistent/run.json")).unwrap_err().to_string();
+    assert!(message.starts_with("/nonexistent/run.json.lock: "), "{message}");
 }
 
 #[test]
@@ -85,9 +76,7 @@ fn invalid_files_are_rejected() {
     let newer_version = whole.replace("\"version\": 3", "\"version\": 4");
     let message = ["", "{}\n", "no JSON", truncated, &newer_version].map(|text| {
         let error = parse(Path::new("run.json"), text.as_bytes()).unwrap_err();
-        error
-            .to_string()
-            .replace(env!("CARGO_PKG_VERSION"), "VERSION")
+        error.to_string().replace(env!("CARGO_PKG_VERSION"), "VERSION")
     });
     insta::assert_snapshot!(message.join("\n"));
 }

@@ -32,9 +32,7 @@ impl Assembled {
     /// `None` for a response.
     pub fn of(answer: &Answer) -> Option<Self> {
         let mark = answer.header(MARK)?;
-        [Self::Files, Self::Pages]
-            .into_iter()
-            .find(|it| it.words() == mark)
+        [Self::Files, Self::Pages].into_iter().find(|it| it.words() == mark)
     }
 }
 

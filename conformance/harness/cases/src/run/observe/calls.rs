@@ -51,11 +51,7 @@ impl Calls {
     /// Since when the case has repeated this request to see the end of some work.
     pub fn awaited_since(&self, request: &Request) -> Instant {
         match &self.awaited {
-            Some((last, since))
-                if last.operation == request.operation && last.body == request.body =>
-            {
-                *since
-            }
+            Some((last, since)) if last.operation == request.operation && last.body == request.body => *since,
             _ => Instant::now(),
         }
     }

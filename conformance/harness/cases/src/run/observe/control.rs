@@ -1,11 +1,12 @@
-//! Reads the live tables of a case before a backup or an export takes their items. Such a *control* shows later whether an item
-//! was lost by the recovery, or was never there. The [transcript](crate::transcript) says when to read.
+//! Reads the live tables of a case before a backup or an export takes their items. Such a *control* shows later whether
+//! an item was lost by the recovery, or was never there. The [transcript](crate::transcript) says when to read.
 //!
-//! These requests are no part of the case, so their errors never change its verdict, although wrong items do. A case with bulk data reads its
-//! tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if that was too late.
+//! These requests are no part of the case, so their errors never change its verdict, although wrong items do. A case
+//! with bulk data reads its tables only after wrong items, and is [run once more](crate::run::schedule::attempt) if
+//! that was too late.
 //!
-//! There is no control if the service rejects the lookups, if the case was continued by `--resume`, or if its recording has
-//! none.
+//! There is no control if the service rejects the lookups, if the case was continued by `--resume`, or if its recording
+//! has none.
 
 use futures::future::BoxFuture;
 use lookback_client::{Caller, Request};
@@ -41,12 +42,8 @@ pub const BATCH_KEYS_MAX: usize = 100;
 /// How many keys of one table are looked up one by one.
 const SINGLE_LOOKUPS_MAX: usize = 1000;
 /// The operations by which a path can damage a table without bringing anything back.
-const BYSTANDER_EVENTS: [&str; 4] = [
-    "DeleteBackup",
-    "RestoreTableFromBackup",
-    "RestoreTableToPointInTime",
-    "ImportTable",
-];
+const BYSTANDER_EVENTS: [&str; 4] =
+    ["DeleteBackup", "RestoreTableFromBackup", "RestoreTableToPointInTime", "ImportTable"];
 /// A shorter wait belongs to the job before it, which may still be at work.
 const IDLE_S_MIN: f64 = 3600.0;
 
@@ -76,10 +73,8 @@ impl Controls {
         let program = env.program;
         let other_region = &env.target.describe().identities.other_region;
         let compares_items = program.steps.iter().any(compares_data);
-        let has_bystanders =
-            compares_items && BYSTANDER_EVENTS.iter().any(|it| program.has_call(it));
-        let takes_a_path =
-            has_bystanders || program.is_random() || !RecoveryPath::all_in(program).is_empty();
+        let has_bystanders = compares_items && BYSTANDER_EVENTS.iter().any(|it| program.has_call(it));
+        let takes_a_path = has_bystanders || program.is_random() || !RecoveryPath::all_in(program).is_empty();
         let has_transcript = env.journal.does(Added::TRANSCRIPT, takes_a_path);
         let can_read = env.journal.does(Added::CONTROLS, takes_a_path);
         let reads_first = can_read
@@ -92,10 +87,7 @@ impl Controls {
         let groups = program.groups();
         let overlapping = groups.flat_map(|(first, _, steps)| first..first + steps.len());
         transcript.overlapping_steps = overlapping.collect();
-        let controls = Self {
-            can_read,
-            ..Self::default()
-        };
+        let controls = Self { can_read, ..Self::default() };
         (controls, has_transcript.then_some(transcript))
     }
 
@@ -139,10 +131,7 @@ pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
 }
 
 /// Reads and ends the states that a request is about to change or hand to a path. `None` if it is no evidence.
-pub(super) async fn before_request(
-    session: &mut Session<'_>,
-    request: &Request,
-) -> Result<Option<Before>, Stop> {
+pub(super) async fn before_request(session: &mut Session<'_>, request: &Request) -> Result<Option<Before>, Stop> {
     let is_evidence = session.observers.controls.aside.is_none()
         && (request.caller == Caller::Own || session.observers.controls.can_read)
         && (!is_read(&request.operation) || request.operation == "ListBackups");
@@ -157,28 +146,17 @@ pub(super) async fn before_request(
     for state in others {
         read_in_time(session, state).await;
     }
-    let bystanders_of_success =
-        read_bystanders(session, |it| it.bystanders_of_removal(request)).await;
-    let bystanders_of_rejection =
-        read_bystanders(session, |it| it.bystanders_of_refusal(request)).await;
+    let bystanders_of_success = read_bystanders(session, |it| it.bystanders_of_removal(request)).await;
+    let bystanders_of_rejection = read_bystanders(session, |it| it.bystanders_of_refusal(request)).await;
     let now_s = match needs_time {
         true => Some(session.env.service_clock_s().await?),
         false => None,
     };
-    Ok(Some(Before {
-        now_s,
-        bystanders_of_success,
-        bystanders_of_rejection,
-    }))
+    Ok(Some(Before { now_s, bystanders_of_success, bystanders_of_rejection }))
 }
 
 impl Before {
-    pub(super) fn note(
-        self,
-        session: &mut Session<'_>,
-        request: std::sync::Arc<Request>,
-        answer: &Answer,
-    ) {
+    pub(super) fn note(self, session: &mut Session<'_>, request: std::sync::Arc<Request>, answer: &Answer) {
         if !writes_items(&request.operation) {
             session.note(TableEvidence::Passed(match answer.raw.status {
                 400 => self.bystanders_of_rejection,
@@ -212,9 +190,7 @@ async fn read_bystanders(
     session: &mut Session<'_>,
     of_event: impl FnOnce(&Transcript) -> Vec<Bystander>,
 ) -> Vec<Bystander> {
-    let transcript = session
-        .transcript()
-        .filter(|_| !session.observers.controls.is_beside_job);
+    let transcript = session.transcript().filter(|_| !session.observers.controls.is_beside_job);
     let bystanders = transcript.map(of_event).unwrap_or_default();
     for (state, suspect) in &bystanders {
         if session.knows(|it| it.holder(*state) != Some(*suspect)) {
@@ -225,11 +201,7 @@ async fn read_bystanders(
 }
 
 /// `expire`: items may expire from now on, without any write.
-pub async fn end_states(
-    session: &mut Session<'_>,
-    states: Vec<State>,
-    expire: bool,
-) -> Result<(), Stop> {
+pub async fn end_states(session: &mut Session<'_>, states: Vec<State>, expire: bool) -> Result<(), Stop> {
     for state in states {
         let ended_s = match session.knows(|it| it.is_timed(state)) {
             true => Some(session.env.service_clock_s().await?),
@@ -241,12 +213,10 @@ pub async fn end_states(
     Ok(())
 }
 
-/// Reads every table that a path has had since its last reading, and records what the paths have changed, and what a reading has got wrong.
+/// Reads every table that a path has had since its last reading, and records what the paths have changed, and what a
+/// reading has got wrong.
 pub async fn check_sources(session: &mut Session<'_>) {
-    let tables = session
-        .transcript()
-        .into_iter()
-        .flat_map(Transcript::tables);
+    let tables = session.transcript().into_iter().flat_map(Transcript::tables);
     for state in Vec::from_iter(tables.map(|(state, _)| state)) {
         settle(session, state).await;
     }
@@ -258,7 +228,8 @@ pub async fn check_sources(session: &mut Session<'_>) {
     let is_judged = session.attempt.ambiguous_write.is_none();
     let transcript = session.transcript().filter(|_| is_judged);
     if let Some(findings) = transcript.and_then(blame::live::wrong_reading) {
-        // In a case that has failed, the blame already says what the readings have shown. A baseline must still not count as right.
+        // In a case that has failed, the blame already says what the readings have shown. A baseline must still not
+        // count as right.
         if session.env.journal.current().failures().next().is_some() {
             session.note(Fact::Wrong(Weight::BesideBaseline, findings));
         } else {
@@ -285,9 +256,7 @@ pub async fn blames(
 }
 
 async fn read_in_time(session: &mut Session<'_>, state: State) {
-    let is_put_off = |it: &Transcript| {
-        session.observers.controls.is_beside_job && !it.readings(state).is_empty()
-    };
+    let is_put_off = |it: &Transcript| session.observers.controls.is_beside_job && !it.readings(state).is_empty();
     let is_due = |it: &Transcript| it.reads_first && !it.is_read(state) && !is_put_off(it);
     if session.knows(is_due) && !session.calls.meanwhile.may_be_ahead(&session.at) {
         read_table(session, state).await;
@@ -309,11 +278,8 @@ fn read_table<'s>(session: &'s mut Session<'_>, state: State) -> BoxFuture<'s, (
             None => None,
         };
         // Most readings repeat the one before, and then share its memory.
-        let last = session
-            .transcript()
-            .and_then(|it| it.readings(state).last()?.control.clone());
-        let control =
-            control.map(|new| last.filter(|it| **it == new).unwrap_or_else(|| new.into()));
+        let last = session.transcript().and_then(|it| it.readings(state).last()?.control.clone());
+        let control = control.map(|new| last.filter(|it| **it == new).unwrap_or_else(|| new.into()));
         session.note(TableEvidence::Read(state, control));
     })
 }
@@ -329,11 +295,7 @@ pub(super) async fn read_control(
     let transcript = session.transcript();
     let transcript = transcript.filter(|_| session.observers.controls.can_read)?;
     let key_names = transcript.table(state)?.key_names();
-    let keys = looks_up.then(|| {
-        transcript.keys(state, &|| {
-            listed_items(session.env.program, &session.bindings)
-        })
-    });
+    let keys = looks_up.then(|| transcript.keys(state, &|| listed_items(session.env.program, &session.bindings)));
     let was = session.step_aside(caller);
     let scan = match session.scan(table, None).await {
         Ok(items) => Some(Ok(items)),
@@ -343,9 +305,7 @@ pub(super) async fn read_control(
     let mut control = scan.map(|it| Control::of_scan(key_names, it));
     if let Some((control, keys)) = control.as_mut().zip(keys) {
         // A key of the source of an import may have other attributes.
-        let lacked = keys
-            .into_iter()
-            .filter(|(id, key)| !control.has_key(id) && control.entry(key).is_none());
+        let lacked = keys.into_iter().filter(|(id, key)| !control.has_key(id) && control.entry(key).is_none());
         let keys = Vec::from_iter(lacked.map(|(_, key)| key));
         control.has_gaps = !look_up(session, table, &keys, control).await;
     }
@@ -354,12 +314,7 @@ pub(super) async fn read_control(
 }
 
 /// Adds the items with these keys to a control. Returns whether every key has got an answer.
-async fn look_up(
-    session: &mut Session<'_>,
-    table: &str,
-    keys: &[Value],
-    control: &mut Control,
-) -> bool {
+async fn look_up(session: &mut Session<'_>, table: &str, keys: &[Value], control: &mut Control) -> bool {
     let mut single_keys = Vec::new();
     for keys in keys.chunks(BATCH_KEYS_MAX) {
         let mut items = Vec::new();

@@ -1,6 +1,7 @@
 //! Gets past a way of writing or reading that the service rejects, so that its recovery paths are judged all the same.
 //!
-//! The rejection is reported once. The case then reaches the same state with PutItem and DeleteItem, reads by Scan, or waits.
+//! The rejection is reported once. The case then reaches the same state with PutItem and DeleteItem, reads by Scan, or
+//! waits.
 
 use std::collections::BTreeSet;
 
@@ -50,7 +51,8 @@ pub struct Detours {
     pub unsupported: Option<Reason>,
     /// Why a call was [left out](super::unoffered) that later steps may rely on.
     pub relied_on: Option<Reason>,
-    /// Whether the service has refused to store an item of a random program, so that it may rightly reject an update of that.
+    /// Whether the service has refused to store an item of a random program, so that it may rightly reject an update of
+    /// that.
     lacks_item: bool,
     /// Whether the service has rejected a consistent Scan or Query, and accepted it without that field.
     omits_consistent_read: bool,
@@ -67,17 +69,12 @@ pub async fn past_write(session: &mut Session<'_>, step: &Action, stop: Stop) ->
     }
 }
 
-async fn past_write_of_items(
-    session: &mut Session<'_>,
-    step: &Action,
-    stop: Stop,
-) -> Result<(), Stop> {
+async fn past_write_of_items(session: &mut Session<'_>, step: &Action, stop: Stop) -> Result<(), Stop> {
     let Action::Call(call) = step else {
         return Err(stop);
     };
     let is_plain = call.raw.is_none() && call.caller.is_none() && call.bind.is_empty();
-    let is_judged =
-        session.env.program.unspecified.is_none() && session.at.missing_variable.is_none();
+    let is_judged = session.env.program.unspecified.is_none() && session.at.missing_variable.is_none();
     if !(writes_items(&call.call) && is_plain && is_judged) {
         return Err(stop);
     }
@@ -93,8 +90,7 @@ async fn past_write_of_items(
     let has_effect = !call.expects_error();
     match stop {
         Stop::Unsupported(why)
-            if (session.env.program.kind.is_data_case() || session.env.program.takes_detours)
-                && !call.observe =>
+            if (session.env.program.kind.is_data_case() || session.env.program.takes_detours) && !call.observe =>
         {
             if has_effect && write_plainly(session, call).await?.is_none() {
                 return Err(Stop::Unsupported(why));
@@ -103,14 +99,12 @@ async fn past_write_of_items(
         }
         // A service may leave the same writes of a batch unprocessed each time.
         Stop::StateNotReached(_) | Stop::StatusMissed(_)
-            if session.env.program.takes_detours
-                && write_plainly(session, call).await?.is_some() => {}
+            if session.env.program.takes_detours && write_plainly(session, call).await?.is_some() => {}
         Stop::Fail(findings) if findings.0.iter().any(is_defect) => {
             note_misanswered(session);
             let error = findings.error().and_then(|it| it.error.clone());
-            let may_follow = session.calls.detours.lacks_item
-                && has_effect
-                && !["PutItem", "BatchWriteItem"].contains(&&*call.call);
+            let may_follow =
+                session.calls.detours.lacks_item && has_effect && !["PutItem", "BatchWriteItem"].contains(&&*call.call);
             let reported = &mut session.calls.detours.reported;
             if !may_follow && reported.insert((call.call.clone(), error)) {
                 session.record_mismatch(findings);
@@ -125,20 +119,14 @@ async fn past_write_of_items(
 }
 
 /// Beside a baseline, a valid write that both builds reject must not hide the rest of a case about the live table.
-async fn past_rejected_write(
-    session: &mut Session<'_>,
-    call: &CallStep,
-    stop: Stop,
-) -> Result<(), Stop> {
+async fn past_rejected_write(session: &mut Session<'_>, call: &CallStep, stop: Stop) -> Result<(), Stop> {
     let findings = match &stop {
         Stop::Fail(findings) if session.env.policy().makes_every_check => findings,
         _ => return Err(stop),
     };
     let is_rejected = |it: &Finding| it.is_wrong_rejection() && is_defect_of_the_write(it, true);
     let exchange = session.calls.last_exchange.clone();
-    if findings.0.iter().any(is_rejected)
-        && matches!(write_plainly(session, call).await, Ok(Some(true)))
-    {
+    if findings.0.iter().any(is_rejected) && matches!(write_plainly(session, call).await, Ok(Some(true))) {
         session.record_mismatch(findings.clone());
         return Ok(());
     }
@@ -146,8 +134,8 @@ async fn past_rejected_write(
     Err(stop)
 }
 
-/// A service knows some of PartiQL's grammar, so one rejected statement must not hide the others. Its effect is not known without a
-/// parser, so the case goes on with its next statement.
+/// A service knows some of PartiQL's grammar, so one rejected statement must not hide the others. Its effect is not
+/// known without a parser, so the case goes on with its next statement.
 fn past_rejected_statement(session: &mut Session<'_>, stop: Stop) -> Result<(), Stop> {
     let (Stop::Fail(findings), &[index]) = (&stop, session.at.path.as_slice()) else {
         return Err(stop);
@@ -155,8 +143,7 @@ fn past_rejected_statement(session: &mut Session<'_>, stop: Stop) -> Result<(), 
     let later = session.env.program.steps.iter().enumerate().skip(index + 1);
     let is_rejected = findings.0.iter().any(Finding::is_wrong_rejection);
     let until_next = later.take_while(|(_, it)| it.access() != Some(Access::Statement));
-    let (reads, others): (Vec<_>, Vec<_>) =
-        until_next.partition(|(_, it)| it.access() == Some(Access::ItemRead));
+    let (reads, others): (Vec<_>, Vec<_>) = until_next.partition(|(_, it)| it.access() == Some(Access::ItemRead));
     if !is_rejected || !others.is_empty() {
         return Err(stop);
     }
@@ -173,8 +160,7 @@ fn definition_of(session: &Session<'_>, table: &str) -> Option<(String, Value)> 
         return Some((table.name.clone(), table.definition.clone()?));
     }
     let mut prepared = session.env.program.tables.iter();
-    let (_, spec) =
-        prepared.find(|(name, _)| format!("{}-{name}", session.resources.prefix) == table)?;
+    let (_, spec) = prepared.find(|(name, _)| format!("{}-{name}", session.resources.prefix) == table)?;
     Some((table.to_owned(), spec.create_body(table)))
 }
 
@@ -201,12 +187,7 @@ async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<Opt
     let keys = item_writes(operation, &input).into_iter().map(|action| {
         let (table, definition) = definition_of(session, action.table)?;
         let key = key_of(&key_names(&definition), action.item_or_key)?;
-        Some(Keyed {
-            table,
-            definition,
-            key,
-            item: None,
-        })
+        Some(Keyed { table, definition, key, item: None })
     });
     let Some(mut before) = keys.collect::<Option<Vec<_>>>().filter(|it| !it.is_empty()) else {
         return Ok(None);
@@ -229,8 +210,9 @@ async fn write_plainly(session: &mut Session<'_>, call: &CallStep) -> Result<Opt
     Ok(Some(is_stored))
 }
 
-/// Waits if a read of all items or a generated write finds its table busy, as during an UpdateTable. Returns whether to send
-/// the request again. Which requests meet that status depends on the speed of the machine, so the finding names no step.
+/// Waits if a read of all items or a generated write finds its table busy, as during an UpdateTable. Returns whether to
+/// send the request again. Which requests meet that status depends on the speed of the machine, so the finding names no
+/// step.
 pub async fn waits_for_busy_table(
     session: &mut Session<'_>,
     request: &Request,
@@ -239,15 +221,9 @@ pub async fn waits_for_busy_table(
 ) -> Result<bool, Stop> {
     let is_busy = answer.error() == Some("ResourceInUseException")
         && is_item_operation(&request.operation)
-        && matches!(
-            session.at.kind,
-            StepKind::GeneratedWrites | StepKind::Items { .. }
-        )
+        && matches!(session.at.kind, StepKind::GeneratedWrites | StepKind::Items { .. })
         && session.env.program.unspecified.is_none();
-    if !is_busy
-        || session.calls.detours.stays_busy
-        || !session.env.journal.does(Added::WAIT_FOR_BUSY_TABLE, true)
-    {
+    if !is_busy || session.calls.detours.stays_busy || !session.env.journal.does(Added::WAIT_FOR_BUSY_TABLE, true) {
         return Ok(false);
     }
     let poll = poll.get_or_insert_with(|| Poll::new(session, BUSY_S_MAX, None));
@@ -285,19 +261,11 @@ pub async fn past_rejected_lookup(
     let items = Box::pin(session.scan(table, None)).await?;
     let item = items.into_iter().find(|it| has(key, it));
     let body = Value::from_iter(item.map(|it| ("Item", it)));
-    Ok(Answer::new(RawAnswer {
-        status: 200,
-        body: body.to_string().into_bytes(),
-        ..answer.raw
-    }))
+    Ok(Answer::new(RawAnswer { status: 200, body: body.to_string().into_bytes(), ..answer.raw }))
 }
 
 /// Sends one page's request of a Scan or a Query.
-pub async fn send_read(
-    session: &mut Session<'_>,
-    operation: &str,
-    input: &Value,
-) -> Result<Answer, Stop> {
+pub async fn send_read(session: &mut Session<'_>, operation: &str, input: &Value) -> Result<Answer, Stop> {
     let mut plain = input.clone();
     let is_consistent = plain.unset("ConsistentRead").is_some();
     let plain = Request::of(operation, &plain);
@@ -328,20 +296,16 @@ pub async fn send_read(
     Ok(second)
 }
 
-/// Whether a write was rejected or accepted by mistake, or was left partly undone. A service that does not take a table's ARN
-/// does not find the table.
+/// Whether a write was rejected or accepted by mistake, or was left partly undone. A service that does not take a
+/// table's ARN does not find the table.
 fn is_defect_of_the_write(finding: &Finding, names_arn: bool) -> bool {
     let error = finding.got.reply().and_then(|it| it.error.as_deref());
     match &finding.wanted {
-        _ if finding.is_wrong_rejection() => {
-            names_arn || !error.is_some_and(|it| it.starts_with("Resource"))
-        }
+        _ if finding.is_wrong_rejection() => names_arn || !error.is_some_and(|it| it.starts_with("Resource")),
         Wanted::HttpStatus(400) => true,
-        Wanted::Error(names) if finding.is_wrong_acceptance() => names
-            .iter()
-            .any(|it| ERRORS_OF_THE_WRITE.contains(&it.as_str())),
-        _ => finding
-            .pointer()
-            .is_some_and(|it| it.starts_with("/Unprocessed")),
+        Wanted::Error(names) if finding.is_wrong_acceptance() => {
+            names.iter().any(|it| ERRORS_OF_THE_WRITE.contains(&it.as_str()))
+        }
+        _ => finding.pointer().is_some_and(|it| it.starts_with("/Unprocessed")),
     }
 }

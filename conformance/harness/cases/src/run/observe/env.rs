@@ -107,7 +107,8 @@ impl<'a> Env<'a> {
         Ok(())
     }
 
-    /// Whether the target's clock is movable, and it may still need real time. A model in this process does nothing between calls.
+    /// Whether the target's clock is movable, and it may still need real time. A model in this process does nothing
+    /// between calls.
     pub fn may_need_real_time(&self) -> bool {
         self.has_movable_clock() && self.target.describe().url.is_some()
     }
@@ -115,9 +116,7 @@ impl<'a> Env<'a> {
     /// The target's S3.
     pub fn buckets(&self) -> Result<&'a dyn Buckets, Stop> {
         let target = self.target;
-        target
-            .buckets()
-            .ok_or_else(|| Stop::Unsupported(Prerequisite::S3.reason()))
+        target.buckets().ok_or_else(|| Stop::Unsupported(Prerequisite::S3.reason()))
     }
 
     /// Lets other cases run once a wait in real time has turned out to be long. This case then finishes without a slot.
@@ -142,8 +141,8 @@ impl<'a> Env<'a> {
     pub async fn wait_interruptibly(&self, seconds: f64) -> Result<(), Stop> {
         let started = Instant::now();
         let mut left_s = seconds;
-        // Use a single sleep on a movable clock, when a recorded run is replayed, or when there is no wait limit: a run that estimates
-        // costs simulates waits of months, which must not take millions of sleeps.
+        // Use a single sleep on a movable clock, when a recorded run is replayed, or when there is no wait limit: a run
+        // that estimates costs simulates waits of months, which must not take millions of sleeps.
         let is_real = !self.journal.is_replay() && !self.has_movable_clock();
         let interval_s = match is_real && self.options.wait_s_max.is_finite() {
             true => INTERRUPT_CHECK_S,

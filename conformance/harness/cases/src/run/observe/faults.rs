@@ -1,6 +1,8 @@
-//! Injects the [fault](crate::case::fault) of a step, and then does what a client would do until the call has taken effect.
+//! Injects the [fault](crate::case::fault) of a step, and then does what a client would do until the call has taken
+//! effect.
 //!
-//! The step gets one response, as if nothing had happened. So its expectations, the transcript and all later steps hold as they are.
+//! The step gets one response, as if nothing had happened. So its expectations, the transcript and all later steps hold
+//! as they are.
 //!
 //! | module | fault |
 //! | --- | --- |
@@ -36,11 +38,7 @@ pub fn deliver<'s>(
     Box::pin(deliver_aside(session, fault, request))
 }
 
-async fn deliver_aside(
-    session: &mut Session<'_>,
-    fault: Fault,
-    request: &Request,
-) -> Result<Answer, Stop> {
+async fn deliver_aside(session: &mut Session<'_>, fault: Fault, request: &Request) -> Result<Answer, Stop> {
     let was = session.step_aside(Caller::Own);
     let answer = match fault.shutdown() {
         Some(shutdown) => job::interrupt(session, shutdown, request).await,
@@ -56,28 +54,19 @@ async fn deliver_aside(
     session.calls.last_exchange = Some((request.clone(), Some(answer.clone())));
     // Whatever a relation expects of a first response need not hold of this one, so for them the call has had none.
     if answer.is_ok() {
-        session
-            .observers
-            .relations
-            .judge(request, &empty_answer(500));
+        session.observers.relations.judge(request, &empty_answer(500));
     }
     Ok(answer)
 }
 
 /// Keeps what the tables have shown so far from counting as evidence of what they hold after a restart.
 pub async fn end_states_at_restart(session: &mut Session<'_>) -> Result<(), Stop> {
-    let states = session
-        .transcript()
-        .map(Transcript::states_ended_by_restart);
+    let states = session.transcript().map(Transcript::states_ended_by_restart);
     end_states(session, states.unwrap_or_default(), true).await
 }
 
 fn empty_answer(status: u16) -> Answer {
-    Answer::new(RawAnswer {
-        status,
-        body: b"{}".to_vec(),
-        ..RawAnswer::default()
-    })
+    Answer::new(RawAnswer { status, body: b"{}".to_vec(), ..RawAnswer::default() })
 }
 
 fn has_error_among(answer: &Answer, errors: &[&str]) -> bool {

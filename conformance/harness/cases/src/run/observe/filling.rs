@@ -1,7 +1,8 @@
-//! Gives a global index the time that it says it needs. A service may fill one long after its table is ACTIVE (record 2.28).
+//! Gives a global index the time that it says it needs. A service may fill one long after its table is ACTIVE (record
+//! 2.28).
 //!
-//! Meanwhile a read of that index may be rejected, or lack entries without saying why. So a poll of an index first asks DescribeTable, and
-//! its own time limit only begins once the index is filled.
+//! Meanwhile a read of that index may be rejected, or lack entries without saying why. So a poll of an index first asks
+//! DescribeTable, and its own time limit only begins once the index is filled.
 
 use lookback_client::wait::{TimedOut, Wait};
 use lookback_client::{Request, retry};
@@ -55,11 +56,8 @@ impl Filling {
             ("index_never_fills", Progress::NeverFilled),
             ("index_fills_too_slowly", Progress::TooSlow),
         ];
-        let mut set = flags
-            .into_iter()
-            .filter(|(name, progress)| journal.flag(name, live == *progress));
-        set.next()
-            .map_or(Progress::Filled, |(_, progress)| progress)
+        let mut set = flags.into_iter().filter(|(name, progress)| journal.flag(name, live == *progress));
+        set.next().map_or(Progress::Filled, |(_, progress)| progress)
     }
 
     async fn pause_live(&mut self, session: &Session<'_>) -> Progress {
@@ -68,22 +66,16 @@ impl Filling {
         };
         session.env.release_slot_after(&self.wait);
         // Real time is not spent again on an index once the run has shown that such work never ends.
-        let is_known =
-            self.wait.has_slept() && session.has_logged_as_endless(&describe, &description);
+        let is_known = self.wait.has_slept() && session.has_logged_as_endless(&describe, &description);
         let waited = match self.wait.pause(session.env.service).await {
             Ok(()) if !is_known => return Progress::Filling,
             Ok(()) => self.wait.elapsed(),
             Err(TimedOut { real, .. }) => real,
         };
-        match session
-            .examine(&describe, &description, waited, is_known)
-            .await
-        {
+        match session.examine(&describe, &description, waited, is_known).await {
             Examination::NeverEnds(_) => Progress::NeverFilled,
             // Hours have passed for a model in this process, which needs no real time.
-            _ if session.env.has_movable_clock() && !session.env.may_need_real_time() => {
-                Progress::NeverFilled
-            }
+            _ if session.env.has_movable_clock() && !session.env.may_need_real_time() => Progress::NeverFilled,
             Examination::Slow | Examination::Unknown => Progress::TooSlow,
         }
     }

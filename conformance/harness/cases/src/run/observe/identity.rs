@@ -31,8 +31,8 @@ impl Identity {
     }
 }
 
-/// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is no ARN and the case uses these variables, a
-/// table is created just to learn its ARN, once per run.
+/// Binds `${account}`, `${region}` and `${partition}` from `arn`. If there is no ARN and the case uses these variables,
+/// a table is created just to learn its ARN, once per run.
 pub async fn bind_identity(session: &mut Session<'_>, arn: Option<&str>) -> Result<(), Stop> {
     let env = session.env;
     let names = ["account", "region", "partition"];
@@ -53,23 +53,17 @@ pub async fn bind_identity(session: &mut Session<'_>, arn: Option<&str>) -> Resu
 
 /// Creates a table and parses its ARN. If no valid ARN is returned, guesses from the configured region and access key.
 async fn identity_from_probe_table(session: &mut Session<'_>) -> Result<Identity, Stop> {
-    let spec: TableSpec = serde_json::from_value(json!({}))
-        .map_err(|error| Stop::Indeterminate(error.to_string().into()))?;
+    let spec: TableSpec =
+        serde_json::from_value(json!({})).map_err(|error| Stop::Indeterminate(error.to_string().into()))?;
     let name = format!("{}-probe", session.resources.prefix);
-    let answer = session
-        .call("CreateTable", &spec.create_body(&name))
-        .await?;
-    let arn = answer
-        .text("/TableDescription/TableArn")
-        .unwrap_or_default();
+    let answer = session.call("CreateTable", &spec.create_body(&name)).await?;
+    let arn = answer.text("/TableDescription/TableArn").unwrap_or_default();
     let configured = &session.env.target.describe().identities;
     let key = configured.access_key.as_str();
     let is_account = key.len() == 12 && key.bytes().all(|it| it.is_ascii_digit());
     let account = if is_account { key } else { "123456789012" };
     Ok(Identity::of_arn(arn).unwrap_or_else(|| Identity {
-        partition: lookback_client::partition::of(&configured.region)
-            .name
-            .to_owned(),
+        partition: lookback_client::partition::of(&configured.region).name.to_owned(),
         region: configured.region.clone(),
         account: account.to_owned(),
     }))
@@ -82,10 +76,7 @@ mod tests {
     #[test]
     fn the_owner_is_parsed_from_an_arn() {
         let identity = Identity::of_arn("arn:aws:dynamodb:ddblocal:000000000000:table/t").unwrap();
-        assert_eq!(
-            (identity.region.as_str(), identity.account.as_str()),
-            ("ddblocal", "000000000000")
-        );
+        assert_eq!((identity.region.as_str(), identity.account.as_str()), ("ddblocal", "000000000000"));
         assert_eq!(Identity::of_arn("t"), None);
     }
 }

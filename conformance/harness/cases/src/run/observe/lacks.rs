@@ -41,8 +41,8 @@ fn names_used(request: &Request) -> Vec<String> {
 }
 
 impl UnsupportedCapabilities {
-    /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request field (`CreateTable.TableClass`), or the
-    /// group name or id of one of `cases`.
+    /// Parses `--lacks`. A name is a feature, a [`Need`], an operation, a request field (`CreateTable.TableClass`), or
+    /// the group name or id of one of `cases`.
     ///
     /// # Errors
     /// A name is none of these.
@@ -52,29 +52,23 @@ impl UnsupportedCapabilities {
 
     /// [`Self::declare`] with the ids of the cases.
     pub fn declare_among(names: &[String], ids: &BTreeSet<&str>) -> Result<Self, String> {
-        let is_case = |name: &str| {
-            ids.contains(name) || ids.iter().any(|id| id.split('/').next() == Some(name))
-        };
+        let is_case = |name: &str| ids.contains(name) || ids.iter().any(|id| id.split('/').next() == Some(name));
         capability::validate(names, is_case)?;
         Ok(Self::from_validated(names))
     }
 
     /// Declares names that were validated earlier.
     pub(crate) fn from_validated(names: &[String]) -> Self {
-        Self {
-            declared: names.iter().cloned().collect(),
-            ..Self::default()
-        }
+        Self { declared: names.iter().cloned().collect(), ..Self::default() }
     }
 
     /// The prerequisites of cases, such as a second account, that are declared missing.
     pub fn needs(&self) -> impl Iterator<Item = Need> {
-        NEEDS
-            .into_iter()
-            .filter(|need| self.declared.contains(need.name()))
+        NEEDS.into_iter().filter(|need| self.declared.contains(need.name()))
     }
 
-    /// Suggests `--lacks` for each capability that the target has never accepted, and has rejected in at least `cases_min` cases.
+    /// Suggests `--lacks` for each capability that the target has never accepted, and has rejected in at least
+    /// `cases_min` cases.
     pub fn suggestions(&self, cases_min: usize) -> BTreeMap<String, String> {
         let usage = lock(&self.usage);
         // For each capability: the number of cases in which it was rejected, and one of the responses.
@@ -87,11 +81,9 @@ impl UnsupportedCapabilities {
             }
         }
         // A single request that is found invalid is more likely a defect than a gap, unless the message says otherwise.
-        let is_gap =
-            |answer: &str| !answer.contains("ValidationException") || answer.contains("support");
-        let rejections = rejections
-            .into_iter()
-            .filter(|(_, (cases, answer))| *cases >= cases_min && (*cases > 1 || is_gap(answer)));
+        let is_gap = |answer: &str| !answer.contains("ValidationException") || answer.contains("support");
+        let rejections =
+            rejections.into_iter().filter(|(_, (cases, answer))| *cases >= cases_min && (*cases > 1 || is_gap(answer)));
         rejections
             .map(|(name, (cases, answer))| {
                 let cases = lookback_command::counted(cases, "case");
@@ -143,9 +135,7 @@ impl UnsupportedCapabilities {
 
     pub(crate) fn note_unimplemented(&self, request: &Request, answer: &Answer) {
         let mut usage = lock(&self.usage);
-        usage
-            .unimplemented
-            .insert(names_used(request), answer.clone());
+        usage.unimplemented.insert(names_used(request), answer.clone());
     }
 
     /// The response that has called such a request not implemented, unless its operation has ever succeeded.

@@ -1,7 +1,8 @@
-//! Other clients, which send the next writes of a case while a call waits for its response: one after the other, or all at once.
+//! Other clients, which send the next writes of a case while a call waits for its response: one after the other, or all
+//! at once.
 //!
-//! The writes stay steps of their own. Each is judged by the response that it has got ahead of its turn, or is sent then if it has
-//! none. So a service that answers at once sees the same requests, one after the other.
+//! The writes stay steps of their own. Each is judged by the response that it has got ahead of its turn, or is sent
+//! then if it has none. So a service that answers at once sees the same requests, one after the other.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -36,10 +37,7 @@ impl Meanwhile {
             return;
         };
         let first_group = steps.first().and_then(Action::group);
-        let mut groups = first_group
-            .map(|_| env.program.groups())
-            .into_iter()
-            .flatten();
+        let mut groups = first_group.map(|_| env.program.groups()).into_iter().flatten();
         let group = groups.find(|(start, _, _)| *start == position);
         self.at_once = matches!(group, Some((_, Overlap::Together, _)));
         let others = group.iter().flat_map(|(_, _, steps)| *steps).skip(1);
@@ -57,16 +55,12 @@ impl Meanwhile {
         let is_restarted = env.instance.is_some_and(|it| it.is_persistent());
         let is_lacking = |it| env.options.shared.lacks.reason_not_to_send(it).is_some();
         // The writes would go with whatever is sent in place of a first request that the service lacks.
-        let first = steps
-            .first()
-            .and_then(Action::request)
-            .filter(|_| !writes.is_empty());
+        let first = steps.first().and_then(Action::request).filter(|_| !writes.is_empty());
         let first = first.map(|(operation, input)| Request::of(operation, input));
         let lacks_one = writes.iter().chain(&first).any(is_lacking);
         // A paced run keeps to the rate.
-        let exceeds_rate = |write: &Request| {
-            per_second(&write.operation).is_some_and(|rate| writes.len() >= rate as usize)
-        };
+        let exceeds_rate =
+            |write: &Request| per_second(&write.operation).is_some_and(|rate| writes.len() >= rate as usize);
         let is_too_fast = env.shared().is_paced(&env.program.id) && writes.iter().any(exceeds_rate);
         if is_restarted || is_too_fast || env.journal.is_replay() || lacks_one {
             writes.clear();
@@ -85,18 +79,15 @@ impl Meanwhile {
         position.is_some_and(|it| self.positions.contains(it))
     }
 
-    /// Whether the case has ended before the turn of writes that may have been sent ahead, of which the transcript knows nothing.
+    /// Whether the case has ended before the turn of writes that may have been sent ahead, of which the transcript
+    /// knows nothing.
     pub fn has_ended_amid_writes(&self, at: &Cursor) -> bool {
         let position = at.path.first();
         position.is_some_and(|it| self.positions.contains(&(it + 1)))
     }
 
     /// Sends a request, together with the planned writes, unless it was sent ahead itself.
-    pub(super) async fn call(
-        &mut self,
-        env: Env<'_>,
-        request: &Request,
-    ) -> Result<RawAnswer, Unreachable> {
+    pub(super) async fn call(&mut self, env: Env<'_>, request: &Request) -> Result<RawAnswer, Unreachable> {
         if let Some((_, answer)) = self.sent.pop_front_if(|(it, _)| it.body == request.body) {
             return answer;
         }

@@ -1,7 +1,7 @@
 //! Removes secondary indexes from a case if the target is declared not to offer that kind of index (`--lacks`).
 //!
-//! This applies only to cases that check recovered items, and use indexes merely as a further way to read them. A case that tests
-//! an index stays unchanged, and ends as unsupported at its first request that defines one.
+//! This applies only to cases that check recovered items, and use indexes merely as a further way to read them. A case
+//! that tests an index stays unchanged, and ends as unsupported at its first request that defines one.
 
 use lookback_traffic::dataset::{Expected, Index, Scalar, Schema, Write};
 use serde_json::{Value, json};
@@ -44,8 +44,7 @@ impl OmittedIndexes {
     /// The indexes to leave out of a case, given the capabilities that the target does not offer.
     pub fn of(program: &Program, unsupported: &UnsupportedCapabilities) -> Self {
         Self::without(program, |kind| {
-            unsupported.is_declared(kind.feature)
-                || unsupported.is_declared(&format!("CreateTable.{}", kind.field))
+            unsupported.is_declared(kind.feature) || unsupported.is_declared(&format!("CreateTable.{}", kind.field))
         })
     }
 
@@ -65,10 +64,7 @@ impl OmittedIndexes {
         for kind in [GLOBAL, LOCAL] {
             if is_lacking(&kind) && can_run_without(program, &kind) {
                 for definition in program.table_definitions() {
-                    let names = definition
-                        .list(kind.field)
-                        .iter()
-                        .filter_map(|index| index.get("IndexName"));
+                    let names = definition.list(kind.field).iter().filter_map(|index| index.get("IndexName"));
                     omitted.names.extend(names.cloned());
                 }
                 omitted.kinds.push(kind);
@@ -83,8 +79,7 @@ impl OmittedIndexes {
     }
 
     pub fn includes(&self, index: &Index) -> bool {
-        self.kinds
-            .contains(if index.is_local { &LOCAL } else { &GLOBAL })
+        self.kinds.contains(if index.is_local { &LOCAL } else { &GLOBAL })
     }
 
     pub fn includes_name(&self, name: &str) -> bool {
@@ -101,9 +96,7 @@ impl OmittedIndexes {
             })
         };
         let mut violated = schema.indexes.iter().filter(is_violated).peekable();
-        write.expected == Expected::Invalid
-            && violated.peek().is_some()
-            && violated.all(|index| self.includes(index))
+        write.expected == Expected::Invalid && violated.peek().is_some() && violated.all(|index| self.includes(index))
     }
 
     /// Removes the indexes from the body of a request.
@@ -123,13 +116,12 @@ impl OmittedIndexes {
     }
 }
 
-/// Whether a case can run without this kind of index: it is a `data-*` case or uses generated items, compares whole tables or
-/// exports, and has no call that depends on such an index.
+/// Whether a case can run without this kind of index: it is a `data-*` case or uses generated items, compares whole
+/// tables or exports, and has no call that depends on such an index.
 fn can_run_without(program: &Program, kind: &IndexKind) -> bool {
     let steps = flattened(&program.steps);
-    let compares_table = |step: &&Action| {
-        matches!(step, Action::Items(it) if it.index.is_none()) || matches!(step, Action::Export(_))
-    };
+    let compares_table =
+        |step: &&Action| matches!(step, Action::Items(it) if it.index.is_none()) || matches!(step, Action::Export(_));
     let depends_on_index = |step: &&Action| {
         // No index is the reason why a backup cannot be deleted.
         let Some((_, input)) = step.request().filter(|(it, _)| *it != "DeleteBackup") else {

@@ -25,10 +25,7 @@ pub(super) fn work_in_progress<'a>(operation: &str, answer: &'a Answer) -> Optio
     match answer.error() {
         Some(error) if BUSY_ERRORS.contains(&error) => Some(error),
         // Only the message tells this rejection from others.
-        Some(_) => answer
-            .message()?
-            .contains("backfilling")
-            .then_some("backfilling"),
+        Some(_) => answer.message()?.contains("backfilling").then_some("backfilling"),
         // An item may have any attribute.
         None if is_item_operation(operation) => None,
         None => pending_status(answer.json.as_ref()?),

@@ -1,4 +1,5 @@
-//! A step that waits passes over the responses before the one that it wants. They may show an earlier state, but not an impossible one.
+//! A step that waits passes over the responses before the one that it wants. They may show an earlier state, but not an
+//! impossible one.
 //!
 //! | a response that was passed over | is impossible if |
 //! | --- | --- |
@@ -8,8 +9,8 @@
 //! | that of a table or of one of its settings | it differs from the last response in a member that no [state](states) of the table explains |
 //! | a listing | it has one of the [`entries`] that its request excludes, or that describes something wrongly |
 //!
-//! The response that ends a wait is judged only in what the step has waited for. So if the next request repeats it, it counts as
-//! passed over too. A step that fails has reported its last response, so only one that passes needs this.
+//! The response that ends a wait is judged only in what the step has waited for. So if the next request repeats it, it
+//! counts as passed over too. A step that fails has reported its last response, so only one that passes needs this.
 
 mod entries;
 mod members;
@@ -34,10 +35,7 @@ use crate::run::Answer;
 /// Where the response to each of these operations has the status of its subject.
 const STATUSES: [(&str, &str); 4] = [
     ("DescribeTable", "/Table/TableStatus"),
-    (
-        "DescribeBackup",
-        "/BackupDescription/BackupDetails/BackupStatus",
-    ),
+    ("DescribeBackup", "/BackupDescription/BackupDetails/BackupStatus"),
     ("DescribeExport", "/ExportDescription/ExportStatus"),
     ("DescribeImport", "/ImportTableDescription/ImportStatus"),
 ];
@@ -74,18 +72,13 @@ impl PassedOver {
     fn note_read(&mut self, request: &Request, answer: &Answer) {
         let is_same = |it: &Repetitions| {
             let other = &it.request;
-            other.operation == request.operation
-                && other.caller == request.caller
-                && other.body == request.body
+            other.operation == request.operation && other.caller == request.caller && other.body == request.body
         };
         let position = self.reads.iter().position(is_same);
         self.last_position = position.or(Some(self.reads.len()));
         match position.and_then(|it| self.reads.get_mut(it)) {
             Some(read) => read.add(answer),
-            None => self.reads.push(Repetitions {
-                request: request.clone(),
-                answers: vec![answer.clone()],
-            }),
+            None => self.reads.push(Repetitions { request: request.clone(), answers: vec![answer.clone()] }),
         }
     }
 
@@ -119,12 +112,7 @@ impl Repetitions {
 }
 
 /// What makes an `earlier` response to a read impossible, given the `last` one.
-fn finding(
-    read: &Request,
-    earlier: &Answer,
-    last: &Answer,
-    history: History<'_>,
-) -> Option<Finding> {
+fn finding(read: &Request, earlier: &Answer, last: &Answer, history: History<'_>) -> Option<Finding> {
     let (operation, input) = (read.operation.as_str(), body_of(read));
     let listing = Listing::of(operation);
     let table = table_of(&input).filter(|_| !listing.is_some_and(Listing::is_of_recoveries));
@@ -182,7 +170,8 @@ fn is_invalid(answer: &Answer) -> bool {
     answer.error() == Some("ValidationException")
 }
 
-/// Records a failure if a step has passed only because it has passed over an impossible response. Call it after each step.
+/// Records a failure if a step has passed only because it has passed over an impossible response. Call it after each
+/// step.
 pub fn judge_passed_over(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
     let noted = &mut session.calls.passed_over;
     if outcome.is_err() || session.env.program.unspecified.is_some() {

@@ -1,12 +1,13 @@
 //! Paces a step that repeats a request until the response is right, and says what it means if that never happens.
 //!
-//! Two time limits apply. When the case's own limit (`within_s`) expires, the case fails. The run's limit (`poll_s_max`) may end
-//! the poll sooner, without a verdict. `poll_s_max` defaults to `wait_s_max` (`--max-wait`). If `poll_s_max` is the shorter of
-//! those two, a poll that can still reach a verdict is extended up to `wait_s_max`.
+//! Two time limits apply. When the case's own limit (`within_s`) expires, the case fails. The run's limit
+//! (`poll_s_max`) may end the poll sooner, without a verdict. `poll_s_max` defaults to `wait_s_max` (`--max-wait`). If
+//! `poll_s_max` is the shorter of those two, a poll that can still reach a verdict is extended up to `wait_s_max`.
 //!
-//! On a movable clock the case's limit is virtual time, after which the poll continues in [real time](super::real_time).
-//! On either clock, a service that is still at work then gets [overtime](super::overtime), and after that its work may be [stuck](super::stuck).
-//! The time in which an index is [being filled](super::filling) does not count at all.
+//! On a movable clock the case's limit is virtual time, after which the poll continues in [real
+//! time](super::real_time). On either clock, a service that is still at work then gets [overtime](super::overtime), and
+//! after that its work may be [stuck](super::stuck). The time in which an index is [being filled](super::filling) does
+//! not count at all.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -36,7 +37,8 @@ const PAUSE_GROWTH: f64 = 1.5;
 const PAUSE_S_MAX: f64 = 5.0;
 /// The longest pause on a simulated clock, in seconds, until [`MOVABLE_CLOCK_PAUSE_SHARE`] gives more.
 const MOVABLE_CLOCK_PAUSE_S_MAX: f64 = 20.0;
-/// A pause on a simulated clock may be this share of the time polled so far: such pauses are free, but each request is not.
+/// A pause on a simulated clock may be this share of the time polled so far: such pauses are free, but each request is
+/// not.
 const MOVABLE_CLOCK_PAUSE_SHARE: f64 = 0.25;
 
 /// With `--resume`, polls with at least this time limit are continued by a later invocation, in seconds.
@@ -61,9 +63,7 @@ pub fn is_pending(operation: &str, answer: &Answer) -> bool {
     }
     let text = String::from_utf8_lossy(&answer.raw.body);
     // `ING"` matches the end of a status such as CREATING or DELETING.
-    ["ING\"", "IN_PROGRESS", "backfilling"]
-        .iter()
-        .any(|marker| text.contains(marker))
+    ["ING\"", "IN_PROGRESS", "backfilling"].iter().any(|marker| text.contains(marker))
 }
 
 pub fn is_item_operation(operation: &str) -> bool {
@@ -73,44 +73,35 @@ pub fn is_item_operation(operation: &str) -> bool {
 /// The seconds after which an unchanged response without a pending status counts as final; `None` if that is unknown.
 fn final_after_s(operation: &str, answer: &Answer) -> Option<f64> {
     match operation {
-        "DescribeTable" | "DescribeBackup" | "DescribeExport" | "DescribeImport"
-            if answer.is_ok() =>
-        {
+        "DescribeTable" | "DescribeBackup" | "DescribeExport" | "DescribeImport" if answer.is_ok() => {
             Some(DESCRIPTION_STALE_S)
         }
         "ListTagsOfResource" | "ListBackups" => Some(LISTING_STALE_S),
-        _ if is_item_operation(operation) && answer.error() == Some("ValidationException") => {
-            Some(DESCRIPTION_STALE_S)
-        }
+        _ if is_item_operation(operation) && answer.error() == Some("ValidationException") => Some(DESCRIPTION_STALE_S),
         _ => None,
     }
 }
 
-/// Estimates the seconds that a case is idle on a real clock: its waits, and its longest poll assuming that it never succeeds.
-/// The estimate only decides the order in which cases start.
+/// Estimates the seconds that a case is idle on a real clock: its waits, and its longest poll assuming that it never
+/// succeeds. The estimate only decides the order in which cases start.
 pub fn estimated_idle_s(program: &Program) -> f64 {
-    let polls = flattened(&program.steps)
-        .into_iter()
-        .map(|step| match step {
-            Action::Call(call) if call.until.is_some() => {
-                let limit_s = if call.call.starts_with("Describe") {
-                    DESCRIPTION_STALE_S
-                } else if call.else_unspecified.is_some() || call.not_promised.is_some() {
-                    GIVE_UP_UNCHANGED_S
-                } else {
-                    LISTING_STALE_S
-                };
-                let within_s = call.within_s.as_ref().and_then(|it| it.number());
-                within_s.unwrap_or(limit_s).min(limit_s)
-            }
-            Action::Items(items)
-                if items.index.is_some()
-                    || generated::data_reference(items.are.as_ref()).is_some() =>
-            {
-                INDEX_WITHIN_S
-            }
-            _ => 0.0,
-        });
+    let polls = flattened(&program.steps).into_iter().map(|step| match step {
+        Action::Call(call) if call.until.is_some() => {
+            let limit_s = if call.call.starts_with("Describe") {
+                DESCRIPTION_STALE_S
+            } else if call.else_unspecified.is_some() || call.not_promised.is_some() {
+                GIVE_UP_UNCHANGED_S
+            } else {
+                LISTING_STALE_S
+            };
+            let within_s = call.within_s.as_ref().and_then(|it| it.number());
+            within_s.unwrap_or(limit_s).min(limit_s)
+        }
+        Action::Items(items) if items.index.is_some() || generated::data_reference(items.are.as_ref()).is_some() => {
+            INDEX_WITHIN_S
+        }
+        _ => 0.0,
+    });
     program.waits_s() + polls.fold(0.0, f64::max)
 }
 
@@ -118,13 +109,14 @@ pub fn estimated_idle_s(program: &Program) -> f64 {
 pub struct Poll {
     /// The case's time limit.
     within_s: f64,
-    /// How long the poll may last in this invocation of the program: the rest of `within_s`, or less under the run's limit.
+    /// How long the poll may last in this invocation of the program: the rest of `within_s`, or less under the run's
+    /// limit.
     allowed_s: f64,
     /// A fixed pause, if the case sets one. Otherwise pauses grow.
     every_s: Option<f64>,
     next_pause_s: f64,
-    /// The elapsed time when the last request was sent. The limit is compared with this, so that a slow response cannot end the
-    /// poll early.
+    /// The elapsed time when the last request was sent. The limit is compared with this, so that a slow response cannot
+    /// end the poll early.
     elapsed_at_request_s: f64,
     /// The time that this poll has already taken in earlier invocations of the program (`--resume`).
     earlier_invocations_s: f64,
@@ -157,16 +149,11 @@ impl Poll {
         let resume_point = session.at.resume_point.take();
         let earlier_invocations_s = resume_point.map_or(0.0, |resume_point| resume_point.polled_s);
         let left_s = (within_s - earlier_invocations_s).max(0.0);
-        let allowed_s = if has_movable_clock {
-            left_s
-        } else {
-            left_s.min(session.env.options.poll_s_max())
-        };
-        // Suspending needs the state file of `--resume` (`keeper`), and is impossible while the case's tables are being prepared
-        // (the path of the cursor is still empty).
-        let can_suspend = session.env.options.keeper.is_some()
-            && !session.at.path.is_empty()
-            && within_s >= SUSPENDABLE_S_MIN;
+        let allowed_s = if has_movable_clock { left_s } else { left_s.min(session.env.options.poll_s_max()) };
+        // Suspending needs the state file of `--resume` (`keeper`), and is impossible while the case's tables are being
+        // prepared (the path of the cursor is still empty).
+        let can_suspend =
+            session.env.options.keeper.is_some() && !session.at.path.is_empty() && within_s >= SUSPENDABLE_S_MIN;
         Self {
             within_s,
             allowed_s,
@@ -190,32 +177,23 @@ impl Poll {
 
     /// Marks the poll so that it has no overtime, because a record bounds its time.
     pub fn without_overtime(self) -> Self {
-        Self {
-            is_strict: true,
-            ..self
-        }
+        Self { is_strict: true, ..self }
     }
 
     /// Marks the poll so that its time-out is not a failure.
     pub fn without_failure_on_timeout(self) -> Self {
-        Self {
-            can_fail: false,
-            filling: None,
-            ..self
-        }
+        Self { can_fail: false, filling: None, ..self }
     }
 
     fn elapsed_s(&self) -> f64 {
         match self.has_movable_clock {
             true => self.elapsed_at_request_s,
-            false => self
-                .elapsed_at_request_s
-                .max(self.started.elapsed().as_secs_f64()),
+            false => self.elapsed_at_request_s.max(self.started.elapsed().as_secs_f64()),
         }
     }
 
-    /// Applies when the run's time limit is shorter than the case's. Returns whether to stop now, because the response is final or
-    /// no verdict is possible. Extends the poll up to `wait_s_max` if that can produce a verdict.
+    /// Applies when the run's time limit is shorter than the case's. Returns whether to stop now, because the response
+    /// is final or no verdict is possible. Extends the poll up to `wait_s_max` if that can produce a verdict.
     fn should_stop_else_extend(&mut self, session: &Session<'_>) -> bool {
         let Some((request, answer)) = session.calls.last_answered() else {
             return false;
@@ -243,7 +221,8 @@ impl Poll {
         };
         self.last_answer = Some((answer.raw.body.clone(), since_s));
         let unchanged_s = self.elapsed_at_request_s - since_s;
-        // A poll with a limit of an hour or more waits for a change that no status announces, so its response is never final.
+        // A poll with a limit of an hour or more waits for a change that no status announces, so its response is never
+        // final.
         let final_s = final_after_s(&request.operation, answer)
             .filter(|final_s| *final_s <= wait_s_max && self.within_s < SUSPENDABLE_S_MIN);
         if !self.can_fail || (final_s.is_none() && case_remaining_s > wait_s_max) {
@@ -259,7 +238,8 @@ impl Poll {
         self.allowed_s < self.within_s - self.earlier_invocations_s
     }
 
-    /// Pauses before the next request. Returns `false` instead if no time is left, or if more polling cannot change the result.
+    /// Pauses before the next request. Returns `false` instead if no time is left, or if more polling cannot change the
+    /// result.
     pub async fn pause(&mut self, session: &Session<'_>) -> Result<bool, Stop> {
         session.env.check_interrupted()?;
         if let Some(filling) = &mut self.filling {
@@ -275,8 +255,7 @@ impl Poll {
                 }
                 Progress::TooSlow => {
                     let why = "the service is still filling an index; raise --max-wait";
-                    self.unjudged =
-                        Some(ReasonKind::RunTimeLimit.because(format!(": {}: {why}", session.at)));
+                    self.unjudged = Some(ReasonKind::RunTimeLimit.because(format!(": {}: {why}", session.at)));
                     return Ok(false);
                 }
             }
@@ -321,20 +300,14 @@ impl Poll {
         let is_exhausted = self.has_movable_clock && real_s < self.within_s;
         // Nor is it if earlier polls show that nothing ends here.
         let stuck_count = session.env.shared().stuck_polls.load(Ordering::Relaxed);
-        let left_s = if is_exhausted || stuck_count >= STUCK_POLLS_MAX {
-            0.0
-        } else {
-            session.env.options.wait_s_max - real_s
-        };
-        let overtime = self
-            .overtime
-            .get_or_insert_with(|| Wait::of_seconds(left_s));
+        let left_s =
+            if is_exhausted || stuck_count >= STUCK_POLLS_MAX { 0.0 } else { session.env.options.wait_s_max - real_s };
+        let overtime = self.overtime.get_or_insert_with(|| Wait::of_seconds(left_s));
         let paused = match journal.is_replay() {
             true => Ok(()),
             false => overtime.pause(session.env.target).await,
         };
-        let Some(timed_out) = journal.input("timed_out", paused.err().map(|it| it.to_string()))
-        else {
+        let Some(timed_out) = journal.input("timed_out", paused.err().map(|it| it.to_string())) else {
             return true;
         };
         let overtime_real = paused.err().map_or(Duration::ZERO, |it| it.real);
@@ -373,9 +346,7 @@ impl Poll {
             let real_time = self.real_time.get_or_insert_with(start);
             goes_on = real_time.pause(session).await;
             let waited = real_time.elapsed();
-            is_cut_short = !goes_on
-                && real_time.is_cut_short(session)
-                && !Box::pin(session.is_stuck(waited)).await;
+            is_cut_short = !goes_on && real_time.is_cut_short(session) && !Box::pin(session.is_stuck(waited)).await;
         }
         self.is_answer_final = !journal.flag("is_cut_short", is_cut_short);
         journal.flag("polls_in_real_time", goes_on)
@@ -385,30 +356,26 @@ impl Poll {
         if self.has_movable_clock && self.elapsed_at_request_s >= self.allowed_s {
             return Ok(self.pause_in_real_time(session).await);
         }
-        let is_bounded_by_the_run = !self.has_movable_clock
-            && self.within_s - self.earlier_invocations_s > session.env.options.poll_s_max();
+        let is_bounded_by_the_run =
+            !self.has_movable_clock && self.within_s - self.earlier_invocations_s > session.env.options.poll_s_max();
         if (is_bounded_by_the_run && self.should_stop_else_extend(session))
             || self.elapsed_at_request_s >= self.allowed_s
         {
             return Ok(false);
         }
-        // While the response stays the same, release the concurrency slot so that other cases can run. This case then finishes
-        // without a slot, because queueing again would distort its timing.
-        if self.last_answer.as_ref().is_some_and(|(_, since_s)| {
-            self.elapsed_at_request_s - since_s > RELEASE_SLOT_UNCHANGED_S
-        }) {
+        // While the response stays the same, release the concurrency slot so that other cases can run. This case then
+        // finishes without a slot, because queueing again would distort its timing.
+        if self
+            .last_answer
+            .as_ref()
+            .is_some_and(|(_, since_s)| self.elapsed_at_request_s - since_s > RELEASE_SLOT_UNCHANGED_S)
+        {
             session.env.slot.release();
         }
-        let pause_s = self
-            .next_pause_s
-            .min(self.allowed_s - self.elapsed_s())
-            .max(0.001);
+        let pause_s = self.next_pause_s.min(self.allowed_s - self.elapsed_s()).max(0.001);
         session.env.sleep(pause_s).await?;
         self.elapsed_at_request_s += pause_s;
-        self.elapsed_at_request_s = session
-            .env
-            .journal
-            .input_seconds("polled_s", self.elapsed_s());
+        self.elapsed_at_request_s = session.env.journal.input_seconds("polled_s", self.elapsed_s());
         if self.elapsed_at_request_s > LEND_SLOT_AFTER.as_secs_f64() {
             session.env.slot.lend();
         }
@@ -422,8 +389,8 @@ impl Poll {
         Ok(true)
     }
 
-    /// The result of a time-out: `fail` if the case's own limit was reached or the response is final. Otherwise the case is
-    /// suspended or indeterminate.
+    /// The result of a time-out: `fail` if the case's own limit was reached or the response is final. Otherwise the
+    /// case is suspended or indeterminate.
     pub fn timed_out(&self, fail: Stop) -> Stop {
         if let Some(why) = &self.unjudged {
             return Stop::Indeterminate(why.clone());

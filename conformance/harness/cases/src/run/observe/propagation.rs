@@ -1,7 +1,7 @@
 //! Propagation delays: shortly after a change, a correct service may still respond as it did before.
 //!
-//! Only responses that match a known delay are retried, and only for a limited time. A case that tests the delay itself polls
-//! explicitly (`until`), with its own time limit (`within_s`).
+//! Only responses that match a known delay are retried, and only for a limited time. A case that tests the delay itself
+//! polls explicitly (`until`), with its own time limit (`within_s`).
 //!
 //! | after | the service may still | for |
 //! |---|---|---|
@@ -58,8 +58,7 @@ const DELAYS: [PropagationDelay; 10] = [
         affects: &["DeleteTable"],
         within_s: 60.0,
         matches_answer: |answer, _| {
-            answer.error() == Some("ResourceInUseException")
-                && says(answer, "tags are being updated")
+            answer.error() == Some("ResourceInUseException") && says(answer, "tags are being updated")
         },
     },
     // A new index may refuse its deletion until its backfill has begun (record 20.13).
@@ -73,7 +72,8 @@ const DELAYS: [PropagationDelay; 10] = [
                 && says(answer, "resource allocation phase")
         },
     },
-    // A tag update in progress also blocks the next one. Too many tags give a ValidationException, so retries cannot hide that.
+    // A tag update in progress also blocks the next one. Too many tags give a ValidationException, so retries cannot
+    // hide that.
     PropagationDelay {
         started_by: &[],
         affects: &["TagResource", "UntagResource"],
@@ -125,9 +125,7 @@ const DELAYS: [PropagationDelay; 10] = [
         started_by: &["DeleteBackup"],
         affects: &["DescribeBackup"],
         within_s: 10.0,
-        matches_answer: |answer, _| {
-            answer.is("/BackupDescription/BackupDetails/BackupStatus", "DELETED")
-        },
+        matches_answer: |answer, _| answer.is("/BackupDescription/BackupDetails/BackupStatus", "DELETED"),
     },
 ];
 
@@ -143,20 +141,17 @@ fn is_unexpected_success_body(answer: &Answer, expectation: &Expectation) -> boo
 /// If the response itself says that the operation is not possible yet: for how many seconds that may last.
 pub fn temporary_error_s(operation: &str, answer: &Answer) -> Option<f64> {
     let mut delays = DELAYS.iter().filter(|it| it.started_by.is_empty());
-    let delay = delays.find(|it| {
-        it.affects.contains(&operation) && (it.matches_answer)(answer, &Expectation::default())
-    })?;
+    let delay =
+        delays.find(|it| it.affects.contains(&operation) && (it.matches_answer)(answer, &Expectation::default()))?;
     Some(delay.within_s)
 }
 
 pub fn starts_delay(operation: &str) -> bool {
-    DELAYS
-        .iter()
-        .any(|delay| delay.started_by.contains(&operation))
+    DELAYS.iter().any(|delay| delay.started_by.contains(&operation))
 }
 
-/// If a propagation delay may explain the last response, pauses and returns true: the request should be retried. All tries of a
-/// step share `poll`.
+/// If a propagation delay may explain the last response, pauses and returns true: the request should be retried. All
+/// tries of a step share `poll`.
 pub async fn wait_for_propagation(
     session: &mut Session<'_>,
     expectation: &Expectation,
@@ -172,10 +167,7 @@ pub async fn wait_for_propagation(
 }
 
 /// The seconds for which a propagation delay may still explain the last response; `None` if no delay applies.
-async fn delay_left_s(
-    session: &Session<'_>,
-    expectation: &Expectation,
-) -> Result<Option<f64>, Stop> {
+async fn delay_left_s(session: &Session<'_>, expectation: &Expectation) -> Result<Option<f64>, Stop> {
     let Some((request, Some(answer))) = &session.calls.last_exchange else {
         return Ok(None);
     };
@@ -185,18 +177,14 @@ async fn delay_left_s(
         return Ok(is_repeated.then_some(INDEX_WITHIN_S));
     }
     let Some(delay) = DELAYS.iter().find(|delay| {
-        delay.affects.contains(&request.operation.as_str())
-            && (delay.matches_answer)(answer, expectation)
+        delay.affects.contains(&request.operation.as_str()) && (delay.matches_answer)(answer, expectation)
     }) else {
         return Ok(None);
     };
     if delay.started_by.is_empty() {
         return Ok(Some(delay.within_s));
     }
-    let delay_started_s = delay
-        .started_by
-        .iter()
-        .filter_map(|name| session.resources.timed.last_success_s.get(*name));
+    let delay_started_s = delay.started_by.iter().filter_map(|name| session.resources.timed.last_success_s.get(*name));
     let Some(delay_started_s) = delay_started_s.copied().reduce(f64::max) else {
         return Ok(None);
     };
@@ -206,17 +194,15 @@ async fn delay_left_s(
     Ok(Some(left_s).filter(|left_s| *left_s > 0.0))
 }
 
-/// Whether an eventually consistent read shows earlier states of its items, or was put off by an index that is being filled.
+/// Whether an eventually consistent read shows earlier states of its items, or was put off by an index that is being
+/// filled.
 async fn may_lag(session: &Session<'_>, read: &Request, answer: &Answer) -> bool {
     let Some(response) = answer.json.as_ref().filter(|_| answer.is_ok()) else {
         return work_in_progress(&read.operation, answer).is_some();
     };
     let requests = session.env.journal.current().requests();
     let writes = requests.iter().filter(|it| !is_read(&it.operation));
-    let changes = Vec::from_iter(writes.map(|it| Change {
-        pause: Duration::ZERO,
-        request: Request::clone(it),
-    }));
+    let changes = Vec::from_iter(writes.map(|it| Change { pause: Duration::ZERO, request: Request::clone(it) }));
     let identities = &session.env.target.describe().identities;
     let states = ItemStates::of(identities, &changes, read).await;
     states.may_be_stale(response)

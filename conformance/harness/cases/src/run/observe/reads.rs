@@ -69,8 +69,8 @@ impl Session<'_> {
         Ok((request, answer.await?))
     }
 
-    /// Sends a batch request, and resends whatever the response lists at the JSON pointer `unprocessed` until nothing is left.
-    /// Returns the last response, which may be an error.
+    /// Sends a batch request, and resends whatever the response lists at the JSON pointer `unprocessed` until nothing
+    /// is left. Returns the last response, which may be an error.
     pub async fn send_batch(
         &mut self,
         mut request: Request,
@@ -92,8 +92,7 @@ impl Session<'_> {
             };
             let next = Request::of(&request.operation, &json!({ "RequestItems": remaining }));
             if next.body.len() >= request.body.len() {
-                let poll =
-                    stall_poll.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
+                let poll = stall_poll.get_or_insert_with(|| Poll::new(self, UNPROCESSED_S_MAX, None));
                 if !poll.pause(self).await? {
                     let why = format!("{} leaves the same items unprocessed", next.operation);
                     return Err(self.give_up(why));

@@ -1,6 +1,7 @@
 //! Continues a poll in real time once its virtual time is used up: a service may work in threads and on real timers.
 //!
-//! While a status is pending, the poll lasts up to `wait_s_max`. Any other response has a shorter time to change, its [grace](lookback_client::wait::grace).
+//! While a status is pending, the poll lasts up to `wait_s_max`. Any other response has a shorter time to change, its
+//! [grace](lookback_client::wait::grace).
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -68,18 +69,9 @@ impl RealTime {
         };
         let may_help = self.shared.graces.may_help(&awaited);
         // Once a case has found wrong items, more of them are no sign of a delay, and could not change its verdict.
-        let is_settled = is_item_operation(operation)
-            && session
-                .env
-                .journal
-                .current()
-                .failures()
-                .any(|it| it.has_wrong_items());
-        let grace = if self.can_fail && may_help && !is_pending && !is_settled {
-            GRACE
-        } else {
-            SHORT_GRACE
-        };
+        let is_settled =
+            is_item_operation(operation) && session.env.journal.current().failures().any(|it| it.has_wrong_items());
+        let grace = if self.can_fail && may_help && !is_pending && !is_settled { GRACE } else { SHORT_GRACE };
         self.in_grace = (self.can_fail && !is_pending).then_some(awaited);
         session.env.release_slot_after(&self.wait);
         if (expects_change || self.wait.elapsed() < self.grace_from + grace)
@@ -88,9 +80,7 @@ impl RealTime {
             return true;
         }
         if let Some(awaited) = self.in_grace.take() {
-            self.shared
-                .graces
-                .note_fruitless(awaited, self.wait.elapsed());
+            self.shared.graces.note_fruitless(awaited, self.wait.elapsed());
         }
         if self.is_cut_short(session) && !session.is_stuck_again(self.wait.elapsed()) {
             self.shared.stuck_polls.fetch_add(1, Ordering::Relaxed);
@@ -116,7 +106,8 @@ fn is_at_work(session: &Session<'_>) -> bool {
     }
 }
 
-/// Whether the poll may be waiting for the deletion of expired items. That is awaited on their table, which an index only follows.
+/// Whether the poll may be waiting for the deletion of expired items. That is awaited on their table, which an index
+/// only follows.
 fn awaits_expiry(session: &Session<'_>) -> bool {
     let request = session.calls.last_request();
     request.is_some_and(|it| is_item_operation(&it.operation) && read_index(it).is_none())

@@ -1,6 +1,7 @@
 //! Finds operations that a service serves for one table, and calls not implemented for another.
 //!
-//! Such a response is no refusal of a feature if another request with the same fields and the same settings has succeeded.
+//! Such a response is no refusal of a feature if another request with the same fields and the same settings has
+//! succeeded.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,8 +51,7 @@ impl Refusals {
     }
 
     pub fn note_refused(&mut self, case_id: &str, request: &Request) {
-        self.refused
-            .extend(form_of(request).map(|it| (case_id.to_owned(), it)));
+        self.refused.extend(form_of(request).map(|it| (case_id.to_owned(), it)));
     }
 
     pub fn partial(&self) -> Vec<PartialRefusal> {
@@ -103,16 +103,11 @@ mod tests {
     fn only_a_request_that_differs_in_names_shows_a_partial_refusal() {
         let export = |table: &str, more: Value| {
             let mut body = json!({ "TableArn": format!("arn:aws:dynamodb:r:1:table/{table}"), "ExportFormat": "ION" });
-            body.as_object_mut()
-                .unwrap()
-                .extend(more.as_object().unwrap().clone());
+            body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
             Request::of("ExportTableToPointInTime", &body)
         };
         let mut refusals = Refusals::default();
-        refusals.note_refused(
-            "format",
-            &export("b", json!({ "ExportFormat": "DYNAMODB_JSON" })),
-        );
+        refusals.note_refused("format", &export("b", json!({ "ExportFormat": "DYNAMODB_JSON" })));
         refusals.note_refused("field", &export("b", json!({ "ExportTime": 1 })));
         refusals.note_refused("table", &export("b", json!({})));
         refusals.note_served("plain", &export("a", json!({})));

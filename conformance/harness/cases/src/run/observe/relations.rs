@@ -1,7 +1,7 @@
 //! Passes the calls of a case through the relations between the fields of requests and responses.
 //!
-//! A relation counts only in the cases that cite its clause, and only once the case is over. One wrong echo therefore fails a
-//! few cases and stops none.
+//! A relation counts only in the cases that cite its clause, and only once the case is over. One wrong echo therefore
+//! fails a few cases and stops none.
 
 use std::collections::BTreeSet;
 
@@ -23,26 +23,15 @@ impl<'a> CitedRelations<'a> {
     /// `has_shadow` says that all its fields are [compared](crate::fields) anyway.
     pub fn of(program: &'a Program, prefix: &str, has_shadow: bool) -> Self {
         // A case is as strong as its first clause, so a weak clause counts only there.
-        let counts = |it: &&str| {
-            relations::has_clause(it) && (Some(*it) == program.clause() || !relations::is_weak(it))
-        };
-        let mut clauses: BTreeSet<&str> = program
-            .clauses
-            .iter()
-            .map(String::as_str)
-            .filter(counts)
-            .collect();
+        let counts =
+            |it: &&str| relations::has_clause(it) && (Some(*it) == program.clause() || !relations::is_weak(it));
+        let mut clauses: BTreeSet<&str> = program.clauses.iter().map(String::as_str).filter(counts).collect();
         // A random program cites a clause for each of its steps, and is about none of their responses.
         let is_program = has_shadow || program.is_random();
-        if !clauses.is_empty()
-            && (program.unspecified.is_some() || is_program || program.has_generated_data())
-        {
+        if !clauses.is_empty() && (program.unspecified.is_some() || is_program || program.has_generated_data()) {
             clauses.clear();
         }
-        Self {
-            clauses,
-            relations: Relations::of_tables(prefix),
-        }
+        Self { clauses, relations: Relations::of_tables(prefix) }
     }
 
     pub fn concern(&self, operation: &str) -> bool {

@@ -20,12 +20,9 @@ pub struct Keyed {
     pub item: Option<Value>,
 }
 
-/// The items after a write on a model that holds only them. `None` if it rejects the write, or in a build without the model.
-pub async fn on_the_model(
-    before: &[Keyed],
-    operation: &str,
-    input: &Value,
-) -> Option<Vec<Option<Value>>> {
+/// The items after a write on a model that holds only them. `None` if it rejects the write, or in a build without the
+/// model.
+pub async fn on_the_model(before: &[Keyed], operation: &str, input: &Value) -> Option<Vec<Option<Value>>> {
     let model = Box::new(lookback_in_process::model::Model::new(Default::default()));
     for keyed in before {
         let mut definition = keyed.definition.clone();

@@ -31,7 +31,8 @@ const QUOTA_PAUSE_S: f64 = 10.0;
 const ERROR_BYTES_MAX: usize = 1024;
 
 /// What to do about a request that the guard has stopped.
-const OWN_RESOURCES_ONLY: &str = "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
+const OWN_RESOURCES_ONLY: &str =
+    "A case may change only what it creates: use a table of `tables`, or a name that starts with the variable `case`";
 
 /// Says whether a step expects a response.
 type Expects<'a> = &'a (dyn Fn(&Answer) -> bool + Sync);
@@ -63,9 +64,7 @@ fn stop_at(at: &Cursor, error: &Unreachable) -> Stop {
         (Unreachable::Refused(why), _) => {
             return Stop::TargetLost(format!("{at}: cannot connect ({why})"));
         }
-        (_, Some(why)) => {
-            ReasonKind::FaultyCase.because(format!("{at}: {why}. {OWN_RESOURCES_ONLY}"))
-        }
+        (_, Some(why)) => ReasonKind::FaultyCase.because(format!("{at}: {why}. {OWN_RESOURCES_ONLY}")),
         (_, None) => ReasonKind::of_unreachable(error).because(format!("{at}: {error}")),
     })
 }
@@ -84,13 +83,9 @@ impl Session<'_> {
         self.send(Request::of(operation, input)).await
     }
 
-    /// Like [`Self::send`]. A request that the case has `written` need not be idempotent, and comes with a test for the responses
-    /// that it expects, which are not retried.
-    pub async fn exchange(
-        &mut self,
-        request: &Request,
-        written: Option<Expects<'_>>,
-    ) -> Result<Answer, Stop> {
+    /// Like [`Self::send`]. A request that the case has `written` need not be idempotent, and comes with a test for the
+    /// responses that it expects, which are not retried.
+    pub async fn exchange(&mut self, request: &Request, written: Option<Expects<'_>>) -> Result<Answer, Stop> {
         self.env.check_interrupted()?;
         let awaited_since = self.calls.awaited_since(request);
         self.env.check_wait(awaited_since)?;
@@ -98,8 +93,7 @@ impl Session<'_> {
         if self.env.buckets().is_ok_and(|it| it.are_prefixes()) && needs_own_bucket(request) {
             return Err(Stop::Unsupported(Prerequisite::DedicatedBucket.reason()));
         }
-        let is_interrupted =
-            written.is_some() && self.calls.fault.is_some_and(|it| it.shutdown().is_some());
+        let is_interrupted = written.is_some() && self.calls.fault.is_some_and(|it| it.shutdown().is_some());
         let before = before_request(self, request).await?;
         save_before_sending(self.env, &self.resources.prefix, request)?;
         let is_of_step = self.observers.controls.aside.is_none();
@@ -115,9 +109,7 @@ impl Session<'_> {
         }
 
         let mut errors = ServerErrors::default();
-        let answer = self
-            .send_with_retries(request, written, &mut errors)
-            .await?;
+        let answer = self.send_with_retries(request, written, &mut errors).await?;
         if let (Some(shadow), Some(step)) = (&mut self.observers.shadow, step) {
             let found = Box::pin(shadow.compare(self.env, step, request, &answer)).await;
             self.note_fields(&request.operation, found);
@@ -150,7 +142,8 @@ impl Session<'_> {
         Ok(answer)
     }
 
-    /// Repeats a request while its response is a passing error that the case does not expect. Returns the last response.
+    /// Repeats a request while its response is a passing error that the case does not expect. Returns the last
+    /// response.
     async fn send_with_retries(
         &mut self,
         request: &Request,
@@ -185,10 +178,7 @@ impl Session<'_> {
                 continue;
             }
             if answer.is_expired_token() && request.headers.is_empty() {
-                return Err(Stop::TargetLost(format!(
-                    "{}: the credentials have expired; renew them",
-                    self.at
-                )));
+                return Err(Stop::TargetLost(format!("{}: the credentials have expired; renew them", self.at)));
             }
             // A real account shares these quotas between all cases and its other users.
             if self.env.target.describe().name == "aws" && is_concurrency_quota_error(&answer) {
@@ -211,13 +201,7 @@ impl Session<'_> {
     }
 
     /// Adds a response that is about to be retried to `errors`, if it has HTTP 5xx.
-    fn note_server_error(
-        &mut self,
-        request: &Request,
-        is_own: bool,
-        answer: &Answer,
-        errors: &mut ServerErrors,
-    ) {
+    fn note_server_error(&mut self, request: &Request, is_own: bool, answer: &Answer, errors: &mut ServerErrors) {
         let error = |wanted| Finding::new(Place::Status, Wanted::words(wanted), answer.into());
         if answer.raw.status == 500 && self.observers.controls.aside.is_none() {
             let error = error("its regular response");
@@ -226,11 +210,8 @@ impl Session<'_> {
         if answer.raw.status >= 500 && !is_repeatable(request, is_own) {
             let mut failure = self.findings(vec![error("no server error")]);
             self.observers.output.show(self.env, &self.at, &mut failure);
-            errors.ambiguous_write = Some(AmbiguousWrite {
-                path: self.at.path.clone(),
-                failure,
-                status: answer.raw.status,
-            });
+            errors.ambiguous_write =
+                Some(AmbiguousWrite { path: self.at.path.clone(), failure, status: answer.raw.status });
         }
     }
 
@@ -243,16 +224,10 @@ impl Session<'_> {
         };
         let message = error.as_ref().and(answer.message()).map(str::to_owned);
         let created_s = answer.at("/TableDescription/CreationDateTime");
-        if let ("CreateTable", Some(created_s)) =
-            (&*request.operation, created_s.and_then(Value::as_f64))
-        {
+        if let ("CreateTable", Some(created_s)) = (&*request.operation, created_s.and_then(Value::as_f64)) {
             self.note(Fact::TableCreatedAt(created_s));
         }
-        self.note(Fact::Responded {
-            error,
-            message,
-            job,
-        });
+        self.note(Fact::Responded { error, message, job });
     }
 
     async fn send_once(&mut self, request: &Request, is_own: bool) -> Result<Answer, Stop> {
@@ -268,11 +243,7 @@ impl Session<'_> {
         };
         let is_of_step = self.observers.controls.aside.is_none();
         self.note(Fact::Call(SentCall {
-            sender: if is_of_step {
-                Sender::Step
-            } else {
-                Sender::Control
-            },
+            sender: if is_of_step { Sender::Step } else { Sender::Control },
             operation: request.operation.clone(),
             is_ok: raw.as_ref().is_ok_and(|it| it.status == 200),
             wire: self.env.journal.is_recorded().then(wire),
@@ -281,9 +252,7 @@ impl Session<'_> {
             && matches!(&*request.operation, "Scan" | "Query")
             && !self.observers.relations.concern(&request.operation);
         let answer = match raw {
-            Ok(raw) if is_page && raw.status == 200 && raw.body.len() > ERROR_BYTES_MAX => {
-                Answer { raw, json: None }
-            }
+            Ok(raw) if is_page && raw.status == 200 && raw.body.len() > ERROR_BYTES_MAX => Answer { raw, json: None },
             Ok(raw) => Answer::new(raw),
             Err(error) => {
                 // The request may have taken effect anyway.
@@ -294,10 +263,7 @@ impl Session<'_> {
         self.resources.created.note(request, Some(&answer));
         // No step looks at these items again, and cloning them is slow.
         let is_read = is_own && answer.is_ok() && reads_items(&request.operation);
-        let last_answer = Answer {
-            raw: answer.raw.clone(),
-            json: answer.json.as_ref().filter(|_| !is_read).cloned(),
-        };
+        let last_answer = Answer { raw: answer.raw.clone(), json: answer.json.as_ref().filter(|_| !is_read).cloned() };
         self.calls.last_exchange = Some((request.clone(), Some(last_answer)));
         if is_of_step {
             for breach in self.observers.relations.judge(request, &answer) {
@@ -317,8 +283,8 @@ impl Session<'_> {
         Ok(answer)
     }
 
-    /// Sends a request again whose connection broke. A write may then have been applied twice, as after HTTP 500. If that
-    /// makes the case fail, and the same step loses its connection in the next attempt too, it is left unanswered.
+    /// Sends a request again whose connection broke. A write may then have been applied twice, as after HTTP 500. If
+    /// that makes the case fail, and the same step loses its connection in the next attempt too, it is left unanswered.
     async fn resend_if_lost(
         &mut self,
         request: &Request,
@@ -337,18 +303,14 @@ impl Session<'_> {
         if second.is_ok() && !is_repeatable {
             let got = Got::NoResponse { has_crashed: false };
             let lost = Finding::new(Place::Status, Wanted::words("a response"), got);
-            let write = AmbiguousWrite {
-                path: self.at.path.clone(),
-                failure: self.findings(vec![lost]),
-                status: 0,
-            };
+            let write = AmbiguousWrite { path: self.at.path.clone(), failure: self.findings(vec![lost]), status: 0 };
             self.attempt.ambiguous_write.get_or_insert(write);
         }
         second
     }
 
-    /// Deletes the backups that CreateBackup made in attempts that got HTTP 5xx: a case that counts a hundred backups would
-    /// otherwise rarely pass. `answer` is that of the last attempt.
+    /// Deletes the backups that CreateBackup made in attempts that got HTTP 5xx: a case that counts a hundred backups
+    /// would otherwise rarely pass. `answer` is that of the last attempt.
     async fn delete_duplicate_backups(&mut self, request: &Request, answer: &Answer) {
         if request.operation != "CreateBackup" || !answer.is_ok() {
             return;
@@ -358,10 +320,7 @@ impl Session<'_> {
         let table = body.text("TableName").and_then(|it| it.rsplit('/').next());
         let unknown = Resource::BackupsOf(request.caller, table.unwrap_or_default().to_owned());
         let backoff = self.env.options.backoff();
-        self.resources
-            .created
-            .remove(self.env.target, &unknown, &backoff)
-            .await;
+        self.resources.created.remove(self.env.target, &unknown, &backoff).await;
         // A listing may be stale, so the clean-up looks again, and reports what is left.
         self.resources.created.note_possible(unknown);
     }
@@ -370,9 +329,8 @@ impl Session<'_> {
     pub fn check_supported(&self, request: &Request, answer: &Answer) -> Result<(), Stop> {
         let standard_target = format!("DynamoDB_20120810.{}", request.operation);
         // A request that was made unrecognisable on purpose must not count as a missing feature.
-        let is_well_formed = request.target.as_ref() == Some(&standard_target)
-            && request.method.is_none()
-            && request.path.is_none();
+        let is_well_formed =
+            request.target.as_ref() == Some(&standard_target) && request.method.is_none() && request.path.is_none();
         match answer.not_implemented().filter(|_| is_well_formed) {
             Some(why) => {
                 self.env.lacks().note_unimplemented(request, answer);

@@ -52,9 +52,5 @@ pub async fn clock_ahead_s(target: &dyn Target) -> Result<f64, Unreachable> {
     let service_time_s = service_now_s(target).await? + 0.5;
     // The header was written at some time during the call, so latency must not count as an offset.
     let ahead_s = service_time_s - service_time_s.max(before_s).min(target.now().await?);
-    Ok(if ahead_s.abs() > TOLERANCE_S {
-        ahead_s
-    } else {
-        0.0
-    })
+    Ok(if ahead_s.abs() > TOLERANCE_S { ahead_s } else { 0.0 })
 }

@@ -48,10 +48,7 @@ impl<'a> Session<'a> {
             env,
             observers: Observers::new(env, &prefix, &plan),
             resources: Resources::new(env, prefix),
-            attempt: Attempt {
-                plan,
-                ..Attempt::default()
-            },
+            attempt: Attempt { plan, ..Attempt::default() },
             at: Cursor::default(),
             bindings,
             calls: Calls::default(),
@@ -120,10 +117,7 @@ impl<'a> Session<'a> {
             return findings;
         };
         let answer = self.calls.last_answer();
-        let insight = findings
-            .0
-            .iter()
-            .find_map(|it| insight::of_failure(it, answer?));
+        let insight = findings.0.iter().find_map(|it| insight::of_failure(it, answer?));
         if let Some(first) = findings.0.first_mut() {
             let body = shortened(&String::from_utf8_lossy(&request.body), DISPLAYED_CHARS_MAX);
             // The last request has nothing to do with files.
@@ -168,7 +162,8 @@ impl<'a> Session<'a> {
         Stop::Fail(self.findings(findings))
     }
 
-    /// A failure of the current step as a whole. Expectations hold a checksum of both phrases if the step compares items.
+    /// A failure of the current step as a whole. Expectations hold a checksum of both phrases if the step compares
+    /// items.
     pub fn fail_with(&self, expected: &str, got: &str) -> Stop {
         let wanted = Wanted::Phrase(expected.to_owned());
         let got = Got::Phrase(got.to_owned());

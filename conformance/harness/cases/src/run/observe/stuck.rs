@@ -1,8 +1,9 @@
 //! Tells a job that never ends from a slow one, on a movable clock.
 //!
-//! A job is *stuck* if it stays in progress for hours of that clock and for 30 s of real time, and the service has ended a job of
-//! the same kind and size in a tenth of that. A run waits so long once for each kind. Without such a job, it gets a minute, or ten
-//! with bulk data. Either way, the last word is with [`unfinished::examine`], which lets days pass.
+//! A job is *stuck* if it stays in progress for hours of that clock and for 30 s of real time, and the service has
+//! ended a job of the same kind and size in a tenth of that. A run waits so long once for each kind. Without such a
+//! job, it gets a minute, or ten with bulk data. Either way, the last word is with [`unfinished::examine`], which lets
+//! days pass.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -66,8 +67,7 @@ pub struct Jobs(BTreeMap<String, (WorkKind, Instant)>);
 
 fn subject(request: &Request) -> Option<String> {
     let is_listing = request.operation == "ListBackups";
-    let input =
-        (is_listing || request.operation.starts_with("Describe")).then(|| body_of(request))?;
+    let input = (is_listing || request.operation.starts_with("Describe")).then(|| body_of(request))?;
     Some(SUBJECTS.iter().find_map(|it| input.text(it))?.to_owned())
 }
 
@@ -79,9 +79,7 @@ fn suspected_incident(poll: &Request, answer: &Answer) -> Option<Incident> {
 fn plainest_case(operation: &str) -> Option<Case> {
     let id = match Operation::from_name(operation)? {
         Operation::CreateBackup | Operation::RestoreTableFromBackup => "restore/empty-table",
-        Operation::RestoreTableToPointInTime => {
-            "pitr-restore/latest-holds-what-is-older-than-the-enable"
-        }
+        Operation::RestoreTableToPointInTime => "pitr-restore/latest-holds-what-is-older-than-the-enable",
         Operation::ExportTableToPointInTime => "export-format/version-of-a-full-export",
         Operation::ImportTable => "import/nothing-to-import",
         Operation::CreateTable => "table/items-of-a-creating-table-are-not-found",
@@ -111,8 +109,7 @@ impl Jobs {
                 has_bulk_data: program.has_bulk_data(),
                 has_faults: program.faults().next().is_some(),
             };
-            self.0
-                .extend(name.map(|it| (it.to_owned(), (kind, Instant::now()))));
+            self.0.extend(name.map(|it| (it.to_owned(), (kind, Instant::now()))));
         } else if matches!(described, Some("Table" | "Backup" | "Export" | "Import"))
             && work_in_progress(operation, answer).is_none()
             && let Some((kind, began)) = subject(request).and_then(|it| self.0.remove(&it))
@@ -154,8 +151,7 @@ impl Session<'_> {
             return self.is_stuck_again(waited);
         };
         if history.allowance(kind).is_none() && !kind.has_bulk_data {
-            self.run_plainest_case(&kind.operation, waited / SLOWNESS_MAX)
-                .await;
+            self.run_plainest_case(&kind.operation, waited / SLOWNESS_MAX).await;
         }
         let is_stuck = history.allowance(kind).is_some_and(|it| waited > it);
         if is_stuck {
@@ -164,8 +160,8 @@ impl Session<'_> {
         is_stuck
     }
 
-    /// Examines the work of the last request, whose poll has run out after `waited` in real time, and logs it if it never ends.
-    /// `has_had_time` says that the case's own limit or a comparable job shows that time to be enough.
+    /// Examines the work of the last request, whose poll has run out after `waited` in real time, and logs it if it
+    /// never ends. `has_had_time` says that the case's own limit or a comparable job shows that time to be enough.
     pub(super) async fn examine_work(&self, waited: Duration, has_had_time: bool) -> Examination {
         match &self.calls.last_exchange {
             Some((poll, Some(answer))) => self.examine(poll, answer, waited, has_had_time).await,
@@ -176,8 +172,7 @@ impl Session<'_> {
     /// Whether the run has already found that work of the kind that this response describes never ends.
     pub(super) fn has_logged_as_endless(&self, poll: &Request, answer: &Answer) -> bool {
         let logged = self.env.shared().incidents.incidents();
-        suspected_incident(poll, answer)
-            .is_some_and(|suspected| logged.iter().any(|it| it.title == suspected.title))
+        suspected_incident(poll, answer).is_some_and(|suspected| logged.iter().any(|it| it.title == suspected.title))
     }
 
     /// Like [`Self::examine_work`], for the work that `answer` describes.
@@ -199,9 +194,7 @@ impl Session<'_> {
         let log = &self.env.shared().incidents;
         let examination = match suspected_incident(poll, answer) {
             // Shrinking meets one defect many times, and each examination takes seconds and uses up a process.
-            Some(incident) if self.has_logged_as_endless(poll, answer) => {
-                Examination::NeverEnds(incident)
-            }
+            Some(incident) if self.has_logged_as_endless(poll, answer) => Examination::NeverEnds(incident),
             _ => unfinished::examine(self.env.service, poll).await,
         };
         if let Examination::NeverEnds(incident) = &examination {

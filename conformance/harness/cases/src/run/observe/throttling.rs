@@ -6,8 +6,9 @@
 //! | the times of our calls prove that it was within the rate | the case fails | the promise of the rates is broken |
 //! | our own calls may have exceeded the rate | the case needs a paced run | |
 //!
-//! A *paced* run is alone. It sends as many calls in a row as a second allows, and then waits for over a second. However slow the
-//! machine or the network is, the service cannot then have received more than documented, so any throttle fails the case.
+//! A *paced* run is alone. It sends as many calls in a row as a second allows, and then waits for over a second.
+//! However slow the machine or the network is, the service cannot then have received more than documented, so any
+//! throttle fails the case.
 //!
 //! If the first clause says that a job uses no capacity, a throttled read or write, or any
 //! ProvisionedThroughputExceededException, fails the call at once. Such a case has to stay within its table's capacity.
@@ -47,7 +48,8 @@ const RATE_CLAUSES: [(&str, &str); 7] = [
 ];
 /// The clauses by which a job uses none of a table's capacity. The calls of their cases stay within that capacity.
 const CAPACITY_CLAUSES: [&str; 3] = ["BACKUP-CREATE-009", "RESTORE-031", "EXPORT-FULL-011"];
-/// The pause after the calls of a second, in seconds. It is a little longer than that, for services with a coarse clock.
+/// The pause after the calls of a second, in seconds. It is a little longer than that, for services with a coarse
+/// clock.
 const PAUSE_S: f64 = 1.1;
 const TURN_POLL: Duration = Duration::from_millis(200);
 
@@ -59,7 +61,8 @@ pub(crate) struct ThrottledCases {
     /// Those whose next run is their second one.
     pub paced: BTreeSet<String>,
     seen: Throttles,
-    /// Each running program has it for reading, and a paced one for writing. Several engines may run programs on one service.
+    /// Each running program has it for reading, and a paced one for writing. Several engines may run programs on one
+    /// service.
     turns: Arc<RwLock<()>>,
 }
 
@@ -92,10 +95,7 @@ impl Options {
 
     /// Notes a throttle that other clients of the service may have caused.
     pub fn note_throttle_of_others(&self) {
-        self.note_throttles(&Throttles {
-            may_be_of_others: true,
-            ..Throttles::default()
-        });
+        self.note_throttles(&Throttles { may_be_of_others: true, ..Throttles::default() });
     }
 
     fn note_throttles(&self, new: &Throttles) {
@@ -123,10 +123,7 @@ impl Shared {
             };
             if shared.is_some() || alone.is_some() {
                 slot.acquire().await;
-                return Turn {
-                    _shared: shared,
-                    _alone: alone,
-                };
+                return Turn { _shared: shared, _alone: alone };
             }
             // Those that it waits for may need its slot.
             slot.release();
@@ -150,15 +147,12 @@ fn is_rate_error(answer: &Answer) -> bool {
     answer.is_throttle() && answer.raw.status < 500
 }
 
-/// Whether a response is a throttle that the case has to judge like any other response, because a job must not cause it.
+/// Whether a response is a throttle that the case has to judge like any other response, because a job must not cause
+/// it.
 pub(crate) fn is_caused_by_job(program: &Program, request: &Request, answer: &Answer) -> bool {
     let uses_capacity = super::poll::is_item_operation(&request.operation)
         || answer.error() == Some("ProvisionedThroughputExceededException");
-    program
-        .clause()
-        .is_some_and(|it| CAPACITY_CLAUSES.contains(&it))
-        && is_rate_error(answer)
-        && uses_capacity
+    program.clause().is_some_and(|it| CAPACITY_CLAUSES.contains(&it)) && is_rate_error(answer) && uses_capacity
 }
 
 /// Whether the run is taken to be the only client of a service: one on this machine, or one whose clock it moves.
@@ -198,12 +192,7 @@ impl Pacer {
     }
 
     /// In a paced run, waits until the rate has room for a request and for the `further_count` calls that go with it.
-    pub(crate) async fn pace(
-        &mut self,
-        env: Env<'_>,
-        request: &Request,
-        further_count: usize,
-    ) -> Result<(), Stop> {
+    pub(crate) async fn pace(&mut self, env: Env<'_>, request: &Request, further_count: usize) -> Result<(), Stop> {
         let is_paced = self.runs_alone && !env.journal.is_replay();
         let Some(rate) = cited_rate(env.program, &request.operation).filter(|_| is_paced) else {
             return Ok(());
@@ -222,33 +211,23 @@ impl Pacer {
     }
 
     /// Counts a throttle, and returns a finding if it fails the case. The case goes on either way.
-    pub(crate) fn note(
-        &mut self,
-        env: Env<'_>,
-        request: &Request,
-        answer: &Answer,
-    ) -> Option<Finding> {
+    pub(crate) fn note(&mut self, env: Env<'_>, request: &Request, answer: &Answer) -> Option<Finding> {
         if !is_rate_error(answer) {
             return None;
         }
         env.shared().throttles.fetch_add(1, Ordering::Relaxed);
         let operation = &request.operation;
-        let is_within_rate = env
-            .journal
-            .flag("is_within_rate", answer.raw.is_within_rate);
+        let is_within_rate = env.journal.flag("is_within_rate", answer.raw.is_within_rate);
         if is_within_rate && is_exclusive(env.target.describe()) {
-            env.options.note_throttles(&Throttles {
-                below_limit: [operation.clone()].into(),
-                ..Throttles::default()
-            });
+            env.options.note_throttles(&Throttles { below_limit: [operation.clone()].into(), ..Throttles::default() });
         }
         let rate = cited_rate(env.program, operation)?;
         let got = format!("{}, although no second had more calls", answer.outline());
-        self.fails_case(env, is_within_rate)
-            .then(|| finding(rate, got))
+        self.fails_case(env, is_within_rate).then(|| finding(rate, got))
     }
 
-    /// Rules on a throttle in an operation whose rate the case is about. Returns whether it is the first that fails the case.
+    /// Rules on a throttle in an operation whose rate the case is about. Returns whether it is the first that fails the
+    /// case.
     fn fails_case(&mut self, env: Env<'_>, is_within_rate: bool) -> bool {
         if self.has_failed {
             return false;

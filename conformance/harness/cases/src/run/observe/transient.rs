@@ -1,9 +1,9 @@
 //! A step that relies on a transient status is judged only with proof that the status still held.
 //!
-//! No minimum duration is promised for CREATING, UPDATING, DELETING or IN_PROGRESS, so a slow network can deliver a request after
-//! the status has ended. The proof is a DescribeTable or DescribeImport response that still shows the status after the mismatch.
-//! Where the request itself may have ended the status, the proof is a control experiment: another [`attempt`](super::attempt) at
-//! the case, which omits the request and measures how long the status lasts.
+//! No minimum duration is promised for CREATING, UPDATING, DELETING or IN_PROGRESS, so a slow network can deliver a
+//! request after the status has ended. The proof is a DescribeTable or DescribeImport response that still shows the
+//! status after the mismatch. Where the request itself may have ended the status, the proof is a control experiment:
+//! another [`attempt`](super::attempt) at the case, which omits the request and measures how long the status lasts.
 
 use lookback_client::Request;
 use lookback_client::ledger::created_table_pointer;
@@ -18,7 +18,8 @@ use crate::program::{Action, flattened};
 use crate::run::Answer;
 use crate::verdict::reason::ReasonKind;
 
-/// In a control attempt, the status has to last this many times the interval from its start to the response of the omitted request.
+/// In a control attempt, the status has to last this many times the interval from its start to the response of the
+/// omitted request.
 const DURATION_MARGIN: f64 = 4.0;
 
 /// The transient status that an operation triggers.
@@ -62,18 +63,16 @@ pub enum DurationCheck {
 fn requires_status(pattern: &Value, status: &str) -> bool {
     match pattern {
         Value::String(text) => text == status,
-        Value::Array(patterns) => patterns
-            .iter()
-            .any(|pattern| requires_status(pattern, status)),
+        Value::Array(patterns) => patterns.iter().any(|pattern| requires_status(pattern, status)),
         Value::Object(fields) => fields.iter().any(|(name, pattern)| {
-            !matches!(name.as_str(), "$one_of" | "$not" | "$lacks")
-                && requires_status(pattern, status)
+            !matches!(name.as_str(), "$one_of" | "$not" | "$lacks") && requires_status(pattern, status)
         }),
         _ => false,
     }
 }
 
-/// Removes the differences that only say that a backup has become AVAILABLE, which it may at any time after CreateBackup.
+/// Removes the differences that only say that a backup has become AVAILABLE, which it may at any time after
+/// CreateBackup.
 pub fn ignoring_backup_progress(operation: &str, mut differences: Vec<Finding>) -> Vec<Finding> {
     if matches!(operation, "ListBackups" | "DescribeBackup") {
         differences.retain(|it| {
@@ -85,8 +84,8 @@ pub fn ignoring_backup_progress(operation: &str, mut differences: Vec<Finding>) 
     differences
 }
 
-/// Whether the right response to one of these steps depends on a transient status. The status is tracked as in a run in which
-/// every response is the expected one.
+/// Whether the right response to one of these steps depends on a transient status. The status is tracked as in a run in
+/// which every response is the expected one.
 pub fn relies_on_transient_status(steps: &[Action]) -> bool {
     let mut tracked: Option<TransientStatus> = None;
     for step in flattened(steps) {
@@ -103,9 +102,7 @@ pub fn relies_on_transient_status(steps: &[Action]) -> bool {
                 {
                     return true;
                 }
-                tracked = TransientStatus::expected_after(step)
-                    .or(transient)
-                    .and_then(|it| it.after_step(step));
+                tracked = TransientStatus::expected_after(step).or(transient).and_then(|it| it.after_step(step));
             }
             Action::Wait(_) | Action::Table(_) | Action::Export(_) => tracked = None,
             _ => {}
@@ -136,20 +133,13 @@ impl TransientStatus {
     /// Whether a step has the precondition that a table is CREATING. That of an import appears long after its request.
     pub fn is_sighted_by(step: &CallStep) -> bool {
         let body = step.expect.as_ref().and_then(|it| it.body.as_ref());
-        step.else_unspecified.is_some()
-            && body.is_some_and(|it| it.is("/Table/TableStatus", "CREATING"))
+        step.else_unspecified.is_some() && body.is_some_and(|it| it.is("/Table/TableStatus", "CREATING"))
     }
 
     /// The status that such a step is about to see.
     pub fn sighted(request: &Request, triggered_at_s: f64) -> Option<Self> {
-        let creation = Request {
-            operation: "CreateTable".to_owned(),
-            ..request.clone()
-        };
-        Some(Self {
-            was_reported: true,
-            ..Self::after_accepted(&creation, None, triggered_at_s)?
-        })
+        let creation = Request { operation: "CreateTable".to_owned(), ..request.clone() };
+        Some(Self { was_reported: true, ..Self::after_accepted(&creation, None, triggered_at_s)? })
     }
 
     /// The status that a step triggers if it gets the expected response.
@@ -164,11 +154,7 @@ impl TransientStatus {
     }
 
     /// The status that follows an accepted request, if any. `import_arn` is the import that the request has started.
-    fn after_accepted(
-        request: &Request,
-        import_arn: Option<&Value>,
-        triggered_at_s: f64,
-    ) -> Option<Self> {
+    fn after_accepted(request: &Request, import_arn: Option<&Value>, triggered_at_s: f64) -> Option<Self> {
         let status = status_after(&request.operation)?;
         let pointer = created_table_pointer(&request.operation).unwrap_or("/TableName");
         let body = body_of(request);
@@ -189,17 +175,12 @@ impl TransientStatus {
         })
     }
 
-    /// Adjusts the tracked status before a step. A new index also makes its table UPDATING, which the step may be testing.
+    /// Adjusts the tracked status before a step. A new index also makes its table UPDATING, which the step may be
+    /// testing.
     pub fn before_step(self, step: &CallStep) -> Self {
         let pattern = step.expect.as_ref().and_then(|expect| expect.body.as_ref());
-        if self.index.is_some()
-            && pattern.is_some_and(|pattern| requires_status(pattern, "UPDATING"))
-        {
-            return Self {
-                status: "UPDATING",
-                index: None,
-                ..self
-            };
+        if self.index.is_some() && pattern.is_some_and(|pattern| requires_status(pattern, "UPDATING")) {
+            return Self { status: "UPDATING", index: None, ..self };
         }
         self
     }
@@ -224,23 +205,14 @@ impl TransientStatus {
             return self.is_required(expectation);
         }
         // The name of a table is taken whatever its status is.
-        let is_name_conflict = matches!(step.call.as_str(), "CreateTable" | "ImportTable")
-            && self.status != "DELETING";
-        let in_use_errors = [
-            "TableInUseException",
-            "BackupInUseException",
-            "ImportConflictException",
-        ];
-        let expects_in_use_error = in_use_errors
-            .iter()
-            .any(|error| expectation.allows_error(error))
+        let is_name_conflict = matches!(step.call.as_str(), "CreateTable" | "ImportTable") && self.status != "DELETING";
+        let in_use_errors = ["TableInUseException", "BackupInUseException", "ImportConflictException"];
+        let expects_in_use_error = in_use_errors.iter().any(|error| expectation.allows_error(error))
             || (expectation.allows_error("ResourceInUseException") && !is_name_conflict);
-        // For these statuses, a precondition step (one with `else_unspecified`) is the only way in which a case can check that it
-        // was fast enough.
-        let is_timing_guard =
-            step.else_unspecified.is_some() && matches!(self.status, "DELETING" | "IN_PROGRESS");
-        is_timing_guard
-            || (expectation.wants_error() && (self.is_asserted_by_case || expects_in_use_error))
+        // For these statuses, a precondition step (one with `else_unspecified`) is the only way in which a case can
+        // check that it was fast enough.
+        let is_timing_guard = step.else_unspecified.is_some() && matches!(self.status, "DELETING" | "IN_PROGRESS");
+        is_timing_guard || (expectation.wants_error() && (self.is_asserted_by_case || expects_in_use_error))
     }
 
     /// Whether the invariant of a poll is about this status, which the service has reported.
@@ -248,7 +220,8 @@ impl TransientStatus {
         self.was_reported && step.always.as_ref().is_some_and(|it| self.is_required(it))
     }
 
-    /// Whether this is the error that a request gets anyway once the status is over, so that it may be right only by its timing.
+    /// Whether this is the error that a request gets anyway once the status is over, so that it may be right only by
+    /// its timing.
     pub fn may_have_ended_before(&self, answer: &Answer) -> bool {
         let afterwards = match self.status {
             "DELETING" => "NotFoundException",
@@ -259,9 +232,7 @@ impl TransientStatus {
 
     /// Whether a response shows the table, index or import in this status.
     fn is_reported_in(&self, answer: &Answer) -> bool {
-        let table = answer
-            .at("/Table")
-            .or_else(|| answer.at("/TableDescription"));
+        let table = answer.at("/Table").or_else(|| answer.at("/TableDescription"));
         let status = match (table, &self.index) {
             (Some(table), Some(name)) => {
                 let mut indexes = table.list("GlobalSecondaryIndexes").iter();
@@ -287,12 +258,11 @@ impl TransientStatus {
     /// Ends the case without a pass or a failure, because the step did not run during the status.
     pub fn missed_status_stop(&self, step: &CallStep) -> Stop {
         Stop::StatusMissed(match (&step.else_unspecified, self.was_reported) {
-            (_, true) => ReasonKind::TransientStatusMissed
-                .because(format!("{} did not outlast {}", self.status, step.call)),
-            (Some(reason), false) => ReasonKind::StateNotReached.because(reason),
-            (None, false) => {
-                ReasonKind::StateNotReached.because(format!("the status was never {}", self.status))
+            (_, true) => {
+                ReasonKind::TransientStatusMissed.because(format!("{} did not outlast {}", self.status, step.call))
             }
+            (Some(reason), false) => ReasonKind::StateNotReached.because(reason),
+            (None, false) => ReasonKind::StateNotReached.because(format!("the status was never {}", self.status)),
         })
     }
 }
@@ -324,17 +294,15 @@ pub async fn verify_status_held(
 /// Whether a control attempt has shown that the status outlasts `elapsed_s`. Schedules such an attempt if none has run.
 fn control_confirms_duration(session: &mut Session<'_>, step: &CallStep, elapsed_s: f64) -> bool {
     if session.attempt.plan.duration_check.is_none() && step.else_unspecified.is_none() {
-        session.attempt.next_duration_check = Some(DurationCheck::Control {
-            path: session.at.path.clone(),
-            lasts_s: elapsed_s * DURATION_MARGIN,
-        });
+        session.attempt.next_duration_check =
+            Some(DurationCheck::Control { path: session.at.path.clone(), lasts_s: elapsed_s * DURATION_MARGIN });
     }
     // Of the factor 4 in `DURATION_MARGIN`, a factor 2 allows for a slower request, and the other for a shorter status.
     matches!(session.attempt.plan.duration_check, Some(DurationCheck::Measured { lasts_s }) if elapsed_s <= lasts_s / 2.0)
 }
 
-/// If this is a control attempt and has reached the step to omit: waits, checks whether the status has lasted, and ends the
-/// attempt. Otherwise does nothing.
+/// If this is a control attempt and has reached the step to omit: waits, checks whether the status has lasted, and ends
+/// the attempt. Otherwise does nothing.
 pub async fn run_control_attempt(
     session: &mut Session<'_>,
     transient: &TransientStatus,

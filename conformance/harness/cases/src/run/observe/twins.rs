@@ -1,6 +1,7 @@
 //! Finds out whether a wrong read of a restored or imported table is the fault of that recovery.
 //!
-//! The read is repeated on a *stand-in*: a table that was filled by ordinary writes. One kind is the [twin](crate::transcript::twin).
+//! The read is repeated on a *stand-in*: a table that was filled by ordinary writes. One kind is the
+//! [twin](crate::transcript::twin).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,12 +71,7 @@ fn next_twin_name(session: &mut Session<'_>) -> String {
 }
 
 /// Creates and fills a table like that of `state`.
-async fn fill(
-    session: &mut Session<'_>,
-    name: &str,
-    state: State,
-    recipe: TwinRecipe,
-) -> Option<()> {
+async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: TwinRecipe) -> Option<()> {
     if !session.observers.controls.can_read {
         return None;
     }
@@ -88,9 +84,7 @@ async fn fill(
     let active = wait_for_table_status(session, name, "ACTIVE", TABLE_WITHIN_S);
     active.await.ok()?;
     for items in recipe.items.chunks(BATCH_ITEMS_MAX) {
-        let puts = items
-            .iter()
-            .map(|it| json!({ "PutRequest": { "Item": it } }));
+        let puts = items.iter().map(|it| json!({ "PutRequest": { "Item": it } }));
         let input = json!({ "RequestItems": { name: Value::from_iter(puts) } });
         let batch = Request::of("BatchWriteItem", &input);
         try_write(session, batch).await.ok()?;
@@ -102,9 +96,7 @@ async fn fill(
     };
     let start = Control::of_scan(key_names.clone(), Ok(scan));
     for item in &recipe.items {
-        if !are_equal(start.item(item).flatten(), Some(item))
-            && !try_write(session, put_item(name, item)).await.ok()?
-        {
+        if !are_equal(start.item(item).flatten(), Some(item)) && !try_write(session, put_item(name, item)).await.ok()? {
             let twins = &mut session.observers.controls.twins;
             twins.incomplete.insert(name.to_owned());
         }
@@ -113,8 +105,7 @@ async fn fill(
         let writes = match event {
             TwinEvent::Write(write) => vec![write],
             TwinEvent::Expiry(expiry) => {
-                let own =
-                    Control::of_scan(key_names.clone(), Ok(session.scan(name, None).await.ok()?));
+                let own = Control::of_scan(key_names.clone(), Ok(session.scan(name, None).await.ok()?));
                 let deletion = |key| delete_item(name, key);
                 expiry.keys_in(&own).into_iter().map(deletion).collect()
             }
@@ -134,8 +125,8 @@ pub(super) async fn try_write(session: &mut Session<'_>, write: Request) -> Resu
     }
 }
 
-/// The next live table on which to repeat a read of a copy, and its name. [`StandIn::Refilled`] also gets `more_items`. The
-/// caller has stepped aside.
+/// The next live table on which to repeat a read of a copy, and its name. [`StandIn::Refilled`] also gets `more_items`.
+/// The caller has stepped aside.
 pub async fn next_stand_in(
     session: &mut Session<'_>,
     repeated: &mut Repeated<'_>,
@@ -151,11 +142,9 @@ pub async fn next_stand_in(
         let source = transcript.source_of(state)?;
         let name = match (stand_in, source.states.as_slice()) {
             (StandIn::Source, [original]) if transcript.write_count(state) == 0 => {
-                let original = transcript.readable(*original).filter(|it| {
-                    it.source.is_none()
-                        && it.caller == Caller::Own
-                        && it.definition == copy.definition
-                });
+                let original = transcript
+                    .readable(*original)
+                    .filter(|it| it.source.is_none() && it.caller == Caller::Own && it.definition == copy.definition);
                 original.map(|it| it.name.clone())
             }
             (StandIn::Source, _) => None,
@@ -180,8 +169,7 @@ pub async fn next_stand_in(
 /// Blames the findings of a `call` or `pages` step that reads items, by the same request to stand-ins.
 pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mut Findings) {
     let last = session.calls.last_request();
-    let is_sent =
-        matches!(step, Action::Call(_) | Action::Pages(_)) && session.at.missing_variable.is_none();
+    let is_sent = matches!(step, Action::Call(_) | Action::Pages(_)) && session.at.missing_variable.is_none();
     let Some(request) = last.filter(|it| is_sent && reads_items(&it.operation)) else {
         return;
     };
@@ -207,12 +195,7 @@ pub async fn repeat_read(session: &mut Session<'_>, step: &Action, findings: &mu
 }
 
 /// The findings of a step that reads the table `live` in place of `copy`.
-async fn findings_on(
-    session: &mut Session<'_>,
-    step: &Action,
-    copy: &str,
-    live: &str,
-) -> Option<Findings> {
+async fn findings_on(session: &mut Session<'_>, step: &Action, copy: &str, live: &str) -> Option<Findings> {
     let outcome = match step.clone() {
         Action::Call(mut step) if step.raw.is_none() => {
             step.input = renamed(&session.value(&step.input).await.ok()?, copy, live);

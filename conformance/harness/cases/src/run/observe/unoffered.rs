@@ -1,7 +1,8 @@
-//! Leaves out a call that the service does not offer and that changes no items, so that a recovery path is judged all the same.
+//! Leaves out a call that the service does not offer and that changes no items, so that a recovery path is judged all
+//! the same.
 //!
-//! Only a program that takes detours does so. A later step may rely on that call, as an export relies on point-in-time recovery.
-//! So from then on only wrong items count, and any other failure ends the program as unsupported.
+//! Only a program that takes detours does so. A later step may rely on that call, as an export relies on point-in-time
+//! recovery. So from then on only wrong items count, and any other failure ends the program as unsupported.
 
 use lookback_client::Request;
 use lookback_client::access::Access;
@@ -36,13 +37,9 @@ const LEAVE_ITEMS_ALONE: [&str; 12] = [
     "UpdateTable",
 ];
 
-/// Lets a program go on after `step` has ended with `stop`, if it can do without that step. Turns a failure that may only follow
-/// from an earlier such step into the verdict unsupported.
-pub async fn past_unoffered(
-    session: &mut Session<'_>,
-    step: &Action,
-    stop: Stop,
-) -> Result<(), Stop> {
+/// Lets a program go on after `step` has ended with `stop`, if it can do without that step. Turns a failure that may
+/// only follow from an earlier such step into the verdict unsupported.
+pub async fn past_unoffered(session: &mut Session<'_>, step: &Action, stop: Stop) -> Result<(), Stop> {
     let why = match (&stop, &session.calls.detours.relied_on) {
         (Stop::Fail(failure), Some(why)) if !failure.has_wrong_items() => {
             return Err(Stop::Unsupported(why.clone()));
@@ -78,8 +75,8 @@ pub async fn past_unoffered(
     assume_recovery(session, step).await
 }
 
-/// A service without a switch for point-in-time recovery may always have it. So the runner goes on as if that call had succeeded, and
-/// reads the controls without which a wrong export could not be blamed.
+/// A service without a switch for point-in-time recovery may always have it. So the runner goes on as if that call had
+/// succeeded, and reads the controls without which a wrong export could not be blamed.
 async fn assume_recovery(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
     if let Some((operation @ "UpdateContinuousBackups", input)) = step.request() {
         let request = Request::of(operation, &session.value(input).await?);
@@ -113,8 +110,8 @@ fn is_dispensable(step: &Action) -> bool {
     leaves_items_alone(step) && step.defined_variables().next().is_none()
 }
 
-/// Whether the service has the operation that starts a recovery, without which the writes and waits before it are in vain. An empty
-/// request shows that, and changes nothing.
+/// Whether the service has the operation that starts a recovery, without which the writes and waits before it are in
+/// vain. An empty request shows that, and changes nothing.
 async fn is_offered(env: Env<'_>, operation: &str) -> bool {
     let request = Request::of(operation, &json!({}));
     if env.check_offered(&request).is_err() {

@@ -40,9 +40,7 @@ impl Session<'_> {
     /// Substitutes every `${name}` in a value.
     pub async fn value(&mut self, value: &Value) -> Result<Value, Stop> {
         self.read_clock(&[value]).await?;
-        self.bindings
-            .value(value)
-            .map_err(|error| self.fail_to_bind("a bound name", &error))
+        self.bindings.value(value).map_err(|error| self.fail_to_bind("a bound name", &error))
     }
 
     /// Substitutes every `${name}` in a text.
@@ -64,8 +62,7 @@ impl Session<'_> {
             return Ok(quantity.as_ref().and_then(Quantity::number));
         };
         match self.value(&Value::from(text.as_str())).await? {
-            Value::Number(number) => match CASE_TIME.check(number.as_f64().unwrap_or(0.0) as usize)
-            {
+            Value::Number(number) => match CASE_TIME.check(number.as_f64().unwrap_or(0.0) as usize) {
                 Ok(()) => Ok(number.as_f64()),
                 Err(exceeded) => Err(self.give_up(exceeded)),
             },
@@ -79,25 +76,15 @@ impl Session<'_> {
     }
 
     /// Substitutes every `${name}` in an expectation.
-    pub async fn expectation(
-        &mut self,
-        given: &Option<Expectation>,
-    ) -> Result<Option<Expectation>, Stop> {
+    pub async fn expectation(&mut self, given: &Option<Expectation>) -> Result<Option<Expectation>, Stop> {
         self.read_clock(&[&serde_json::json!(given)]).await?;
         let bound = given.as_ref().map(|it| response::bound(it, &self.bindings));
-        bound
-            .transpose()
-            .map_err(|error| self.fail_to_bind("a bound name", &error))
+        bound.transpose().map_err(|error| self.fail_to_bind("a bound name", &error))
     }
 
-    /// Sets each variable in `pointers` to the value at its JSON pointer in the response. A missing value fails the case, or
-    /// becomes null if `lenient`.
-    pub fn bind(
-        &mut self,
-        pointers: &BTreeMap<String, String>,
-        answer: &Answer,
-        lenient: bool,
-    ) -> Result<(), Stop> {
+    /// Sets each variable in `pointers` to the value at its JSON pointer in the response. A missing value fails the
+    /// case, or becomes null if `lenient`.
+    pub fn bind(&mut self, pointers: &BTreeMap<String, String>, answer: &Answer, lenient: bool) -> Result<(), Stop> {
         for (name, pointer) in pointers {
             match answer.at(pointer) {
                 Some(value) => {

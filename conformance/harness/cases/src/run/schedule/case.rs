@@ -53,14 +53,9 @@ pub async fn run_attempt(
     number: usize,
     plan: AttemptPlan,
 ) -> Result<(CaseResult, Option<AttemptPlan>), TargetLost> {
-    let Env {
-        program, options, ..
-    } = env;
+    let Env { program, options, .. } = env;
     let started = Instant::now();
-    let timed = |run| CaseResult {
-        took_s: (started.elapsed().as_secs_f64() * 1000.0).round() / 1000.0,
-        ..run
-    };
+    let timed = |run| CaseResult { took_s: (started.elapsed().as_secs_f64() * 1000.0).round() / 1000.0, ..run };
     let store = options.keeper.as_deref();
     if let Some(why) = unmet_requirement(env.target, program, options) {
         let run = CaseResult::ended(&program.id, Verdict::Unsupported, why);
@@ -92,10 +87,9 @@ pub async fn run_attempt(
     let outcome = match (outcome, store) {
         _ if outage.is_some() => process_ended(),
         (Err(Stop::TargetLost(why)), _) => return Err(TargetLost(why)),
-        // Suspend only if no write may have been applied twice: the invocation that resumes the case would not know about it.
-        (Err(Stop::Suspend(suspension)), Some(store))
-            if session.attempt.ambiguous_write.is_none() =>
-        {
+        // Suspend only if no write may have been applied twice: the invocation that resumes the case would not know
+        // about it.
+        (Err(Stop::Suspend(suspension)), Some(store)) if session.attempt.ambiguous_write.is_none() => {
             match suspend::suspend(&mut session, store, suspension).await {
                 Ok(run) => return Ok((timed(run), None)),
                 Err(stop) => Err(stop),
@@ -114,7 +108,8 @@ pub async fn run_attempt(
     Ok(Box::pin(finish_attempt(session, watch, outage, run)).await)
 }
 
-/// Completes the result of an attempt whose steps have ended, and cleans up. `outage` says at which step the service went down.
+/// Completes the result of an attempt whose steps have ended, and cleans up. `outage` says at which step the service
+/// went down.
 async fn finish_attempt(
     mut session: Session<'_>,
     watch: Watch<'_>,
@@ -129,9 +124,7 @@ async fn finish_attempt(
     };
     let keeps_variables = env.policy().keeps_variables && run.trail.calls.is_complete;
     run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());
-    run.trail.was_restarted = env
-        .instance
-        .is_some_and(|it| it.was_restarted() || env.program.has_restarts());
+    run.trail.was_restarted = env.instance.is_some_and(|it| it.was_restarted() || env.program.has_restarts());
     let mut run = attempt.with_unrepeated(env.journal, run);
     let next_plan = attempt.next_plan.take();
     env.journal.note(Fact::CleanUp);
@@ -152,12 +145,10 @@ async fn finish_attempt(
     (run, None)
 }
 
-/// Deletes the case's resources. With `--resume`, the verdict is saved first, because it may have taken days to reach, and a
-/// case that can be resumed again keeps its resources.
+/// Deletes the case's resources. With `--resume`, the verdict is saved first, because it may have taken days to reach,
+/// and a case that can be resumed again keeps its resources.
 async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> CaseResult {
-    let Env {
-        target, options, ..
-    } = session.env;
+    let Env { target, options, .. } = session.env;
     let id = &session.env.program.id;
     let Some(store) = options.keeper.as_deref() else {
         let leftovers = clean_up(session.resources.created, target, options).await;
@@ -170,9 +161,8 @@ async fn save_verdict_and_clean_up(session: Session<'_>, run: CaseResult) -> Cas
         return run;
     }
     // If this invocation ends before the paced run, the next one has to run the case again.
-    let needs_paced_run = run.verdict != Verdict::Fail
-        && options.shared.is_throttled(id)
-        && !session.calls.pacer.runs_alone();
+    let needs_paced_run =
+        run.verdict != Verdict::Fail && options.shared.is_throttled(id) && !session.calls.pacer.runs_alone();
     if !needs_paced_run && (has_verdict || !(is_interrupted || store.was_continued(id))) {
         store.record_verdict(&run, &CreatedResources::of(&session.resources.created));
     }
@@ -202,9 +192,7 @@ async fn run_remaining_steps(session: &mut Session<'_>) -> Result<(), Stop> {
     session.observers.output.skip(session.env);
     let program = session.env.program;
     let outcome = run_steps(session, &program.steps).await;
-    if matches!(outcome, Ok(()) | Err(Stop::Blocked))
-        && !session.calls.meanwhile.has_ended_amid_writes(&session.at)
-    {
+    if matches!(outcome, Ok(()) | Err(Stop::Blocked)) && !session.calls.meanwhile.has_ended_amid_writes(&session.at) {
         check_sources(session).await;
     }
     outcome?;
@@ -250,8 +238,7 @@ fn unmet_requirement(target: &dyn Target, program: &Program, options: &Options) 
 fn needs_http(step: &Action) -> bool {
     let looks_at_http = |it: &Option<Expectation>| it.iter().any(Expectation::looks_at_http);
     let is_http = |header: &String| !header.eq_ignore_ascii_case("x-amz-target");
-    let overrides =
-        |it: &Raw| it.method.is_some() || it.path.is_some() || it.headers.keys().any(is_http);
+    let overrides = |it: &Raw| it.method.is_some() || it.path.is_some() || it.headers.keys().any(is_http);
     match step {
         Action::Call(call) => {
             let expectations = [&call.expect, &call.until, &call.always];

@@ -1,7 +1,9 @@
-//! Beside a baseline, an invalid request that both builds accept, or answer with a server error, must not hide the rest of its case.
+//! Beside a baseline, an invalid request that both builds accept, or answer with a server error, must not hide the rest
+//! of its case.
 //!
-//! That request may have changed anything. So the case starts again under new names, and from then on undoes such writes. Where that is
-//! not possible, it starts again without the request. The verdict stays that of the first attempt, and only its trail grows.
+//! That request may have changed anything. So the case starts again under new names, and from then on undoes such
+//! writes. Where that is not possible, it starts again without the request. The verdict stays that of the first
+//! attempt, and only its trail grows.
 
 use super::attempt::{self, AttemptPlan};
 use crate::finding::Findings;
@@ -18,10 +20,7 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
     let mut plan = AttemptPlan::default();
     plan.omitted.clone_from(&env.options.omitted);
     let mut first = Box::pin(attempt::run(env, number, plan.clone())).await?;
-    while let Some(RunEnding::NotRejected {
-        position,
-        can_be_watched,
-    }) = &first.trail.ending
+    while let Some(RunEnding::NotRejected { position, can_be_watched }) = &first.trail.ending
         && env.policy().makes_every_check
         && plan.omitted.len() < OMITTED_MAX
     {
@@ -30,8 +29,7 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
             false if is_last(env.program, position) => break,
             false => plan.omitted.push(position.clone()),
         }
-        let number =
-            number + (plan.omitted.len() + usize::from(plan.is_watching)) * attempt::NUMBER_SPAN;
+        let number = number + (plan.omitted.len() + usize::from(plan.is_watching)) * attempt::NUMBER_SPAN;
         let later = Box::pin(attempt::run(env, number, plan.clone())).await?;
         let findings = later.failure.iter().flat_map(Findings::counted).collect();
         first.trail.continue_with(later.trail, findings);
@@ -43,8 +41,6 @@ pub(super) async fn run(env: Env<'_>, number: usize) -> Result<CaseResult, Targe
 }
 
 fn is_last(program: &Program, position: &str) -> bool {
-    matches!(
-        program.steps.last(),
-        Some(Action::Call(_) | Action::Round(_))
-    ) && position == format!("steps/{}", program.steps.len() - 1)
+    matches!(program.steps.last(), Some(Action::Call(_) | Action::Round(_)))
+        && position == format!("steps/{}", program.steps.len() - 1)
 }

@@ -1,7 +1,8 @@
 //! Ends a case when its service goes down, and keeps that as a finding.
 //!
-//! A service that does not come back from a restart fails the case at once. A crash may be the work of another case, so it waits
-//! in the trail until the case has run alone. Either fails the run as an incident, whatever becomes of the case.
+//! A service that does not come back from a restart fails the case at once. A crash may be the work of another case, so
+//! it waits in the trail until the case has run alone. Either fails the run as an incident, whatever becomes of the
+//! case.
 
 use std::time::{Duration, Instant};
 
@@ -49,11 +50,7 @@ impl<'a> Watch<'a> {
     }
 
     /// The outage that has ended the steps or has come just after them, and the step that it belongs to.
-    pub async fn after_steps(
-        self,
-        session: &Session<'_>,
-        outcome: &Result<(), Stop>,
-    ) -> Option<(Outage, StepId)> {
+    pub async fn after_steps(self, session: &Session<'_>, outcome: &Result<(), Stop>) -> Option<(Outage, StepId)> {
         let (instance, count) = self.instance?;
         let is_recent = |(at, _): &&(Instant, StepId)| at.elapsed() < 2 * AFTERMATH;
         let cut = session.calls.last_cut.as_ref().filter(is_recent);
@@ -61,9 +58,7 @@ impl<'a> Watch<'a> {
             tokio::time::sleep(AFTERMATH.saturating_sub(at.elapsed())).await;
         }
         let outage = match outcome {
-            Err(Stop::Indeterminate(_) | Stop::TargetLost(_)) => {
-                instance.outage_behind_silence(count).await
-            }
+            Err(Stop::Indeterminate(_) | Stop::TargetLost(_)) => instance.outage_behind_silence(count).await,
             _ => instance.outage_after(count),
         }?;
         let step = match cut {
@@ -85,11 +80,9 @@ impl<'a> Watch<'a> {
         }
         let (harm, wanted, got) = match outage.kind {
             OutageKind::Crash => (Harm::Crash, "a running service", "a crash".to_owned()),
-            OutageKind::FailedRestart(problem) => (
-                Harm::FailedRestart,
-                "a service that serves again",
-                format!("one that {problem}"),
-            ),
+            OutageKind::FailedRestart(problem) => {
+                (Harm::FailedRestart, "a service that serves again", format!("one that {problem}"))
+            }
         };
         let mut finding = harm.finding(wanted, Got::Words(got));
         finding.printed = outage.output;

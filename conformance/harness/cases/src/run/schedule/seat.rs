@@ -52,23 +52,14 @@ pub async fn judge_in<'a>(
     let _turn = options.shared.take_turn(&program.id, seat.slot).await;
     let result = omission::run(env, number).await;
     lock(&options.shared.current_steps).remove(&program.id);
-    (
-        result,
-        Unrecorded {
-            program,
-            options,
-            journal,
-        },
-    )
+    (result, Unrecorded { program, options, journal })
 }
 
 impl Unrecorded<'_> {
     /// Appends them to the recording, if the run has one. They prove nothing if the service `was_broken`.
     pub async fn append(self, result: &CaseResult, was_broken: bool) {
         if let Some(recorder) = &self.options.shared.recorder {
-            recorder
-                .append(self.program, result, was_broken, self.journal)
-                .await;
+            recorder.append(self.program, result, was_broken, self.journal).await;
         }
     }
 }

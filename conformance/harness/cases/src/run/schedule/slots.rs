@@ -1,7 +1,8 @@
 //! Limits the number of cases that run concurrently.
 //!
-//! A case releases its slot while it only waits, so that waits overlap. Afterwards it must continue promptly, or the wait would
-//! be longer than the case specifies. So it goes ahead of all unstarted cases, and may borrow the slot of a case that is polling.
+//! A case releases its slot while it only waits, so that waits overlap. Afterwards it must continue promptly, or the
+//! wait would be longer than the case specifies. So it goes ahead of all unstarted cases, and may borrow the slot of a
+//! case that is polling.
 //!
 //! A case that has to [run alone](Slot::run_alone) does so while all others wait, and they continue only after it.
 
@@ -13,8 +14,8 @@ use crate::sync::lock;
 
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore, watch};
 
-/// After this time, a poll or a clean-up is assumed to be waiting for the service, and lends its concurrency slot to another
-/// case.
+/// After this time, a poll or a clean-up is assumed to be waiting for the service, and lends its concurrency slot to
+/// another case.
 pub const LEND_SLOT_AFTER: Duration = Duration::from_secs(2);
 
 pub struct Slots {
@@ -32,7 +33,8 @@ struct Pool {
     active: watch::Sender<usize>,
     /// Held by the case that runs alone. Any other passes it before it becomes active.
     gate: Arc<tokio::sync::Mutex<()>>,
-    /// Held by the case that runs alone, or is the next to do so. The one after it then queues behind those at the `gate`.
+    /// Held by the case that runs alone, or is the next to do so. The one after it then queues behind those at the
+    /// `gate`.
     turn_alone: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -45,29 +47,15 @@ impl Slots {
             gate: Arc::default(),
             turn_alone: Arc::default(),
         };
-        Self {
-            count,
-            pool: Arc::new(pool),
-            admission: tokio::sync::Mutex::new(()),
-        }
+        Self { count, pool: Arc::new(pool), admission: tokio::sync::Mutex::new(()) }
     }
 
     /// Waits until a new case may start.
     pub async fn acquire_new(&self) -> Slot {
         let _first_in_line = self.admission.lock().await;
         // The sender lives as long as `self`.
-        drop(
-            self.pool
-                .active
-                .subscribe()
-                .wait_for(|active| *active < self.count)
-                .await,
-        );
-        let slot = Slot {
-            pool: Some(self.pool.clone()),
-            state: Mutex::default(),
-            alone: OnceLock::new(),
-        };
+        drop(self.pool.active.subscribe().wait_for(|active| *active < self.count).await);
+        let slot = Slot { pool: Some(self.pool.clone()), state: Mutex::default(), alone: OnceLock::new() };
         slot.acquire().await;
         slot
     }
@@ -193,8 +181,7 @@ mod tests {
             slot.acquire().await;
             began_s
         };
-        let (continued_s, first_s, second_s, third_s) =
-            tokio::join!(biased; waiting, alone(), alone(), alone());
+        let (continued_s, first_s, second_s, third_s) = tokio::join!(biased; waiting, alone(), alone(), alone());
         assert_eq!([first_s, second_s, continued_s, third_s], [3, 43, 83, 84]);
     }
 }

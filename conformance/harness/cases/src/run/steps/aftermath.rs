@@ -90,12 +90,9 @@ pub(super) async fn tables_before(session: &mut Session<'_>, step: &Action) -> O
     Some(tables).filter(|it| !it.is_empty())
 }
 
-/// Notes what the request of a step has destroyed. Returns whether the tables are now as a rejection would have left them.
-pub(super) async fn look_and_undo(
-    session: &mut Session<'_>,
-    step: &Action,
-    before: Option<Tables>,
-) -> bool {
+/// Notes what the request of a step has destroyed. Returns whether the tables are now as a rejection would have left
+/// them.
+pub(super) async fn look_and_undo(session: &mut Session<'_>, step: &Action, before: Option<Tables>) -> bool {
     let was = session.step_aside(Caller::Own);
     let mut results = Vec::new();
     let is_undone = Box::pin(look(session, step, before, &mut results)).await;
@@ -132,14 +129,11 @@ async fn look(
             return false;
         };
         let (lost, added) = unmatched(items.clone(), now, items_equal);
-        let destroyed = lost
-            .iter()
-            .find(|old| !added.iter().any(|new| has(old, new)));
+        let destroyed = lost.iter().find(|old| !added.iter().any(|new| has(old, new)));
         results.push(destroyed.map(|it| format!("the item {}", format_brief(it))));
         if is_undone && !(lost.is_empty() && added.is_empty()) {
             let now = undo(session, &table, lost, added).await;
-            is_undone =
-                now.is_some_and(|now| unmatched(items, now, items_equal) == (vec![], vec![]));
+            is_undone = now.is_some_and(|now| unmatched(items, now, items_equal) == (vec![], vec![]));
         }
     }
     is_undone
@@ -161,12 +155,7 @@ fn note(session: &mut Session<'_>, destroyed: Option<String>) {
 }
 
 /// Returns the items of the table afterwards.
-async fn undo(
-    session: &mut Session<'_>,
-    table: &str,
-    lost: Vec<Value>,
-    added: Vec<Value>,
-) -> Option<Vec<Value>> {
+async fn undo(session: &mut Session<'_>, table: &str, lost: Vec<Value>, added: Vec<Value>) -> Option<Vec<Value>> {
     let input = json!({ "TableName": table });
     let description = session.call("DescribeTable", &input).await.ok()?;
     let names = key_names(description.at("/Table")?);

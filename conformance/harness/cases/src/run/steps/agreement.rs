@@ -1,4 +1,5 @@
-//! The `items` step with `$itself`: compares the reads by key of a table, or one of its indexes, with that table's own Scan.
+//! The `items` step with `$itself`: compares the reads by key of a table, or one of its indexes, with that table's own
+//! Scan.
 //!
 //! This holds whichever items the table has, so it judges a copy whose items are left open.
 
@@ -56,9 +57,7 @@ pub(super) async fn check_agreement(
     }
     let read = index.map_or("GetItem".to_owned(), |it| format!("the index {it}"));
     let subject = step.note.as_deref().unwrap_or("the table");
-    let insight = Insight::cause(format!(
-        "in {subject}, {read} disagrees with a Scan of its own table"
-    ));
+    let insight = Insight::cause(format!("in {subject}, {read} disagrees with a Scan of its own table"));
     let mut findings = blame::findings(session.at.id(), &compared, &blames, Some(insight));
     // Once the Scan has shown items, a further read that shows none leaves no path unjudged.
     findings.retain(|it| it.kind != Kind::NotCompared || compared.expected_count == 0);
@@ -75,20 +74,14 @@ async fn compare_with_scan(
 ) -> Result<ComparedItems, Stop> {
     let scanned = match session.scan(table, None).await {
         Err(Stop::Fail(findings)) => {
-            let unread = findings
-                .first()
-                .map(|it| listed::unread(it.wanted.clone(), it.got.clone()));
+            let unread = findings.first().map(|it| listed::unread(it.wanted.clone(), it.got.clone()));
             return unread.ok_or(Stop::Fail(findings));
         }
         scanned => scanned?,
     };
     let transcript = session.transcript().ok_or_else(keys_are_unknown)?;
     let known = transcript.table(state).ok_or_else(keys_are_unknown)?;
-    let exactly = |items: Vec<Value>| ListedItems {
-        are: items.into(),
-        contain: Value::Null,
-        lack: Value::Null,
-    };
+    let exactly = |items: Vec<Value>| ListedItems { are: items.into(), contain: Value::Null, lack: Value::Null };
     if let Some(name) = index {
         let definition = known.definition.as_ref().ok_or_else(keys_are_unknown)?;
         let entries = agreement::entries(definition, name, &scanned);
@@ -117,8 +110,5 @@ async fn compare_with_scan(
 }
 
 fn keys_are_unknown() -> Stop {
-    Stop::Indeterminate(
-        "`$itself` needs a restored or imported table, and an index, that this run has defined"
-            .into(),
-    )
+    Stop::Indeterminate("`$itself` needs a restored or imported table, and an index, that this run has defined".into())
 }

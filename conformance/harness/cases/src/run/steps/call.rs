@@ -19,9 +19,7 @@ use crate::run::observe::detour::past_rejected_lookup;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::propagation::{temporary_error_s, wait_for_propagation};
 use crate::run::observe::session::Session;
-use crate::run::observe::short_page::{
-    FULL_PAGE_TRIES, fill_page, is_about_page_size, lacks_only_capacity,
-};
+use crate::run::observe::short_page::{FULL_PAGE_TRIES, fill_page, is_about_page_size, lacks_only_capacity};
 use crate::run::observe::throttling::is_caused_by_job;
 use crate::run::observe::transient::{
     TransientStatus, ignoring_backup_progress, run_control_attempt, verify_status_held,
@@ -61,11 +59,8 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
         let env = session.env;
         env.lacks().note_refused(env.program, &request);
     }
-    let triggered =
-        last_answer.and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
-    session.attempt.transient_status = triggered
-        .or(transient)
-        .and_then(|transient| transient.after_step(step));
+    let triggered = last_answer.and_then(|answer| TransientStatus::triggered_by(&request, answer, sent_at_s));
+    session.attempt.transient_status = triggered.or(transient).and_then(|transient| transient.after_step(step));
     let answer = answer?;
     if answer.is_ok() {
         session.resources.timed.note(&request);
@@ -86,7 +81,8 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     session.bind(&step.bind, &answer, step.observe)
 }
 
-/// Sends the request of a step. A throttle, a quota error or an HTTP 5xx is returned without a retry if the step expects it.
+/// Sends the request of a step. A throttle, a quota error or an HTTP 5xx is returned without a retry if the step
+/// expects it.
 async fn send_step_request(
     session: &mut Session<'_>,
     step: &CallStep,
@@ -99,12 +95,9 @@ async fn send_step_request(
         if !is_limit {
             return answer.is_server_error() && response::findings(expectation, answer).is_empty();
         }
-        let is_allowed = answer
-            .error()
-            .is_some_and(|it| expectation.allows_error(it));
+        let is_allowed = answer.error().is_some_and(|it| expectation.allows_error(it));
         // A step that expects a cancelled transaction means another reason than a throttle.
-        is_caused_by_job(program, request, answer)
-            || (is_allowed && !answer.is_throttled_transaction())
+        is_caused_by_job(program, request, answer) || (is_allowed && !answer.is_throttled_transaction())
     };
     let mut answer = session.exchange(request, Some(&is_expected)).await?;
     if !is_about_page_size(step) {
@@ -112,8 +105,8 @@ async fn send_step_request(
         return fill_page(session, request, answer).await;
     }
     for _ in 1..FULL_PAGE_TRIES {
-        let may_be_short = ShortPage::of(request, &answer).is_some()
-            && !response::findings(expectation, &answer).is_empty();
+        let may_be_short =
+            ShortPage::of(request, &answer).is_some() && !response::findings(expectation, &answer).is_empty();
         if !session.env.journal.flag("asks_for_full_page", may_be_short) {
             break;
         }
@@ -129,8 +122,7 @@ async fn call_once(
     transient: Option<&TransientStatus>,
 ) -> Result<Answer, Stop> {
     let expectation = session.expectation(&step.expect).await?.unwrap_or_default();
-    let mut unverified_status =
-        transient.filter(|transient| transient.affects_answer(step, &expectation));
+    let mut unverified_status = transient.filter(|transient| transient.affects_answer(step, &expectation));
     if let Some(transient) = unverified_status {
         run_control_attempt(session, transient, step).await?;
     }
@@ -150,11 +142,9 @@ async fn call_once(
         if expectation.error.is_none() && step.raw.is_none() {
             session.check_supported(request, &answer)?;
         }
-        let differences =
-            ignoring_backup_progress(&step.call, response::findings(&expectation, &answer));
+        let differences = ignoring_backup_progress(&step.call, response::findings(&expectation, &answer));
         if differences.is_empty() {
-            if let Some(transient) =
-                unverified_status.filter(|it| it.may_have_ended_before(&answer))
+            if let Some(transient) = unverified_status.filter(|it| it.may_have_ended_before(&answer))
                 && session.env.journal.does(Added::STATUS_OF_PASS, true)
             {
                 verify_status_held(session, transient, step, request, &answer).await?;
@@ -163,8 +153,7 @@ async fn call_once(
         }
         session.check_supported(request, &answer)?;
         if lacks_only_capacity(&answer, &differences) {
-            let why =
-                "the service has ended a page early, so the capacity of a full one is unknown";
+            let why = "the service has ended a page early, so the capacity of a full one is unknown";
             return Err(Stop::state_not_reached(why));
         }
         stop_after_early_expiry(session, request, &answer).await?;
@@ -188,14 +177,9 @@ async fn call_once(
     }
 }
 
-/// An unmet expectation is a failure, unless the step only checks a precondition of the test (`else_unspecified`), or checks
-/// behaviour that AWS does not guarantee (`not_promised`).
-fn unmet_expectation(
-    session: &mut Session<'_>,
-    step: &CallStep,
-    answer: &Answer,
-    differences: Vec<Finding>,
-) -> Stop {
+/// An unmet expectation is a failure, unless the step only checks a precondition of the test (`else_unspecified`), or
+/// checks behaviour that AWS does not guarantee (`not_promised`).
+fn unmet_expectation(session: &mut Session<'_>, step: &CallStep, answer: &Answer, differences: Vec<Finding>) -> Stop {
     let stop = match (&step.else_unspecified, &step.not_promised) {
         (Some(reason), _) => Stop::state_not_reached(reason),
         (None, Some(reason)) => Stop::NotPromised(reason.clone().into()),
@@ -216,13 +200,14 @@ async fn poll_until(
     let within_s = session.limit(&step.within_s, CALL_WITHIN_S).await?;
     let every_s = session.quantity(&step.every_s).await?;
     let mut poll = Poll::new(session, within_s, every_s);
-    // A step that only checks a precondition, or behaviour that AWS does not guarantee, does not fail when its poll times
-    // out, so more time would not produce a verdict.
+    // A step that only checks a precondition, or behaviour that AWS does not guarantee, does not fail when its poll
+    // times out, so more time would not produce a verdict.
     let cannot_fail = step.else_unspecified.is_some() || step.not_promised.is_some();
     if cannot_fail {
         poll = poll.without_failure_on_timeout();
     }
-    // A case that ends with this poll is about its invariant, and has not passed unless a response came during the status.
+    // A case that ends with this poll is about its invariant, and has not passed unless a response came during the
+    // status.
     let is_last = session.at.path == [session.env.program.steps.len().saturating_sub(1)];
     let mut unseen = transient.filter(|it| is_last && it.is_watched_by(step));
     loop {
@@ -234,8 +219,7 @@ async fn poll_until(
         unseen = None;
         session.check_supported(request, &answer)?;
         stop_after_early_expiry(session, request, &answer).await?;
-        let mut broken =
-            Vec::from_iter(always.iter().flat_map(|it| response::findings(it, &answer)));
+        let mut broken = Vec::from_iter(always.iter().flat_map(|it| response::findings(it, &answer)));
         if let Some(first) = broken.first_mut() {
             let rejection = differences.iter().find(|it| it.is_wrong_rejection());
             first.plainer = rejection.cloned().map(Into::into);
@@ -246,8 +230,8 @@ async fn poll_until(
             if !answer.is_ok() && !expectation.wants_error() {
                 session.env.note_rejected(request, &answer);
             }
-            let is_unmet = matches!(timed_out, Stop::Fail(_))
-                || (cannot_fail && matches!(timed_out, Stop::Indeterminate(_)));
+            let is_unmet =
+                matches!(timed_out, Stop::Fail(_)) || (cannot_fail && matches!(timed_out, Stop::Indeterminate(_)));
             if is_unmet {
                 return Err(unmet_expectation(session, step, &answer, differences));
             }

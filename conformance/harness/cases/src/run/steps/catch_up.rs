@@ -5,8 +5,8 @@
 //!
 //! Neither is a check. Once the service has had its time the case continues, and its next steps judge the service.
 //!
-//! The wait for expired items follows a jump of two days or more, and needs a `--max-wait` of at least 60. A wrong lag counts
-//! in the tier `behaviour`, and the items of the reported time are expected.
+//! The wait for expired items follows a jump of two days or more, and needs a `--max-wait` of at least 60. A wrong lag
+//! counts in the tier `behaviour`, and the items of the reported time are expected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
@@ -18,9 +18,7 @@ use serde_json::{Value, json};
 
 use crate::journal::Stop;
 use crate::json::{Json, body_of};
-use crate::margins::{
-    DAY_S, EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S, WINDOW_EXTENSION_S_MAX, WINDOW_WAITS_S,
-};
+use crate::margins::{DAY_S, EXPIRY_WAIT_S_MIN, NO_LAG_WAIT_S, WINDOW_EXTENSION_S_MAX, WINDOW_WAITS_S};
 use crate::run::Answer;
 use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
@@ -28,10 +26,11 @@ use crate::run::observe::session::Session;
 use crate::stored::recording::Added;
 use crate::verdict::reason::ReasonKind;
 
-/// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the shortest of
-/// them leaves after DynamoDB's lag, less a second for rounding.
+/// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the
+/// shortest of them leaves after DynamoDB's lag, less a second for rounding.
 const WINDOW_MARGIN_S: f64 = 59.0;
-/// Expired items are awaited this long before the end of a wait, so that their deletion is in the recovery window afterwards.
+/// Expired items are awaited this long before the end of a wait, so that their deletion is in the recovery window
+/// afterwards.
 const AFTER_EXPIRY_S: f64 = 3600.0;
 /// How long the smoke profile waits for them in real time: for a thread that the jump of the clock has woken.
 const SMOKE_EXPIRY_WAIT_S: f64 = 0.2;
@@ -39,8 +38,8 @@ const SMOKE_EXPIRY_WAIT_S: f64 = 0.2;
 const EXPIRY_PERIOD_S: f64 = 60.0;
 /// The real time that one such pass over the tables may take on top of that, in seconds.
 const EXPIRY_PASS_S: f64 = 10.0;
-/// An item is awaited if it expired this many days ago: later than the two days of TTL-006, and earlier than the five years
-/// after which it is kept.
+/// An item is awaited if it expired this many days ago: later than the two days of TTL-006, and earlier than the five
+/// years after which it is kept.
 const OVERDUE_DAYS: std::ops::Range<f64> = 3.0..1800.0;
 
 /// The tables of a case in which something happens while time passes.
@@ -50,7 +49,8 @@ pub struct Timed {
     recovering: BTreeSet<String>,
     /// Those with a time to live, and its attribute.
     expiring: BTreeMap<String, String>,
-    /// For each operation whose effect may become visible only after a delay, when it last succeeded, on the target's clock.
+    /// For each operation whose effect may become visible only after a delay, when it last succeeded, on the target's
+    /// clock.
     pub last_success_s: BTreeMap<String, f64>,
 }
 
@@ -87,7 +87,8 @@ impl Timed {
         Ok(())
     }
 
-    /// Waits a few seconds, and returns whether the recovery windows have followed at once; `None` if the service reports none.
+    /// Waits a few seconds, and returns whether the recovery windows have followed at once; `None` if the service
+    /// reports none.
     pub async fn has_no_lag(&self, env: Env<'_>) -> Result<Option<bool>, Stop> {
         let started_s = env.service_clock_s().await?;
         env.wait_without_slot(NO_LAG_WAIT_S).await?;
@@ -97,8 +98,7 @@ impl Timed {
 
     /// The earliest of the latest restorable times that the service reports for the case's tables.
     async fn latest_restorable_s(&self, env: Env<'_>) -> Option<f64> {
-        let pointer =
-            "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
+        let pointer = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/LatestRestorableDateTime";
         let mut times_s = Vec::new();
         for table in &self.recovering {
             let request = Request::of("DescribeContinuousBackups", &json!({ "TableName": table }));
@@ -116,12 +116,7 @@ impl Timed {
     }
 
     /// Whether a lookup has returned an item that should have been deleted days ago.
-    pub async fn returns_overdue_item(
-        &self,
-        env: Env<'_>,
-        request: &Request,
-        answer: &Answer,
-    ) -> bool {
+    pub async fn returns_overdue_item(&self, env: Env<'_>, request: &Request, answer: &Answer) -> bool {
         let body = body_of(request);
         let attribute = body.text("/TableName").and_then(|it| self.expiring.get(it));
         let Some((attribute, item)) = attribute.zip(answer.at("/Item")) else {
@@ -160,9 +155,7 @@ impl Timed {
                 }
             }
             None => drop(self.recovering.insert(table)),
-            Some(name)
-                if body.pointer("/TimeToLiveSpecification/Enabled") == Some(&json!(true)) =>
-            {
+            Some(name) if body.pointer("/TimeToLiveSpecification/Enabled") == Some(&json!(true)) => {
                 self.expiring.insert(table, name);
             }
             Some(_) => drop(self.expiring.remove(&table)),
@@ -177,7 +170,8 @@ pub struct ExpirySeen {
     time_out: OnceLock<()>,
 }
 
-/// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds left.
+/// Lets the part of a long wait pass after which items should have expired, and waits for that. Returns the seconds
+/// left.
 pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64, Stop> {
     let env = session.env;
     let journal = env.journal;
@@ -192,19 +186,14 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
     }
     env.sleep(seconds - AFTER_EXPIRY_S).await?;
     let skips_timer = journal.flag("awaits_no_timer", env.policy().skips_real_timers);
-    let limit_s = if skips_timer {
-        SMOKE_EXPIRY_WAIT_S
-    } else {
-        f64::INFINITY
-    };
+    let limit_s = if skips_timer { SMOKE_EXPIRY_WAIT_S } else { f64::INFINITY };
     let mut wait = session.resources.timed.real_wait(env, limit_s);
     let mut has_waited = false;
     while has_overdue_item(session).await? {
         env.check_interrupted()?;
         env.release_slot_after(&wait);
-        let goes_on = !journal.is_replay()
-            && session.resources.timed.may_see_expiry(env)
-            && wait.pause(env.target).await.is_ok();
+        let goes_on =
+            !journal.is_replay() && session.resources.timed.may_see_expiry(env) && wait.pause(env.target).await.is_ok();
         if !journal.flag("awaits_expiry", goes_on) {
             if skips_timer {
                 let why = "expired items are still there; --profile quick waits a minute for their deletion";
@@ -227,9 +216,7 @@ pub async fn pass_expiry(session: &mut Session<'_>, seconds: f64) -> Result<f64,
 }
 
 fn is_overdue(item: &Value, attribute: &str, now_s: f64) -> bool {
-    let expiry_s = item
-        .get(attribute)
-        .and_then(|it| it.text("N")?.parse::<f64>().ok());
+    let expiry_s = item.get(attribute).and_then(|it| it.text("N")?.parse::<f64>().ok());
     expiry_s.is_some_and(|expiry_s| OVERDUE_DAYS.contains(&((now_s - expiry_s) / DAY_S)))
 }
 

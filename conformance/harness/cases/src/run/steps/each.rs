@@ -15,16 +15,14 @@ pub async fn run_each(session: &mut Session<'_>, step: &Each) -> Result<(), Stop
     for iteration in resumed_iteration.unwrap_or(0)..step.rounds() {
         let mut assignments = Vec::new();
         for (name, values) in &step.each {
-            let saved = session
-                .bindings
-                .get(name)
-                .filter(|_| resumed_iteration == Some(iteration));
+            let saved = session.bindings.get(name).filter(|_| resumed_iteration == Some(iteration));
             let value = match (saved, values.get(iteration)) {
                 (Some(value), _) => value,
                 (None, Some(value)) => session.value(value).await?,
                 (None, None) => continue,
             };
-            // Shows the value before substitution: expectation files contain this text, so it must be the same in every run.
+            // Shows the value before substitution: expectation files contain this text, so it must be the same in every
+            // run.
             let template = values.get(iteration).unwrap_or(&value);
             assignments.push(format!("{name}={}", shortened(&shown(template), 60)));
             session.bindings.set(name, value);

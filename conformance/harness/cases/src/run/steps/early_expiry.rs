@@ -1,8 +1,8 @@
 //! Ends a case without a failure if it needs a SYSTEM backup that has lawfully expired before its 35 days.
 //!
 //! With a shorter recovery period, the backup may last only for that period (SYSTEM-BACKUP-005). Stories and programs
-//! that users have saved still count on 35 days. A service is excused only if it has announced that expiry in a listing, the
-//! lifetime is a period that the case has given to that table, and the time has come.
+//! that users have saved still count on 35 days. A service is excused only if it has announced that expiry in a
+//! listing, the lifetime is a period that the case has given to that table, and the time has come.
 
 use lookback_client::Request;
 use serde_json::Value;
@@ -36,8 +36,7 @@ pub fn note_early_expiries(session: &mut Session<'_>, answer: &Answer) {
 fn early_expiry_s(session: &Session<'_>, summary: &Value) -> Option<f64> {
     let expiry_s = summary.at("BackupExpiryDateTime").as_f64()?;
     let lifetime_s = expiry_s - summary.at("BackupCreationDateTime").as_f64()?;
-    let is_lifetime =
-        |days: f64| days < LIFETIME_DAYS_MAX && (days * DAY_S - lifetime_s).abs() <= TOLERANCE_S;
+    let is_lifetime = |days: f64| days < LIFETIME_DAYS_MAX && (days * DAY_S - lifetime_s).abs() <= TOLERANCE_S;
     let names_table = |template: &str| {
         let table = session.bindings.string(template).unwrap_or_default();
         let name = table.rsplit('/').next().unwrap_or_default();
@@ -45,18 +44,13 @@ fn early_expiry_s(session: &Session<'_>, summary: &Value) -> Option<f64> {
     };
     let is_period = session.env.program.calls().any(|call| {
         let period = "/PointInTimeRecoverySpecification/RecoveryPeriodInDays";
-        call.input.at(period).as_f64().is_some_and(is_lifetime)
-            && call.input.text("TableName").is_some_and(names_table)
+        call.input.at(period).as_f64().is_some_and(is_lifetime) && call.input.text("TableName").is_some_and(names_table)
     });
     (is_period && summary.is("BackupType", "SYSTEM")).then_some(expiry_s)
 }
 
 /// Takes a response that a step does not expect, and stops the case if an early expiry explains it.
-pub async fn stop_after_early_expiry(
-    session: &Session<'_>,
-    request: &Request,
-    answer: &Answer,
-) -> Result<(), Stop> {
+pub async fn stop_after_early_expiry(session: &Session<'_>, request: &Request, answer: &Answer) -> Result<(), Stop> {
     if answer.error() != Some("BackupNotFoundException") {
         return Ok(());
     }

@@ -1,7 +1,8 @@
 //! Tells a service that never deletes expired items from one that overlooks the table of this case.
 //!
-//! A case that is about what follows an expiry is unsupported where nothing expires, since other cases report that. If an item
-//! expires in the plainest table and not in this one, the service offers time to live, and the case has found a defect.
+//! A case that is about what follows an expiry is unsupported where nothing expires, since other cases report that. If
+//! an item expires in the plainest table and not in this one, the service offers time to live, and the case has found a
+//! defect.
 
 use lookback_client::Request;
 
@@ -12,8 +13,7 @@ use crate::run::observe::session::Session;
 use crate::run::schedule::attempt::run_alone;
 use crate::run::{Answer, Options, Verdict};
 
-const WANTED: &str =
-    "no item: its time to live has passed, and expired items of other tables are deleted";
+const WANTED: &str = "no item: its time to live has passed, and expired items of other tables are deleted";
 
 /// The item is overdue by three days, which is the least for which a case is held to its deletion.
 const CONTROL: &str = r#"{
@@ -28,8 +28,8 @@ const CONTROL: &str = r#"{
     ]
 }"#;
 
-/// Records a failure if the unmet precondition of a step is an overdue item, and the service deletes others. The control moves the
-/// clock by days, so the case must not go on.
+/// Records a failure if the unmet precondition of a step is an overdue item, and the service deletes others. The
+/// control moves the clock by days, so the case must not go on.
 pub async fn judge_unmet_precondition(
     session: &mut Session<'_>,
     request: &Request,
@@ -39,11 +39,7 @@ pub async fn judge_unmet_precondition(
     let env = session.env;
     let is_defect = env.has_movable_clock()
         && !env.journal.is_replay()
-        && session
-            .resources
-            .timed
-            .returns_overdue_item(env, request, answer)
-            .await
+        && session.resources.timed.returns_overdue_item(env, request, answer).await
         && expires_elsewhere(session).await;
     if env.journal.flag("expires_elsewhere", is_defect) {
         let findings = differences.iter().map(|it| Finding {
@@ -68,12 +64,6 @@ async fn expires_elsewhere(session: &Session<'_>) -> bool {
     };
     let journal = JournalWriter::default();
     let control = control.program();
-    let run = Box::pin(run_alone(
-        session.env.service,
-        control,
-        0,
-        &options,
-        &journal,
-    ));
+    let run = Box::pin(run_alone(session.env.service, control, 0, &options, &journal));
     run.await.is_ok_and(|it| it.verdict == Verdict::Pass)
 }

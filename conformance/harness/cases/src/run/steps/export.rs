@@ -56,11 +56,8 @@ async fn check_export(session: &mut Session<'_>, step: &ExportStep, arn: &str) -
     let asked = started.map(|it| it.input.clone());
     check_destination(session, asked.as_ref(), &mut description)?;
     let (check, generated) = export_check(session, step).await?.unzip();
-    let mut content = ExportContent {
-        check,
-        format: asked.as_ref().map(export_files::requested_format),
-        ..ExportContent::default()
-    };
+    let mut content =
+        ExportContent { check, format: asked.as_ref().map(export_files::requested_format), ..ExportContent::default() };
     let mut document = read_export(session, step, arn, &description, &mut content).await?;
     let is_readable = insight::of_files(&document).is_none();
     if content.has_other_format {
@@ -140,8 +137,7 @@ async fn explain(
     if expects_read && let Some(transcript) = session.transcript() {
         let index = session.at.index().unwrap_or(0);
         let reads = indirect::earlier_reads(transcript, program, index, &session.bindings);
-        of_earlier_read =
-            indirect::beside_earlier_reads(transcript, arn, &reads, compared, &mut blames);
+        of_earlier_read = indirect::beside_earlier_reads(transcript, arn, &reads, compared, &mut blames);
     }
     let list = step.are.as_ref().or(step.changes.as_ref());
     let list = list.and_then(Value::as_array).map(Vec::as_slice);
@@ -152,31 +148,21 @@ async fn explain(
         .or_else(|| insight::of_neighbours(document, compared).filter(|_| may_have_foreign_files))
         .or_else(|| insight::of_fixed_scenario(step.note.as_deref(), list, compared, &blames))
         .or_else(|| match expected {
-            Some(KnownItems::Generated(dataset)) => {
-                insight::of_generated(dataset, compared, &blames)
-            }
+            Some(KnownItems::Generated(dataset)) => insight::of_generated(dataset, compared, &blames),
             _ => None,
         });
     blame::findings(session.at.id(), compared, &blames, insight)
 }
 
 /// A description that names another destination than the request is a mismatch of DescribeExport.
-fn check_destination(
-    session: &mut Session<'_>,
-    asked: Option<&Value>,
-    description: &mut Value,
-) -> Result<(), Stop> {
+fn check_destination(session: &mut Session<'_>, asked: Option<&Value>, description: &mut Value) -> Result<(), Stop> {
     let differences = export_files::correct_destination(asked, description);
     if differences.is_empty() {
         return Ok(());
     }
     let has_bucket = description.get("S3Bucket").is_some_and(Value::is_string);
     let label = "DescribeExport".to_owned();
-    let step = StepId {
-        kind: StepKind::Call(label.clone()),
-        label,
-        ..session.at.id()
-    };
+    let step = StepId { kind: StepKind::Call(label.clone()), label, ..session.at.id() };
     let findings = session.findings(differences).in_step(&step);
     if !has_bucket || session.env.program.unspecified.is_some() {
         return Err(Stop::Fail(findings));
@@ -222,19 +208,13 @@ async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(
         }
     }
     // An S3 that ignores encryption, or gives every object the same, says nothing about what the export asked of it.
-    let lacks_kms =
-        text("/description/S3SseAlgorithm") == "KMS" && !kinds.contains(&Some(KMS.to_owned()));
+    let lacks_kms = text("/description/S3SseAlgorithm") == "KMS" && !kinds.contains(&Some(KMS.to_owned()));
     if lacks_kms || kinds.contains(&None) {
         let created = &session.resources.created;
         let is_own = created.owns(&Resource::Bucket(bucket.to_owned()));
         let put = s3.put_encrypted(bucket, "probe", Vec::new(), Some("alias/aws/s3"));
-        if !is_own
-            || put.await.is_err()
-            || s3.encryption(bucket, "probe").await != Ok(Some(KMS.to_owned()))
-        {
-            return Err(Stop::state_not_reached(
-                "this S3 does not report the encryption that a client asks for",
-            ));
+        if !is_own || put.await.is_err() || s3.encryption(bucket, "probe").await != Ok(Some(KMS.to_owned())) {
+            return Err(Stop::state_not_reached("this S3 does not report the encryption that a client asks for"));
         }
     }
     document.set("encryption", json!(kinds));
@@ -242,11 +222,7 @@ async fn add_encryption(session: &Session<'_>, document: &mut Value) -> Result<(
 }
 
 /// Polls until the export is COMPLETED, and returns its description.
-pub(super) async fn wait_until_completed(
-    session: &mut Session<'_>,
-    arn: &str,
-    within_s: f64,
-) -> Result<Value, Stop> {
+pub(super) async fn wait_until_completed(session: &mut Session<'_>, arn: &str, within_s: f64) -> Result<Value, Stop> {
     let started = session.resources.exports.get(arn);
     let caller = started.map_or(Caller::Own, |it| it.caller);
     let request = Request::of("DescribeExport", &json!({ "ExportArn": arn })).by(caller);

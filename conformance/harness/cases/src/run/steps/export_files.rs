@@ -4,9 +4,7 @@ use lookback_client::s3::{FetchedObject, ListedObject, S3Error};
 use serde_json::{Value, json};
 
 use super::files::s3_error;
-use super::shared_prefix::{
-    Destination, export_id, has_file_manifest, list_destination, unlisted_data_files,
-};
+use super::shared_prefix::{Destination, export_id, has_file_manifest, list_destination, unlisted_data_files};
 use crate::case::ExportStep;
 use crate::journal::Stop;
 use crate::json::Json;
@@ -23,22 +21,17 @@ fn folder_of_manifests<'f>(
     listed: &[ListedObject],
 ) -> &'f str {
     let summary_key = description.text("ExportManifest");
-    let named = summary_key
-        .and_then(|it| it.strip_suffix("manifest-summary.json"))
-        .unwrap_or(folder);
+    let named = summary_key.and_then(|it| it.strip_suffix("manifest-summary.json")).unwrap_or(folder);
     let is_elsewhere = !has_file_manifest(listed, folder) && has_file_manifest(listed, named);
-    match session
-        .env
-        .journal
-        .does(Added::MANIFEST_ELSEWHERE, is_elsewhere)
-    {
+    match session.env.journal.does(Added::MANIFEST_ELSEWHERE, is_elsewhere) {
         true => named,
         false => folder,
     }
 }
 
-/// The keys of the summary and of the file manifest, if the step asks to find them as a consumer does. Where that way ends, the
-/// export fails, and its files are still looked for in their usual places, so that wrong items are reported too.
+/// The keys of the summary and of the file manifest, if the step asks to find them as a consumer does. Where that way
+/// ends, the export fails, and its files are still looked for in their usual places, so that wrong items are reported
+/// too.
 async fn follow_manifests(
     session: &mut Session<'_>,
     step: &ExportStep,
@@ -98,8 +91,8 @@ pub(super) async fn read_export(
     let manifest_folder = folder_of_manifests(session, description, &folder, &listed);
     let bucket = &destination.bucket;
     let mut inconsistencies = Inconsistencies::default();
-    let mut manifests = ["manifest-summary", "manifest-files"]
-        .map(|name| (name, format!("{manifest_folder}{name}.json"), None));
+    let mut manifests =
+        ["manifest-summary", "manifest-files"].map(|name| (name, format!("{manifest_folder}{name}.json"), None));
     if let Some(named) = follow_manifests(session, step, bucket, description).await? {
         for ((_, key, _), named) in manifests.iter_mut().zip(named) {
             *key = named;
@@ -117,13 +110,9 @@ pub(super) async fn read_export(
         }
     }
     let [(_, _, summary), (_, _, files)] = manifests;
-    let entries = files
-        .as_ref()
-        .map(|it| Vec::from_iter(it.lines().map(parse_manifest_entry)));
+    let entries = files.as_ref().map(|it| Vec::from_iter(it.lines().map(parse_manifest_entry)));
     let listed_files = entries.as_deref().unwrap_or_default();
-    let manifest_keys = listed_files
-        .iter()
-        .filter_map(|it| it.text("dataFileS3Key"));
+    let manifest_keys = listed_files.iter().filter_map(|it| it.text("dataFileS3Key"));
     let mut keys: Vec<String> = manifest_keys.map(str::to_owned).collect();
     if entries.is_none() {
         let files = unlisted_data_files(session, arn, &destination, &listed)?;
@@ -141,14 +130,9 @@ pub(super) async fn read_export(
     }
     let normalise_key = |key: &str| key.replace(root, "").replace(id, "ID");
     let sum = |list: &[Value], field: &str| -> Value {
-        list.iter()
-            .filter_map(|entry| entry.get(field)?.as_u64())
-            .sum::<u64>()
-            .into()
+        list.iter().filter_map(|entry| entry.get(field)?.as_u64()).sum::<u64>().into()
     };
-    let parsed = summary
-        .as_ref()
-        .and_then(|text| serde_json::from_str::<Value>(text).ok());
+    let parsed = summary.as_ref().and_then(|text| serde_json::from_str::<Value>(text).ok());
     Ok(json!({
         "id": id, "folder": folder, "root": root, "description": description,
         "keys": listed.iter().map(|object| normalise_key(&object.key)).collect::<Vec<_>>(),
@@ -167,11 +151,7 @@ pub(super) async fn read_export(
     }))
 }
 
-async fn fetch(
-    session: &Session<'_>,
-    bucket: &str,
-    key: &str,
-) -> Result<Option<FetchedObject>, Stop> {
+async fn fetch(session: &Session<'_>, bucket: &str, key: &str) -> Result<Option<FetchedObject>, Stop> {
     match session.env.buckets()?.get(bucket, key).await {
         Err(S3Error::Missing(_)) => Ok(None),
         object => object.map(Some).map_err(|error| s3_error(session, error)),

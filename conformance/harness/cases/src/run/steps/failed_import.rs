@@ -1,4 +1,5 @@
-//! If a step finds a table missing or short of items, and the import that made the table has FAILED, adds the import's error to the finding.
+//! If a step finds a table missing or short of items, and the import that made the table has FAILED, adds the import's
+//! error to the finding.
 //!
 //! An import that the case expects to fail explains nothing.
 
@@ -31,11 +32,7 @@ pub async fn explain_by_import(session: &mut Session<'_>, step: &Action, finding
     session.step_back(before);
     if let Some([code, message]) = failure {
         let of_items = first.insight.take().map(Box::new);
-        first.insight = Some(Insight::FailedImport {
-            code,
-            message,
-            of_items,
-        });
+        first.insight = Some(Insight::FailedImport { code, message, of_items });
     }
 }
 
@@ -52,12 +49,7 @@ async fn failure_of_import(session: &mut Session<'_>, table: &str) -> Option<[St
         return None;
     }
     let code = description.text("FailureCode");
-    let is_about_import = |call: &Call| {
-        session
-            .bindings
-            .value(&call.input)
-            .is_ok_and(|it| it == input)
-    };
+    let is_about_import = |call: &Call| session.bindings.value(&call.input).is_ok_and(|it| it == input);
     let mut calls = session.env.program.calls();
     if calls.any(|call| expects_failure(call, code) && is_about_import(call)) {
         return None;
@@ -74,7 +66,6 @@ fn expects_failure(call: &Call, code: Option<&str>) -> bool {
         pattern.is("ImportStatus", "FAILED") && allows_code
     };
     let expectations = call.expect.iter().chain(&call.until);
-    let mut patterns =
-        expectations.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
+    let mut patterns = expectations.filter_map(|it| it.body.as_ref()?.get("ImportTableDescription"));
     patterns.any(is_of_failure)
 }

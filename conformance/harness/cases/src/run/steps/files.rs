@@ -29,16 +29,12 @@ use crate::verdict::reason::ReasonKind;
 /// Converts an S3 error to the reason for ending the case. Only a missing bucket or object is a failure.
 pub fn s3_error(session: &Session<'_>, error: S3Error) -> Stop {
     match error {
-        S3Error::NoS3(endpoint) => {
-            Stop::Unsupported(ReasonKind::NoS3.because(format!("{endpoint}: --s3-endpoint")))
-        }
+        S3Error::NoS3(endpoint) => Stop::Unsupported(ReasonKind::NoS3.because(format!("{endpoint}: --s3-endpoint"))),
         S3Error::Unreachable(error) => {
             let kind = ReasonKind::of_unreachable(&error);
             Stop::Indeterminate(kind.because(format!("{}: {error}", session.at)))
         }
-        S3Error::Missing(resource) => {
-            session.fail_with(&format!("the {resource}"), "nothing of that name")
-        }
+        S3Error::Missing(resource) => session.fail_with(&format!("the {resource}"), "nothing of that name"),
         S3Error::Refused(message) => session.give_up(message),
     }
 }
@@ -97,28 +93,18 @@ pub async fn run_put(session: &mut Session<'_>, step: &PutStep) -> Result<(), St
     if key == POLICY_KEY {
         return match session.env.buckets()?.put_policy(&bucket, bytes).await {
             Err(error @ S3Error::Unreachable(_)) => Err(s3_error(session, error)),
-            put => put.map_err(|error| {
-                Stop::state_not_reached(format!("S3 takes no bucket policy: {error}"))
-            }),
+            put => put.map_err(|error| Stop::state_not_reached(format!("S3 takes no bucket policy: {error}"))),
         };
     }
     flushed.extend(compressed(bytes, step.compress));
     put_object(session, &bucket, &key, flushed).await
 }
 
-async fn put_object(
-    session: &mut Session<'_>,
-    bucket: &str,
-    key: &str,
-    bytes: Vec<u8>,
-) -> Result<(), Stop> {
+async fn put_object(session: &mut Session<'_>, bucket: &str, key: &str, bytes: Vec<u8>) -> Result<(), Stop> {
     if let Some(shadow) = &mut session.observers.shadow {
         shadow.note_object(bucket, key, &bytes);
     }
-    session.note(Fact::Uploaded(Arc::new(S3File {
-        path: format!("{bucket}/{key}"),
-        bytes: bytes.clone(),
-    })));
+    session.note(Fact::Uploaded(Arc::new(S3File { path: format!("{bucket}/{key}"), bytes: bytes.clone() })));
     let put = session.env.buckets()?.put(bucket, key, bytes).await;
     put.map_err(|error| s3_error(session, error))
 }
@@ -174,15 +160,8 @@ pub fn fail_on_files(session: &mut Session<'_>, files: Answer, findings: Vec<Fin
 
 /// Wraps a value as a successful response.
 pub fn into_answer(body: Value) -> Answer {
-    let raw = RawAnswer {
-        status: 200,
-        body: body.to_string().into_bytes(),
-        ..RawAnswer::default()
-    };
-    Answer {
-        raw,
-        json: Some(body),
-    }
+    let raw = RawAnswer { status: 200, body: body.to_string().into_bytes(), ..RawAnswer::default() };
+    Answer { raw, json: Some(body) }
 }
 
 /// The properties of an object that a step can check.
@@ -224,14 +203,8 @@ mod tests {
     #[test]
     fn decompression_stops_at_the_size_limit() {
         let one_mib = gzip(&vec![b' '; 1 << 20]);
-        assert_eq!(
-            decompress(&one_mib.repeat(2)).unwrap().unwrap().len(),
-            2 << 20
-        );
-        assert!(
-            decompress(&one_mib[..100]).unwrap().is_err(),
-            "damage is no limit"
-        );
+        assert_eq!(decompress(&one_mib.repeat(2)).unwrap().unwrap().len(), 2 << 20);
+        assert!(decompress(&one_mib[..100]).unwrap().is_err(), "damage is no limit");
         let error = decompress(&one_mib.repeat(257)).err().unwrap();
         assert!(error.to_string().contains("limit of 256 MiB"), "{error}");
     }

@@ -16,10 +16,7 @@ use crate::run::observe::session::Session;
 use crate::verdict::reason::ReasonKind;
 
 /// Substitutes the `${name}` variables in a part of a step, and deserialises it.
-pub async fn resolve<T: DeserializeOwned>(
-    session: &mut Session<'_>,
-    value: &Value,
-) -> Result<T, Stop> {
+pub async fn resolve<T: DeserializeOwned>(session: &mut Session<'_>, value: &Value) -> Result<T, Stop> {
     let value = session.value(value).await?;
     serde_json::from_value(value).map_err(|error| invalid_case(session, &error.to_string()))
 }

@@ -1,7 +1,8 @@
-//! A case continues past a mismatch that later steps do not depend on, so that a small defect does not hide a loss of data.
+//! A case continues past a mismatch that later steps do not depend on, so that a small defect does not hide a loss of
+//! data.
 //!
-//! The case ends once the service is no longer in the state that later steps assume: a write had an unexpected outcome, an
-//! awaited state was not reached, or a write needs a value that the service did not return.
+//! The case ends once the service is no longer in the state that later steps assume: a write had an unexpected outcome,
+//! an awaited state was not reached, or a write needs a value that the service did not return.
 
 use super::aftermath;
 use super::continuation::{can_continue_after, is_read, lists_backup, requested_backups};
@@ -49,18 +50,16 @@ pub async fn handle_step_failure(
     }
     let answer = session.calls.last_answer().cloned();
     let findings = failure.counted();
-    // A twin repeats the writes of a table without their faults, so later blame could not tell a consequence from a new defect.
+    // A twin repeats the writes of a table without their faults, so later blame could not tell a consequence from a new
+    // defect.
     let mut earlier = program.steps.iter().take(index.unwrap_or(0));
     let has_had_fault = earlier.any(|it| it.fault().is_some());
     let continues = can_continue_after(step, &findings, answer.as_ref())
         && !(has_had_fault && failure.has_wrong_items())
         && !has_waited_in_vain(session, step);
-    let blocking_cause = findings
-        .iter()
-        .find(|it| blocks_recovery(program, index, step, it))
-        .map(|it| words::cause(it));
-    let items_not_read =
-        compares_data(step) && findings.iter().any(|it| it.is_wrong_status_or_error());
+    let blocking_cause =
+        findings.iter().find(|it| blocks_recovery(program, index, step, it)).map(|it| words::cause(it));
+    let items_not_read = compares_data(step) && findings.iter().any(|it| it.is_wrong_status_or_error());
     let is_invalid = step.wants_error() || findings.iter().any(|it| it.is_wrong_acceptance());
     let is_sent_once = matches!(step, Action::Call(_) | Action::Round(_)) && !step.polls();
     let is_unrejected = !continues && is_sent_once && is_invalid && step.bound().next().is_none();
@@ -70,8 +69,8 @@ pub async fn handle_step_failure(
     if continues {
         let exchange = session.calls.last_exchange.as_ref();
         let requested = exchange.and_then(requested_backups);
-        let has_only_others = answer.as_ref().is_some_and(lists_backup)
-            && requested.as_ref().is_some_and(|it| !lists_backup(it));
+        let has_only_others =
+            answer.as_ref().is_some_and(lists_backup) && requested.as_ref().is_some_and(|it| !lists_backup(it));
         let journal = session.env.journal;
         if journal.does(Added::ONLY_REQUESTED_BACKUPS, has_only_others) {
             step.bound().for_each(|(name, _)| unbind(session, name));
@@ -82,10 +81,7 @@ pub async fn handle_step_failure(
     }
     session.record_mismatch(failure);
     if !continues || items_not_read {
-        session.note(Fact::NotCompared(Gap {
-            blocking_cause,
-            continues,
-        }));
+        session.note(Fact::NotCompared(Gap { blocking_cause, continues }));
     }
     if continues || (is_unrejected && aftermath::look_and_undo(session, step, before).await) {
         return Ok(());
@@ -97,7 +93,8 @@ pub async fn handle_step_failure(
     Err(Stop::Blocked)
 }
 
-/// Whether a long history has spent real time on a backup that was never listed. It would wait as long for each further one.
+/// Whether a long history has spent real time on a backup that was never listed. It would wait as long for each further
+/// one.
 fn has_waited_in_vain(session: &Session<'_>, step: &Action) -> bool {
     let exchange = session.calls.last_exchange.as_ref();
     session.env.program.takes_detours
@@ -107,24 +104,20 @@ fn has_waited_in_vain(session: &Session<'_>, step: &Action) -> bool {
         && !(exchange.and_then(requested_backups)).is_some_and(|it| lists_backup(&it))
 }
 
-/// Skips a step that needs a value from a failed one. Ends the case unless the step is read-only and is not a polled call.
+/// Skips a step that needs a value from a failed one. Ends the case unless the step is read-only and is not a polled
+/// call.
 fn skip_dependent_step(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> {
     let continues = is_read(step) && !step.polls();
     if !continues || compares_data(step) {
         let is_restore = step.operation() == Some("RestoreTableFromBackup");
         let starts_recovery = RecoveryPath::started_by(session.env.program, step).is_some();
         session.note(Fact::NotCompared(Gap {
-            blocking_cause: (is_restore && starts_recovery)
-                .then(|| "there is no backup to restore".to_owned()),
+            blocking_cause: (is_restore && starts_recovery).then(|| "there is no backup to restore".to_owned()),
             continues,
         }));
     }
     step.defined_variables().for_each(|it| unbind(session, it));
-    if continues {
-        Ok(())
-    } else {
-        Err(Stop::Blocked)
-    }
+    if continues { Ok(()) } else { Err(Stop::Blocked) }
 }
 
 fn unbind(session: &mut Session<'_>, name: &str) {
@@ -133,31 +126,20 @@ fn unbind(session: &mut Session<'_>, name: &str) {
 }
 
 /// Binds the values that are still usable in the response of a failed step.
-fn bind_usable_values(
-    session: &mut Session<'_>,
-    step: &Action,
-    answer: Option<&Answer>,
-    failure: &mut Findings,
-) {
+fn bind_usable_values(session: &mut Session<'_>, step: &Action, answer: Option<&Answer>, failure: &mut Findings) {
     for (name, pointer) in step.bound() {
-        let affects_value = |it: &Finding| {
-            it.is_wrong_status_or_error() || it.pointer().is_some_and(|it| pointer.starts_with(it))
-        };
+        let affects_value =
+            |it: &Finding| it.is_wrong_status_or_error() || it.pointer().is_some_and(|it| pointer.starts_with(it));
         let differs = failure.counted().into_iter().any(affects_value);
         match answer.and_then(|answer| answer.at(pointer)) {
-            // A mismatching value is kept unless it is a number: an ARN in an unexpected format still works, but a wrong
-            // timestamp would make later steps expect the wrong items.
-            Some(value) if !differs || !value.is_number() => {
-                session.bindings.set(name, value.clone())
-            }
+            // A mismatching value is kept unless it is a number: an ARN in an unexpected format still works, but a
+            // wrong timestamp would make later steps expect the wrong items.
+            Some(value) if !differs || !value.is_number() => session.bindings.set(name, value.clone()),
             _ => {
                 unbind(session, name);
                 if !differs && matches!(step, Action::Call(_)) {
                     let missing = nothing_to_bind(name, pointer);
-                    failure.0.push(Finding {
-                        step: session.at.id(),
-                        ..missing
-                    });
+                    failure.0.push(Finding { step: session.at.id(), ..missing });
                 }
             }
         }

@@ -11,10 +11,7 @@ use crate::run::observe::session::Session;
 use crate::verdict::trail::TrailExchange;
 
 /// Where the response that starts a job has its ARN.
-const JOB_ARNS: [&str; 2] = [
-    "/ImportTableDescription/ImportArn",
-    "/ExportDescription/ExportArn",
-];
+const JOB_ARNS: [&str; 2] = ["/ImportTableDescription/ImportArn", "/ExportDescription/ExportArn"];
 
 /// Notes that the current step has passed, or has ended the case without failing it although the service is the cause.
 pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
@@ -25,14 +22,12 @@ pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
     }
     let (wanted, got) = match (outcome, &session.calls.last_exchange) {
         (Ok(()), _) => return session.note_checked(),
-        (Err(Stop::Unsupported(_)), Some((request, Some(answer)))) if !answer.is_ok() => (
-            Wanted::Success(request.operation.to_string()),
-            answer.into(),
-        ),
-        (Err(Stop::NotPromised(_)), Some((_, Some(answer)))) => (
-            Wanted::words("the response that DynamoDB is seen to give"),
-            Got::Words(answer.shown()),
-        ),
+        (Err(Stop::Unsupported(_)), Some((request, Some(answer)))) if !answer.is_ok() => {
+            (Wanted::Success(request.operation.to_string()), answer.into())
+        }
+        (Err(Stop::NotPromised(_)), Some((_, Some(answer)))) => {
+            (Wanted::words("the response that DynamoDB is seen to give"), Got::Words(answer.shown()))
+        }
         _ => return,
     };
     let refusal = session.findings(vec![Finding::at("", wanted, got)]);
@@ -50,9 +45,7 @@ pub(super) fn note_job(session: &mut Session<'_>, step: &Action) {
         _ => return,
     };
     let input = input.unwrap_or_default();
-    if let (Action::Call(call), Some(_)) =
-        (step, RecoveryPath::started_by(session.env.program, step))
-    {
+    if let (Action::Call(call), Some(_)) = (step, RecoveryPath::started_by(session.env.program, step)) {
         let answer = session.calls.last_answer();
         let table = created_table_pointer(&call.call).and_then(|at| input.pointer(at));
         let arns = JOB_ARNS.map(|at| answer?.at(at));

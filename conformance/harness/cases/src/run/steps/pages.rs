@@ -29,11 +29,7 @@ pub async fn run_pages(session: &mut Session<'_>, step: &PagesStep) -> Result<()
     }
 }
 
-async fn read_all_pages(
-    session: &mut Session<'_>,
-    step: &PagesStep,
-    expectation: &Expectation,
-) -> Result<(), Stop> {
+async fn read_all_pages(session: &mut Session<'_>, step: &PagesStep, expectation: &Expectation) -> Result<(), Stop> {
     let mut body = session.value(&step.input).await?;
     let mut collected = Vec::new();
     let mut cursors = Cursors::default();
@@ -58,8 +54,7 @@ async fn read_all_pages(
             }
         }
         let next = cursors.follow(answer.at(&step.cursor), collected.len());
-        let next =
-            next.map_err(|got| session.fail_with("a listing that ends", &got.to_string()))?;
+        let next = next.map_err(|got| session.fail_with("a listing that ends", &got.to_string()))?;
         match next {
             Some(cursor) => body.set(&step.as_input, cursor),
             None => break answer,
@@ -67,8 +62,7 @@ async fn read_all_pages(
     };
     let mut joined = into_answer(collected.into());
     joined.raw.headers = last_page.raw.headers;
-    let differences =
-        ignoring_backup_progress(&step.pages, response::findings(expectation, &joined));
+    let differences = ignoring_backup_progress(&step.pages, response::findings(expectation, &joined));
     if !differences.is_empty() {
         return Err(session.fail(differences));
     }

@@ -26,17 +26,16 @@ const BACKUPS_AVAILABLE_WITHIN_S: f64 = 20.0;
 
 const USES_OF_BUCKETS: [&str; 2] = ["ExportTableToPointInTime", "ImportTable"];
 
-/// Creates the buckets and tables of the case, writes the initial items, and stores each table's name, ARN, id and creation
-/// time in `${name}` variables. Ends the case as unsupported if it needs a capability that is declared missing (`--lacks`).
+/// Creates the buckets and tables of the case, writes the initial items, and stores each table's name, ARN, id and
+/// creation time in `${name}` variables. Ends the case as unsupported if it needs a capability that is declared missing
+/// (`--lacks`).
 pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
     if let Some(why) = session.env.lacks().reason_to_skip(session.env.program) {
         return Err(Stop::Unsupported(why));
     }
     super::early_skip::skip_if_unsupported(session)?;
     if session.env.journal.does(Added::UNIQUE_NAMES, true) {
-        session
-            .bindings
-            .make_names_unique(&session.resources.prefix);
+        session.bindings.make_names_unique(&session.resources.prefix);
     }
     match prepare_buckets(session).await {
         Err(Stop::Unsupported(why)) if why.kind.lacks_buckets() => {
@@ -56,11 +55,9 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
         session.at.label = format!("preparation of table {name}");
         let table_name = format!("{}-{name}", session.resources.prefix);
         let answer = wait_for_table_status(session, &table_name, "ACTIVE", ACTIVE_WITHIN_S).await?;
-        for (field, pointer) in [
-            ("arn", "/Table/TableArn"),
-            ("id", "/Table/TableId"),
-            ("created", "/Table/CreationDateTime"),
-        ] {
+        for (field, pointer) in
+            [("arn", "/Table/TableArn"), ("id", "/Table/TableId"), ("created", "/Table/CreationDateTime")]
+        {
             let value = answer.at(pointer).cloned().unwrap_or(Value::Null);
             session.bindings.set(format!("{name}.{field}"), value);
         }
@@ -76,8 +73,7 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
             match check_preparation_succeeded(session, &request, &answer) {
                 // The control will show that the live table lacks this item.
                 Err(Stop::Fail(rejection))
-                    if session.transcript().is_some()
-                        && session.env.program.unspecified.is_none() =>
+                    if session.transcript().is_some() && session.env.program.unspecified.is_none() =>
                 {
                     note_misanswered(session);
                     session.record_mismatch(rejection)
@@ -90,8 +86,8 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
     bind_identity(session, first_arn.as_deref()).await
 }
 
-/// A service without S3 may have no exports or imports either, which is the better reason why a case does not run. An empty request shows
-/// that, and changes nothing.
+/// A service without S3 may have no exports or imports either, which is the better reason why a case does not run. An
+/// empty request shows that, and changes nothing.
 async fn check_use_of_buckets_is_offered(session: &mut Session<'_>) -> Result<(), Stop> {
     let mut calls = session.env.program.calls();
     let Some(call) = calls.find(|it| USES_OF_BUCKETS.contains(&it.call.as_str())) else {
@@ -125,11 +121,7 @@ pub async fn create_table(session: &mut Session<'_>, definition: &Value) -> Resu
     }
 }
 
-fn check_preparation_succeeded(
-    session: &Session<'_>,
-    request: &Request,
-    answer: &Answer,
-) -> Result<(), Stop> {
+fn check_preparation_succeeded(session: &Session<'_>, request: &Request, answer: &Answer) -> Result<(), Stop> {
     if answer.is_ok() {
         return Ok(());
     }
@@ -139,21 +131,17 @@ fn check_preparation_succeeded(
     Err(session.fail(vec![Finding::at("", wanted, answer.into())]))
 }
 
-/// Creates a table of `tables`. If the service rejects it, a case that can do without indexes tries so, and reports a rejection that
-/// calls the request invalid.
+/// Creates a table of `tables`. If the service rejects it, a case that can do without indexes tries so, and reports a
+/// rejection that calls the request invalid.
 async fn prepare_table(session: &mut Session<'_>, definition: &Value) -> Result<(), Stop> {
     let stop = match create_table(session, definition).await {
-        Err(stop @ (Stop::Fail(_) | Stop::Unsupported(_))) if session.transcript().is_some() => {
-            stop
-        }
+        Err(stop @ (Stop::Fail(_) | Stop::Unsupported(_))) if session.transcript().is_some() => stop,
         outcome => return outcome,
     };
     for omitted in OmittedIndexes::to_try(session.env.program, definition) {
         let earlier = std::mem::replace(&mut session.resources.omitted_indexes, omitted);
         match create_table(session, definition).await {
-            Err(Stop::Fail(_) | Stop::Unsupported(_)) => {
-                session.resources.omitted_indexes = earlier
-            }
+            Err(Stop::Fail(_) | Stop::Unsupported(_)) => session.resources.omitted_indexes = earlier,
             outcome => {
                 if let Stop::Fail(rejection) = stop {
                     session.record_mismatch(rejection);
@@ -173,8 +161,7 @@ async fn wait_for_backups(session: &mut Session<'_>, name: &str) -> Result<(), S
     if session.env.check_offered(&request).is_err() {
         return Ok(());
     }
-    let mut poll =
-        Poll::new(session, BACKUPS_AVAILABLE_WITHIN_S, None).without_failure_on_timeout();
+    let mut poll = Poll::new(session, BACKUPS_AVAILABLE_WITHIN_S, None).without_failure_on_timeout();
     let journal = session.env.journal;
     let skips = &session.env.shared().skips_backup_wait;
     while !journal.input("skips_backup_wait", skips.load(Ordering::Relaxed)) {

@@ -1,8 +1,8 @@
-//! Finds the data files of an export that has no file manifest, among those of its *neighbours*: the case's other exports with the
-//! same bucket and prefix.
+//! Finds the data files of an export that has no file manifest, among those of its *neighbours*: the case's other
+//! exports with the same bucket and prefix.
 //!
-//! Only the time at which a file appears tells whose it is. So once a service is seen to write no manifests, an export starts
-//! only after its neighbours have ended, and a case in which they have already overlapped starts again.
+//! Only the time at which a file appears tells whose it is. So once a service is seen to write no manifests, an export
+//! starts only after its neighbours have ended, and a case in which they have already overlapped starts again.
 
 use std::collections::BTreeMap;
 
@@ -44,9 +44,7 @@ pub(super) fn export_id(arn: &str) -> &str {
 }
 
 pub(super) fn has_file_manifest(listed: &[ListedObject], folder: &str) -> bool {
-    listed
-        .iter()
-        .any(|it| it.key.strip_prefix(folder) == Some("manifest-files.json"))
+    listed.iter().any(|it| it.key.strip_prefix(folder) == Some("manifest-files.json"))
 }
 
 /// An export that the case has started.
@@ -80,8 +78,7 @@ impl Exports {
     }
 
     pub fn has_neighbours(&self, arn: &str) -> bool {
-        self.get(arn)
-            .is_some_and(|it| self.to(&it.destination).count() > 1)
+        self.get(arn).is_some_and(|it| self.to(&it.destination).count() > 1)
     }
 
     fn to(&self, destination: &Destination) -> impl Iterator<Item = (&String, &Started)> {
@@ -99,18 +96,14 @@ impl Exports {
     fn new_files(&self, destination: &Destination, listed: &[ListedObject]) -> Vec<ListedObject> {
         let noted = self.to(destination).flat_map(|(_, it)| &it.files);
         let noted = Vec::from_iter(noted.flatten());
-        let is_new_data = |it: &&ListedObject| {
-            it.key.contains("/data/") && it.key.ends_with(".gz") && !noted.contains(it)
-        };
+        let is_new_data =
+            |it: &&ListedObject| it.key.contains("/data/") && it.key.ends_with(".gz") && !noted.contains(it);
         listed.iter().filter(is_new_data).cloned().collect()
     }
 }
 
 /// Before a request that starts an export, waits for the last neighbour and notes its files.
-pub(super) async fn separate_export(
-    session: &mut Session<'_>,
-    request: &Request,
-) -> Result<(), Stop> {
+pub(super) async fn separate_export(session: &mut Session<'_>, request: &Request) -> Result<(), Stop> {
     if !session.attempt.plan.separates_exports || request.operation != "ExportTableToPointInTime" {
         return Ok(());
     }
@@ -142,9 +135,11 @@ pub(super) fn unlisted_data_files(
         return Ok(files.clone());
     }
     // Where a neighbour has a manifest, this export has lost its own, and another attempt could hide that.
-    let writes_manifests = session.resources.exports.to(destination).any(|(it, _)| {
-        has_file_manifest(listed, &format!("{}{}/", destination.root, export_id(it)))
-    });
+    let writes_manifests = session
+        .resources
+        .exports
+        .to(destination)
+        .any(|(it, _)| has_file_manifest(listed, &format!("{}{}/", destination.root, export_id(it))));
     let files = session.resources.exports.new_files(destination, listed);
     let separates = !writes_manifests && !files.is_empty();
     if session.env.journal.flag("separates_exports", separates) {

@@ -35,10 +35,7 @@ use crate::transcript::evidence::TableEvidence;
 use crate::transcript::writes::writes_items;
 
 /// Runs the steps. If one ends the case, the cursor still points to it.
-pub fn run_steps<'s>(
-    session: &'s mut Session<'_>,
-    steps: &'s [Action],
-) -> BoxFuture<'s, Result<(), Stop>> {
+pub fn run_steps<'s>(session: &'s mut Session<'_>, steps: &'s [Action]) -> BoxFuture<'s, Result<(), Stop>> {
     Box::pin(async move {
         let first_index = next_resume_index(&mut session.at).unwrap_or(0);
         for (index, step) in steps.iter().enumerate().skip(first_index) {
@@ -58,11 +55,7 @@ pub fn run_steps<'s>(
 }
 
 /// Runs `step`, the first of the `remaining` ones, and notes its outcome. Returns `Ok` if the case can go on.
-async fn run_and_judge(
-    session: &mut Session<'_>,
-    step: &Action,
-    remaining: &[Action],
-) -> Result<(), Stop> {
+async fn run_and_judge(session: &mut Session<'_>, step: &Action, remaining: &[Action]) -> Result<(), Stop> {
     let env = session.env;
     session.at.begin(step);
     if !step.writes_items() {
@@ -100,9 +93,7 @@ async fn run_and_judge(
         }
     }
     match outcome {
-        Err(Stop::Fail(findings)) => {
-            Box::pin(handle_step_failure(session, step, findings, before)).await?
-        }
+        Err(Stop::Fail(findings)) => Box::pin(handle_step_failure(session, step, findings, before)).await?,
         outcome => outcome?,
     }
     if step.writes_items() {
@@ -135,24 +126,16 @@ async fn run_step(session: &mut Session<'_>, step: &Action) -> Result<(), Stop> 
     }
 }
 
-/// Runs a `call` step. If an intermediate response of its poll violates the invariant in `always`, that is recorded and the
-/// poll continues without the invariant, because later steps need the awaited state.
-async fn run_call_past_invariant_failure(
-    session: &mut Session<'_>,
-    step: &CallStep,
-) -> Result<(), Stop> {
+/// Runs a `call` step. If an intermediate response of its poll violates the invariant in `always`, that is recorded and
+/// the poll continues without the invariant, because later steps need the awaited state.
+async fn run_call_past_invariant_failure(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
     let outcome = run_call(session, step).await;
     // A program loses nothing if the service does not offer a read that it only observes.
     let is_optional = step.observe && step.bind.is_empty() && Access::of(&step.call).is_read();
-    if is_optional
-        && session.env.program.takes_detours
-        && matches!(outcome, Err(Stop::Unsupported(_)))
-    {
+    if is_optional && session.env.program.takes_detours && matches!(outcome, Err(Stop::Unsupported(_))) {
         return Ok(());
     }
-    let (Err(Stop::Fail(failure)), Some(_), None) =
-        (&outcome, &step.always, &session.env.program.unspecified)
-    else {
+    let (Err(Stop::Fail(failure)), Some(_), None) = (&outcome, &step.always, &session.env.program.unspecified) else {
         return outcome;
     };
     // A write takes a detour instead.

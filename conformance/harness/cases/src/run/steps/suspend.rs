@@ -22,10 +22,11 @@ use crate::verdict::{CaseResult, Verdict};
 
 /// The name of the case variable that stores the mismatches while the case is suspended. No `${name}` can refer to it.
 const SAVED_MISMATCHES: &str = "{mismatches}";
-/// The minimum grace period, in seconds: how long after the end of its wait a case may be resumed without counting as late.
+/// The minimum grace period, in seconds: how long after the end of its wait a case may be resumed without counting as
+/// late.
 const GRACE_S_MIN: f64 = 30.0;
-/// The grace period as a share of the wait. It is below the margins that cases leave before the service's deadlines: they wait 34
-/// days to test a limit of 35 days, and 9 minutes to test one of 10.
+/// The grace period as a share of the wait. It is below the margins that cases leave before the service's deadlines:
+/// they wait 34 days to test a limit of 35 days, and 9 minutes to test one of 10.
 const GRACE_FRACTION: f64 = 0.01;
 
 /// The position and remaining time of the suspended step.
@@ -49,9 +50,7 @@ pub fn save_before_sending(env: Env<'_>, prefix: &str, request: &Request) -> Res
     let Some(store) = &env.options.keeper else {
         return Ok(());
     };
-    store
-        .record_request(&env.program.id, prefix, request)
-        .map_err(|why| Stop::Indeterminate(why.into()))
+    store.record_request(&env.program.id, prefix, request).map_err(|why| Stop::Indeterminate(why.into()))
 }
 
 /// Saves a failure to the state file at once, so that it counts even if this run of the case never ends.
@@ -62,8 +61,7 @@ pub fn save_failure(session: &Session<'_>, failure: &Findings) {
         return;
     };
     // A write that was applied twice, or a late resumption, may explain anything.
-    let is_certain =
-        session.attempt.ambiguous_write.is_none() && env.journal.current().late_s() == 0.0;
+    let is_certain = session.attempt.ambiguous_write.is_none() && env.journal.current().late_s() == 0.0;
     if is_certain && program.unspecified.is_none() {
         store.record_failure(&program.id, failure);
     }
@@ -88,14 +86,9 @@ pub async fn resume(
     session.bindings = waiting.bindings;
     let saved = session.bindings.take(SAVED_MISMATCHES);
     let earlier = saved.as_ref().map(Mismatches::read).transpose();
-    let earlier = earlier.map_err(|error| {
-        Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}").into())
-    })?;
-    session.note(Fact::Resumed {
-        mismatches: earlier.unwrap_or_default(),
-        observed: waiting.observed,
-        late_s,
-    });
+    let earlier =
+        earlier.map_err(|error| Stop::Indeterminate(format!("the saved mismatches cannot be read: {error}").into()))?;
+    session.note(Fact::Resumed { mismatches: earlier.unwrap_or_default(), observed: waiting.observed, late_s });
     session.at.resume_point = Some(ResumePoint {
         path: waiting.path.into(),
         left_s: (waiting.due_s - now_s).max(0.0),
@@ -141,12 +134,7 @@ pub async fn suspend(
     };
     let run = pending(&session.env.program.id, &waiting);
     store
-        .suspend(
-            &session.env.program.id,
-            &session.resources.prefix,
-            &created,
-            waiting,
-        )
+        .suspend(&session.env.program.id, &session.resources.prefix, &created, waiting)
         .map_err(|why| Stop::Indeterminate(why.into()))?;
     Ok(run)
 }
@@ -164,29 +152,19 @@ pub fn pending(id: &str, waiting: &Waiting) -> CaseResult {
 
 /// A time in whole seconds, rounded up, as `2026-01-01T00:00:00Z`.
 pub fn format_timestamp(seconds: f64) -> String {
-    Timestamp::from_second(seconds.ceil() as i64)
-        .map_or_else(|_| format!("{seconds} s"), |time| time.to_string())
+    Timestamp::from_second(seconds.ceil() as i64).map_or_else(|_| format!("{seconds} s"), |time| time.to_string())
 }
 
 /// The tables of a case that currently exist.
-async fn existing_tables(
-    target: &dyn Target,
-    created: &CreatedResources,
-) -> Result<Vec<ExistingTable>, Stop> {
+async fn existing_tables(target: &dyn Target, created: &CreatedResources) -> Result<Vec<ExistingTable>, Stop> {
     let mut tables = Vec::new();
     for (caller, table) in created.tables() {
         let state = table_state(target, caller, table).await;
         let state = state.map_err(|why| {
-            Stop::Indeterminate(
-                format!("cannot suspend the case: DescribeTable of {table}: {why}").into(),
-            )
+            Stop::Indeterminate(format!("cannot suspend the case: DescribeTable of {table}: {why}").into())
         })?;
         if let TableState::Exists { arn: Some(arn) } = state {
-            tables.push(ExistingTable {
-                caller,
-                table: table.to_owned(),
-                arn,
-            });
+            tables.push(ExistingTable { caller, table: table.to_owned(), arn });
         }
     }
     Ok(tables)
@@ -208,12 +186,9 @@ pub enum TableState {
     Absent,
 }
 
-/// Describes a table, with retries. The error is for a response that proves nothing about it, such as a throttle, or for none.
-pub async fn table_state(
-    target: &dyn Target,
-    caller: Caller,
-    table: &str,
-) -> Result<TableState, String> {
+/// Describes a table, with retries. The error is for a response that proves nothing about it, such as a throttle, or
+/// for none.
+pub async fn table_state(target: &dyn Target, caller: Caller, table: &str) -> Result<TableState, String> {
     let request = Request::of("DescribeTable", &json!({ "TableName": table })).by(caller);
     let answer = retry::call(target, &request).await;
     let answer = answer.map_err(|error| error.to_string())?;
@@ -222,9 +197,7 @@ pub async fn table_state(
         Some("ResourceNotFoundException" | "ValidationException") => Ok(TableState::Absent),
         None if answer.is_ok() => {
             let arn = answer.text("/Table/TableArn");
-            Ok(TableState::Exists {
-                arn: arn.map(str::to_owned),
-            })
+            Ok(TableState::Exists { arn: arn.map(str::to_owned) })
         }
         _ => Err(answer.outline()),
     }

@@ -39,7 +39,8 @@ pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<()
     }
 }
 
-/// Polls until the table has `status`, and returns the last response. The status `GONE` means that the table does not exist.
+/// Polls until the table has `status`, and returns the last response. The status `GONE` means that the table does not
+/// exist.
 pub async fn wait_for_table_status(
     session: &mut Session<'_>,
     name: &str,
@@ -59,8 +60,7 @@ pub async fn wait_for_table_status(
         if poll.pause(session).await? {
             continue;
         }
-        let found =
-            current_status.map_or_else(|| (&answer).into(), |it| Got::Status(it.to_owned()));
+        let found = current_status.map_or_else(|| (&answer).into(), |it| Got::Status(it.to_owned()));
         let wanted = Wanted::Status(status.to_owned());
         let difference = Finding::at("/Table/TableStatus", wanted, found);
         return Err(poll.timed_out(session.fail(vec![difference])));

@@ -9,19 +9,11 @@ use lookback_client::wait::Wait;
 use crate::run::{CreatedResources, Options};
 
 /// Deletes what a ledger holds, and returns a message for each resource that remains.
-pub(crate) async fn clean_up(
-    mut ledger: Ledger,
-    target: &dyn Target,
-    options: &Options,
-) -> Vec<String> {
-    // A service that Lookback has started takes its resources with it. They are still deleted where that costs no real time,
-    // because the instance may serve further cases.
+pub(crate) async fn clean_up(mut ledger: Ledger, target: &dyn Target, options: &Options) -> Vec<String> {
+    // A service that Lookback has started takes its resources with it. They are still deleted where that costs no real
+    // time, because the instance may serve further cases.
     let ends_with_run = options.shared.service_ends_with_run;
-    let wait_s_max = if ends_with_run {
-        0.0
-    } else {
-        options.wait_s_max
-    };
+    let wait_s_max = if ends_with_run { 0.0 } else { options.wait_s_max };
     let (mut wait, backoff) = (Wait::of_seconds(wait_s_max), options.backoff());
     let cleanup = ledger.clean_up(target, &mut wait, &backoff, |_| {}).await;
     match ends_with_run {

@@ -41,39 +41,27 @@ pub async fn run_wait(session: &mut Session<'_>, step: &WaitStep) -> Result<(), 
         });
     }
     before_wait(session, seconds).await;
-    let window_goal_s = session
-        .resources
-        .timed
-        .window_goal_s(session.env, seconds)
-        .await?;
+    let window_goal_s = session.resources.timed.window_goal_s(session.env, seconds).await?;
     let measured_s = stop_if_lag_is_too_long(session, seconds).await?;
     let left_s = pass_expiry(session, seconds - measured_s).await?;
     session.env.wait_without_slot(left_s).await?;
     match window_goal_s {
-        Some(goal_s) => {
-            session
-                .resources
-                .timed
-                .wait_for_windows(session.env, goal_s)
-                .await
-        }
+        Some(goal_s) => session.resources.timed.wait_for_windows(session.env, goal_s).await,
         None => Ok(()),
     }
 }
 
-/// Ends a case that would sleep only to find that it has no time for the service's lag. The first seconds of this wait measure the
-/// lag, and are returned.
+/// Ends a case that would sleep only to find that it has no time for the service's lag. The first seconds of this wait
+/// measure the lag, and are returned.
 async fn stop_if_lag_is_too_long(session: &Session<'_>, seconds: f64) -> Result<f64, Stop> {
     let env = session.env;
-    let has_time_for_lag = env.has_movable_clock()
-        || env.options.keeper.is_some()
-        || LAG_WAIT_S - NO_LAG_WAIT_S <= env.options.wait_s_max;
+    let has_time_for_lag =
+        env.has_movable_clock() || env.options.keeper.is_some() || LAG_WAIT_S - NO_LAG_WAIT_S <= env.options.wait_s_max;
     let later_steps = match session.at.path[..] {
         [index] => env.program.steps.get(index + 1..),
         _ => None,
     };
-    let is_due =
-        !has_time_for_lag && seconds >= NO_LAG_WAIT_S && later_steps.is_some_and(needs_lag_first);
+    let is_due = !has_time_for_lag && seconds >= NO_LAG_WAIT_S && later_steps.is_some_and(needs_lag_first);
     if !env.journal.does(Added::EARLY_LAG, is_due) {
         return Ok(0.0);
     }

@@ -36,10 +36,7 @@ fn overwrite(key: &str, text: &str) -> Value {
 async fn an_unreadable_export_does_not_prove_that_an_item_is_absent() {
     for (damage, got) in [
         (overwrite("${data_key}", "not gzip"), "cannot be parsed"),
-        (
-            overwrite("${folder}manifest-files.json", "not JSON"),
-            "a file manifest that cannot be read",
-        ),
+        (overwrite("${folder}manifest-files.json", "not JSON"), "a file manifest that cannot be read"),
     ] {
         let failure = check_absence_after(&[damage]).await.failure.unwrap();
         assert!(crate::words::summary(&failure).contains(got), "{failure:?}");

@@ -13,8 +13,7 @@ use crate::run::steps::suspend::{TableState, table_state};
 #[tokio::test(start_paused = true)]
 async fn a_server_error_fails_only_if_it_repeats() {
     let case = case("", LIST_TABLES_STEPS);
-    let scripted: Arc<dyn Target> =
-        Arc::new(ScriptedTarget::new([error(500, "InternalFailure"), ok()]));
+    let scripted: Arc<dyn Target> = Arc::new(ScriptedTarget::new([error(500, "InternalFailure"), ok()]));
     let options = Options::new();
     let runs = run_all(scripted.clone(), &[&case], &options).await;
     assert_eq!(runs[0].verdict, Verdict::Pass);
@@ -44,18 +43,10 @@ async fn a_further_attempt_never_hides_wrong_items() {
 
 #[tokio::test(start_paused = true)]
 async fn a_throttle_or_a_server_error_does_not_mean_that_a_table_is_absent() {
-    let exists = TableState::Exists {
-        arn: Some("a".to_owned()),
-    };
+    let exists = TableState::Exists { arn: Some("a".to_owned()) };
     for (next_answer, state) in [
-        (
-            Ok((200, json!({ "Table": { "TableArn": "a" } }))),
-            Some(exists),
-        ),
-        (
-            error(400, "ResourceNotFoundException"),
-            Some(TableState::Absent),
-        ),
+        (Ok((200, json!({ "Table": { "TableArn": "a" } }))), Some(exists)),
+        (error(400, "ResourceNotFoundException"), Some(TableState::Absent)),
         (error(500, "InternalServerError"), None),
         (error(400, "AccessDeniedException"), None),
     ] {
@@ -70,16 +61,9 @@ async fn a_case_that_has_waited_overtakes_unstarted_ones() {
     let resumed = slots.acquire_new().await;
     resumed.release();
     let running = slots.acquire_new().await;
-    let (mut next, mut later, mut resuming) = (
-        pin!(slots.acquire_new()),
-        pin!(slots.acquire_new()),
-        pin!(resumed.acquire()),
-    );
-    assert!(
-        poll!(&mut next).is_pending()
-            && poll!(&mut later).is_pending()
-            && poll!(&mut resuming).is_pending()
-    );
+    let (mut next, mut later, mut resuming) =
+        (pin!(slots.acquire_new()), pin!(slots.acquire_new()), pin!(resumed.acquire()));
+    assert!(poll!(&mut next).is_pending() && poll!(&mut later).is_pending() && poll!(&mut resuming).is_pending());
     drop(running);
     assert!(poll!(&mut next).is_pending() && poll!(&mut later).is_pending());
     assert!(poll!(&mut resuming).is_ready());

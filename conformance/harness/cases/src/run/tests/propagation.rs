@@ -2,8 +2,7 @@
 
 use super::*;
 
-const ENABLE_AND_RESTORE: &str =
-    r#"[{"call": "UpdateContinuousBackups"}, {"call": "RestoreTableToPointInTime"}]"#;
+const ENABLE_AND_RESTORE: &str = r#"[{"call": "UpdateContinuousBackups"}, {"call": "RestoreTableToPointInTime"}]"#;
 
 #[tokio::test(start_paused = true)]
 async fn a_restore_may_be_refused_at_first_when_recovery_was_just_enabled() {
@@ -15,8 +14,7 @@ async fn a_restore_may_be_refused_at_first_when_recovery_was_just_enabled() {
 
 #[tokio::test(start_paused = true)]
 async fn an_observed_call_is_repeated_while_backups_are_being_enabled() {
-    let steps =
-        r#"[{"call": "UpdateContinuousBackups", "observe": true}, {"call": "DescribeTable"}]"#;
+    let steps = r#"[{"call": "UpdateContinuousBackups", "observe": true}, {"call": "DescribeTable"}]"#;
     let not_yet = || error(400, "ContinuousBackupsUnavailableException");
     let scripted = ScriptedTarget::new([not_yet(), not_yet(), ok()]);
     assert_ne!(run_steps(&scripted, steps).await.verdict, Verdict::Fail);
@@ -25,8 +23,7 @@ async fn an_observed_call_is_repeated_while_backups_are_being_enabled() {
 
 #[tokio::test(start_paused = true)]
 async fn a_restore_that_is_always_refused_fails() {
-    let scripted =
-        ScriptedTarget::new([ok(), error(400, "PointInTimeRecoveryUnavailableException")]);
+    let scripted = ScriptedTarget::new([ok(), error(400, "PointInTimeRecoveryUnavailableException")]);
     let run = run_steps(&scripted, ENABLE_AND_RESTORE).await;
     assert_eq!(run.verdict, Verdict::Fail);
     let waited_s = *scripted.waited_s.lock().unwrap();
@@ -59,8 +56,7 @@ async fn a_listing_may_lack_a_new_backup_for_a_moment() {
         r#"{"pages": "ListBackups", "collect": "/BackupSummaries", "cursor": "/C", "as_input": "C", "expect": {"body": ["a"]}}"#,
     ] {
         let steps = format!(r#"[{{"call": "CreateBackup"}}, {list}]"#);
-        let eventually_listed =
-            ScriptedTarget::new([ok(), listing(json!([])), listing(json!(["a"]))]);
+        let eventually_listed = ScriptedTarget::new([ok(), listing(json!([])), listing(json!(["a"]))]);
         let run = run_steps(&eventually_listed, &steps).await;
         assert_eq!(run.verdict, Verdict::Pass);
         let never_listed = ScriptedTarget::new([ok(), listing(json!([]))]);

@@ -17,10 +17,7 @@ async fn created_resources_are_deleted_and_leftovers_are_reported() {
     let run = run_steps(&scripted, steps).await;
     assert_eq!(run.verdict, Verdict::Pass);
     assert_eq!(scripted.operations()[3..], ["DeleteBackup", "DeleteTable"]);
-    assert_eq!(
-        run.leftovers,
-        ["table lb-r-7-t: HTTP 400 AccessDeniedException: m"]
-    );
+    assert_eq!(run.leftovers, ["table lb-r-7-t: HTTP 400 AccessDeniedException: m"]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -72,20 +69,8 @@ async fn a_table_without_the_prefix_is_deleted_only_if_an_answer_said_that_the_c
         ("CreateTable", "TableName", lost(), "lb-r-70-t", false),
         ("CreateTable", "TableName", lost(), "${case}-t", true),
         ("CreateTable", "TableName", ok(), "orders", true),
-        (
-            "RestoreTableFromBackup",
-            "TargetTableName",
-            in_use(),
-            "orders",
-            false,
-        ),
-        (
-            "RestoreTableFromBackup",
-            "TargetTableName",
-            in_use(),
-            "${case}-t",
-            true,
-        ),
+        ("RestoreTableFromBackup", "TargetTableName", in_use(), "orders", false),
+        ("RestoreTableFromBackup", "TargetTableName", in_use(), "${case}-t", true),
     ] {
         let steps = json!([{ "call": operation, "in": { field: name } }]).to_string();
         // A request whose connection breaks is sent six times.

@@ -19,11 +19,7 @@ async fn a_rejection_fails_and_shows_the_answer() {
 
 #[tokio::test(start_paused = true)]
 async fn an_unknown_operation_is_unsupported() {
-    for answer in [
-        error(400, "UnknownOperationException"),
-        error(501, "X"),
-        error(500, "NotImplementedError"),
-    ] {
+    for answer in [error(400, "UnknownOperationException"), error(501, "X"), error(500, "NotImplementedError")] {
         let run = list_tables([answer]).await;
         assert_eq!(run.verdict, Verdict::Unsupported);
     }
@@ -72,11 +68,7 @@ async fn a_lost_connection_neither_ends_nor_fails_a_case() {
         // The next attempt decides.
         (write, vec![lost(), applied_twice(), ok()], Verdict::Pass),
         (write, vec![lost(), applied_twice()], Verdict::Fail),
-        (
-            write,
-            vec![lost(), applied_twice(), lost(), applied_twice()],
-            Verdict::Indeterminate,
-        ),
+        (write, vec![lost(), applied_twice(), lost(), applied_twice()], Verdict::Indeterminate),
     ] {
         let run = run_steps(&ScriptedTarget::new(answers.clone()), steps).await;
         assert_eq!(run.verdict, verdict, "{answers:?}");
@@ -87,20 +79,13 @@ async fn a_lost_connection_neither_ends_nor_fails_a_case() {
 async fn a_time_out_is_indeterminate() {
     let run = list_tables([Err(Unreachable::Timeout(30))]).await;
     assert_eq!(run.verdict, Verdict::Indeterminate);
-    assert_eq!(
-        run.reason.as_deref(),
-        Some("steps/0 ListTables: no answer within 30 s")
-    );
+    assert_eq!(run.reason.as_deref(), Some("steps/0 ListTables: no answer within 30 s"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_unreachable_target_is_given_up_after_six_tries() {
     let scripted = ScriptedTarget::new([Err(Unreachable::Refused("refused".to_owned()))]);
-    assert!(
-        try_run(&scripted, &case("", LIST_TABLES_STEPS))
-            .await
-            .is_err()
-    );
+    assert!(try_run(&scripted, &case("", LIST_TABLES_STEPS)).await.is_err());
     assert_eq!(scripted.operations().len(), 6);
 }
 
@@ -108,12 +93,7 @@ async fn an_unreachable_target_is_given_up_after_six_tries() {
 async fn a_case_with_an_unmet_prerequisite_is_unsupported() {
     let mut scripted = ScriptedTarget::new([ok()]);
     scripted.description.lacks = [Need::TwoAccounts].into();
-    let run = try_run(
-        &scripted,
-        &case(r#", "needs": ["two-accounts"]"#, LIST_TABLES_STEPS),
-    )
-    .await
-    .unwrap();
+    let run = try_run(&scripted, &case(r#", "needs": ["two-accounts"]"#, LIST_TABLES_STEPS)).await.unwrap();
     assert_eq!(run.reason.as_deref(), Some("needs two accounts"));
     assert!(scripted.operations().is_empty());
 }
@@ -121,12 +101,7 @@ async fn a_case_with_an_unmet_prerequisite_is_unsupported() {
 #[tokio::test(start_paused = true)]
 async fn a_case_whose_right_answer_is_unknown_records_the_answer_and_never_fails() {
     let scripted = ScriptedTarget::new([error(400, "ValidationException")]);
-    let run = try_run(
-        &scripted,
-        &case(r#", "unspecified": "sources disagree""#, LIST_TABLES_STEPS),
-    )
-    .await
-    .unwrap();
+    let run = try_run(&scripted, &case(r#", "unspecified": "sources disagree""#, LIST_TABLES_STEPS)).await.unwrap();
     assert_eq!(run.verdict, Verdict::Unspecified);
     assert!(run.reason.unwrap().contains("ValidationException"));
 }
@@ -139,11 +114,7 @@ async fn a_failure_to_create_the_tables_of_a_case_is_labelled_as_preparation() {
     )
     .await;
     let failure = run.unwrap().failure.unwrap();
-    assert!(
-        failure.step.contains("preparation of table t"),
-        "{}",
-        failure.step
-    );
+    assert!(failure.step.contains("preparation of table t"), "{}", failure.step);
 }
 
 #[tokio::test(start_paused = true)]
@@ -152,8 +123,5 @@ async fn an_interrupted_run_stops_at_the_next_step() {
     let options = Options::new();
     options.shared.interrupted.store(true, Ordering::Relaxed);
     let run = run_with(&scripted, &case("", LIST_TABLES_STEPS), &options).await;
-    assert_eq!(
-        (run.verdict, run.reason.as_deref()),
-        (Verdict::Indeterminate, Some("interrupted"))
-    );
+    assert_eq!((run.verdict, run.reason.as_deref()), (Verdict::Indeterminate, Some("interrupted")));
 }

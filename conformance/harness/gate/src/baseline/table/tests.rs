@@ -1,5 +1,5 @@
-//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a changed attribute, `+ax` a stray one, `?a` a part of a result
-//! set, `=c` a derived item or field, and `.f` any other field.
+//! A wrong place is a sign and the letters of its address: `-a` is a missing item, `~av` a changed attribute, `+ax` a
+//! stray one, `?a` a part of a result set, `=c` a derived item or field, and `.f` any other field.
 
 use super::*;
 
@@ -73,10 +73,6 @@ fn each_row_decides_by_itself() {
         let first @ [before, now] = [&result(baseline), &result(change)];
         let standing = now.beside(Some(before), ()).map(|it| it.0);
         let recurs = now.badness_beyond(first, ()) > before.badness_beyond(first, ());
-        assert_eq!(
-            [standing == Some(BaselineStanding::Worse), recurs],
-            [is_worse; 2],
-            "{baseline} -> {change}"
-        );
+        assert_eq!([standing == Some(BaselineStanding::Worse), recurs], [is_worse; 2], "{baseline} -> {change}");
     }
 }

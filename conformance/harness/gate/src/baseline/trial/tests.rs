@@ -19,8 +19,7 @@ struct Ended {
 fn tried(charge: Charge, builds: [Build; 2], suspect_count: usize, seed: u64) -> Ended {
     let mut state = seed;
     let mut draw = || {
-        state =
-            (state.wrapping_mul(6_364_136_223_846_793_005)).wrapping_add(1_442_695_040_888_963_407);
+        state = (state.wrapping_mul(6_364_136_223_846_793_005)).wrapping_add(1_442_695_040_888_963_407);
         (state >> 33) % 100
     };
     let (mut trial, mut turn_counts, mut round_count) = (Trial::default(), [0; 2], 0);
@@ -56,18 +55,11 @@ fn exact_risk(risk: f64, outcomes: [([usize; 2], f64); 3]) -> f64 {
     let (mut open, mut proven) = (vec![(Turns::default(), 1.0)], 0.0);
     for _ in 0..TURNS_MAX {
         let mut next = BTreeMap::new();
-        for ((mut turns, before), (pair, share)) in open
-            .iter()
-            .flat_map(|it| outcomes.map(|outcome| (*it, outcome)))
-        {
+        for ((mut turns, before), (pair, share)) in open.iter().flat_map(|it| outcomes.map(|outcome| (*it, outcome))) {
             turns.note(Some(pair.map(|it| Badness([it, 0, 0]))));
             match turns.are_proof(risk) {
                 true => proven += before * share,
-                false => {
-                    next.entry((turns.worse, turns.is_steady()))
-                        .or_insert((turns, 0.0))
-                        .1 += before * share
-                }
+                false => next.entry((turns.worse, turns.is_steady())).or_insert((turns, 0.0)).1 += before * share,
             }
         }
         open = next.into_values().collect();
@@ -96,20 +88,10 @@ fn equal_builds_are_called_worse_less_than_once_in_a_thousand_trials() {
 
 #[test]
 fn a_regression_by_chance_is_worse_and_so_is_a_steady_one_beside_chance() {
-    let pairs: [[Build; 2]; 2] = [
-        [RIGHT, |_, draw| usize::from(draw < 60)],
-        [WRONG_AT_TIMES, |scope, draw| {
-            1 + WRONG_AT_TIMES(scope, draw)
-        }],
-    ];
-    for (pair, seed) in pairs
-        .into_iter()
-        .flat_map(|it| (0..20).map(move |seed| (it, seed)))
-    {
-        assert_eq!(
-            tried(Charge::Grave, pair, 1, seed).standings,
-            [BaselineStanding::Worse]
-        );
+    let pairs: [[Build; 2]; 2] =
+        [[RIGHT, |_, draw| usize::from(draw < 60)], [WRONG_AT_TIMES, |scope, draw| 1 + WRONG_AT_TIMES(scope, draw)]];
+    for (pair, seed) in pairs.into_iter().flat_map(|it| (0..20).map(move |seed| (it, seed))) {
+        assert_eq!(tried(Charge::Grave, pair, 1, seed).standings, [BaselineStanding::Worse]);
     }
 }
 
@@ -119,11 +101,7 @@ fn a_regression_by_chance_in_many_cases_is_proven_on_the_quickest() {
         let ended = tried(Charge::Grave, [RIGHT, WRONG_AT_TIMES], 18, seed);
         assert!(ended.standings.contains(&BaselineStanding::Worse), "{seed}");
         assert_eq!(ended.turn_counts[Scope::WholeRun as usize], 0, "{seed}");
-        assert!(
-            ended.slowest_turn_count <= 11,
-            "{seed}: {}",
-            ended.slowest_turn_count
-        );
+        assert!(ended.slowest_turn_count <= 11, "{seed}: {}", ended.slowest_turn_count);
     }
 }
 
@@ -143,20 +121,14 @@ fn what_never_recurs_is_dropped_only_after_a_whole_run_and_never_if_it_is_grave(
         (Charge::Grave, BaselineStanding::Undecided),
     ] {
         let ended = tried(charge, [RIGHT; 2], 3, 0);
-        assert_eq!(
-            (ended.standings, ended.turn_counts[1]),
-            (vec![standing; 3], 1)
-        );
+        assert_eq!((ended.standings, ended.turn_counts[1]), (vec![standing; 3], 1));
     }
 }
 
 #[test]
 fn what_the_baseline_shows_too_passes_without_a_whole_run() {
     let ended = tried(Charge::Grave, [WRONG; 2], 1, 0);
-    assert_eq!(
-        (ended.standings, ended.turn_counts[1]),
-        (vec![BaselineStanding::Unsteady], 0)
-    );
+    assert_eq!((ended.standings, ended.turn_counts[1]), (vec![BaselineStanding::Unsteady], 0));
 }
 
 #[test]

@@ -1,5 +1,6 @@
-//! Generates one try for a [`Goal`], such as a kill during an export: it prepares the state, performs the goal's operation, and adds
-//! what has to follow. A try may miss its goal. `Draw::try_for` calls this file, and then undoes such a try.
+//! Generates one try for a [`Goal`], such as a kill during an export: it prepares the state, performs the goal's
+//! operation, and adds what has to follow. A try may miss its goal. `Draw::try_for` calls this file, and then undoes
+//! such a try.
 
 use lookback_cases::case::fault::{Fault, Load};
 
@@ -14,16 +15,19 @@ use crate::operation::{Name, Operation, RestartLoad, RestartOperation};
 use crate::time::BAND_S;
 use crate::write::ItemAction;
 
-/// The number of items in an import that is to be interrupted. Even a fast import of this many outlasts the few tenths of a second that
-/// stopping the service takes.
+/// The number of items in an import that is to be interrupted. Even a fast import of this many outlasts the few tenths
+/// of a second that stopping the service takes.
 const INTERRUPTED_ITEM_COUNT: u64 = 12_000;
-/// Sort key values for an index, in the order of writing. That order differs from both their numeric and their string order.
+/// Sort key values for an index, in the order of writing. That order differs from both their numeric and their string
+/// order.
 const UNSORTED_VALUES: [u64; 5] = [3, 10, 1, 20, 2];
-/// The number of the first table key for those items. It is a multiple of their count, so that they share a partition of the table.
+/// The number of the first table key for those items. It is a multiple of their count, so that they share a partition
+/// of the table.
 const FIRST_UNSORTED_KEY: u64 = 200;
 /// The partition key value that those items share in a global index.
 const UNSORTED_GROUP: u64 = 20;
-/// `CheckReportedTime` needs a key that no other write uses. It takes that of this counter, which the transactions in `retries` leave alone.
+/// `CheckReportedTime` needs a key that no other write uses. It takes that of this counter, which the transactions in
+/// `retries` leave alone.
 const REPORTED_TIME_COUNTER: u64 = 9;
 /// The chances, in percent, that give a table every possible index, and none.
 const ALL_INDEXES_PERCENT: u32 = 100;
@@ -61,7 +65,8 @@ impl Draw {
         }
     }
 
-    /// Stops the service during an operation. A single write is too short for that, so it is replaced by a continuous load of writes.
+    /// Stops the service during an operation. A single write is too short for that, so it is replaced by a continuous
+    /// load of writes.
     fn stop_during(&mut self, fault: Fault, operation: Api, table: Name) {
         match operation {
             Api::PutItem => self.restart_under_load(fault, Load::PutItem),
@@ -83,7 +88,8 @@ impl Draw {
         }
     }
 
-    /// Restarts the service while clients write to a new table. `writes_to` is the variant of [`Load`], which takes that table's name.
+    /// Restarts the service while clients write to a new table. `writes_to` is the variant of [`Load`], which takes
+    /// that table's name.
     fn restart_under_load(&mut self, fault: Fault, writes_to: fn(String) -> Load) {
         let schema = self.any_schema();
         let mut definition = self.any_definition(&schema, ALL_INDEXES_PERCENT);
@@ -92,10 +98,7 @@ impl Draw {
         self.apply(Operation::Restart(RestartOperation {
             fault,
             compares_descriptions: true,
-            load: Some(RestartLoad {
-                writes_to,
-                definition,
-            }),
+            load: Some(RestartLoad { writes_to, definition }),
         }));
     }
 
@@ -114,15 +117,11 @@ impl Draw {
         }
     }
 
-    /// Uses `operation` to create an index in which several items share a partition. The next read of the table queries that partition,
-    /// which tests its order.
+    /// Uses `operation` to create an index in which several items share a partition. The next read of the table queries
+    /// that partition, which tests its order.
     fn test_index_order(&mut self, operation: Api) {
         // UpdateTable has to create an index, and the others copy those of the table.
-        let index_percent = if operation == Api::UpdateTable {
-            NO_INDEXES_PERCENT
-        } else {
-            ALL_INDEXES_PERCENT
-        };
+        let index_percent = if operation == Api::UpdateTable { NO_INDEXES_PERCENT } else { ALL_INDEXES_PERCENT };
         let Some(table) = self.create_table_in_focus(index_percent) else {
             return;
         };
@@ -132,8 +131,7 @@ impl Draw {
         let mut puts = Vec::new();
         let per_partition = UNSORTED_VALUES.len() as u64;
         for (position, value) in UNSORTED_VALUES.into_iter().enumerate() {
-            let mut item =
-                numbered_key(&schema, FIRST_UNSORTED_KEY + position as u64, per_partition);
+            let mut item = numbered_key(&schema, FIRST_UNSORTED_KEY + position as u64, per_partition);
             self.world.group_key.set_plain(&mut item, UNSORTED_GROUP);
             self.world.rank_key.set_plain(&mut item, value);
             puts.push(ItemAction::Put(item));

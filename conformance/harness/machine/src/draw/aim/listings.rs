@@ -1,5 +1,6 @@
-//! Generates the backups, exports and imports that a listing needs in order to test its filters and its pages, and then that listing. A
-//! filter is tested only if it selects something and excludes something else. `Draw::generator_of` names these generators.
+//! Generates the backups, exports and imports that a listing needs in order to test its filters and its pages, and then
+//! that listing. A filter is tested only if it selects something and excludes something else. `Draw::generator_of`
+//! names these generators.
 
 use crate::Feature;
 use crate::draw::Draw;

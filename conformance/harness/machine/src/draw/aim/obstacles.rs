@@ -1,5 +1,5 @@
-//! Generates one try for a [`Goal::Refusal`](crate::Goal::Refusal): a request that the service must reject. The [`Obstacle`] is the reason
-//! for the rejection, such as a deleted backup. `Draw::draw_goal` calls it.
+//! Generates one try for a [`Goal::Refusal`](crate::Goal::Refusal): a request that the service must reject. The
+//! [`Obstacle`] is the reason for the rejection, such as a deleted backup. `Draw::draw_goal` calls it.
 
 use super::operations::Disturbance;
 use crate::Api;
@@ -56,7 +56,8 @@ impl Draw {
                 }
             }
             Obstacle::BeforeWindow => {
-                // Save a time and turn recovery off. `prepare_for` turns it on again, so that time lies before the new recovery window.
+                // Save a time and turn recovery off. `prepare_for` turns it on again, so that time lies before the new
+                // recovery window.
                 self.save_quiet_instant(BAND_S);
                 self.apply(Configure(table, Setting::NoRecovery));
             }
@@ -73,7 +74,8 @@ impl Draw {
         }
     }
 
-    /// Deletes a table other than `spared` with point-in-time recovery on, which leaves a SYSTEM backup. Returns whether one was deleted.
+    /// Deletes a table other than `spared` with point-in-time recovery on, which leaves a SYSTEM backup. Returns
+    /// whether one was deleted.
     fn leave_system_backup(&mut self, spared: Name) -> bool {
         let Some(other) = self.table_other_than(spared) else {
             return false;

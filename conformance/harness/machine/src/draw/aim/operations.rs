@@ -1,5 +1,6 @@
-//! For each API operation that has [goals](crate::Goal): how to set up the state that it needs, and which generators are likely to send
-//! it. The sibling modules `goals` and `obstacles` call `prepare_for`, and then `perform` or `perform_disturbed`.
+//! For each API operation that has [goals](crate::Goal): how to set up the state that it needs, and which generators
+//! are likely to send it. The sibling modules `goals` and `obstacles` call `prepare_for`, and then `perform` or
+//! `perform_disturbed`.
 
 use lookback_cases::case::fault::Fault;
 
@@ -39,8 +40,8 @@ impl Draw {
                 if self.state().window(table).is_none() {
                     self.enable_recovery(table);
                 }
-                // Save three times to restore or export, with writes between them. The waits around the second are long enough for an
-                // incremental export to cover the time before it, or after it.
+                // Save three times to restore or export, with writes between them. The waits around the second are long
+                // enough for an incremental export to cover the time before it, or after it.
                 for margin_s in [BAND_S, PERIOD_S_MIN, BAND_S] {
                     self.save_quiet_instant(margin_s);
                     self.send_batch(table);
@@ -51,27 +52,23 @@ impl Draw {
         self.apply(Await);
     }
 
-    /// Runs a generator that is likely to send a request of this operation. If it sends none, the try is undone and repeated.
+    /// Runs a generator that is likely to send a request of this operation. If it sends none, the try is undone and
+    /// repeated.
     pub(super) fn perform(&mut self, operation: Api, table: Name) {
         let generator = self.generator_of(operation);
         generator(self, table);
     }
 
     /// Like [`Self::perform`], but disturbs the first suitable request of the operation.
-    pub(super) fn perform_disturbed(
-        &mut self,
-        operation: Api,
-        table: Name,
-        disturbance: Disturbance,
-    ) {
+    pub(super) fn perform_disturbed(&mut self, operation: Api, table: Name, disturbance: Disturbance) {
         let generator = self.generator_of(operation);
         self.run_disturbed(generator, operation, table, disturbance);
     }
 
     /// Runs a generator, and disturbs the first suitable request of `operation` that it sends, if any.
     ///
-    /// That request may come from any generator that this one calls. So that they need not all pass the disturbance on, it waits in a field
-    /// until `Machine::send` or `Draw::try_apply` takes it. No other function sets those fields.
+    /// That request may come from any generator that this one calls. So that they need not all pass the disturbance on,
+    /// it waits in a field until `Machine::send` or `Draw::try_apply` takes it. No other function sets those fields.
     pub(super) fn run_disturbed(
         &mut self,
         generator: Generator,
@@ -84,11 +81,7 @@ impl Draw {
                 self.machine.planned_fault = Some(PlannedFault { fault, operation });
             }
             Disturbance::Refusal(obstacle) => {
-                self.planned_refusal = Some(PlannedRefusal {
-                    table,
-                    operation,
-                    obstacle,
-                });
+                self.planned_refusal = Some(PlannedRefusal { table, operation, obstacle });
             }
         }
         generator(self, table);
@@ -110,11 +103,7 @@ impl Draw {
             Api::DeleteTable => &[|draw, table| {
                 draw.remove_table(table);
             }],
-            Api::UpdateTable => &[
-                Self::change_index,
-                Self::change_setting,
-                Self::change_setting,
-            ],
+            Api::UpdateTable => &[Self::change_index, Self::change_setting, Self::change_setting],
             Api::UpdateContinuousBackups => &[Self::enable_recovery, Self::disable_recovery],
             Api::UpdateTimeToLive => &[Self::toggle_time_to_live],
             Api::BatchWriteItem => &[Self::send_batch],
@@ -122,7 +111,8 @@ impl Draw {
             Api::ListBackups => &[Self::list_among_backups],
             Api::ListExports => &[Self::list_among_exports],
             Api::ListImports => &[Self::list_among_imports],
-            // Every try ends with a read of the tables. It includes their indexes if no write is recent, so waiting is enough.
+            // Every try ends with a read of the tables. It includes their indexes if no write is recent, so waiting is
+            // enough.
             Api::Query | Api::Scan => &[|draw, _| draw.apply(Wait(BAND_S))],
             // PutItem, UpdateItem and DeleteItem.
             _ => &[Self::send_single_writes],

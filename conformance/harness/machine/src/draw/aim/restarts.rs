@@ -1,5 +1,6 @@
 //! Generates one try for a goal with a restart between two operations: a [`Goal::After`](crate::Goal::After), or a
-//! [`Goal::Kept`](crate::Goal::Kept). `Draw::draw_goal` calls it, and `Draw::read_results` then looks at what the service has kept.
+//! [`Goal::Kept`](crate::Goal::Kept). `Draw::draw_goal` calls it, and `Draw::read_results` then looks at what the
+//! service has kept.
 //!
 //! A restart takes seconds, so a try for a setting makes many settings before its one restart.
 
@@ -50,8 +51,8 @@ impl Draw {
         }
     }
 
-    /// Makes one more of each thing that the service had before a restart, and restores its oldest backup. A service that counts its
-    /// things anew gives a new one the id, or the file, of an old one.
+    /// Makes one more of each thing that the service had before a restart, and restores its oldest backup. A service
+    /// that counts its things anew gives a new one the id, or the file, of an old one.
     pub(super) fn make_one_more_of_each(&mut self) {
         let Some(&table) = self.state().table_names().first() else {
             return;
@@ -109,18 +110,14 @@ impl Draw {
         }
     }
 
-    /// A store that persists lazily loses most right after a write. Comparing descriptions needs a wait before the restart, so only half
-    /// of the restarts do it.
+    /// A store that persists lazily loses most right after a write. Comparing descriptions needs a wait before the
+    /// restart, so only half of the restarts do it.
     fn restart_soon(&mut self, fault: Fault) {
         let compares_descriptions = self.rng.chance(50);
         self.restart_at_rest(fault, compares_descriptions);
     }
 
     fn restart_at_rest(&mut self, fault: Fault, compares_descriptions: bool) {
-        self.apply(Operation::Restart(RestartOperation {
-            fault,
-            compares_descriptions,
-            load: None,
-        }));
+        self.apply(Operation::Restart(RestartOperation { fault, compares_descriptions, load: None }));
     }
 }

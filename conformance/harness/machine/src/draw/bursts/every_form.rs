@@ -1,7 +1,8 @@
-//! The programs that take every [edge-case](crate::draw::hard) ("hard") key, every hard value or every kind of write through backups,
-//! restores, exports and imports. `Draw::draw_burst` calls them.
+//! The programs that take every [edge-case](crate::draw::hard) ("hard") key, every hard value or every kind of write
+//! through backups, restores, exports and imports. `Draw::draw_burst` calls them.
 //!
-//! In other programs, a later write often replaces an item before any recovery has included it. Here each variant has its own key.
+//! In other programs, a later write often replaces an item before any recovery has included it. Here each variant has
+//! its own key.
 
 use serde_json::json;
 
@@ -65,8 +66,9 @@ impl Draw {
         }
     }
 
-    /// Writes an item for each hard value, which is in its attribute `a`. The item first has a similar value there, so that a service which
-    /// compares the two carelessly sees no change. Half of the changes are puts, and half are updates.
+    /// Writes an item for each hard value, which is in its attribute `a`. The item first has a similar value there, so
+    /// that a service which compares the two carelessly sees no change. Half of the changes are puts, and half are
+    /// updates.
     pub(super) fn every_value(&mut self) {
         let Some((table, schema)) = self.recoverable_table() else {
             return;
@@ -181,10 +183,7 @@ impl Draw {
             ("m", AttributeEdit::SetEntry(Scalar::N.plain(2))),
         ];
         let mut updates = Vec::from(edits.map(|edit| ItemAction::update(key.clone(), [edit])));
-        let swap = [
-            ("a", AttributeEdit::SetFrom("n")),
-            ("n", AttributeEdit::SetFrom("a")),
-        ];
+        let swap = [("a", AttributeEdit::SetFrom("n")), ("n", AttributeEdit::SetFrom("a"))];
         updates.push(ItemAction::update(key.clone(), swap));
         updates
     }
@@ -195,10 +194,7 @@ impl Draw {
             ("a", Scalar::S.plain(0)),
             ("n", Scalar::N.plain(1)),
             ("s", json!({ "SS": ["x"] })),
-            (
-                "l",
-                json!({ "L": [Scalar::N.plain(1), Scalar::N.plain(2)] }),
-            ),
+            ("l", json!({ "L": [Scalar::N.plain(1), Scalar::N.plain(2)] })),
             ("m", json!({ "M": { "a": Scalar::N.plain(1) } })),
         ];
         let mut item = with_attributes(key, attributes);
@@ -208,8 +204,8 @@ impl Draw {
         item
     }
 
-    /// Writes the `earlier` items, takes a backup, sends the `changes`, and takes another. Then it restores and exports the table as it was
-    /// before and after the changes, and exports the changes incrementally.
+    /// Writes the `earlier` items, takes a backup, sends the `changes`, and takes another. Then it restores and exports
+    /// the table as it was before and after the changes, and exports the changes incrementally.
     fn change_and_recover(&mut self, table: Name, earlier: &[ItemAction], changes: Vec<ItemWrite>) {
         // The numbers of the two times that are saved below.
         let before = self.state().next_instant();
@@ -232,10 +228,7 @@ impl Draw {
         let incremental = Export::plain(table, ExportScope::between(before, after));
         self.export_if_offered(Feature::Exports, full.in_format(ImportFormat::Ion));
         self.export_if_offered(Feature::IncrementalExports, incremental);
-        self.export_if_offered(
-            Feature::IncrementalExports,
-            incremental.in_format(ImportFormat::Ion),
-        );
+        self.export_if_offered(Feature::IncrementalExports, incremental.in_format(ImportFormat::Ion));
     }
 
     fn export_if_offered(&mut self, feature: Feature, export: Export) {

@@ -1,5 +1,5 @@
-//! The programs that test scale: large items, many items, many versions of one item, and an import of many S3 objects. `Draw::draw_burst`
-//! calls them.
+//! The programs that test scale: large items, many items, many versions of one item, and an import of many S3 objects.
+//! `Draw::draw_burst` calls them.
 
 use serde_json::json;
 
@@ -38,7 +38,8 @@ const LARGE_ITEMS_PER_PARTITION: u64 = 3;
 const LARGEST_ITEM_POSITION: usize = 1;
 
 impl Draw {
-    /// Takes `count` items with a large text, and one with a large binary value, through every kind of recovery and every import format.
+    /// Takes `count` items with a large text, and one with a large binary value, through every kind of recovery and
+    /// every import format.
     pub(super) fn large_items(&mut self, count: u64) {
         let Some((table, schema)) = self.recoverable_table() else {
             return;
@@ -57,7 +58,8 @@ impl Draw {
         }
     }
 
-    /// Items of 180 to 195 KB, and one of nearly 400 KB. The first two have characters of several bytes, and the others only ASCII.
+    /// Items of 180 to 195 KB, and one of nearly 400 KB. The first two have characters of several bytes, and the others
+    /// only ASCII.
     fn items_with_large_texts(&mut self, schema: &[Attribute], count: u64) -> Vec<Item> {
         let mut items = self.numbered_items(schema, count, LARGE_ITEMS_PER_PARTITION);
         for (position, item) in items.iter_mut().enumerate() {
@@ -76,8 +78,8 @@ impl Draw {
         items
     }
 
-    /// Replaces the largest item, and exports that change incrementally, in each format. The record holds the old and the new image,
-    /// so it exceeds the item size limit.
+    /// Replaces the largest item, and exports that change incrementally, in each format. The record holds the old and
+    /// the new image, so it exceeds the item size limit.
     fn replace_largest_item(&mut self, table: Name, mut item: Item) {
         if !self.has(Feature::IncrementalExports) {
             return;
@@ -114,7 +116,8 @@ impl Draw {
         }
     }
 
-    /// Deletes a long run of items, and recovers the rest. In a store that keeps tombstones, a whole page then has no item.
+    /// Deletes a long run of items, and recovers the rest. In a store that keeps tombstones, a whole page then has no
+    /// item.
     fn delete_most(&mut self, table: Name, schema: &[Attribute], items: &[Item]) {
         let definition = Definition::of(schema);
         let Some(deleted) = items.get(SURVIVOR_COUNT..items.len() - SURVIVOR_COUNT) else {
@@ -156,7 +159,8 @@ impl Draw {
             let edit = AttributeEdit::Set(Scalar::N.plain(version));
             let update = ItemAction::update(key.clone(), [("v", edit)]);
             self.apply_uncounted(&Operation::single_write(table, update));
-            // Save about a dozen versions. The odd interval is unlikely to coincide with a store's own snapshot interval.
+            // Save about a dozen versions. The odd interval is unlikely to coincide with a store's own snapshot
+            // interval.
             if version % SAVED_VERSION_INTERVAL == FIRST_SAVED_VERSION {
                 self.send_batch(table);
                 self.apply_all([Wait(BAND_S), SaveInstant]);
@@ -169,7 +173,8 @@ impl Draw {
         self.check_past(table, RECOVERED_VERSION_COUNT);
     }
 
-    /// Writes the items, and takes them into a backup, exports and restores. The last check of the program restores the backup.
+    /// Writes the items, and takes them into a backup, exports and restores. The last check of the program restores the
+    /// backup.
     fn write_and_recover(&mut self, table: Name, items: &[Item]) {
         let puts: Vec<ItemAction> = items.iter().cloned().map(ItemAction::Put).collect();
         self.send_batches(table, &puts);
@@ -180,11 +185,7 @@ impl Draw {
         }
         if self.has(Feature::Exports) {
             let export = Export::plain(table, ExportScope::Present);
-            let format = if self.has(Feature::IonExports) {
-                ImportFormat::Ion
-            } else {
-                ImportFormat::Json
-            };
+            let format = if self.has(Feature::IonExports) { ImportFormat::Ion } else { ImportFormat::Json };
             self.start_amid_deletions(table, Operation::Export(export.in_format(format)));
             self.apply_all([Wait(BAND_S), Operation::Export(export)]);
         }
@@ -196,8 +197,8 @@ impl Draw {
         self.check_past(table, 0);
     }
 
-    /// Starts a job while another client deletes small items. If the job pages through the live table by offset, the deletions shift
-    /// later items into pages that it has already read, and it misses them.
+    /// Starts a job while another client deletes small items. If the job pages through the live table by offset, the
+    /// deletions shift later items into pages that it has already read, and it misses them.
     fn start_amid_deletions(&mut self, table: Name, job: Operation) {
         let mut deletions = Vec::new();
         for entry in self.entries_of(table) {
@@ -208,21 +209,13 @@ impl Draw {
             }
         }
         let count = (deletions.len() / 2).min(OVERLAPPING_DELETIONS_MAX);
-        let writers = Writers {
-            writes: self.rng.sample(deletions, count),
-            at_once: false,
-        };
+        let writers = Writers { writes: self.rng.sample(deletions, count), at_once: false };
         let operation = Box::new(job);
         self.apply(Operation::Overlap { operation, writers });
     }
 
     /// Imports the items once in each format. Those other than CSV may be compressed.
-    fn import_in_formats(
-        &mut self,
-        schema: &[Attribute],
-        items: &[Item],
-        formats: Vec<ImportFormat>,
-    ) {
+    fn import_in_formats(&mut self, schema: &[Attribute], items: &[Item], formats: Vec<ImportFormat>) {
         for format in formats {
             let mut compression = self.any_compression();
             if format == ImportFormat::Csv {

@@ -1,8 +1,9 @@
-//! Generates items whose time to live (TTL) is changed by a second write: each change of value, by each kind of request. A service that
-//! schedules its deletions must update the schedule on every such write. `stages` puts these items into one table of the TTL program.
+//! Generates items whose time to live (TTL) is changed by a second write: each change of value, by each kind of
+//! request. A service that schedules its deletions must update the schedule on every such write. `stages` puts these
+//! items into one table of the TTL program.
 //!
-//! For example, the item labelled "due, then not yet due by a batch" is written with a time that passes during the program. A batch
-//! then gives it a later time, so it must survive.
+//! For example, the item labelled "due, then not yet due by a batch" is written with a time that passes during the
+//! program. A batch then gives it a later time, so it must survive.
 
 use super::table::ExpiringTable;
 use super::times::{self, A_STRING, DUE, NONE, NOT_YET_DUE, PAST};
@@ -27,14 +28,8 @@ const METHODS: [(&str, Method); 8] = [
     ("UpdateItem", Method::Update(Route::Single)),
     ("a batch", Method::Put(Route::Batch)),
     ("a put in a transaction", Method::Put(Route::TRANSACTION)),
-    (
-        "an update in a transaction",
-        Method::Update(Route::TRANSACTION),
-    ),
-    (
-        "an update of another attribute",
-        Method::UpdateOtherAttribute,
-    ),
+    ("an update in a transaction", Method::Update(Route::TRANSACTION)),
+    ("an update of another attribute", Method::UpdateOtherAttribute),
     ("a rejected put", Method::RejectedPut),
     ("a deletion and a put", Method::DeleteAndPut),
 ];
@@ -61,10 +56,7 @@ pub(super) struct ChangedItem {
 
 impl Method {
     fn needs_transactions(self) -> bool {
-        matches!(
-            self,
-            Self::Put(Route::TRANSACTION) | Self::Update(Route::TRANSACTION)
-        )
+        matches!(self, Self::Put(Route::TRANSACTION) | Self::Update(Route::TRANSACTION))
     }
 }
 
@@ -87,15 +79,9 @@ impl ExpiringTable {
         items
     }
 
-    /// An item whose time to live goes from the value named `old` to the one named `new`. `None` if the table does not allow the item, or
-    /// if the outcome could not be predicted.
-    fn changed_item(
-        &mut self,
-        label: &str,
-        old: &str,
-        new: &str,
-        method: Method,
-    ) -> Option<ChangedItem> {
+    /// An item whose time to live goes from the value named `old` to the one named `new`. `None` if the table does not
+    /// allow the item, or if the outcome could not be predicted.
+    fn changed_item(&mut self, label: &str, old: &str, new: &str, method: Method) -> Option<ChangedItem> {
         let first_version = self.new_item(label, times::value_of(old))?;
         let is_expired = old == PAST;
         // The result of that update would depend on whether the service has deleted the item already.
@@ -104,11 +90,7 @@ impl ExpiringTable {
         }
         let mut second_version = first_version.clone();
         self.set_time(&mut second_version, times::value_of(new));
-        Some(ChangedItem {
-            first_version,
-            is_expired,
-            writes: self.writes_of(second_version, method)?,
-        })
+        Some(ChangedItem { first_version, is_expired, writes: self.writes_of(second_version, method)? })
     }
 
     /// The requests that write the second version of an item, or try to.
@@ -122,20 +104,16 @@ impl ExpiringTable {
                 vec![ItemWrite::new(route, self.name, [update])]
             }
             Method::UpdateOtherAttribute => vec![single(ItemAction::increment(key))],
-            Method::RejectedPut => vec![ItemWrite {
-                condition: Some(WriteCondition::Fails),
-                ..single(ItemAction::Put(item))
-            }],
-            Method::DeleteAndPut => vec![
-                single(ItemAction::Delete(key)),
-                single(ItemAction::Put(item)),
-            ],
+            Method::RejectedPut => {
+                vec![ItemWrite { condition: Some(WriteCondition::Fails), ..single(ItemAction::Put(item)) }]
+            }
+            Method::DeleteAndPut => vec![single(ItemAction::Delete(key)), single(ItemAction::Put(item))],
         };
         Some(writes)
     }
 
-    /// An update that sets all attributes of an item, so that the result is the same whether or not the service has already deleted the
-    /// first version.
+    /// An update that sets all attributes of an item, so that the result is the same whether or not the service has
+    /// already deleted the first version.
     fn update_to(&self, key: Item, item: &Item) -> ItemAction {
         let mut edits = Vec::new();
         // These are all attributes that `new_item` sets beside the key.

@@ -1,7 +1,7 @@
 //! Generates the items of a table in the time to live (TTL) program. `stages` and `changes` call it.
 //!
-//! A report shows only the key of a wrong item, so a string key includes a label that says what the item tests, as in "1004: not yet due".
-//! An item is [`DUE`] if it must be gone after the program's long wait.
+//! A report shows only the key of a wrong item, so a string key includes a label that says what the item tests, as in
+//! "1004: not yet due". An item is [`DUE`] if it must be gone after the program's long wait.
 
 use serde_json::{Value, json};
 
@@ -35,7 +35,8 @@ impl ExpiringTable {
         key
     }
 
-    /// The next item, with this value as its time to live. `None` if the table's keys or indexes do not allow that value.
+    /// The next item, with this value as its time to live. `None` if the table's keys or indexes do not allow that
+    /// value.
     pub fn new_item(&mut self, label: &str, time: Option<Value>) -> Option<Item> {
         self.item_count += 1;
         let mut item = self.key(self.item_count, label);
@@ -62,9 +63,11 @@ impl ExpiringTable {
         };
     }
 
-    /// The items that every table has. The first must be due, because the program reads it to see whether items expire at all.
+    /// The items that every table has. The first must be due, because the program reads it to see whether items expire
+    /// at all.
     ///
-    /// None expires before the long wait. Otherwise nobody could tell whether a backup or a change of the setting came before its deletion.
+    /// None expires before the long wait. Otherwise nobody could tell whether a backup or a change of the setting came
+    /// before its deletion.
     pub fn basic_items(&mut self) -> Vec<Item> {
         let mut items = Vec::new();
         for name in [DUE, DUE, DUE, NOT_YET_DUE, NONE] {
@@ -74,8 +77,8 @@ impl ExpiringTable {
         items
     }
 
-    /// An item that must not expire. It has a due timestamp under every other TTL attribute name, and under the table's own name only
-    /// inside a map.
+    /// An item that must not expire. It has a due timestamp under every other TTL attribute name, and under the table's
+    /// own name only inside a map.
     fn item_due_under_other_names(&mut self) -> Option<Item> {
         let mut item = self.new_item("due under other names", None)?;
         let due = times::value_of(DUE)?;
@@ -88,8 +91,8 @@ impl ExpiringTable {
         Some(item)
     }
 
-    /// `size` items that must stay, followed by `size` that are due, in both key order and write order. This catches a service that looks
-    /// only at the start of a table.
+    /// `size` items that must stay, followed by `size` that are due, in both key order and write order. This catches a
+    /// service that looks only at the start of a table.
     pub fn bulk_items(&mut self, size: usize) -> Vec<Item> {
         let mut items = Vec::new();
         for _ in 0..size {

@@ -1,5 +1,5 @@
-//! Generates what happens to each table of the time to live (TTL) program before the long wait in which items expire. That depends on
-//! the table's [`Role`]. `expiry::program` merges the [`Stages`] of all tables.
+//! Generates what happens to each table of the time to live (TTL) program before the long wait in which items expire.
+//! That depends on the table's [`Role`]. `expiry::program` merges the [`Stages`] of all tables.
 
 use lookback_traffic::rng::SeededRng;
 
@@ -15,7 +15,8 @@ use crate::{Item, Known};
 /// How many items [`ExpiringTable::basic_items`] makes at most.
 const BASIC_ITEM_COUNT: usize = 6;
 
-/// All tables go through one stage before any begins the next, so that they share the waits between changes of their settings.
+/// All tables go through one stage before any begins the next, so that they share the waits between changes of their
+/// settings.
 #[derive(Default)]
 pub(super) struct Stages {
     /// The table is created and gets its items, and its time to live is turned on.
@@ -64,10 +65,7 @@ impl ExpiringTable {
 
     /// The stages of a table whose items are written once, and whose settings may change.
     fn stages_of_settings(&self, items: &[Item]) -> Stages {
-        let mut stages = Stages {
-            setup: self.setup(items),
-            ..Stages::default()
-        };
+        let mut stages = Stages { setup: self.setup(items), ..Stages::default() };
         match self.role {
             Role::TurnedOff => stages.changes.push(self.toggle_time_to_live()),
             // The first toggle turns the time to live off, and the second turns it on for the table's own attribute.
@@ -80,9 +78,7 @@ impl ExpiringTable {
                 stages.changes.push(Configure(self.name, stream));
             }
             Role::Recreated => {
-                stages
-                    .changes
-                    .extend([DeleteTable(self.name), self.create()]);
+                stages.changes.extend([DeleteTable(self.name), self.create()]);
                 stages.changes.extend(self.puts(items));
             }
             _ => {}
@@ -91,14 +87,10 @@ impl ExpiringTable {
     }
 
     /// The stages of the table that gets every kind of TTL value and every change of one, beside the given `items`.
-    fn stages_with_every_item(
-        &mut self,
-        rng: &mut SeededRng,
-        mut items: Vec<Item>,
-        size: ProgramSize,
-    ) -> Stages {
+    fn stages_with_every_item(&mut self, rng: &mut SeededRng, mut items: Vec<Item>, size: ProgramSize) -> Stages {
         items.extend(self.items_with_every_time());
-        // Already expired items are written just before their second writes, so that the service has probably not deleted them yet.
+        // Already expired items are written just before their second writes, so that the service has probably not
+        // deleted them yet.
         let mut expired_items = Vec::new();
         let mut second_writes = Vec::new();
         for changed in self.changed_items(size.has_transactions) {
@@ -109,8 +101,8 @@ impl ExpiringTable {
             }
             second_writes.extend(changed.writes.into_iter().map(Operation::Write));
         }
-        // These items expired long before they are written. A service that sweeps only the times since its previous sweep would miss
-        // them.
+        // These items expired long before they are written. A service that sweeps only the times since its previous
+        // sweep would miss them.
         for name in [PAST, FOUR_YEARS_OLD] {
             let label = format!("{name}, and written late");
             expired_items.extend(self.new_item(&label, times::value_of(name)));
@@ -122,7 +114,8 @@ impl ExpiringTable {
         }
     }
 
-    /// The stages of a table that is restored from the program's only backup, which `expiry::program` takes of the first table.
+    /// The stages of a table that is restored from the program's only backup, which `expiry::program` takes of the
+    /// first table.
     fn stages_of_restore(&self) -> Stages {
         let mut stages = Stages::default();
         stages.changes.push(Operation::Restore {
@@ -141,10 +134,7 @@ impl ExpiringTable {
         let encoding = ImportEncoding::uncompressed(ImportFormat::Json);
         let object = Object::new("in/a".to_owned(), &encoding, items);
         let files = ImportFiles::under("in/".to_owned(), encoding);
-        let import = Import {
-            name: Some(self.name),
-            ..Import::plain(files, self.definition.clone())
-        };
+        let import = Import { name: Some(self.name), ..Import::plain(files, self.definition.clone()) };
         Stages {
             setup: vec![Upload(object)],
             changes: vec![Operation::Import(import)],
@@ -155,11 +145,7 @@ impl ExpiringTable {
     /// Creates the table, and writes some items before its time to live is turned on and the others after that.
     fn setup(&self, items: &[Item]) -> Vec<Operation> {
         // A small table gets only its first item early. That item is due, so one from before the setting has to expire.
-        let early_count = if items.len() > BASIC_ITEM_COUNT {
-            items.len() / 2
-        } else {
-            1
-        };
+        let early_count = if items.len() > BASIC_ITEM_COUNT { items.len() / 2 } else { 1 };
         let (early, late) = items.split_at(early_count);
         let mut operations = vec![self.create()];
         operations.extend(self.puts(early));

@@ -1,4 +1,5 @@
-//! Defines the tables of the time to live (TTL) program in `expiry`: what each one tests (its `Role`), and its keys and indexes.
+//! Defines the tables of the time to live (TTL) program in `expiry`: what each one tests (its `Role`), and its keys and
+//! indexes.
 
 use crate::Feature;
 use crate::attribute::{Attribute, Scalar};
@@ -6,7 +7,8 @@ use crate::definition::{Definition, GLOBAL_INDEX, IndexDefinition, Projection};
 use crate::operation::Name;
 use crate::state::expiry::EXPIRES;
 
-/// What a table tests. Unless a variant says otherwise, TTL is turned on after some of the table's initial items are written.
+/// What a table tests. Unless a variant says otherwise, TTL is turned on after some of the table's initial items are
+/// written.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     /// It has only a few items, and its settings never change.
@@ -107,10 +109,7 @@ fn definition(spec: TableWithoutTtl, expiry: Attribute) -> Definition {
         Role::ExpiryAsKey => definition.keys.push(expiry),
         Role::Indexes => {
             definition.indexes = vec![
-                keys_only(IndexDefinition::global(
-                    GLOBAL_INDEX,
-                    vec![group, partition],
-                )),
+                keys_only(IndexDefinition::global(GLOBAL_INDEX, vec![group, partition])),
                 IndexDefinition::local(vec![partition, group]),
             ];
         }

@@ -1,9 +1,10 @@
-//! The named values that the program in `draw::expiry` puts into the time-to-live attribute of items. An item's label includes the name of
-//! its value.
+//! The named values that the program in `draw::expiry` puts into the time-to-live attribute of items. An item's label
+//! includes the name of its value.
 //!
-//! An expiry time depends on when the program runs, so it cannot be a literal. The program begins with [`definitions`], which compute the
-//! times and store them in variables numbered from 0. An item refers to such a variable by its number, through [`Spelling::text`]. A
-//! [`Spelling`] is one way to write a time as a DynamoDB number, such as whole seconds.
+//! An expiry time depends on when the program runs, so it cannot be a literal. The program begins with [`definitions`],
+//! which compute the times and store them in variables numbered from 0. An item refers to such a variable by its
+//! number, through [`Spelling::text`]. A [`Spelling`] is one way to write a time as a DynamoDB number, such as whole
+//! seconds.
 
 use serde_json::{Value, json};
 
@@ -52,11 +53,7 @@ struct DefinedTime {
 
 /// The times in the order of their variables: those in whole seconds, and then [`DUE`] in each unusual spelling.
 fn defined_times() -> Vec<DefinedTime> {
-    let time = |name, ahead_s, spelling| DefinedTime {
-        name,
-        ahead_s,
-        spelling,
-    };
+    let time = |name, ahead_s, spelling| DefinedTime { name, ahead_s, spelling };
     let whole = WHOLE_TIMES.map(|(name, ahead_s)| time(name, ahead_s, Spelling::WHOLE));
     let unusual = Spelling::UNUSUAL.map(|spelling| time(spelling.name, DUE_S, spelling));
     whole.into_iter().chain(unusual).collect()
@@ -64,10 +61,7 @@ fn defined_times() -> Vec<DefinedTime> {
 
 /// The operations that define the times.
 pub(super) fn definitions() -> Vec<Operation> {
-    let define = |time: DefinedTime| Operation::DefineExpiry {
-        ahead_s: time.ahead_s,
-        spelling: time.spelling,
-    };
+    let define = |time: DefinedTime| Operation::DefineExpiry { ahead_s: time.ahead_s, spelling: time.spelling };
     defined_times().into_iter().map(define).collect()
 }
 
@@ -77,7 +71,8 @@ pub(super) fn next_defined() -> Value {
     Scalar::N.value(&Spelling::WHOLE.text(next_number))
 }
 
-/// Values that resemble the first expiry time that a program defines, but must not expire an item (clause TTL-005), each after its name.
+/// Values that resemble the first expiry time that a program defines, but must not expire an item (clause TTL-005),
+/// each after its name.
 pub(crate) fn lookalikes() -> [(&'static str, Value); 9] {
     let first_number = 0;
     let time = Spelling::WHOLE.text(first_number);

@@ -1,4 +1,5 @@
-//! The end of an ordinary program: its tables are deleted, and their backups are followed through the next weeks or years.
+//! The end of an ordinary program: its tables are deleted, and their backups are followed through the next weeks or
+//! years.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +9,8 @@ use crate::operation::{Name, Number};
 use crate::random::Random;
 use crate::time::{DAY_S, HOUR_S};
 
-/// How long before a SYSTEM backup may expire it is looked for. The machine relies on one only while it will last for two more jobs.
+/// How long before a SYSTEM backup may expire it is looked for. The machine relies on one only while it will last for
+/// two more jobs.
 const EXPIRY_MARGIN_S: i64 = 3 * HOUR_S;
 /// How many of the latest SYSTEM backups of a program are followed to their end, beside one earlier one.
 const FOLLOWED_LATEST_COUNT: usize = 2;
@@ -48,7 +50,8 @@ impl Draw {
         }
         self.reread_an_export();
 
-        // Each job makes the age of a backup less certain, so some programs go straight to the last hours of their SYSTEM backups.
+        // Each job makes the age of a backup less certain, so some programs go straight to the last hours of their
+        // SYSTEM backups.
         let is_patient = self.rng.chance(35) && !self.state().has_real_clock();
         if is_patient {
             self.follow_system_backups();
@@ -85,7 +88,8 @@ impl Draw {
         }
     }
 
-    /// Looks for some SYSTEM backups just before they may expire, and when they must be gone. One must not affect the life of another.
+    /// Looks for some SYSTEM backups just before they may expire, and when they must be gone. One must not affect the
+    /// life of another.
     pub(super) fn follow_system_backups(&mut self) {
         let mut backups: Vec<Number> = (0..self.state().backups.len()).collect();
         backups.retain(|&number| self.state().backup(number).is_system());
@@ -99,10 +103,7 @@ impl Draw {
                 visits.insert(Visit::BeforeExpiry(number));
             }
         }
-        while let Some(&visit) = visits
-            .iter()
-            .min_by_key(|&&visit| self.until_visit_s(visit))
-        {
+        while let Some(&visit) = visits.iter().min_by_key(|&&visit| self.until_visit_s(visit)) {
             visits.remove(&visit);
             let seconds = self.until_visit_s(visit);
             if seconds > 0 {

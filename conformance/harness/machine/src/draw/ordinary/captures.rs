@@ -1,6 +1,7 @@
 //! Takes the *captures* of an ordinary program, recovers them, and lets time pass between them.
 //!
-//! A capture is one state of a table that every path can bring back: a saved time and a backup, with no write within a minute.
+//! A capture is one state of a table that every path can bring back: a saved time and a backup, with no write within a
+//! minute.
 
 use crate::Feature;
 use crate::draw::Draw;
@@ -27,20 +28,16 @@ impl Draw {
     pub(super) fn any_duration_s(&mut self, seconds_max: i64) -> i64 {
         let seconds_max = seconds_max.max(1).unsigned_abs();
         let magnitude = 1 << self.rng.between(0, seconds_max.ilog2().into());
-        let seconds = self
-            .rng
-            .between(magnitude, seconds_max.min(2 * magnitude - 1));
+        let seconds = self.rng.between(magnitude, seconds_max.min(2 * magnitude - 1));
         seconds.cast_signed()
     }
 
-    /// Waits for seconds or for weeks, but not so long that the latest capture of the table or the latest SYSTEM backup is lost.
+    /// Waits for seconds or for weeks, but not so long that the latest capture of the table or the latest SYSTEM backup
+    /// is lost.
     pub(super) fn let_time_pass(&mut self, table: Name) {
         let state = self.state();
         let in_window_s = state.window(table).map(|window| {
-            let latest = window
-                .instants
-                .last()
-                .map_or(state.now, |&it| state.instant(it));
+            let latest = window.instants.last().map_or(state.now, |&it| state.instant(it));
             window.period_days * DAY_S - (state.now.s_max - latest.s_max)
         });
         let latest_backup = state.system_backups().pop();
@@ -70,11 +67,7 @@ impl Draw {
             }
         }
         self.machine.wait_after(Some(end_s), 0);
-        Some(Capture {
-            table,
-            instant,
-            backup,
-        })
+        Some(Capture { table, instant, backup })
     }
 
     /// Takes a capture, and recovers it at once.
@@ -97,11 +90,7 @@ impl Draw {
     }
 
     fn recoveries_of(&mut self, capture: Capture) -> Vec<Operation> {
-        let Capture {
-            table,
-            instant,
-            backup,
-        } = capture;
+        let Capture { table, instant, backup } = capture;
         let mut jobs = Vec::new();
         jobs.extend(backup.map(|number| Operation::restore(RestoreSource::Backup(number))));
         jobs.extend(self.restore_of(RestoreSource::Instant { table, instant }));
@@ -117,11 +106,7 @@ impl Draw {
     pub(super) fn recover_latest(&mut self, capture: Capture) {
         let table = capture.table;
         let mut jobs = Vec::new();
-        jobs.extend(
-            capture
-                .backup
-                .map(|it| Operation::restore(RestoreSource::Backup(it))),
-        );
+        jobs.extend(capture.backup.map(|it| Operation::restore(RestoreSource::Backup(it))));
         jobs.extend(self.export_of(table, ExportScope::Present));
         if let Some(restore) = self.restore_of(RestoreSource::Latest(table)) {
             self.machine.await_instant(table, capture.instant);
@@ -144,8 +129,7 @@ impl Draw {
 
     /// A restore to a point in time, if the program takes that path.
     pub(super) fn restore_of(&self, source: RestoreSource) -> Option<Operation> {
-        self.has(Feature::PointInTime)
-            .then(|| Operation::restore(source))
+        self.has(Feature::PointInTime).then(|| Operation::restore(source))
     }
 
     /// An export, if the program takes that path.
@@ -170,11 +154,7 @@ impl Draw {
         }
         if let Some(instant) = self.rng.choose(&instants) {
             let backup = None;
-            self.recover_capture(Capture {
-                table,
-                instant,
-                backup,
-            });
+            self.recover_capture(Capture { table, instant, backup });
         }
     }
 
@@ -219,9 +199,6 @@ impl Draw {
     pub(super) fn any_listing(&mut self) -> Lookup {
         // On a real clock, other programs share the service, and may delete the backup at which a page ends.
         let is_alone = !self.state().has_real_clock();
-        Lookup::List {
-            names_table: self.rng.chance(60),
-            has_limit: self.rng.chance(50) && is_alone,
-        }
+        Lookup::List { names_table: self.rng.chance(60), has_limit: self.rng.chance(50) && is_alone }
     }
 }

@@ -1,5 +1,5 @@
-//! The *events* of ordinary programs: whatever can lie between a write and its recovery. Each is one row of [`EVENTS`], and `lives` takes
-//! it through every path. None may change what a capture holds.
+//! The *events* of ordinary programs: whatever can lie between a write and its recovery. Each is one row of [`EVENTS`],
+//! and `lives` takes it through every path. None may change what a capture holds.
 
 use lookback_cases::case::step::OtherCaller;
 use lookback_cases::json::Json;
@@ -9,9 +9,7 @@ use crate::attribute::{Scalar, with_attributes};
 use crate::definition::{CAPACITY_UNITS, Definition, GLOBAL_INDEXES};
 use crate::draw::settings::STREAM_VIEWS;
 use crate::draw::{Draw, Generator, everyday};
-use crate::operation::Operation::{
-    self, Await, Configure, DeleteBackup, LookForBackup, Namesake, StrayExport, Wait,
-};
+use crate::operation::Operation::{self, Await, Configure, DeleteBackup, LookForBackup, Namesake, StrayExport, Wait};
 use crate::operation::{ExportScope, Lookup, Name, Number, Overrides, RestoreSource, Setting};
 use crate::random::Random;
 use crate::state::expiry::{EXPIRES, Spelling};
@@ -36,27 +34,16 @@ pub(super) struct Event {
 }
 
 const fn always(draw: Generator) -> Event {
-    Event {
-        needs: None,
-        draw,
-        is_quick: false,
-    }
+    Event { needs: None, draw, is_quick: false }
 }
 
 const fn with(feature: Feature, draw: Generator) -> Event {
     let needs = Some(feature);
-    Event {
-        needs,
-        draw,
-        is_quick: false,
-    }
+    Event { needs, draw, is_quick: false }
 }
 
 const fn quick(event: Event) -> Event {
-    Event {
-        is_quick: true,
-        ..event
-    }
+    Event { is_quick: true, ..event }
 }
 
 #[rustfmt::skip]
@@ -132,11 +119,7 @@ pub(super) enum Copied {
 
 impl Capture {
     pub(super) fn source(self, copied: Copied) -> Option<RestoreSource> {
-        let Self {
-            table,
-            instant,
-            backup,
-        } = self;
+        let Self { table, instant, backup } = self;
         match copied {
             Copied::Backup => backup.map(RestoreSource::Backup),
             Copied::Instant => Some(RestoreSource::Instant { table, instant }),
@@ -146,9 +129,7 @@ impl Capture {
 
 impl Draw {
     pub(super) fn wait_between(&mut self, seconds_min: i64, seconds_max: i64) {
-        let seconds = self
-            .rng
-            .between(seconds_min.unsigned_abs(), seconds_max.unsigned_abs());
+        let seconds = self.rng.between(seconds_min.unsigned_abs(), seconds_max.unsigned_abs());
         self.apply(Wait(seconds.cast_signed()));
     }
 
@@ -175,12 +156,11 @@ impl Draw {
         };
         let has_index = |name| table.definition().indexes.iter().any(|it| it.name == name);
         let names = GLOBAL_INDEXES.into_iter();
-        names
-            .filter(|&name| has_index(name) == are_present)
-            .collect()
+        names.filter(|&name| has_index(name) == are_present).collect()
     }
 
-    /// Deletes a global index if `is_present`, and otherwise creates one. If there is none to change, it first does the opposite.
+    /// Deletes a global index if `is_present`, and otherwise creates one. If there is none to change, it first does the
+    /// opposite.
     fn toggle_global_index(&mut self, table: Name, is_present: bool) {
         let mut names = self.global_index_names(table, is_present);
         let count = if names.is_empty() { 2 } else { 1 };
@@ -192,25 +172,15 @@ impl Draw {
         for _ in 0..count {
             let index = self.global_index(name, &definition);
             let defines_only_own_keys = false;
-            self.apply(Configure(
-                table,
-                Setting::ToggleIndex {
-                    index,
-                    defines_only_own_keys,
-                },
-            ));
+            self.apply(Configure(table, Setting::ToggleIndex { index, defines_only_own_keys }));
         }
     }
 
-    /// The table, or its neighbour if the indexes and the capacity of the table are not known well enough to change them.
+    /// The table, or its neighbour if the indexes and the capacity of the table are not known well enough to change
+    /// them.
     pub(super) fn reshapable(&self, table: Name) -> Name {
-        let is_known = self
-            .state()
-            .table(table)
-            .is_some_and(|it| it.shape.is_complete);
-        self.neighbour_of(table)
-            .filter(|_| !is_known)
-            .unwrap_or(table)
+        let is_known = self.state().table(table).is_some_and(|it| it.shape.is_complete);
+        self.neighbour_of(table).filter(|_| !is_known).unwrap_or(table)
     }
 
     fn add_global_index(&mut self, table: Name) {
@@ -230,9 +200,7 @@ impl Draw {
     }
 
     fn is_provisioned(&self, table: Name) -> bool {
-        self.state()
-            .table(table)
-            .is_some_and(|it| it.definition().is_provisioned())
+        self.state().table(table).is_some_and(|it| it.definition().is_provisioned())
     }
 
     fn raise_capacity(&mut self, table: Name) {
@@ -290,12 +258,10 @@ impl Draw {
         }
     }
 
-    /// Restores times that are seconds apart, and exports times that are minutes apart. Each has another version of one item.
+    /// Restores times that are seconds apart, and exports times that are minutes apart. Each has another version of one
+    /// item.
     fn recover_close_instants(&mut self, table: Name) {
-        for (feature, margin_s) in [
-            (Feature::PointInTime, INSTANT_S),
-            (Feature::Exports, BAND_S),
-        ] {
+        for (feature, margin_s) in [(Feature::PointInTime, INSTANT_S), (Feature::Exports, BAND_S)] {
             if !self.has(feature) || !self.state().can_wait(DAY_S) {
                 continue;
             }
@@ -343,26 +309,17 @@ impl Draw {
     /// Adds more items than a small page holds, and deletes them again, some in one large transaction.
     fn grow_and_shrink(&mut self, table: Name) {
         // A provisioned table would throttle these writes.
-        let Some(schema) = self
-            .schema_of(table)
-            .filter(|_| !self.is_provisioned(table))
-        else {
+        let Some(schema) = self.schema_of(table).filter(|_| !self.is_provisioned(table)) else {
             return;
         };
         let items = self.numbered_items(&schema, GROWN_ITEM_COUNT, GROWN_ITEM_COUNT);
-        let keys = items
-            .iter()
-            .filter_map(|item| Definition::of(&schema).key(item));
+        let keys = items.iter().filter_map(|item| Definition::of(&schema).key(item));
         let mut deletions: Vec<ItemAction> = keys.map(ItemAction::Delete).collect();
         self.put_all(table, items);
         self.capture_and_recover(table);
         if self.has(Feature::Transactions) {
             let changes = deletions.drain(..LARGE_TRANSACTION_SIZE);
-            self.apply(Operation::Write(ItemWrite::new(
-                Route::TRANSACTION,
-                table,
-                changes,
-            )));
+            self.apply(Operation::Write(ItemWrite::new(Route::TRANSACTION, table, changes)));
         }
         self.send_batches(table, &deletions);
     }
@@ -371,11 +328,7 @@ impl Draw {
         if let Some(key) = self.new_key(table) {
             let item = self.any_item(&key);
             let client_count = 3;
-            self.apply(Operation::Race {
-                table,
-                item,
-                client_count,
-            });
+            self.apply(Operation::Race { table, item, client_count });
         }
     }
 
@@ -388,8 +341,8 @@ impl Draw {
         backups
     }
 
-    /// Deletes one of at least three backups, and restores those next to it. A store may keep one as a difference from another, or let
-    /// them share what has not changed.
+    /// Deletes one of at least three backups, and restores those next to it. A store may keep one as a difference from
+    /// another, or let them share what has not changed.
     fn delete_backup_at(&mut self, table: Name, place: Place) {
         // The two new ones are enough for the next recovery to find the backup before them, unless that is the oldest.
         for _ in 0..2 {
@@ -422,10 +375,7 @@ impl Draw {
     /// Describes and lists the latest backup of each type. A service may tidy up on such an occasion.
     pub(super) fn look_for_backups(&mut self) {
         self.apply(Await);
-        let latest = [
-            self.state().on_demand_backups().pop(),
-            self.state().system_backups().pop(),
-        ];
+        let latest = [self.state().on_demand_backups().pop(), self.state().system_backups().pop()];
         for number in latest.into_iter().flatten() {
             let listing = self.any_listing();
             self.apply_all([listing, Lookup::Describe].map(|it| LookForBackup(number, it)));
@@ -466,19 +416,10 @@ impl Draw {
             sources.extend(capture.source(Copied::Instant));
         }
         for source in sources {
-            let overrides = Overrides {
-                global: Some(self.rng.sample(GLOBAL_INDEXES.to_vec(), 1)),
-                ..Overrides::default()
-            };
+            let overrides =
+                Overrides { global: Some(self.rng.sample(GLOBAL_INDEXES.to_vec(), 1)), ..Overrides::default() };
             let name = None;
-            self.apply_all([
-                Operation::Restore {
-                    source,
-                    name,
-                    overrides,
-                },
-                Await,
-            ]);
+            self.apply_all([Operation::Restore { source, name, overrides }, Await]);
         }
         // The overrides must not have changed what was captured.
         self.recover_capture(capture);

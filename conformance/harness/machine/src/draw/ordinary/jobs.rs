@@ -1,13 +1,12 @@
-//! The events in which backups, restores and exports overlap with each other, with writes, or with a change of their table.
+//! The events in which backups, restores and exports overlap with each other, with writes, or with a change of their
+//! table.
 
 use super::captures::Capture;
 use crate::Feature;
 use crate::definition::GLOBAL_INDEXES;
 use crate::draw::Draw;
 use crate::draw::settings::STREAM_VIEWS;
-use crate::operation::Operation::{
-    Await, BackUpDuring, CreateBackup, DeleteBackup, SaveInstant, Wait,
-};
+use crate::operation::Operation::{Await, BackUpDuring, CreateBackup, DeleteBackup, SaveInstant, Wait};
 use crate::operation::{ExportScope, Name, Setting};
 use crate::random::Random;
 use crate::time::BAND_S;
@@ -34,7 +33,8 @@ impl Draw {
         self.apply(Await);
     }
 
-    /// Writes while a backup, restores and an export are under way. Those writes belong in the next capture, and in no earlier one.
+    /// Writes while a backup, restores and an export are under way. Those writes belong in the next capture, and in no
+    /// earlier one.
     pub(super) fn write_during_jobs(&mut self, table: Name) {
         if let Some(capture) = self.capture(table) {
             self.start_recoveries(capture);
@@ -58,10 +58,8 @@ impl Draw {
             return;
         };
         for _ in 0..2 {
-            let setting = Setting::ToggleIndex {
-                index: self.global_index(name, &definition),
-                defines_only_own_keys: false,
-            };
+            let setting =
+                Setting::ToggleIndex { index: self.global_index(name, &definition), defines_only_own_keys: false };
             self.recover_backup_during(table, setting);
         }
     }
@@ -74,10 +72,7 @@ impl Draw {
     /// Its definition is not known, so no later event may build on such a backup, and it is deleted.
     fn recover_backup_during(&mut self, table: Name, setting: Setting) {
         let number = self.state().backups.len();
-        if self.has(Feature::Backups)
-            && self.try_apply(Wait(BAND_S))
-            && self.try_apply(BackUpDuring(table, setting))
-        {
+        if self.has(Feature::Backups) && self.try_apply(Wait(BAND_S)) && self.try_apply(BackUpDuring(table, setting)) {
             self.apply(Wait(BAND_S));
             self.restore_backups([number]);
             self.apply(DeleteBackup(number));
@@ -92,11 +87,7 @@ impl Draw {
         let captures = tables.map(|table| {
             let number = self.state().backups.len();
             let backup = self.take_backup_at_once(table).then_some(number);
-            Capture {
-                table,
-                instant,
-                backup,
-            }
+            Capture { table, instant, backup }
         });
         self.apply(Wait(BAND_S));
         captures.into()

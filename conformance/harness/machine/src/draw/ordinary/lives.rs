@@ -1,4 +1,5 @@
-//! The lives of tables in an ordinary program: how one begins, the rounds in which it meets its events, and how it ends.
+//! The lives of tables in an ordinary program: how one begins, the rounds in which it meets its events, and how it
+//! ends.
 //!
 //! A *round* puts one event into every position that matters, for every path:
 //!
@@ -6,9 +7,9 @@
 //! capture A, write, EVENT, write, capture B, recover A, …, recover B
 //! ```
 //!
-//! The event lies between a capture and its recovery, between a write and its capture, and before a write. The deletion of the table is
-//! one more capture, and its SYSTEM backup is restored after the events of the table's *successor*. Meanwhile a *neighbour* with a
-//! similar name and the same keys has a life of its own.
+//! The event lies between a capture and its recovery, between a write and its capture, and before a write. The deletion
+//! of the table is one more capture, and its SYSTEM backup is restored after the events of the table's *successor*.
+//! Meanwhile a *neighbour* with a similar name and the same keys has a life of its own.
 
 use super::captures::Capture;
 use super::events::{Copied, Event};
@@ -54,9 +55,7 @@ impl Draw {
     /// The first of the world's names that no table has.
     pub(super) fn unused_name(&self) -> Name {
         let mut names = self.world.names.iter().copied();
-        names
-            .find(|name| !self.state().has_table(name))
-            .known("a free name")
+        names.find(|name| !self.state().has_table(name)).known("a free name")
     }
 
     /// Another table that exists.
@@ -65,21 +64,12 @@ impl Draw {
         names.find(|&name| name != table && self.state().has_table(name))
     }
 
-    /// Creates a table with random indexes and settings, and with the key schema at this position among those of the world.
+    /// Creates a table with random indexes and settings, and with the key schema at this position among those of the
+    /// world.
     pub(super) fn create_with_schema(&mut self, name: Name, position: usize) {
-        let schema = self
-            .world
-            .key_pools
-            .get(position)
-            .known("a key schema")
-            .schema
-            .clone();
+        let schema = self.world.key_pools.get(position).known("a key schema").schema.clone();
         let definition = self.any_definition(&schema, self.world.index_percent);
-        let creation = self.everyday_creation(
-            name,
-            definition,
-            self.world.rotation + self.state().tables.len() as u64,
-        );
+        let creation = self.everyday_creation(name, definition, self.world.rotation + self.state().tables.len() as u64);
         self.apply(creation);
     }
 
@@ -127,7 +117,8 @@ impl Draw {
                 continue;
             }
             if is_successor && !self.has_lasting_system_backup() {
-                // An earlier event has taken weeks, and this one too has to lie between a SYSTEM backup and its restore.
+                // An earlier event has taken weeks, and this one too has to lie between a SYSTEM backup and its
+                // restore.
                 self.live_briefly(self.unused_name(), 1);
             }
             self.write_any_kind(table);
@@ -163,12 +154,7 @@ impl Draw {
         // What earlier tables have left behind has to outlast the event too.
         let state = self.state();
         let mut orphans = state.on_demand_backups();
-        orphans.retain(|&it| {
-            state
-                .table_of(state.backup(it).snapshot)
-                .deleted_s
-                .is_some()
-        });
+        orphans.retain(|&it| state.table_of(state.backup(it).snapshot).deleted_s.is_some());
         let mut backups = Vec::from_iter(state.system_backups().pop());
         backups.extend(self.perhaps_one_of(50, &orphans));
         self.restore_backups(backups);
@@ -189,8 +175,8 @@ impl Draw {
         self.apply(DeleteTable(table));
     }
 
-    /// Ends the life of a table, and returns its successor, which is ready for its first round. A succession that the program has no
-    /// features or no time for is replaced by a new table of the same name.
+    /// Ends the life of a table, and returns its successor, which is ready for its first round. A succession that the
+    /// program has no features or no time for is replaced by a new table of the same name.
     pub(super) fn succeed(&mut self, table: Name, succession: Succession) -> Name {
         let own_backups = self.backups_of(table);
         let mut successor = table;
@@ -217,11 +203,7 @@ impl Draw {
             self.import_as(table);
         }
         self.settle_in(successor, succession);
-        self.restore_backups(
-            new_system_backups
-                .into_iter()
-                .chain(own_backups.last().copied()),
-        );
+        self.restore_backups(new_system_backups.into_iter().chain(own_backups.last().copied()));
         // A copy must not depend on the backup that it was made from.
         if let Some(number) = source
             && self.rng.chance(50)
@@ -246,11 +228,8 @@ impl Draw {
     }
 
     pub(super) fn restore_as(&mut self, name: Name, source: RestoreSource) -> bool {
-        let is_started = self.try_apply(Operation::Restore {
-            source,
-            name: Some(name),
-            overrides: Overrides::default(),
-        });
+        let is_started =
+            self.try_apply(Operation::Restore { source, name: Some(name), overrides: Overrides::default() });
         self.apply(Await);
         is_started
     }
@@ -261,10 +240,7 @@ impl Draw {
         let items = self.numbered_items(&pool.schema, ITEM_COUNT as u64, ITEM_COUNT as u64);
         let encoding = ImportEncoding::uncompressed(ImportFormat::Json);
         if let Some(files) = self.upload_items(encoding, &items, ALL_IN_ONE_OBJECT) {
-            let import = Import {
-                name: Some(name),
-                ..Import::plain(files, Definition::of(&pool.schema))
-            };
+            let import = Import { name: Some(name), ..Import::plain(files, Definition::of(&pool.schema)) };
             self.apply_all([Operation::Import(import), Await]);
         }
     }
@@ -280,7 +256,8 @@ impl Draw {
         self.restore_as(copy, source).then_some(copy)
     }
 
-    /// Makes a copy, uses it like any table, and deletes it. That must leave its source and the source's captures alone.
+    /// Makes a copy, uses it like any table, and deletes it. That must leave its source and the source's captures
+    /// alone.
     pub(super) fn use_and_delete_copy(&mut self, table: Name, copied: Copied) {
         let (instant, backup) = (self.state().next_instant(), self.state().backups.len());
         let Some(copy) = self.make_copy(table, copied) else {
@@ -294,18 +271,9 @@ impl Draw {
         self.capture_and_recover(copy);
         self.end_life(copy);
         let backup = self.has(Feature::Backups).then_some(backup);
-        self.recover_capture(Capture {
-            table,
-            instant,
-            backup,
-        });
+        self.recover_capture(Capture { table, instant, backup });
         // The name is free again, and a second copy must not get the items of the first.
-        if let Some(source) = (Capture {
-            table,
-            instant,
-            backup,
-        })
-        .source(copied)
+        if let Some(source) = (Capture { table, instant, backup }).source(copied)
             && self.restore_as(copy, source)
         {
             self.apply(DeleteTable(copy));

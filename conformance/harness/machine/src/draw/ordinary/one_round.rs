@@ -1,4 +1,5 @@
-//! The history for a service that is as slow as DynamoDB. A restore takes it up to 13 minutes, so all jobs start together, at the end.
+//! The history for a service that is as slow as DynamoDB. A restore takes it up to 13 minutes, so all jobs start
+//! together, at the end.
 
 use super::events::Event;
 use crate::draw::Draw;
@@ -16,8 +17,8 @@ impl Draw {
         self.state().has_real_clock() && self.state().can_wait(WAITS_S) && !self.has(Feature::NoLag)
     }
 
-    /// Takes two tables through the events that need no job, around one capture of both. One table is then deleted and comes back from
-    /// its backups, while the other is restored and exported as of the capture.
+    /// Takes two tables through the events that need no job, around one capture of both. One table is then deleted and
+    /// comes back from its backups, while the other is restored and exported as of the capture.
     pub(super) fn live_for_one_round_of_jobs(&mut self, lives: &[Vec<Event>], deletes_first: bool) {
         // Counted as spent for now, so that nothing else uses it.
         let total_s = self.state().wait_s_left.known("the time for waits");
@@ -25,11 +26,7 @@ impl Draw {
         let first = self.begin_first_life();
         let second = self.neighbour_of(first).known("a neighbour");
         self.turn_recovery_on(second);
-        let (deleted, kept) = if deletes_first {
-            (first, second)
-        } else {
-            (second, first)
-        };
+        let (deleted, kept) = if deletes_first { (first, second) } else { (second, first) };
         let mut captures = Vec::new();
         for (position, events) in lives.iter().enumerate() {
             if position == 1 {
@@ -55,10 +52,7 @@ impl Draw {
                 self.start_recoveries(capture);
                 self.start_export_of(kept, ExportScope::Present);
             } else {
-                let backups = capture
-                    .backup
-                    .into_iter()
-                    .chain(self.state().system_backups());
+                let backups = capture.backup.into_iter().chain(self.state().system_backups());
                 self.apply_all(backups.map(|it| Operation::restore(RestoreSource::Backup(it))));
             }
         }

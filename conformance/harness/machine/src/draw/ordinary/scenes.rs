@@ -1,4 +1,5 @@
-//! The ordinary programs that are about much of one thing. They have no events, which would only make their failures slow to shrink.
+//! The ordinary programs that are about much of one thing. They have no events, which would only make their failures
+//! slow to shrink.
 //!
 //! The counts just exceed round limits that a store may have.
 
@@ -55,7 +56,8 @@ const RHYTHMS: [(i64, usize); 2] = [(HOUR_S, 26), (DAY_S, 33)];
 const INCREMENT_COUNT: usize = 3;
 
 impl Draw {
-    /// Creates a table that is billed on demand, so that much data is not throttled. It has a sort key, and perhaps a small index.
+    /// Creates a table that is billed on demand, so that much data is not throttled. It has a sort key, and perhaps a
+    /// small index.
     fn create_plain_table(&mut self) -> Name {
         let pool = KeyPool::everyday(&mut self.rng, KEYS.to_vec());
         self.world.key_pools.insert(0, pool);
@@ -96,8 +98,8 @@ impl Draw {
         self.restore_backups(backups);
     }
 
-    /// A capture after each kind of write. A store that notes whether a table has changed has to notice each. This is also the longest
-    /// chain of backups, and has more jobs than an account may run at once.
+    /// A capture after each kind of write. A store that notes whether a table has changed has to notice each. This is
+    /// also the longest chain of backups, and has more jobs than an account may run at once.
     fn every_kind_of_write_alone(&mut self) {
         let table = self.create_plain_table();
         self.create_with_schema(self.unused_name(), 0);
@@ -173,10 +175,7 @@ impl Draw {
             self.apply(Operation::Configure(table, Setting::NoRecovery));
             self.turn_recovery_on(table);
             let capture = self.capture(table).known("a capture");
-            self.recover_capture(Capture {
-                backup: None,
-                ..capture
-            });
+            self.recover_capture(Capture { backup: None, ..capture });
         }
         self.delete_and_restore(table, Some(after));
     }
@@ -187,16 +186,10 @@ impl Draw {
         let items = self.numbered_items(&KEYS, VERSIONED_ITEM_COUNT, MANY_PER_PARTITION);
         let mut captures = Vec::new();
         // Only a recovery window keeps every version.
-        let version_count = if self.needs_recovery() {
-            VERSION_COUNT
-        } else {
-            0
-        };
+        let version_count = if self.needs_recovery() { VERSION_COUNT } else { 0 };
         for version in 0..version_count {
             let number = Scalar::N.plain(version as u64);
-            let versions = items
-                .iter()
-                .map(|it| with_attributes(it, [("n", number.clone())]));
+            let versions = items.iter().map(|it| with_attributes(it, [("n", number.clone())]));
             self.put_all(table, versions.collect());
             if version % CAPTURED_VERSION_INTERVAL == 0 {
                 self.write_any_kind(table);
@@ -211,7 +204,8 @@ impl Draw {
         self.delete_and_restore(table, captures.pop());
     }
 
-    /// A store may limit the bytes of a history. The large item exists only between the captures, so no recovery has to move it.
+    /// A store may limit the bytes of a history. The large item exists only between the captures, so no recovery has to
+    /// move it.
     fn heavy_history(&mut self) {
         if !self.needs_recovery() {
             return;
@@ -275,8 +269,8 @@ impl Draw {
         self.restore_some_backups(3);
     }
 
-    /// A scheduled job adds an item at a fixed interval. A store may name the parts of its history after the hour, the weekday or the day of
-    /// the month, which all come round again within the window.
+    /// A scheduled job adds an item at a fixed interval. A store may name the parts of its history after the hour, the
+    /// weekday or the day of the month, which all come round again within the window.
     fn steady_rhythms(&mut self) {
         if !self.needs_recovery() {
             return;
@@ -301,7 +295,8 @@ impl Draw {
         }
     }
 
-    /// A consumer that follows a table by incremental exports has the table as it was only if they hold every change, in either view.
+    /// A consumer that follows a table by incremental exports has the table as it was only if they hold every change,
+    /// in either view.
     fn chain_of_increments(&mut self) {
         if !self.has(Feature::Exports) || !self.has(Feature::IncrementalExports) {
             return;
@@ -321,18 +316,15 @@ impl Draw {
             self.save_quiet_instant(PERIOD_S_MIN);
             self.rewrite_hot_item(table);
             for has_old_images in [true, false] {
-                let scope = ExportScope::Period(IncrementalPeriod {
-                    from,
-                    to,
-                    has_old_images,
-                });
+                let scope = ExportScope::Period(IncrementalPeriod { from, to, has_old_images });
                 self.apply_all([Operation::Export(Export::plain(table, scope)), Await]);
             }
             from = to;
         }
     }
 
-    /// A deletion by the time to live is a write like any other. And an item that a capture holds comes back, even after its time.
+    /// A deletion by the time to live is a write like any other. And an item that a capture holds comes back, even
+    /// after its time.
     fn items_that_expire(&mut self) {
         if !self.has(Feature::TimeToLive) {
             return;

@@ -1,7 +1,8 @@
-//! The kinds of write of an ordinary program. Each is certain to leave a trace in the table, or is one that must leave none.
+//! The kinds of write of an ordinary program. Each is certain to leave a trace in the table, or is one that must leave
+//! none.
 //!
-//! A service often handles one kind apart from the others, and a later write of another kind would hide what it has missed. So a kind
-//! comes alone, and never touches the first keys of a table, whose items stay as old as the table.
+//! A service often handles one kind apart from the others, and a later write of another kind would hide what it has
+//! missed. So a kind comes alone, and never touches the first keys of a table, whose items stay as old as the table.
 
 use serde_json::json;
 
@@ -15,8 +16,7 @@ use crate::write::{AttributeEdit, ItemAction, ItemChange, ItemWrite, Route, Writ
 use crate::{Feature, Item};
 
 use Change::{
-    Add, Delete, EditList, EditMap, EditSet, Enlarge, Insert, Remove, Replace, Revert, SameSize,
-    Set, Share, Upsert,
+    Add, Delete, EditList, EditMap, EditSet, Enlarge, Insert, Remove, Replace, Revert, SameSize, Set, Share, Upsert,
 };
 use Manner::{AcrossTables, ByArn, Conditional, OnOneKey, Plain, Rejected, Repeated};
 use Route::{Batch, Legacy, Single, Statement, StatementBatch, StatementTransaction};
@@ -204,16 +204,13 @@ impl Draw {
     pub(super) fn amid_writes(&mut self, table: Name, operation: Operation) -> Operation {
         let changes = self.changes_of_distinct_keys(table, Single, &[Insert, Delete, Set, Insert]);
         let single = |change: ItemChange| ItemWrite::single(table, change.action);
-        let writers = Writers {
-            writes: changes.into_iter().map(single).collect(),
-            at_once: self.rng.chance(50),
-        };
+        let writers = Writers { writes: changes.into_iter().map(single).collect(), at_once: self.rng.chance(50) };
         let operation = Box::new(operation);
         Operation::Overlap { operation, writers }
     }
 
-    /// Puts items under up to `count` free keys of the table's pool, the first ones first. The very first has every type, so that each
-    /// type meets whatever happens to any table. The second often has a long text.
+    /// Puts items under up to `count` free keys of the table's pool, the first ones first. The very first has every
+    /// type, so that each type meets whatever happens to any table. The second often has a long text.
     pub(super) fn stock(&mut self, table: Name, count: usize) {
         let Some(schema) = self.schema_of(table) else {
             return;
@@ -221,17 +218,10 @@ impl Draw {
         let mut puts = Vec::new();
         for key in self.free_pool_keys(table).into_iter().take(count) {
             let mut item = self.any_item(&key);
-            match self
-                .world
-                .keys(&schema)
-                .iter()
-                .position(|other| *other == key)
-            {
+            match self.world.keys(&schema).iter().position(|other| *other == key) {
                 Some(0) => item.extend(everyday::every_type()),
                 Some(1) if self.rng.chance(35) => item.extend(self.long_text()),
-                Some(position) if position % 3 == SETTLED_KEY_COUNT => {
-                    self.add_collections(&mut item)
-                }
+                Some(position) if position % 3 == SETTLED_KEY_COUNT => self.add_collections(&mut item),
                 _ => {}
             }
             puts.push(ItemAction::Put(item));
@@ -241,10 +231,7 @@ impl Draw {
 
     /// An attribute with a text of some kilobytes.
     fn long_text(&mut self) -> Item {
-        let text = large_text(
-            self.machine.next_number(),
-            self.rng.one_of(&LONG_TEXT_BYTES),
-        );
+        let text = large_text(self.machine.next_number(), self.rng.one_of(&LONG_TEXT_BYTES));
         with_attributes(&Item::new(), [("body", Scalar::S.value(&text))])
     }
 
@@ -280,24 +267,14 @@ impl Draw {
         let Some(schema) = self.schema_of(table) else {
             return Vec::new();
         };
-        let settled: Vec<&Item> = self
-            .world
-            .keys(&schema)
-            .iter()
-            .take(SETTLED_KEY_COUNT)
-            .collect();
+        let settled: Vec<&Item> = self.world.keys(&schema).iter().take(SETTLED_KEY_COUNT).collect();
         let mut keys = self.filled_keys(table);
         keys.retain(|key| !settled.contains(&key));
         self.rng.shuffled(keys)
     }
 
     /// Those of the changes for which the table has a suitable key.
-    fn changes_of_distinct_keys(
-        &mut self,
-        table: Name,
-        route: Route,
-        changes: &[Change],
-    ) -> Vec<ItemChange> {
+    fn changes_of_distinct_keys(&mut self, table: Name, route: Route, changes: &[Change]) -> Vec<ItemChange> {
         let mut used_keys = Vec::new();
         let mut item_changes = Vec::new();
         for &change in changes {
@@ -328,13 +305,7 @@ impl Draw {
     }
 
     /// An action on this key that is valid, and certain to change what it holds.
-    fn effective_action(
-        &mut self,
-        table: Name,
-        route: Route,
-        change: Change,
-        key: &Item,
-    ) -> Option<ItemAction> {
+    fn effective_action(&mut self, table: Name, route: Route, change: Change, key: &Item) -> Option<ItemAction> {
         let action = match route {
             _ if route.is_partiql() && !self.can_send_statement(key) => return None,
             _ if route.is_partiql() || route == Legacy => self.action_on_two_scalars(change, key),
@@ -359,30 +330,18 @@ impl Draw {
             Enlarge => ItemAction::Put(key.clone().into_iter().chain(self.long_text()).collect()),
             Set if self.rng.chance(30) => {
                 let index_key = self.rng.one_of(&self.world.index_keys());
-                update(
-                    index_key.name,
-                    AttributeEdit::Set(self.any_index_value(index_key)),
-                )
+                update(index_key.name, AttributeEdit::Set(self.any_index_value(index_key)))
             }
             Upsert | Set => update(name, AttributeEdit::Set(self.any_value())),
-            Remove => update(
-                self.rng.one_of(&[name, "n", "g", "h"]),
-                AttributeEdit::Remove,
-            ),
+            Remove => update(self.rng.one_of(&[name, "n", "g", "h"]), AttributeEdit::Remove),
             Add => update("n", AttributeEdit::Add(1)),
             EditSet => {
-                let edits = [
-                    AttributeEdit::AddToSet("z"),
-                    AttributeEdit::DeleteFromSet("x"),
-                ];
+                let edits = [AttributeEdit::AddToSet("z"), AttributeEdit::DeleteFromSet("x")];
                 latest_item.filter(|item| item.contains_key("s"))?;
                 update("s", self.rng.one_of(&edits))
             }
             EditList => {
-                let edits = [
-                    AttributeEdit::Append(self.any_flat_value()),
-                    AttributeEdit::RemoveFirst,
-                ];
+                let edits = [AttributeEdit::Append(self.any_flat_value()), AttributeEdit::RemoveFirst];
                 update("l", self.rng.one_of(&edits))
             }
             EditMap => update("m", AttributeEdit::SetEntry(self.any_flat_value())),
@@ -397,17 +356,11 @@ impl Draw {
 
     /// An action on the attributes `v` and `x`, which the less usual kinds of request can express too.
     fn action_on_two_scalars(&mut self, change: Change, key: &Item) -> ItemAction {
-        let values = [
-            ("v", self.any_scalar(Scalar::N)),
-            ("x", self.any_scalar(Scalar::S)),
-        ];
+        let values = [("v", self.any_scalar(Scalar::N)), ("x", self.any_scalar(Scalar::S))];
         match change {
             Insert => ItemAction::Put(with_attributes(key, values)),
             Delete => ItemAction::Delete(key.clone()),
-            _ => ItemAction::update(
-                key.clone(),
-                values.map(|(name, it)| (name, AttributeEdit::Set(it))),
-            ),
+            _ => ItemAction::update(key.clone(), values.map(|(name, it)| (name, AttributeEdit::Set(it)))),
         }
     }
 }

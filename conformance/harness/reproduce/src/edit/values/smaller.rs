@@ -1,8 +1,9 @@
-//! Generates smaller variants of one attribute value for the shrinking pass `values::smaller_values`. Each variant preserves something
-//! that may trigger the failure: an element, a part, or just the length.
+//! Generates smaller variants of one attribute value for the shrinking pass `values::smaller_values`. Each variant
+//! preserves something that may trigger the failure: an element, a part, or just the length.
 //!
-//! In DynamoDB's JSON, the value `{"NS": ["1", "22"]}` has the *kind* `NS` and the *content* `["1", "22"]`. Its variants include
-//! `{"N": "22"}` and `{"NS": ["1"]}`. A long text is written as the template `${repeat:x:100}`, which a case expands to 100 times `x`.
+//! In DynamoDB's JSON, the value `{"NS": ["1", "22"]}` has the *kind* `NS` and the *content* `["1", "22"]`. Its
+//! variants include `{"N": "22"}` and `{"NS": ["1"]}`. A long text is written as the template `${repeat:x:100}`, which
+//! a case expands to 100 times `x`.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use lookback_cases::bind::Bindings;
@@ -12,7 +13,8 @@ use serde_json::{Value, json};
 use super::plain_values_like;
 use crate::json::{child, only_field, repetition};
 
-/// A text with more bytes than this is *long*. One of its variants is a filler that is repeated to about the same length.
+/// A text with more bytes than this is *long*. One of its variants is a filler that is repeated to about the same
+/// length.
 const SHORT_BYTES: usize = 64;
 /// What is repeated in place of a long string.
 const TEXT_FILLER: &str = "x";
@@ -28,10 +30,10 @@ pub fn variants(value: &Value) -> Vec<Value> {
     let Some((kind, content)) = only_field(value) else {
         return Vec::new();
     };
-    // First each element in place of its collection, then a shorter content, and last the collection with one element simplified.
+    // First each element in place of its collection, then a shorter content, and last the collection with one element
+    // simplified.
     let elements = few_elements(content);
-    let mut candidates =
-        Vec::from_iter(elements.iter().map(|(_, it)| as_attribute_value(kind, it)));
+    let mut candidates = Vec::from_iter(elements.iter().map(|(_, it)| as_attribute_value(kind, it)));
     for shorter in shorter_contents(kind, content) {
         candidates.push(json!({ kind: shorter }));
     }
@@ -52,14 +54,11 @@ fn few_elements(content: &Value) -> Vec<(String, &Value)> {
     match content {
         Value::Array(list) if list.len() <= FEW_ELEMENTS => {
             let elements = list.iter().enumerate();
-            elements
-                .map(|(index, it)| (format!("/{index}"), it))
-                .collect()
+            elements.map(|(index, it)| (format!("/{index}"), it)).collect()
         }
-        Value::Object(fields) if fields.len() <= FEW_ELEMENTS => fields
-            .iter()
-            .map(|(name, it)| (child("", name), it))
-            .collect(),
+        Value::Object(fields) if fields.len() <= FEW_ELEMENTS => {
+            fields.iter().map(|(name, it)| (child("", name), it)).collect()
+        }
         _ => Vec::new(),
     }
 }
@@ -74,8 +73,8 @@ fn as_attribute_value(collection_kind: &str, element: &Value) -> Value {
     json!({ kind: element })
 }
 
-/// Simpler replacements for an element, in the form that its collection needs: the simplest *plain* value, such as `1` or `a`, and then the
-/// element's own variants. An element that is plain already gets none.
+/// Simpler replacements for an element, in the form that its collection needs: the simplest *plain* value, such as `1`
+/// or `a`, and then the element's own variants. An element that is plain already gets none.
 fn simpler_elements(collection_kind: &str, element: &Value) -> Vec<Value> {
     let value = as_attribute_value(collection_kind, element);
     let plain = plain_values_like(&value);
@@ -92,11 +91,7 @@ fn in_form_of(element: &Value, replacement: Value) -> Value {
     let Some((_kind, content)) = only_field(&replacement) else {
         return element.clone();
     };
-    if element.is_object() {
-        replacement
-    } else {
-        content.clone()
-    }
+    if element.is_object() { replacement } else { content.clone() }
 }
 
 /// Shorter contents for a value of the same kind.
@@ -124,8 +119,8 @@ fn shorter_scalars(kind: &str, text: &str) -> Vec<String> {
     }
 }
 
-/// Copies of the list with one half removed, and then with one quarter removed. Later parts are removed first, so `abcd` gives `ab`, `cd`,
-/// `abc`, `abd`, `acd` and `bcd`.
+/// Copies of the list with one half removed, and then with one quarter removed. Later parts are removed first, so
+/// `abcd` gives `ab`, `cd`, `abc`, `abd`, `acd` and `bcd`.
 fn sublists<T: Clone>(list: &[T]) -> Vec<Vec<T>> {
     if list.len() <= 1 {
         return Vec::new();
@@ -145,16 +140,13 @@ fn sublists<T: Clone>(list: &[T]) -> Vec<Vec<T>> {
 
 fn substrings(text: &str) -> Vec<String> {
     let letters = Vec::from_iter(text.chars());
-    sublists(&letters)
-        .into_iter()
-        .map(String::from_iter)
-        .collect()
+    sublists(&letters).into_iter().map(String::from_iter).collect()
 }
 
 fn shorter_binaries(base64: &str) -> Vec<String> {
     let mut candidates = shorter_texts(base64, BASE64_FILLER);
-    // Keep only the candidates that begin with a template, such as `${repeat:AAAA:50}`. The others are cuts of the text, which might not be
-    // valid base64, so cut the decoded bytes instead.
+    // Keep only the candidates that begin with a template, such as `${repeat:AAAA:50}`. The others are cuts of the
+    // text, which might not be valid base64, so cut the decoded bytes instead.
     candidates.retain(|text| text.starts_with("${"));
     let bytes = BASE64_STANDARD.decode(base64).unwrap_or_default();
     candidates.extend(sublists(&bytes).iter().map(|it| BASE64_STANDARD.encode(it)));
@@ -177,9 +169,11 @@ fn repeated(unit: &str, count: usize) -> String {
     format!("${{repeat:{unit}:{count}}}")
 }
 
-/// Variants of a text. For a long one, the first variant is `filler` repeated to about the same length, in case only the length matters.
+/// Variants of a text. For a long one, the first variant is `filler` repeated to about the same length, in case only
+/// the length matters.
 fn shorter_texts(text: &str, filler: &str) -> Vec<String> {
-    // The length in bytes after templates are expanded. A text with a variable cannot be expanded here, and counts as short.
+    // The length in bytes after templates are expanded. A text with a variable cannot be expanded here, and counts as
+    // short.
     let length = Bindings::new().string(text).map_or(0, |it| it.len());
     let is_long = length > SHORT_BYTES;
     let mut candidates = Vec::new();
@@ -220,8 +214,8 @@ fn shorter_templates(template: &str, filler: &str) -> Vec<String> {
     candidates
 }
 
-/// Replacements for `count` times `unit`: the unit alone, fewer repetitions of it, or a part of the unit that is repeated to about the same
-/// total length.
+/// Replacements for `count` times `unit`: the unit alone, fewer repetitions of it, or a part of the unit that is
+/// repeated to about the same total length.
 fn shorter_repetitions(unit: &str, count: usize, filler: &str) -> Vec<String> {
     let mut candidates = vec![unit.to_owned()];
     for fewer in [count / 2, count * 3 / 4, count * 9 / 10] {
@@ -235,7 +229,8 @@ fn shorter_repetitions(unit: &str, count: usize, filler: &str) -> Vec<String> {
     candidates
 }
 
-/// Rounds down to two significant digits, so that a reader of the test does not mistake the count for the service's exact limit.
+/// Rounds down to two significant digits, so that a reader of the test does not mistake the count for the service's
+/// exact limit.
 fn rounded_down(count: usize) -> usize {
     let digit_count = count.max(10).ilog10() + 1;
     let precision = 10_usize.pow(digit_count - 2);

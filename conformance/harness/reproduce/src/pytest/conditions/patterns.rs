@@ -3,9 +3,9 @@
 //! A pattern is matched against a [`ResponsePart`] of a response. For example, `{"Items": {"$length": 2}}` gives
 //! `len(response["Items"]) == 2`. Where a function returns several conditions, all of them have to hold.
 //!
-//! A part has two Python expressions. Its `value`, such as `response.get("Items")`, is `None` if the part is absent. Its `container`, such
-//! as `response["Items"]`, may raise an exception then. That is fine in a plain assertion, which fails either way. Under a negation or
-//! among alternatives the test has to go on, so those use `part.non_raising()`.
+//! A part has two Python expressions. Its `value`, such as `response.get("Items")`, is `None` if the part is absent.
+//! Its `container`, such as `response["Items"]`, may raise an exception then. That is fine in a plain assertion, which
+//! fails either way. Under a negation or among alternatives the test has to go on, so those use `part.non_raising()`.
 //!
 //! In the Python code, `by_value` and `unordered` are functions of `helpers.py` that compare items as DynamoDB does.
 
@@ -23,7 +23,8 @@ fn is_present(part: &ResponsePart) -> String {
     format!("{} is not None", part.value)
 }
 
-/// Wraps a condition that raises an exception on an absent value. Adds an `is not None` test first if the part must not raise.
+/// Wraps a condition that raises an exception on an absent value. Adds an `is not None` test first if the part must not
+/// raise.
 fn guarded(part: &ResponsePart, condition: String) -> Vec<String> {
     match part.absence {
         IfAbsent::Raises => vec![condition],
@@ -38,8 +39,8 @@ impl Python<'_> {
             return self.matches_operator(part, name, argument);
         }
         let value = &part.value;
-        // A binary attribute, such as `{"B": "AA=="}`, is compared as a whole and not field by field, because `self.value` decodes its
-        // base64 only if it sees the type `B` or `BS` around it.
+        // A binary attribute, such as `{"B": "AA=="}`, is compared as a whole and not field by field, because
+        // `self.value` decodes its base64 only if it sees the type `B` or `BS` around it.
         let is_binary = pattern.at("B").is_string() || pattern.at("BS").is_array();
         match pattern {
             Value::Object(fields) if fields.is_empty() => {
@@ -70,9 +71,7 @@ impl Python<'_> {
 
     /// The conditions for a pattern that is an operator, such as `{"$length": 2}`.
     fn matches_operator(&self, part: &ResponsePart, name: &str, argument: &Value) -> Vec<String> {
-        let ResponsePart {
-            value, container, ..
-        } = part;
+        let ResponsePart { value, container, .. } = part;
         let expected = || self.value(argument);
         match name {
             "$all" => {
@@ -91,9 +90,7 @@ impl Python<'_> {
                 // The argument is `[number, tolerance]`.
                 let number = self.value(argument.at("/0"));
                 let tolerance = self.value(argument.at("/1"));
-                vec![format!(
-                    "{value} == pytest.approx({number}, abs={tolerance})"
-                )]
+                vec![format!("{value} == pytest.approx({number}, abs={tolerance})")]
             }
 
             "$length" => guarded(part, format!("len({container}) == {}", expected())),
@@ -130,7 +127,8 @@ impl Python<'_> {
         }
     }
 
-    /// The conditions that a value is null. Only a raw response distinguishes null from absent, because boto3 drops null fields.
+    /// The conditions that a value is null. Only a raw response distinguishes null from absent, because boto3 drops
+    /// null fields.
     fn is_null(&self, part: &ResponsePart) -> Vec<String> {
         let is_none = format!("{} is None", part.value);
         match (&part.presence, self.encoding) {
@@ -147,10 +145,7 @@ impl Python<'_> {
             Some("boolean") => vec![is_instance("bool")],
             Some("object") => vec![is_instance("dict")],
             Some("array") => vec![is_instance("list")],
-            Some("integer") => vec![
-                is_instance("(int, float)"),
-                format!("{} % 1 == 0", part.container),
-            ],
+            Some("integer") => vec![is_instance("(int, float)"), format!("{} % 1 == 0", part.container)],
             // The only type left is `number`.
             _ => vec![is_instance("(int, float)")],
         }
@@ -162,7 +157,8 @@ impl Python<'_> {
         format!("sorted({fields}) == sorted({})", self.value(names))
     }
 
-    /// The condition that one of `alternatives` matches. They are a list of patterns, or a variable with a list of values.
+    /// The condition that one of `alternatives` matches. They are a list of patterns, or a variable with a list of
+    /// values.
     fn one_of(&self, part: &ResponsePart, alternatives: &Value) -> String {
         if alternatives.is_string() {
             return format!("{} in {}", part.value, self.value(alternatives));
@@ -179,10 +175,7 @@ impl Python<'_> {
     pub(super) fn is_one_of(&self, value: &str, allowed: &[Value]) -> String {
         match allowed {
             [only] => format!("{value} == {}", self.value(only)),
-            _ => format!(
-                "{value} in ({})",
-                joined(allowed.iter().map(|it| self.value(it)))
-            ),
+            _ => format!("{value} in ({})", joined(allowed.iter().map(|it| self.value(it)))),
         }
     }
 
@@ -191,7 +184,8 @@ impl Python<'_> {
         format!("re.search({}, {text})", self.value(regex))
     }
 
-    /// The conditions that a list has each of `elements`, which is a list of patterns, or a variable with a list of values.
+    /// The conditions that a list has each of `elements`, which is a list of patterns, or a variable with a list of
+    /// values.
     fn contains(&self, list: &ResponsePart, elements: &Value) -> Vec<String> {
         if elements.is_string() {
             let found = list.value_or("[]");
@@ -205,11 +199,7 @@ impl Python<'_> {
     /// Like `contains`, but the list must have nothing else.
     fn unordered(&self, list: &ResponsePart, elements: &Value) -> Vec<String> {
         let patterns = elements.list("");
-        let values = if elements.is_string() {
-            Some(self.value(elements))
-        } else {
-            self.list_of_items(patterns)
-        };
+        let values = if elements.is_string() { Some(self.value(elements)) } else { self.list_of_items(patterns) };
         if let Some(values) = values {
             let found = list.value_or("[]");
             return vec![format!("unordered({found}) == unordered({values})")];
@@ -236,7 +226,8 @@ impl Python<'_> {
         format!("any({} for {name} in {found})", all_of(&conditions))
     }
 
-    /// The Python list of the items in `patterns`. `None` unless there is at least one pattern, and all are `$item` patterns.
+    /// The Python list of the items in `patterns`. `None` unless there is at least one pattern, and all are `$item`
+    /// patterns.
     fn list_of_items(&self, patterns: &[Value]) -> Option<String> {
         if patterns.is_empty() {
             return None;

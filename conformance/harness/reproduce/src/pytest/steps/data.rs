@@ -1,7 +1,9 @@
-//! Writes the steps that upload S3 objects, or compare the items of a table or an export. Called by `TestWriter::write_step`.
+//! Writes the steps that upload S3 objects, or compare the items of a table or an export. Called by
+//! `TestWriter::write_step`.
 //!
-//! A comparison has up to four [`ItemLists`]: `are` has all items, `contain` and `lack` have parts of items that must be present or absent,
-//! and `changes` has the records of an incremental export. The functions that the Python calls are in `helpers.py`.
+//! A comparison has up to four [`ItemLists`]: `are` has all items, `contain` and `lack` have parts of items that must
+//! be present or absent, and `changes` has the records of an incremental export. The functions that the Python calls
+//! are in `helpers.py`.
 
 use lookback_cases::case::files::{Compress, POLICY_KEY};
 use lookback_cases::case::{ExportStep, ItemsStep, PutStep};
@@ -15,17 +17,18 @@ use crate::pytest::values::{Python, PythonEncoding};
 use crate::source::FLUSH;
 use crate::step::{self, ItemLists, Step};
 
-/// If both sides of a comparison together are longer, the expected list gets a variable, so that the assertion is not wrapped.
+/// If both sides of a comparison together are longer, the expected list gets a variable, so that the assertion is not
+/// wrapped.
 const INLINE_CHARS_MAX: usize = 88;
 
-/// Whether Python's `==` can compare these items. Numbers, binary values and sets have several equivalent representations, and a
-/// variable could hold any of those.
+/// Whether Python's `==` can compare these items. Numbers, binary values and sets have several equivalent
+/// representations, and a variable could hold any of those.
 fn has_one_spelling(items: &Value) -> bool {
-    !any_string(items, |it| matches!(it, "N" | "B" | "SS" | "NS" | "BS"))
-        && step::variables(items).is_empty()
+    !any_string(items, |it| matches!(it, "N" | "B" | "SS" | "NS" | "BS")) && step::variables(items).is_empty()
 }
 
-/// Whether the *parts* that a step lists must be present or absent. A part is some attributes of an item, such as its key.
+/// Whether the *parts* that a step lists must be present or absent. A part is some attributes of an item, such as its
+/// key.
 #[derive(Clone, Copy)]
 enum PartsPresence {
     Present,
@@ -39,7 +42,8 @@ enum LineFormat {
     Ion,
 }
 
-// In all these methods, `read` is the Python expression for what the service has, and `list` is a literal list or a variable.
+// In all these methods, `read` is the Python expression for what the service has, and `list` is a literal list or a
+// variable.
 impl TestWriter<'_> {
     /// Compares items with the lists `are`, `contain` and `lack` of a step.
     fn compare_items(&mut self, step: &Step, read: &str) {
@@ -65,16 +69,15 @@ impl TestWriter<'_> {
         "expected".to_owned()
     }
 
-    /// Asserts that the service has exactly the listed items. It uses a plain `==` where neither order nor spelling can differ.
+    /// Asserts that the service has exactly the listed items. It uses a plain `==` where neither order nor spelling can
+    /// differ.
     fn assert_all_items(&mut self, read: &str, list: &Value) {
         let expected = self.expected_list(read, list);
         let has_one_order = list.as_array().is_some_and(|items| items.len() <= 1);
         if has_one_order && has_one_spelling(list) {
             self.line(&format!("assert {read} == {expected}"));
         } else {
-            self.line(&format!(
-                "assert unordered({read}) == unordered({expected})"
-            ));
+            self.line(&format!("assert unordered({read}) == unordered({expected})"));
         }
     }
 
@@ -99,9 +102,7 @@ impl TestWriter<'_> {
                     PartsPresence::Absent => "matching(found, it)",
                 };
                 let expected = self.boto3().value(list);
-                self.line(&format!(
-                    "assert [it for it in {expected} if {is_wrong}] == []"
-                ));
+                self.line(&format!("assert [it for it in {expected} if {is_wrong}] == []"));
             }
         }
     }
@@ -118,10 +119,7 @@ impl TestWriter<'_> {
     fn write_comparison_once(&mut self, step: &Step, items: &ItemsStep) {
         let table = self.boto3().text(&items.items);
         let (function, arguments) = match &items.index {
-            Some(index) => (
-                "scan_index",
-                format!("{table}, {}", self.boto3().text(index)),
-            ),
+            Some(index) => ("scan_index", format!("{table}, {}", self.boto3().text(index))),
             None => ("scan", table),
         };
         let read = format!("{function}(ddb, {arguments})");
@@ -129,8 +127,8 @@ impl TestWriter<'_> {
         if items.is_of_itself() {
             self.assert_reads_agree(items, &read, &arguments);
         } else if has_read_failed {
-            // The failure under test is that this read is rejected. Catch the error, because a failed assertion reads better than an
-            // exception.
+            // The failure under test is that this read is rejected. Catch the error, because a failed assertion reads
+            // better than an exception.
             self.line(&format!("found = response_of(lambda: {read})"));
             self.line("assert \"Error\" not in found, found[\"Error\"]");
             self.compare_items(step, "found");
@@ -139,47 +137,36 @@ impl TestWriter<'_> {
         }
     }
 
-    /// For a step that lists nothing: compares an index with the entries that its table implies, or a Scan with reads by key.
-    /// `arguments` name the table, and the index if there is one.
+    /// For a step that lists nothing: compares an index with the entries that its table implies, or a Scan with reads
+    /// by key. `arguments` name the table, and the index if there is one.
     fn assert_reads_agree(&mut self, items: &ItemsStep, read: &str, arguments: &str) {
         if items.index.is_some() {
-            self.line(&format!(
-                "assert unordered({read}) == unordered(index_entries(ddb, {arguments}))"
-            ));
+            self.line(&format!("assert unordered({read}) == unordered(index_entries(ddb, {arguments}))"));
             return;
         }
         let writes = self.sequence.iter().filter(|it| it.writes_items());
         let written_items = Vec::from_iter(writes.flat_map(Step::entry_items));
         let written = self.boto3().list(&written_items);
-        self.line(&format!(
-            "assert unordered(look_up(ddb, {arguments}, {written})) == unordered({read})"
-        ));
+        self.line(&format!("assert unordered(look_up(ddb, {arguments}, {written})) == unordered({read})"));
     }
 
     /// Waits for an export, stores its description in the Python variable `export`, and checks its files.
     pub(super) fn write_export(&mut self, step: &Step, export: &ExportStep) {
-        // The request that has started the export knows its caller and its format. It is the one that binds the export's ARN.
+        // The request that has started the export knows its caller and its format. It is the one that binds the
+        // export's ARN.
         let arn_variables = step::variables(&Value::from(export.export.as_str()));
         let request = match self.sequence.last_step_defining(&arn_variables) {
             Some((_position, request)) => request,
             None => step,
         };
         let client = self.client(request);
-        let format = if request.input().is("ExportFormat", "ION") {
-            LineFormat::Ion
-        } else {
-            LineFormat::Json
-        };
+        let format = if request.input().is("ExportFormat", "ION") { LineFormat::Ion } else { LineFormat::Json };
         let arn = self.boto3().text(&export.export);
         self.give_up_early_if_stuck(step);
-        self.line(&format!(
-            "export = wait_for_export({client}, {arn})[\"ExportDescription\"]"
-        ));
+        self.line(&format!("export = wait_for_export({client}, {arn})[\"ExportDescription\"]"));
         self.line("assert export[\"ExportStatus\"] == \"COMPLETED\"");
 
-        let had_other_format = self
-            .finding_of(step)
-            .is_some_and(|it| it.got == Got::OtherFormat);
+        let had_other_format = self.finding_of(step).is_some_and(|it| it.got == Got::OtherFormat);
         let expects_empty_export = export.lists().next().is_some() && !expects_any_item(step);
         if had_other_format {
             self.assert_format(format);
@@ -199,9 +186,7 @@ impl TestWriter<'_> {
             LineFormat::Ion => "not it.startswith(\"$ion_1_0\")",
             LineFormat::Json => "it.startswith(\"$ion_1_0\")",
         };
-        self.line(&format!(
-            "assert [it for it in export_lines(s3, export) if {is_wrong}] == []"
-        ));
+        self.line(&format!("assert [it for it in export_lines(s3, export) if {is_wrong}] == []"));
     }
 
     /// Compares the lines of an export with the items or the records that the step lists.
@@ -221,7 +206,8 @@ impl TestWriter<'_> {
 
     /// Checks the step's pattern against the document in which the helper `read_export` sums up all files of an export.
     fn check_export_files(&mut self, step: &Step, format: LineFormat) {
-        // The test file includes only the helpers that it names, and `parse_ion` is long. So name it only if the step looks at the lines.
+        // The test file includes only the helpers that it names, and `parse_ion` is long. So name it only if the step
+        // looks at the lines.
         let looks_at_lines = any_string(step, |it| it.contains("items") || it.contains("records"));
         let document = if format == LineFormat::Ion && looks_at_lines {
             "read_export(s3, export, parse_ion)"
@@ -238,19 +224,15 @@ impl TestWriter<'_> {
         let bucket = python.text(&put.bucket);
         let key = python.text(&put.put);
         if put.put == POLICY_KEY {
-            self.line(&format!(
-                "s3.put_bucket_policy(Bucket={bucket}, Policy={bytes}.decode())"
-            ));
+            self.line(&format!("s3.put_bucket_policy(Bucket={bucket}, Policy={bytes}.decode())"));
         } else {
-            self.line(&format!(
-                "s3.put_object(Bucket={bucket}, Key={key}, Body={bytes})"
-            ));
+            self.line(&format!("s3.put_object(Bucket={bucket}, Key={key}, Body={bytes})"));
         }
     }
 }
 
-/// The Python expression for the bytes that a `put` step uploads. A [`FLUSH`] marker among its lines ends one gzip member or zstd frame,
-/// so each part between two markers is compressed by itself.
+/// The Python expression for the bytes that a `put` step uploads. A [`FLUSH`] marker among its lines ends one gzip
+/// member or zstd frame, so each part between two markers is compressed by itself.
 fn bytes_of_upload(python: Python<'_>, step: &Step, put: &PutStep) -> String {
     let mut parts = Vec::new();
     for lines in step.sent().split(|line| line.has(FLUSH)) {
@@ -269,12 +251,7 @@ fn bytes_of_upload(python: Python<'_>, step: &Step, put: &PutStep) -> String {
 
 /// Whether a step lists an item or a record that has to be there.
 fn expects_any_item(step: &Step) -> bool {
-    let ItemLists {
-        are,
-        contain,
-        changes,
-        ..
-    } = step.lists();
+    let ItemLists { are, contain, changes, .. } = step.lists();
     let mut lists = [are, contain, changes].into_iter().flatten();
     lists.any(|list| !list.is_empty())
 }

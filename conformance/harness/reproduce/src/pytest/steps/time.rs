@@ -1,7 +1,8 @@
 //! Writes the waits of a generated test, and the statement that skips a test which would take too long.
 //!
-//! Most waits only allow for DynamoDB's delays, such as the *lag* by which the latest restorable time trails the clock. An emulator has
-//! none of those, so a test shortens each wait to its `marks.timing.short_s`, unless the user asks for *full waits*.
+//! Most waits only allow for DynamoDB's delays, such as the *lag* by which the latest restorable time trails the clock.
+//! An emulator has none of those, so a test shortens each wait to its `marks.timing.short_s`, unless the user asks for
+//! *full waits*.
 
 use lookback_cases::case::Quantity;
 use lookback_cases::margins::{DAY_S, LAG_WAIT_S};
@@ -20,19 +21,23 @@ const SHORT_S_MAX: f64 = 35.0;
 /// If the full waits add up to more than this, they need a movable clock.
 const SLEEP_S_MAX: f64 = 6.0 * HOUR_S;
 
-/// Finds the waits that are there to outlast the lag, and notes in each the tables whose latest restorable time the test then polls. Where
-/// polling is enough, the wait's length becomes zero. `steps` is a copy of the sequence's steps, and only that is changed.
+/// Finds the waits that are there to outlast the lag, and notes in each the tables whose latest restorable time the
+/// test then polls. Where polling is enough, the wait's length becomes zero. `steps` is a copy of the sequence's steps,
+/// and only that is changed.
 pub fn poll_instead_of_sleeping(sequence: &Sequence, steps: &mut [Step]) {
     for (position, step) in steps.iter_mut().enumerate() {
         let tables = timing::awaited_tables(sequence, position);
-        // `is_stuck` means that the service's latest restorable time was not seen to advance, so polling it might never succeed.
+        // `is_stuck` means that the service's latest restorable time was not seen to advance, so polling it might never
+        // succeed.
         if tables.is_empty() || step.marks.timing.is_stuck {
             continue;
         }
         step.marks.timing.awaited = tables.into_iter().map(str::to_owned).collect();
-        // The time itself still has to pass if it may be part of an incremental export's period, which has a minimum length.
+        // The time itself still has to pass if it may be part of an incremental export's period, which has a minimum
+        // length.
         let may_be_in_period = sequence.mentions("INCREMENTAL_EXPORT");
-        // The same holds if the wait was shortened, but not to zero. A wait that has no shortened length does not count.
+        // The same holds if the wait was shortened, but not to zero. A wait that has no shortened length does not
+        // count.
         let has_length_when_shortened = step.marks.timing.short_s.is_some_and(|it| it > 0.0);
         let needs_sleep = may_be_in_period || has_length_when_shortened;
         if step.action == build::wait_for_lag() && !needs_sleep {
@@ -65,10 +70,7 @@ struct Waits {
 impl Waits {
     fn of(steps: &[Step]) -> Self {
         let short_s = |step: &Step| step.marks.timing.short_s.unwrap_or(step.wait_length_s());
-        Self {
-            full_s: steps.iter().map(Step::wait_length_s).sum(),
-            short_s: steps.iter().map(short_s).sum(),
-        }
+        Self { full_s: steps.iter().map(Step::wait_length_s).sum(), short_s: steps.iter().map(short_s).sum() }
     }
 
     /// Whether the shortened waits are brief enough for an ordinary test run.
@@ -98,8 +100,8 @@ fn python_duration(length_s: f64) -> String {
 }
 
 impl TestWriter<'_> {
-    /// Writes a `pytest.skip` for the setups in which the test would wait too long. Writes nothing if both its full and its shortened waits
-    /// are tolerable in real time.
+    /// Writes a `pytest.skip` for the setups in which the test would wait too long. Writes nothing if both its full and
+    /// its shortened waits are tolerable in real time.
     pub(in crate::pytest) fn skip_if_long(&mut self, steps: &[Step]) {
         let waits = Waits::of(steps);
         let use_clock = "make `wait` and `movable_clock` use a fake clock";
@@ -117,14 +119,12 @@ impl TestWriter<'_> {
         self.line(&format!("    pytest.skip({})", quoted(&reason)));
     }
 
-    /// Writes a fixed wait for the longest valid lag before a restore or an export, if it is marked `is_stuck`. That mark says that the
-    /// latest restorable time was not seen to advance, so the test cannot poll it. Waits have the mark too, but they are no calls, and get
-    /// nothing here.
+    /// Writes a fixed wait for the longest valid lag before a restore or an export, if it is marked `is_stuck`. That
+    /// mark says that the latest restorable time was not seen to advance, so the test cannot poll it. Waits have the
+    /// mark too, but they are no calls, and get nothing here.
     pub(in crate::pytest) fn write_wait_for_lag(&mut self, step: &Step) {
         if step.marks.timing.is_stuck && step.call().is_some() {
-            self.line(&format!(
-                "margin({LAG_WAIT_S})  # until the instant is restorable"
-            ));
+            self.line(&format!("margin({LAG_WAIT_S})  # until the instant is restorable"));
         }
     }
 
@@ -136,8 +136,8 @@ impl TestWriter<'_> {
             Quantity::Binding(variable) if variable != "lag" => self.boto3().text(variable),
             _ => python_duration(full_s),
         };
-        // A length of zero, as `poll_instead_of_sleeping` leaves it, needs no statement. This tests the expression, because `full_s` is
-        // also zero for a length that is computed at run time.
+        // A length of zero, as `poll_instead_of_sleeping` leaves it, needs no statement. This tests the expression,
+        // because `full_s` is also zero for a length that is computed at run time.
         if length != "0" {
             // The helper `margin` is a wait that is cut short, unless the user asks for full waits.
             let shortened_s = step.marks.timing.short_s.filter(|it| *it < full_s);
@@ -148,10 +148,7 @@ impl TestWriter<'_> {
             }
         }
         for table in &step.marks.timing.awaited {
-            self.line(&format!(
-                "wait_until_restorable(ddb, {})",
-                self.boto3().text(table)
-            ));
+            self.line(&format!("wait_until_restorable(ddb, {})", self.boto3().text(table)));
         }
     }
 }

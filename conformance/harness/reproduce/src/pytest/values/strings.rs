@@ -1,11 +1,13 @@
 //! Builds the Python expression for a string by concatenating literal text and computed parts. Used by `values`.
 //!
-//! A string is built from literal *text*, from *fields*, which go between the braces of an f-string, and from *terms*, which are joined
-//! with `+`. For example, the field `prefix`, the text `-a` and the term `"x" * 9` give `(f"{prefix}-a" + "x" * 9)`.
+//! A string is built from literal *text*, from *fields*, which go between the braces of an f-string, and from *terms*,
+//! which are joined with `+`. For example, the field `prefix`, the text `-a` and the term `"x" * 9` give
+//! `(f"{prefix}-a" + "x" * 9)`.
 
 use crate::pytest::layout::escaped;
 
-/// A string literal ends once it has this length, and the text goes on in the next one, so that the line can be wrapped.
+/// A string literal ends once it has this length, and the text goes on in the next one, so that the line can be
+/// wrapped.
 pub const PART_CHARS_MAX: usize = 72;
 /// The most operands in one concatenation. Python's parser overflows its stack on a much longer one.
 const TERMS_MAX: usize = 50;

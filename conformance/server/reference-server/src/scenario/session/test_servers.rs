@@ -1,8 +1,8 @@
-//! Gives each test of a rehearsed suite what its fixture gives it elsewhere: an empty server. That has a session of its own with the
-//! same seed, so a test meets the same faults whichever tests run before or beside it.
+//! Gives each test of a rehearsed suite what its fixture gives it elsewhere: an empty server. That has a session of its
+//! own with the same seed, so a test meets the same faults whichever tests run before or beside it.
 //!
-//! The exception is a command that creates tables before its first test. All tests then share the command's server, so that
-//! they find those tables.
+//! The exception is a command that creates tables before its first test. All tests then share the command's server, so
+//! that they find those tables.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,8 +36,7 @@ impl TestServer {
             fault.test.clone_from(&name);
             all.scenario.faults.push(fault);
         }
-        all.marks
-            .insert(name, own.marks.remove(&None).unwrap_or_default());
+        all.marks.insert(name, own.marks.remove(&None).unwrap_or_default());
         if own.calls > 0 {
             all.last_rejection = own.last_rejection;
         }
@@ -55,8 +54,9 @@ impl TestServer {
 }
 
 impl Session {
-    /// Starts a server for the test of this name, and returns its URL. Returns `None` if the test has to use this server: because
-    /// the command has prepared tables here, or a saved failure has counted the calls of all tests together.
+    /// Starts a server for the test of this name, and returns its URL. Returns `None` if the test has to use this
+    /// server: because the command has prepared tables here, or a saved failure has counted the calls of all tests
+    /// together.
     pub(crate) async fn start_test_server(
         &self,
         name: &str,
@@ -80,12 +80,8 @@ impl Session {
             }
             let session = Self::new(&activity.scenario, source);
             session.state().time = state.time.for_another_server();
-            session.state().set_ups.expected =
-                state.expected_marks.get(&name).cloned().unwrap_or_default();
-            state.tests.push(TestServer {
-                name: name.unwrap_or_default(),
-                session: Arc::clone(&session),
-            });
+            session.state().set_ups.expected = state.expected_marks.get(&name).cloned().unwrap_or_default();
+            state.tests.push(TestServer { name: name.unwrap_or_default(), session: Arc::clone(&session) });
             (session, clock)
         };
         let server = session.start_server(clock, accounts).await?;

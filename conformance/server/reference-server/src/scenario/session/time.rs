@@ -1,7 +1,7 @@
 //! Keeps the automatic clock of a session and the clock of its client together.
 //!
-//! The server adds the client's sleeps and its real time. The client's wall clock gets the *lead*: whatever else has moved the
-//! server's. It then shows the server's time, plus the real time that the server has not added yet.
+//! The server adds the client's sleeps and its real time. The client's wall clock gets the *lead*: whatever else has
+//! moved the server's. It then shows the server's time, plus the real time that the server has not added yet.
 //!
 //! | the command | the clock |
 //! | --- | --- |
@@ -24,10 +24,11 @@ use crate::scenario::sleeps::Sleeps;
 use crate::server::clock::{ClockKind, machine_us};
 use crate::server::scheduler::Model;
 
-/// Elapsed real time is added to the clock in steps of at least this size, so that a quick run sees the same times in every
-/// repetition.
+/// Elapsed real time is added to the clock in steps of at least this size, so that a quick run sees the same times in
+/// every repetition.
 const REAL_STEP_MIN: Duration = Duration::from_secs(1);
-/// How far a repeated DescribeContinuousBackups moves the clock: the usual lag of LatestRestorableDateTime behind the present.
+/// How far a repeated DescribeContinuousBackups moves the clock: the usual lag of LatestRestorableDateTime behind the
+/// present.
 const RESTORABLE_STEP_US: i64 = 5 * MINUTE_US;
 /// A client whose signature is dated within this time of the server's is on the server's clock.
 const SIGNATURE_SKEW_US_MAX: i64 = 3 * SECOND_US;
@@ -103,9 +104,7 @@ impl Time {
     }
 
     pub fn is_timer_outlasted(&self) -> bool {
-        self.sleeps
-            .as_ref()
-            .is_some_and(|it| it.have_outlasted_a_timer())
+        self.sleeps.as_ref().is_some_and(|it| it.have_outlasted_a_timer())
     }
 
     fn show_lead(&mut self, lead_us: i64) {
@@ -129,15 +128,12 @@ impl Time {
 }
 
 impl Session {
-    /// Makes the file through which the clock library reports the sleeps that it skips, and returns its path. `show_lead` gets
-    /// the microseconds that the library has to add besides, whenever they change.
+    /// Makes the file through which the clock library reports the sleeps that it skips, and returns its path.
+    /// `show_lead` gets the microseconds that the library has to add besides, whenever they change.
     ///
     /// # Errors
     /// The file cannot be made.
-    pub fn share_clock(
-        &self,
-        show_lead: impl FnMut(i64) + Send + 'static,
-    ) -> std::io::Result<PathBuf> {
+    pub fn share_clock(&self, show_lead: impl FnMut(i64) + Send + 'static) -> std::io::Result<PathBuf> {
         let sleeps = Sleeps::new()?;
         let (path, time) = (sleeps.path().to_owned(), &mut self.state().time);
         time.sleeps = Some(Arc::new(sleeps));
@@ -167,37 +163,25 @@ impl Session {
     }
 
     /// Notes the server's time at a call, and the timestamps that the call has sent. `signed` is its X-Amz-Date.
-    pub(crate) fn record_times(
-        &self,
-        model: &mut Model,
-        operation: &str,
-        body: &[u8],
-        signed: Option<&str>,
-    ) {
+    pub(crate) fn record_times(&self, model: &mut Model, operation: &str, body: &[u8], signed: Option<&str>) {
         let (state, timestamps_us) = (&mut *self.state(), timestamps_us(operation, body));
         let (time, activity) = (&mut state.time, &mut state.activity);
         // The client's present must not be in the server's future.
         if time.is_followed && timestamps_us.iter().any(|it| *it > model.clock.now_us()) {
-            let _ = model
-                .clock
-                .advance(time.take_elapsed(Duration::ZERO).as_micros() as u64);
+            let _ = model.clock.advance(time.take_elapsed(Duration::ZERO).as_micros() as u64);
         }
         let now_us = model.clock.now_us();
         time.told_us.insert(now_us);
         let machine_us_max = machine_us() + time.skipped.as_micros() as i64 + SECOND_US;
         for sent_us in timestamps_us {
             let signed = signed.and_then(|it| it.parse::<jiff::Timestamp>().ok());
-            let is_on_server_clock = signed
-                .is_some_and(|it| (it.as_microsecond() - now_us).abs() <= SIGNATURE_SKEW_US_MAX);
+            let is_on_server_clock =
+                signed.is_some_and(|it| (it.as_microsecond() - now_us).abs() <= SIGNATURE_SKEW_US_MAX);
             // SDKs keep milliseconds.
-            let mut told = time
-                .told_us
-                .range(sent_us.saturating_sub(1_000)..=sent_us.saturating_add(1_000));
+            let mut told = time.told_us.range(sent_us.saturating_sub(1_000)..=sent_us.saturating_add(1_000));
             activity.sent_timestamp = true;
-            activity.sent_machine_time |= sent_us <= machine_us_max
-                && machine_us_max < now_us
-                && !is_on_server_clock
-                && told.next().is_none();
+            activity.sent_machine_time |=
+                sent_us <= machine_us_max && machine_us_max < now_us && !is_on_server_clock && told.next().is_none();
         }
     }
 
@@ -212,8 +196,8 @@ impl Session {
         }
     }
 
-    /// Adds to the automatic clock ([`ClockKind::Auto`]) the sleeps that were skipped, and the real time that has elapsed, once
-    /// that reaches [`REAL_STEP_MIN`].
+    /// Adds to the automatic clock ([`ClockKind::Auto`]) the sleeps that were skipped, and the real time that has
+    /// elapsed, once that reaches [`REAL_STEP_MIN`].
     pub(crate) fn add_elapsed_time(&self, model: &mut Model) {
         if model.clock.kind() != ClockKind::Auto {
             return;
@@ -244,14 +228,8 @@ pub(crate) fn skip_to_awaited_event(model: &mut Model, operation: &str, jump_us_
     let awaited_us = match operation {
         "DescribeContinuousBackups" => Some(now_us + RESTORABLE_STEP_US),
         "ListObjects" | "ListObjectsV2" => {
-            let stage_us = model
-                .backend
-                .files()
-                .and_then(|it| it.next_export_stage_us(now_us));
-            stage_us
-                .into_iter()
-                .chain(model.backend.next_due(now_us))
-                .min()
+            let stage_us = model.backend.files().and_then(|it| it.next_export_stage_us(now_us));
+            stage_us.into_iter().chain(model.backend.next_due(now_us)).min()
         }
         _ => model.backend.next_due(now_us),
     };
@@ -275,8 +253,6 @@ fn timestamps_us(operation: &str, body: &[u8]) -> Vec<i64> {
         "/TimeRangeLowerBound",
         "/TimeRangeUpperBound",
     ];
-    let seconds = pointers
-        .iter()
-        .filter_map(|it| request.pointer(it)?.as_f64());
+    let seconds = pointers.iter().filter_map(|it| request.pointer(it)?.as_f64());
     seconds.map(|it| (it * 1e6) as i64).collect()
 }

@@ -39,10 +39,7 @@ pub(super) async fn respond(
     let (operation, mut reply) = match translated {
         Ok((operation, body)) => {
             let target = Some(format!("{TARGET_PREFIX}{operation}"));
-            (
-                operation,
-                call::execute(state, parts, caller, target, body.into()).await,
-            )
+            (operation, call::execute(state, parts, caller, target, body.into()).await)
         }
         Err(error) => ("", state.error_reply(StatusCode::BAD_REQUEST, &error).await),
     };

@@ -56,10 +56,7 @@ pub(super) async fn handle_operation(state: &State, parts: &Parts, body: Body) -
         Ok(caller) => execute(state, parts, caller, target.map(Cow::into_owned), body).await,
         Err(error) => state.error_reply(StatusCode::BAD_REQUEST, &error).await,
     };
-    Reply {
-        content_type,
-        ..reply
-    }
+    Reply { content_type, ..reply }
 }
 
 /// The media type of the request, which its response repeats, or `None` if DynamoDB does not read that type (WIRE-002).
@@ -68,9 +65,7 @@ fn content_type(parts: &Parts) -> Option<&'static str> {
         return Some(CONTENT_TYPE);
     };
     let media_type = text.split(';').next().unwrap_or_default().trim();
-    [CONTENT_TYPE, "application/json"]
-        .into_iter()
-        .find(|it| *it == media_type)
+    [CONTENT_TYPE, "application/json"].into_iter().find(|it| *it == media_type)
 }
 
 /// Runs an operation of DynamoDB or AWS Backup, with the fault that is due.
@@ -102,21 +97,14 @@ pub(super) async fn execute(
         return state.internal_error_reply().await;
     };
     // There is no response only if an injected fault kept the request from the model.
-    let answer = attempt.answer.unwrap_or(Answer {
-        status: 200,
-        body: Vec::new(),
-        clause: None,
-    });
+    let answer = attempt.answer.unwrap_or(Answer { status: 200, body: Vec::new(), clause: None });
     let host = header_text(&parts.headers, &header::HOST);
     let body = match (endpoints::OPERATION == request.name(), host) {
         (true, Some(host)) => endpoints::with_host(&host, answer.body),
         _ => answer.body,
     };
     let status = StatusCode::from_u16(answer.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-    Reply {
-        fault: request.fault.clone(),
-        ..Reply::new(status, CONTENT_TYPE, body, attempt.now_us)
-    }
+    Reply { fault: request.fault.clone(), ..Reply::new(status, CONTENT_TYPE, body, attempt.now_us) }
 }
 
 /// Identifies the caller from the Authorization header or, without one, from a presigned URL.
@@ -125,15 +113,11 @@ pub(super) fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
     let is_presigned = has_parameter(parts, "X-Amz-Algorithm");
     let mut caller = match header {
         Some(_) if is_presigned => {
-            return Err(ServiceError::without_message(
-                ErrorCode::InvalidSignatureException,
-            ));
+            return Err(ServiceError::without_message(ErrorCode::InvalidSignatureException));
         }
         Some(header) => Caller::of_authorization(Some(&header))
             .map_err(|error| with_header_details(error, &header, &parts.headers))?,
-        None if is_presigned => {
-            Caller::of_authorization(presigned_authorization(parts)?.as_deref())?
-        }
+        None if is_presigned => Caller::of_authorization(presigned_authorization(parts)?.as_deref())?,
         None => Caller::of_authorization(None)?,
     };
     if let Some(Signer(account)) = parts.extensions.get() {
@@ -142,13 +126,9 @@ pub(super) fn caller(parts: &Parts) -> Result<Caller, ServiceError> {
     Ok(caller)
 }
 
-/// Adds to the error about an incomplete Authorization header that the date is missing too, and the header's hash (AWS record
-/// 16.47 in `corpus/records`).
-fn with_header_details(
-    mut error: ServiceError,
-    authorization: &str,
-    headers: &HeaderMap,
-) -> ServiceError {
+/// Adds to the error about an incomplete Authorization header that the date is missing too, and the header's hash (AWS
+/// record 16.47 in `corpus/records`).
+fn with_header_details(mut error: ServiceError, authorization: &str, headers: &HeaderMap) -> ServiceError {
     if error.code == ErrorCode::IncompleteSignatureException {
         let message = error.message.get_or_insert_default();
         if !headers.contains_key("x-amz-date") && !headers.contains_key(header::DATE) {
@@ -168,20 +148,12 @@ fn has_parameter(parts: &Parts, name: &str) -> bool {
 /// The Authorization header that a presigned URL stands for (WIRE-011).
 fn presigned_authorization(parts: &Parts) -> Result<Option<String>, ServiceError> {
     let lacks = |name: &&str| !has_parameter(parts, name);
-    let required = [
-        "X-Amz-Credential",
-        "X-Amz-Signature",
-        "X-Amz-SignedHeaders",
-        "X-Amz-Date",
-    ];
+    let required = ["X-Amz-Credential", "X-Amz-Signature", "X-Amz-SignedHeaders", "X-Amz-Date"];
     let sentence = |name| format!("AWS query-string parameters must include '{name}'. ");
     let missing: String = required.into_iter().filter(lacks).map(sentence).collect();
     if !missing.is_empty() {
         let text = format!("{missing}Re-examine the query-string parameters.");
-        return Err(ServiceError::new(
-            ErrorCode::IncompleteSignatureException,
-            text,
-        ));
+        return Err(ServiceError::new(ErrorCode::IncompleteSignatureException, text));
     }
     let header = |scope| format!("AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=, Signature=");
     Ok(credential(parts).map(header))

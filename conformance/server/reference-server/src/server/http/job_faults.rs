@@ -25,10 +25,7 @@ impl JobFaults for FaultSources {
     fn fails(&self, operation: &str, series: &str) -> bool {
         // Both count every job.
         let is_posted = self.plan().fails_next_job(operation);
-        self.session
-            .get()
-            .is_some_and(|it| it.fails_job(operation, series))
-            || is_posted
+        self.session.get().is_some_and(|it| it.fails_job(operation, series)) || is_posted
     }
 }
 

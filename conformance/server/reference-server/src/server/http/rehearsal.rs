@@ -35,12 +35,7 @@ struct FixtureAccounts {
 }
 
 /// Returns `None` for any other path.
-pub(super) async fn handle(
-    state: &State,
-    method: &Method,
-    path: &str,
-    body: Body,
-) -> Option<Reply> {
+pub(super) async fn handle(state: &State, method: &Method, path: &str, body: Body) -> Option<Reply> {
     if path != SERVER_PATH {
         let (_, mark) = faults::MARK_PATHS.into_iter().find(|(it, _)| *it == path)?;
         if method != Method::POST {

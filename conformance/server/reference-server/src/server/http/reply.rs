@@ -30,20 +30,8 @@ pub(super) struct Reply {
 }
 
 impl Reply {
-    pub(super) fn new(
-        status: StatusCode,
-        content_type: &'static str,
-        body: Vec<u8>,
-        now_us: i64,
-    ) -> Self {
-        Self {
-            status,
-            content_type,
-            allow: None,
-            body,
-            now_us,
-            fault: None,
-        }
+    pub(super) fn new(status: StatusCode, content_type: &'static str, body: Vec<u8>, now_us: i64) -> Self {
+        Self { status, content_type, allow: None, body, now_us, fault: None }
     }
 }
 
@@ -68,8 +56,7 @@ impl State {
 
     pub(super) async fn internal_error_reply(&self) -> Reply {
         let error = ServiceError::new(ErrorCode::InternalServerError, "Internal server error");
-        self.error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error)
-            .await
+        self.error_reply(StatusCode::INTERNAL_SERVER_ERROR, &error).await
     }
 
     /// The response to a body that is too long (WIRE-015).
@@ -78,34 +65,19 @@ impl State {
             ErrorCode::RequestEntityTooLargeException,
             format!("The request body is longer than {BODY_BYTES_MAX} bytes"),
         );
-        self.error_reply(StatusCode::PAYLOAD_TOO_LARGE, &error)
-            .await
+        self.error_reply(StatusCode::PAYLOAD_TOO_LARGE, &error).await
     }
 
     /// DynamoDB's response to another method than GET and POST, and to a body that is not declared as JSON (AWS record
     /// 23.3 in `corpus/records`).
     pub(super) async fn page_not_found_reply(&self) -> Reply {
-        let page =
-            "<html><head><title>Page Not Found</title></head><body>Page Not Found</body></html>";
-        Reply::new(
-            StatusCode::NOT_FOUND,
-            "text/html",
-            page.into(),
-            self.now_us().await,
-        )
+        let page = "<html><head><title>Page Not Found</title></head><body>Page Not Found</body></html>";
+        Reply::new(StatusCode::NOT_FOUND, "text/html", page.into(), self.now_us().await)
     }
 
     pub(super) async fn wrong_method_reply(&self, allow: &'static str) -> Reply {
-        let error = ServiceError::new(
-            ErrorCode::UnknownOperationException,
-            format!("use one of the methods {allow}"),
-        );
-        Reply {
-            allow: Some(allow),
-            ..self
-                .error_reply(StatusCode::METHOD_NOT_ALLOWED, &error)
-                .await
-        }
+        let error = ServiceError::new(ErrorCode::UnknownOperationException, format!("use one of the methods {allow}"));
+        Reply { allow: Some(allow), ..self.error_reply(StatusCode::METHOD_NOT_ALLOWED, &error).await }
     }
 
     /// Adds the common headers to a response.
@@ -119,7 +91,8 @@ impl State {
             }
         }
         if reply.now_us.abs_diff(machine_us()) >= CLOCK_SKEW_US {
-            // Without an Age header, the AWS SDK for JavaScript adjusts its clock to Date and retries every rejected call.
+            // Without an Age header, the AWS SDK for JavaScript adjusts its clock to Date and retries every rejected
+            // call.
             headers.insert(header::AGE, HeaderValue::from_static("0"));
         }
         if reply.status == StatusCode::PAYLOAD_TOO_LARGE {

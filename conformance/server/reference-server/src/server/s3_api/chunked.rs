@@ -1,4 +1,5 @@
-//! Decodes `aws-chunked` bodies: length-prefixed chunks followed by checksum trailers. Chunk signatures are not verified.
+//! Decodes `aws-chunked` bodies: length-prefixed chunks followed by checksum trailers. Chunk signatures are not
+//! verified.
 
 use axum::body::Bytes;
 use futures::{Stream, StreamExt};
@@ -27,23 +28,20 @@ pub fn decoded(
     trailers: Trailers,
 ) -> StreamBody<impl Stream<Item = Result<Frame<Bytes>, ChunkError>> + Send> {
     let state = (body, Decoder::default(), trailers);
-    StreamBody::new(futures::stream::try_unfold(
-        state,
-        |(mut body, mut decoder, trailers)| async move {
-            loop {
-                if let Some(chunk) = decoder.next()? {
-                    return Ok(Some((Frame::data(chunk), (body, decoder, trailers))));
-                }
-                match body.next().await {
-                    Some(bytes) => decoder.buffer.extend_from_slice(&bytes?),
-                    None => {
-                        trailers.set(decoder.finish()?);
-                        return Ok(None);
-                    }
+    StreamBody::new(futures::stream::try_unfold(state, |(mut body, mut decoder, trailers)| async move {
+        loop {
+            if let Some(chunk) = decoder.next()? {
+                return Ok(Some((Frame::data(chunk), (body, decoder, trailers))));
+            }
+            match body.next().await {
+                Some(bytes) => decoder.buffer.extend_from_slice(&bytes?),
+                None => {
+                    trailers.set(decoder.finish()?);
+                    return Ok(None);
                 }
             }
-        },
-    ))
+        }
+    }))
 }
 
 #[derive(Debug, Default)]
@@ -80,13 +78,8 @@ impl Decoder {
                 continue;
             }
             let size = line.split(';').next().unwrap_or_default();
-            let size =
-                usize::from_str_radix(size, 16).map_err(|_| ChunkError::Malformed(line.clone()))?;
-            (
-                self.remaining_bytes,
-                self.has_read_chunk_header,
-                self.finished,
-            ) = (size, true, size == 0);
+            let size = usize::from_str_radix(size, 16).map_err(|_| ChunkError::Malformed(line.clone()))?;
+            (self.remaining_bytes, self.has_read_chunk_header, self.finished) = (size, true, size == 0);
         }
     }
 
@@ -117,16 +110,10 @@ mod tests {
 
     /// Decodes a body that arrives in frames of `frame_bytes`.
     async fn read(body: &str, frame_bytes: usize) -> Result<String, String> {
-        let chunks: Vec<_> = body
-            .as_bytes()
-            .chunks(frame_bytes)
-            .map(|chunk| Ok(Bytes::copy_from_slice(chunk)))
-            .collect();
-        let collected = http_body_util::BodyExt::collect(decoded(
-            futures::stream::iter(chunks),
-            Trailers::default(),
-        ))
-        .await;
+        let chunks: Vec<_> =
+            body.as_bytes().chunks(frame_bytes).map(|chunk| Ok(Bytes::copy_from_slice(chunk))).collect();
+        let collected =
+            http_body_util::BodyExt::collect(decoded(futures::stream::iter(chunks), Trailers::default())).await;
         let bytes = collected.map_err(|error| error.to_string())?.to_bytes();
         Ok(String::from_utf8(bytes.to_vec()).unwrap())
     }
@@ -137,10 +124,7 @@ mod tests {
         let with_trailer = "5\r\na\r\nbc\r\n0\r\nx-amz-checksum-crc32:AAAAAA==\r\n\r\n";
         for frame_bytes in [1, 2, 7, 1000] {
             assert_eq!(read(signed, frame_bytes).await, Ok("abcde".to_owned()));
-            assert_eq!(
-                read(with_trailer, frame_bytes).await,
-                Ok("a\r\nbc".to_owned())
-            );
+            assert_eq!(read(with_trailer, frame_bytes).await, Ok("a\r\nbc".to_owned()));
             assert_eq!(read("0\r\n\r\n", frame_bytes).await, Ok(String::new()));
         }
     }

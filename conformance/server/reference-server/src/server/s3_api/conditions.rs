@@ -6,10 +6,7 @@ use s3s::{S3Error, S3Result, s3_error};
 use crate::storage::ObjectInfo;
 
 pub fn precondition_failed() -> S3Error {
-    s3_error!(
-        PreconditionFailed,
-        "At least one of the pre-conditions you specified did not hold"
-    )
+    s3_error!(PreconditionFailed, "At least one of the pre-conditions you specified did not hold")
 }
 
 fn etag_matches(info: &ObjectInfo, condition: &ETagCondition) -> bool {
@@ -20,17 +17,15 @@ fn etag_matches(info: &ObjectInfo, condition: &ETagCondition) -> bool {
 /// Checks the preconditions of a write or a deletion against the current object, if any.
 ///
 /// # Errors
-/// 412, 404 for If-Match on a missing object, or 501 for If-None-Match with an ETag, which S3 does not offer for writes.
+/// 412, 404 for If-Match on a missing object, or 501 for If-None-Match with an ETag, which S3 does not offer for
+/// writes.
 pub fn check_write(
     current: Option<&ObjectInfo>,
     if_match: Option<&IfMatch>,
     if_none_match: Option<&IfNoneMatch>,
 ) -> S3Result<()> {
     if if_none_match.is_some_and(|it| it.as_etag().is_some()) {
-        return Err(s3_error!(
-            NotImplemented,
-            "If-None-Match of a write takes only *"
-        ));
+        return Err(s3_error!(NotImplemented, "If-None-Match of a write takes only *"));
     }
     if let Some(condition) = if_match {
         match current {
@@ -65,10 +60,8 @@ impl ReadPreconditions {
             let since = time.duration_since(std::time::SystemTime::UNIX_EPOCH);
             since.map_or(0, |since| since.as_secs())
         };
-        let last_modified = Timestamp::from(
-            std::time::SystemTime::UNIX_EPOCH
-                + std::time::Duration::from_secs(seconds(info.modified)),
-        );
+        let last_modified =
+            Timestamp::from(std::time::SystemTime::UNIX_EPOCH + std::time::Duration::from_secs(seconds(info.modified)));
         match (&self.if_match, &self.if_unmodified_since) {
             (Some(condition), _) if !etag_matches(info, condition) => {
                 return Err(precondition_failed());

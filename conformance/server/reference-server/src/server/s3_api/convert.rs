@@ -43,17 +43,13 @@ fn object(info: ObjectInfo) -> Object {
         key: Some(info.key),
         last_modified: Some(info.modified.into()),
         size: signed_size(info.size),
-        storage_class: Some(ObjectStorageClass::from_static(
-            ObjectStorageClass::STANDARD,
-        )),
+        storage_class: Some(ObjectStorageClass::from_static(ObjectStorageClass::STANDARD)),
         ..Object::default()
     }
 }
 
 fn common_prefixes(prefixes: Vec<String>) -> Option<Vec<CommonPrefix>> {
-    let prefix = |prefix| CommonPrefix {
-        prefix: Some(prefix),
-    };
+    let prefix = |prefix| CommonPrefix { prefix: Some(prefix) };
     Some(prefixes.into_iter().map(prefix).collect())
 }
 
@@ -88,10 +84,8 @@ pub fn list_query_v2(input: &ListObjectsV2Input) -> ListQuery<'_> {
 
 fn take_contents(page: &mut Page, encoding: Option<&EncodingType>) -> Option<Vec<Object>> {
     let objects = std::mem::take(&mut page.objects).into_iter().map(object);
-    let objects = objects.map(|object_entry| Object {
-        key: object_entry.key.map(|key| encode_key(encoding, key)),
-        ..object_entry
-    });
+    let objects = objects
+        .map(|object_entry| Object { key: object_entry.key.map(|key| encode_key(encoding, key)), ..object_entry });
     Some(objects.collect())
 }
 
@@ -142,10 +136,7 @@ pub fn list_output_v2(input: ListObjectsV2Input, mut page: Page) -> ListObjectsV
 
 /// The ListBuckets response, from the caller's buckets in the order of their names, none of them before the prefix. It
 /// reads no further than the first bucket of the next page.
-pub fn page_of_buckets(
-    input: &ListBucketsInput,
-    from_prefix: impl Iterator<Item = Bucket>,
-) -> ListBucketsOutput {
+pub fn page_of_buckets(input: &ListBucketsInput, from_prefix: impl Iterator<Item = Bucket>) -> ListBucketsOutput {
     let prefix = input.prefix.as_deref().unwrap_or_default();
     let mut selected = from_prefix
         .take_while(|it| it.name.as_ref().is_some_and(|it| it.starts_with(prefix)))
@@ -188,9 +179,7 @@ pub fn versioned_output(output: ListObjectsOutput) -> ListObjectVersionsOutput {
         key: object.key,
         last_modified: object.last_modified,
         size: object.size,
-        storage_class: Some(ObjectVersionStorageClass::from_static(
-            ObjectVersionStorageClass::STANDARD,
-        )),
+        storage_class: Some(ObjectVersionStorageClass::from_static(ObjectVersionStorageClass::STANDARD)),
         version_id: Some(NULL_VERSION_ID.to_owned()),
         ..Default::default()
     };
@@ -202,10 +191,7 @@ pub fn versioned_output(output: ListObjectsOutput) -> ListObjectVersionsOutput {
         key_marker: output.marker,
         max_keys: output.max_keys,
         name: output.name,
-        next_version_id_marker: output
-            .next_marker
-            .as_ref()
-            .map(|_| NULL_VERSION_ID.to_owned()),
+        next_version_id_marker: output.next_marker.as_ref().map(|_| NULL_VERSION_ID.to_owned()),
         next_key_marker: output.next_marker,
         prefix: output.prefix,
         versions: Some(output.contents.into_iter().flatten().map(version).collect()),
@@ -229,9 +215,6 @@ pub fn private_acl(account: &str) -> GetBucketAclOutput {
             grantee: Some(grantee),
             permission: Some(Permission::from_static(Permission::FULL_CONTROL)),
         }]),
-        owner: Some(Owner {
-            id,
-            display_name: None,
-        }),
+        owner: Some(Owner { id, display_name: None }),
     }
 }

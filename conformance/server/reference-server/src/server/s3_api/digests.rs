@@ -49,30 +49,20 @@ impl Digests {
     ) -> S3Result<Self> {
         let md5 = md5.map(|text| {
             let expected = Md5::from_base64(&text);
-            expected.ok_or_else(|| {
-                s3_error!(InvalidDigest, "The Content-MD5 you specified was invalid.")
-            })
+            expected.ok_or_else(|| s3_error!(InvalidDigest, "The Content-MD5 you specified was invalid."))
         });
         let requested_algorithm = algorithm.map_or("", ChecksumAlgorithm::as_str);
-        let is_needed =
-            |name: &str, value: &Option<String>| value.is_some() || requested_algorithm == name;
+        let is_needed = |name: &str, value: &Option<String>| value.is_some() || requested_algorithm == name;
         let hasher = ChecksumHasher {
-            crc32: is_needed(ChecksumAlgorithm::CRC32, &expected.checksum_crc32)
-                .then(Default::default),
-            crc32c: is_needed(ChecksumAlgorithm::CRC32C, &expected.checksum_crc32c)
-                .then(Default::default),
-            sha1: is_needed(ChecksumAlgorithm::SHA1, &expected.checksum_sha1)
-                .then(Default::default),
-            sha256: is_needed(ChecksumAlgorithm::SHA256, &expected.checksum_sha256)
-                .then(Default::default),
-            crc64nvme: is_needed(ChecksumAlgorithm::CRC64NVME, &expected.checksum_crc64nvme)
-                .then(Default::default),
+            crc32: is_needed(ChecksumAlgorithm::CRC32, &expected.checksum_crc32).then(Default::default),
+            crc32c: is_needed(ChecksumAlgorithm::CRC32C, &expected.checksum_crc32c).then(Default::default),
+            sha1: is_needed(ChecksumAlgorithm::SHA1, &expected.checksum_sha1).then(Default::default),
+            sha256: is_needed(ChecksumAlgorithm::SHA256, &expected.checksum_sha256).then(Default::default),
+            crc64nvme: is_needed(ChecksumAlgorithm::CRC64NVME, &expected.checksum_crc64nvme).then(Default::default),
             ..ChecksumHasher::default()
         };
         Ok(Self {
-            md5: md5
-                .transpose()?
-                .map(|expected| (expected, Md5Writer::new(sink()))),
+            md5: md5.transpose()?.map(|expected| (expected, Md5Writer::new(sink()))),
             hasher,
             expected,
             trailers,
@@ -100,34 +90,14 @@ impl Digests {
         }
         let actual = self.hasher.finalize();
         let sums = [
-            (
-                "crc32",
-                &self.expected.checksum_crc32,
-                &actual.checksum_crc32,
-            ),
-            (
-                "crc32c",
-                &self.expected.checksum_crc32c,
-                &actual.checksum_crc32c,
-            ),
+            ("crc32", &self.expected.checksum_crc32, &actual.checksum_crc32),
+            ("crc32c", &self.expected.checksum_crc32c, &actual.checksum_crc32c),
             ("sha1", &self.expected.checksum_sha1, &actual.checksum_sha1),
-            (
-                "sha256",
-                &self.expected.checksum_sha256,
-                &actual.checksum_sha256,
-            ),
-            (
-                "crc64nvme",
-                &self.expected.checksum_crc64nvme,
-                &actual.checksum_crc64nvme,
-            ),
+            ("sha256", &self.expected.checksum_sha256, &actual.checksum_sha256),
+            ("crc64nvme", &self.expected.checksum_crc64nvme, &actual.checksum_crc64nvme),
         ];
         for (name, expected, actual) in sums {
-            let from_trailer = || {
-                self.trailers
-                    .as_ref()?
-                    .get(&format!("x-amz-checksum-{name}"))
-            };
+            let from_trailer = || self.trailers.as_ref()?.get(&format!("x-amz-checksum-{name}"));
             let expected = expected.clone().or_else(from_trailer);
             if expected.is_some() && actual.is_some() && expected != *actual {
                 return Err(mismatch(&name.to_uppercase()));

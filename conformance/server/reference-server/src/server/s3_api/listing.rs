@@ -43,9 +43,7 @@ impl ListQuery<'_> {
 /// # Errors
 /// There is no such bucket.
 pub async fn page(store: &Store, bucket: &str, query: &ListQuery<'_>) -> Result<Page, StoreError> {
-    let page_size = query
-        .max_keys
-        .and_then(|page_size| usize::try_from(page_size).ok());
+    let page_size = query.max_keys.and_then(|page_size| usize::try_from(page_size).ok());
     let page_size = page_size.unwrap_or(PAGE_MAX).min(PAGE_MAX);
     let mut listing = store.listing(bucket, query.prefix).await?;
     if let Some(after) = query.after {
@@ -84,85 +82,34 @@ mod tests {
         let page = runtime.unwrap().block_on(async {
             let store = Store::memory();
             store.create_bucket("files", None).unwrap();
-            for key in [
-                "a",
-                "b/1",
-                "b/2",
-                "b/c/3",
-                "bb",
-                "c/4",
-                "c/\u{10FFFF}x",
-                "d",
-            ] {
+            for key in ["a", "b/1", "b/2", "b/c/3", "bb", "c/4", "c/\u{10FFFF}x", "d"] {
                 store.put("files", key, b"x").await.unwrap();
             }
             store.delete("files", "d").await.unwrap();
             page(&store, "files", query).await.unwrap()
         });
         let keys = Vec::from_iter(page.objects.into_iter().map(|object| object.key));
-        format!(
-            "{} | {} | {}",
-            keys.join(" "),
-            page.prefixes.join(" "),
-            page.next.unwrap_or_default()
-        )
+        format!("{} | {} | {}", keys.join(" "), page.prefixes.join(" "), page.next.unwrap_or_default())
     }
 
     #[test]
     fn a_delimiter_groups_keys_into_common_prefixes() {
-        let query = ListQuery {
-            delimiter: Some("/"),
-            ..ListQuery::default()
-        };
+        let query = ListQuery { delimiter: Some("/"), ..ListQuery::default() };
         assert_eq!(render_page(&query), "a bb | b/ c/ | ");
-        assert_eq!(
-            render_page(&ListQuery {
-                prefix: "b/",
-                ..query
-            }),
-            "b/1 b/2 | b/c/ | "
-        );
-        assert_eq!(
-            render_page(&ListQuery {
-                prefix: "b",
-                ..query
-            }),
-            "bb | b/ | "
-        );
+        assert_eq!(render_page(&ListQuery { prefix: "b/", ..query }), "b/1 b/2 | b/c/ | ");
+        assert_eq!(render_page(&ListQuery { prefix: "b", ..query }), "bb | b/ | ");
     }
 
     #[test]
     fn a_listing_resumes_after_the_marker() {
-        let query = ListQuery {
-            delimiter: Some("/"),
-            max_keys: Some(2),
-            ..ListQuery::default()
-        };
+        let query = ListQuery { delimiter: Some("/"), max_keys: Some(2), ..ListQuery::default() };
         assert_eq!(render_page(&query), "a | b/ | b/");
-        assert_eq!(
-            render_page(&ListQuery {
-                after: Some("b/"),
-                ..query
-            }),
-            "bb | c/ | "
-        );
-        assert_eq!(
-            render_page(&ListQuery {
-                after: Some("c0"),
-                ..ListQuery::default()
-            }),
-            " |  | "
-        );
+        assert_eq!(render_page(&ListQuery { after: Some("b/"), ..query }), "bb | c/ | ");
+        assert_eq!(render_page(&ListQuery { after: Some("c0"), ..ListQuery::default() }), " |  | ");
     }
 
     #[test]
     fn a_page_size_of_zero_returns_no_keys() {
-        assert_eq!(
-            render_page(&ListQuery {
-                max_keys: Some(0),
-                ..ListQuery::default()
-            }),
-            " |  | "
-        );
+        assert_eq!(render_page(&ListQuery { max_keys: Some(0), ..ListQuery::default() }), " |  | ");
     }
 }

@@ -31,9 +31,7 @@ macro_rules! preconditions {
 }
 
 pub fn as_body(content: Bytestream) -> s3s::Body {
-    s3s::Body::http_body_unsync(http_body_util::StreamBody::new(
-        content.map_ok(hyper::body::Frame::data),
-    ))
+    s3s::Body::http_body_unsync(http_body_util::StreamBody::new(content.map_ok(hyper::body::Frame::data)))
 }
 
 /// Rejects a request for any version other than the only one that an object has had.
@@ -43,19 +41,12 @@ pub fn check_version(store: &Store, (bucket, key): (&str, &str), id: Option<&str
     }
     match id {
         None | Some(NULL_VERSION_ID) => Ok(()),
-        Some(_) => Err(s3_error!(
-            InvalidArgument,
-            "Invalid version id specified: Lookback keeps no earlier versions"
-        )),
+        Some(_) => Err(s3_error!(InvalidArgument, "Invalid version id specified: Lookback keeps no earlier versions")),
     }
 }
 
 fn content_range(range: &std::ops::Range<u64>, size: u64) -> String {
-    format!(
-        "bytes {}-{}/{size}",
-        range.start,
-        range.end.saturating_sub(1)
-    )
+    format!("bytes {}-{}/{size}", range.start, range.end.saturating_sub(1))
 }
 
 /// The object operations of the S3 API.
@@ -68,10 +59,7 @@ pub struct Objects {
 
 impl Objects {
     pub fn new(store: Arc<Store>) -> Self {
-        Self {
-            store,
-            write_lock: tokio::sync::Mutex::default(),
-        }
+        Self { store, write_lock: tokio::sync::Mutex::default() }
     }
 
     pub async fn attributes(&self, bucket: &str, key: &str) -> S3Result<Attributes> {
@@ -115,18 +103,12 @@ impl Objects {
             }
         }
         upload.encryption.clone_from(&attributes.encryption);
-        let etag = self
-            .store
-            .complete_upload(bucket, key, upload, make_etag)
-            .await?;
+        let etag = self.store.complete_upload(bucket, key, upload, make_etag).await?;
         attributes.save(&self.store, bucket, key).await?;
         Ok(etag)
     }
 
-    pub async fn head_object(
-        &self,
-        request: S3Request<HeadObjectInput>,
-    ) -> S3Result<S3Response<HeadObjectOutput>> {
+    pub async fn head_object(&self, request: S3Request<HeadObjectInput>) -> S3Result<S3Response<HeadObjectOutput>> {
         let input = request.input;
         let info = self.store.head(&input.bucket, &input.key).await?;
         preconditions!(input).check_read(&info)?;
@@ -140,16 +122,10 @@ impl Objects {
             last_modified: Some(info.modified.into()),
             ..Default::default()
         };
-        Ok(S3Response::with_headers(
-            output,
-            attributes.response_headers(&request.uri),
-        ))
+        Ok(S3Response::with_headers(output, attributes.response_headers(&request.uri)))
     }
 
-    pub async fn get_object(
-        &self,
-        request: S3Request<GetObjectInput>,
-    ) -> S3Result<S3Response<GetObjectOutput>> {
+    pub async fn get_object(&self, request: S3Request<GetObjectInput>) -> S3Result<S3Response<GetObjectOutput>> {
         let input = request.input;
         let (bucket, key, range) = (input.bucket, input.key, input.range);
         let info = self.store.head(&bucket, &key).await?;
@@ -159,13 +135,9 @@ impl Objects {
         let byte_range = range.map(|range| range.check(info.size)).transpose()?;
         let range = byte_range.clone().map(GetRange::Bounded);
         let (_, bytes) = self.store.get(&bucket, &key, range).await?;
-        let length = byte_range
-            .as_ref()
-            .map_or(info.size, |byte_range| byte_range.end - byte_range.start);
+        let length = byte_range.as_ref().map_or(info.size, |byte_range| byte_range.end - byte_range.start);
         let content_range = byte_range.map(|it| content_range(&it, info.size));
-        let status = content_range
-            .is_some()
-            .then_some(axum::http::StatusCode::PARTIAL_CONTENT);
+        let status = content_range.is_some().then_some(axum::http::StatusCode::PARTIAL_CONTENT);
         let mut response = S3Response::new(GetObjectOutput {
             accept_ranges: Some("bytes".to_owned()),
             body: Some(StreamingBlob::from(as_body(bytes))),
@@ -205,15 +177,9 @@ impl Objects {
         let DeleteObjectsInput { bucket, delete, .. } = request.input;
         self.store.bucket(&bucket)?;
         for object in &delete.objects {
-            check_version(
-                &self.store,
-                (&bucket, &object.key),
-                object.version_id.as_deref(),
-            )?;
+            check_version(&self.store, (&bucket, &object.key), object.version_id.as_deref())?;
             if object.size.is_some() || object.last_modified_time.is_some() {
-                return Err(not_implemented(
-                    "Lookback does not serve deletions on the condition of a size or a time",
-                ));
+                return Err(not_implemented("Lookback does not serve deletions on the condition of a size or a time"));
             }
         }
         let (mut deleted, mut errors) = (Vec::new(), Vec::new());
@@ -225,10 +191,7 @@ impl Objects {
                 _ => ETagCondition::ETag(it),
             });
             let result = match self.store.authorize(account, &action, &bucket, &object.key) {
-                Ok(()) => {
-                    self.delete((&bucket, &object.key), names_version, if_match)
-                        .await
-                }
+                Ok(()) => self.delete((&bucket, &object.key), names_version, if_match).await,
                 Err(denial) => Err(denial.into()),
             };
             if let Err(error) = result {
@@ -240,17 +203,9 @@ impl Objects {
                 });
                 continue;
             }
-            deleted.push(DeletedObject {
-                key: Some(object.key),
-                version_id: object.version_id,
-                ..Default::default()
-            });
+            deleted.push(DeletedObject { key: Some(object.key), version_id: object.version_id, ..Default::default() });
         }
         let deleted = (delete.quiet != Some(true)).then_some(deleted);
-        Ok(S3Response::new(DeleteObjectsOutput {
-            deleted,
-            errors: Some(errors),
-            ..Default::default()
-        }))
+        Ok(S3Response::new(DeleteObjectsOutput { deleted, errors: Some(errors), ..Default::default() }))
     }
 }

@@ -52,12 +52,8 @@ impl MultipartUploads {
         self.with_uploads(|open| {
             open.last_id += 1;
             let id = format!("upload-{}", open.last_id);
-            let upload = MultipartUpload {
-                bucket: bucket.to_owned(),
-                key: key.to_owned(),
-                attributes,
-                parts: BTreeMap::new(),
-            };
+            let upload =
+                MultipartUpload { bucket: bucket.to_owned(), key: key.to_owned(), attributes, parts: BTreeMap::new() };
             open.uploads.insert(id.clone(), upload);
             id
         })
@@ -76,9 +72,7 @@ impl MultipartUploads {
     /// Finds an upload by id. Its bucket and key must match.
     fn find(&self, bucket: &str, key: &str, id: &str) -> S3Result<MultipartUpload> {
         let found = self.with_uploads(|open| open.uploads.get(id).cloned());
-        found
-            .filter(|upload| upload.bucket == bucket && upload.key == key)
-            .ok_or_else(|| s3_error!(NoSuchUpload))
+        found.filter(|upload| upload.bucket == bucket && upload.key == key).ok_or_else(|| s3_error!(NoSuchUpload))
     }
 
     /// Stores a part and returns its MD5 and checksums.
@@ -107,9 +101,7 @@ impl MultipartUploads {
             digest = md5;
             String::new()
         };
-        scratch
-            .complete_upload(PARTS_BUCKET, &name, received.upload, etag)
-            .await?;
+        scratch.complete_upload(PARTS_BUCKET, &name, received.upload, etag).await?;
         self.with_uploads(|open| {
             if let Some(upload) = open.uploads.get_mut(id) {
                 upload.parts.insert(number, (digest, received.size_bytes));
@@ -121,8 +113,8 @@ impl MultipartUploads {
     /// Concatenates the parts into an unfinished upload. Returns it with its ETag and attributes.
     ///
     /// # Errors
-    /// There is no such upload; the list of parts is empty, out of order, or names a part that was not uploaded; a part is
-    /// too small; the object cannot be stored. The multipart upload stays open.
+    /// There is no such upload; the list of parts is empty, out of order, or names a part that was not uploaded; a part
+    /// is too small; the object cannot be stored. The multipart upload stays open.
     pub async fn assemble(
         &self,
         store: &Store,
@@ -131,11 +123,8 @@ impl MultipartUploads {
     ) -> S3Result<(Upload, String, Attributes)> {
         let upload = self.find(bucket, key, id)?;
         let numbers = validate_parts(&upload, parts)?;
-        let digests: Vec<[u8; 16]> = numbers
-            .iter()
-            .filter_map(|number| upload.parts.get(number))
-            .map(|(md5, _)| *md5.as_bytes())
-            .collect();
+        let digests: Vec<[u8; 16]> =
+            numbers.iter().filter_map(|number| upload.parts.get(number)).map(|(md5, _)| *md5.as_bytes()).collect();
         let mut assembled = store.upload(bucket, key)?;
         for number in numbers {
             let name = part_key(id, number);
@@ -147,11 +136,7 @@ impl MultipartUploads {
                 }
             }
         }
-        Ok((
-            assembled,
-            crate::storage::etag_of_parts(&digests),
-            upload.attributes,
-        ))
+        Ok((assembled, crate::storage::etag_of_parts(&digests), upload.attributes))
     }
 
     /// Deletes an upload and its parts. Returns whether it existed.
@@ -161,10 +146,7 @@ impl MultipartUploads {
         };
         for number in upload.parts.keys() {
             // A leftover part is harmless.
-            let _ = self
-                .scratch(store)
-                .delete(PARTS_BUCKET, &part_key(id, *number))
-                .await;
+            let _ = self.scratch(store).delete(PARTS_BUCKET, &part_key(id, *number)).await;
         }
         true
     }
@@ -177,15 +159,9 @@ fn part_key(id: &str, number: i32) -> String {
 /// Validates the part list of a completion request and returns the part numbers.
 fn validate_parts(upload: &MultipartUpload, parts: &[CompletedPart]) -> S3Result<Vec<i32>> {
     if parts.is_empty() {
-        return Err(s3_error!(
-            MalformedXML,
-            "You must specify at least one part"
-        ));
+        return Err(s3_error!(MalformedXML, "You must specify at least one part"));
     }
-    let numbers: Vec<i32> = parts
-        .iter()
-        .map(|part| part.part_number.unwrap_or_default())
-        .collect();
+    let numbers: Vec<i32> = parts.iter().map(|part| part.part_number.unwrap_or_default()).collect();
     if !numbers.is_sorted_by(|previous, next| previous < next) {
         return Err(s3_error!(InvalidPartOrder));
     }
@@ -198,10 +174,7 @@ fn validate_parts(upload: &MultipartUpload, parts: &[CompletedPart]) -> S3Result
     let sizes: Option<Vec<u64>> = parts.iter().map(uploaded_size).collect();
     let sizes = sizes.ok_or_else(|| s3_error!(InvalidPart))?;
     let all_but_last = sizes.iter().rev().skip(1);
-    if all_but_last
-        .min()
-        .is_some_and(|smallest| *smallest < PART_BYTES_MIN)
-    {
+    if all_but_last.min().is_some_and(|smallest| *smallest < PART_BYTES_MIN) {
         return Err(s3_error!(EntityTooSmall));
     }
     Ok(numbers)
@@ -242,11 +215,7 @@ pub async fn receive(
         }
     }
     match digests.finish() {
-        Ok(checksum) => Ok(ReceivedObject {
-            upload,
-            checksum,
-            size_bytes,
-        }),
+        Ok(checksum) => Ok(ReceivedObject { upload, checksum, size_bytes }),
         Err(error) => {
             upload.abort().await;
             Err(error)

@@ -56,23 +56,14 @@ fn sigv2_access_key(parts: &Parts) -> Option<String> {
 
 /// `<access key>/<date>/<region>/<service>/aws4_request`, from the header or from a presigned URL.
 pub fn credential(parts: &Parts) -> Option<String> {
-    let header = parts
-        .headers
-        .get(header::AUTHORIZATION)
-        .and_then(|value| value.to_str().ok());
+    let header = parts.headers.get(header::AUTHORIZATION).and_then(|value| value.to_str().ok());
     let in_header = header.and_then(|text| {
         let fields = text.split([',', ' ']);
-        fields
-            .map(str::trim)
-            .find_map(|word| word.strip_prefix("Credential="))
+        fields.map(str::trim).find_map(|word| word.strip_prefix("Credential="))
     });
     let query = parts.uri.query().unwrap_or_default();
-    let in_query = query
-        .split('&')
-        .find_map(|pair| pair.strip_prefix("X-Amz-Credential="));
-    in_header
-        .or(in_query)
-        .map(|text| text.replace("%2F", "/").replace("%2f", "/"))
+    let in_query = query.split('&').find_map(|pair| pair.strip_prefix("X-Amz-Credential="));
+    in_header.or(in_query).map(|text| text.replace("%2F", "/").replace("%2f", "/"))
 }
 
 /// The access key of a signed request.
@@ -105,10 +96,7 @@ pub(crate) fn strip_signature(request: Request) -> Result<axum::http::Request<Bo
     let (mut parts, body) = request.into_parts();
     let credential = credential(&parts);
     // Split <access key>/<date>/<region>/<service>/aws4_request from the right: the key may contain slashes.
-    let fields: Vec<&str> = credential
-        .iter()
-        .flat_map(|text| text.rsplitn(5, '/'))
-        .collect();
+    let fields: Vec<&str> = credential.iter().flat_map(|text| text.rsplitn(5, '/')).collect();
     if let Some(region) = fields.get(2) {
         parts.extensions.insert(SignedRegion((*region).to_owned()));
     }
@@ -122,10 +110,7 @@ pub(crate) fn strip_signature(request: Request) -> Result<axum::http::Request<Bo
     let chunked = sha256.is_some_and(|value| value.as_bytes().starts_with(b"STREAMING-"));
     let body = if chunked {
         let length = parts.headers.remove(DECODED_LENGTH);
-        parts.headers.insert(
-            header::CONTENT_LENGTH,
-            length.unwrap_or(HeaderValue::from_static("0")),
-        );
+        parts.headers.insert(header::CONTENT_LENGTH, length.unwrap_or(HeaderValue::from_static("0")));
         remove_chunked_encoding(&mut parts);
         let trailers = Trailers::default();
         parts.extensions.insert(trailers.clone());
@@ -138,14 +123,9 @@ pub(crate) fn strip_signature(request: Request) -> Result<axum::http::Request<Bo
 
 /// Removes `aws-chunked` from Content-Encoding.
 fn remove_chunked_encoding(parts: &mut Parts) {
-    let text = parts
-        .headers
-        .get(header::CONTENT_ENCODING)
-        .and_then(|value| value.to_str().ok());
+    let text = parts.headers.get(header::CONTENT_ENCODING).and_then(|value| value.to_str().ok());
     let rest = text.unwrap_or_default().split(',').map(str::trim);
-    let rest: Vec<&str> = rest
-        .filter(|encoding| !encoding.is_empty() && *encoding != "aws-chunked")
-        .collect();
+    let rest: Vec<&str> = rest.filter(|encoding| !encoding.is_empty() && *encoding != "aws-chunked").collect();
     match HeaderValue::from_str(&rest.join(",")) {
         Ok(value) if !rest.is_empty() => {
             parts.headers.insert(header::CONTENT_ENCODING, value);
@@ -161,34 +141,20 @@ fn without_signature_parameters(uri: &Uri) -> Result<Uri, String> {
     let Some(query) = uri.query() else {
         return Ok(uri.clone());
     };
-    let sigv4_parameters = [
-        "Algorithm",
-        "Credential",
-        "Date",
-        "Expires",
-        "SignedHeaders",
-        "Signature",
-        "Security-Token",
-    ];
-    let sigv2_parameters = [
-        "AWSAccessKeyId",
-        "Signature",
-        "Expires",
-        "x-amz-security-token",
-    ];
+    let sigv4_parameters =
+        ["Algorithm", "Credential", "Date", "Expires", "SignedHeaders", "Signature", "Security-Token"];
+    let sigv2_parameters = ["AWSAccessKeyId", "Signature", "Expires", "x-amz-security-token"];
     let is_kept = |pair: &&str| {
         let name = pair.split('=').next().unwrap_or_default();
         let sigv4_name = name.strip_prefix("X-Amz-");
-        !sigv2_parameters.contains(&name)
-            && sigv4_name.is_none_or(|name| !sigv4_parameters.contains(&name))
+        !sigv2_parameters.contains(&name) && sigv4_name.is_none_or(|name| !sigv4_parameters.contains(&name))
     };
     let rest: Vec<&str> = query.split('&').filter(is_kept).collect();
     let text = match rest.as_slice() {
         [] => uri.path().to_owned(),
         rest => format!("{}?{}", uri.path(), rest.join("&")),
     };
-    text.parse()
-        .map_err(|error| format!("invalid S3 URL: {error}"))
+    text.parse().map_err(|error| format!("invalid S3 URL: {error}"))
 }
 
 #[cfg(test)]
@@ -204,9 +170,7 @@ mod tests {
     }
 
     fn signed_for(service: &str) -> String {
-        format!(
-            "AWS4-HMAC-SHA256 Credential=k/20260101/us-east-1/{service}/aws4_request, Signature=00"
-        )
+        format!("AWS4-HMAC-SHA256 Credential=k/20260101/us-east-1/{service}/aws4_request, Signature=00")
     }
 
     #[test]
@@ -233,10 +197,7 @@ mod tests {
             ("/", &[("authorization", dynamodb.as_str())]),
             ("/x", &[("authorization", dynamodb.as_str())]),
             ("/x", &[("x-amz-target", "DynamoDB_20120810.ListTables")]),
-            (
-                "/",
-                &[("x-amz-target", "y"), ("authorization", s3.as_str())],
-            ),
+            ("/", &[("x-amz-target", "y"), ("authorization", s3.as_str())]),
             ("/_lookback/clock", &[]),
         ] {
             assert!(!is_s3(&parts(path, headers)), "{path} {headers:?}");
@@ -246,19 +207,9 @@ mod tests {
     #[test]
     fn only_signature_parameters_are_removed_from_a_url() {
         let uri = "/b?list-type=2&X-Amz-Date=1&prefix=a%2Fb&X-Amz-Signature=00";
-        assert_eq!(
-            without_signature_parameters(&uri.parse().unwrap()).unwrap(),
-            "/b?list-type=2&prefix=a%2Fb"
-        );
-        for uri in [
-            "/b?X-Amz-Date=1",
-            "/b?AWSAccessKeyId=k&Signature=00&Expires=1",
-        ] {
-            assert_eq!(
-                without_signature_parameters(&uri.parse().unwrap()).unwrap(),
-                "/b",
-                "{uri}"
-            );
+        assert_eq!(without_signature_parameters(&uri.parse().unwrap()).unwrap(), "/b?list-type=2&prefix=a%2Fb");
+        for uri in ["/b?X-Amz-Date=1", "/b?AWSAccessKeyId=k&Signature=00&Expires=1"] {
+            assert_eq!(without_signature_parameters(&uri.parse().unwrap()).unwrap(), "/b", "{uri}");
         }
     }
 }

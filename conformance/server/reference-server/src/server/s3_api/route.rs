@@ -1,4 +1,5 @@
-//! Names the operation of an S3 request by the API model, also one that is not served. The model ages, so it never decides what is.
+//! Names the operation of an S3 request by the API model, also one that is not served. The model ages, so it never
+//! decides what is.
 
 use std::sync::LazyLock;
 
@@ -25,14 +26,8 @@ pub struct Route {
 static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
     let text = include_str!("../../../../../../corpus/api/routes.json");
     let services: Value = serde_json::from_str(text).unwrap_or_default();
-    let routes = services
-        .get("s3")
-        .and_then(Value::as_object)
-        .into_iter()
-        .flatten();
-    routes
-        .filter_map(|(name, line)| Route::parse(name, line.as_str()?))
-        .collect()
+    let routes = services.get("s3").and_then(Value::as_object).into_iter().flatten();
+    routes.filter_map(|(name, line)| Route::parse(name, line.as_str()?)).collect()
 });
 
 impl Route {
@@ -46,9 +41,7 @@ impl Route {
                 1 => Resource::Bucket,
                 _ => Resource::Object,
             },
-            parameters: query(&uri.parse().ok()?)
-                .map(|it| it.0.into_owned())
-                .collect(),
+            parameters: query(&uri.parse().ok()?).map(|it| it.0.into_owned()).collect(),
         })
     }
 
@@ -56,9 +49,7 @@ impl Route {
     pub fn of(parts: &Parts, resource: Resource) -> Option<&'static Self> {
         let is_given = |name: &String| query(&parts.uri).any(|it| it.0 == *name);
         let fitting = ROUTES.iter().filter(|it| {
-            it.resource == resource
-                && it.method == parts.method.as_str()
-                && it.parameters.iter().all(is_given)
+            it.resource == resource && it.method == parts.method.as_str() && it.parameters.iter().all(is_given)
         });
         fitting.max_by_key(|it| it.parameters.len())
     }

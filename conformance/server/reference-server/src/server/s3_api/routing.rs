@@ -19,31 +19,17 @@ use crate::server::{body, xml};
 /// The size limit for a request body that contains bucket settings.
 const DOCUMENT_BYTES_MAX: usize = 1024 * 1024;
 
-pub async fn answer(
-    service: &S3Service,
-    buckets: &BucketSettings,
-    request: HttpRequest,
-) -> Response {
-    route(service, buckets, request)
-        .await
-        .unwrap_or_else(|error| {
-            let body = xml::error(error.code().as_str(), error.message().unwrap_or_default());
-            xml::response(error.status_code().unwrap_or(StatusCode::BAD_REQUEST), body)
-        })
+pub async fn answer(service: &S3Service, buckets: &BucketSettings, request: HttpRequest) -> Response {
+    route(service, buckets, request).await.unwrap_or_else(|error| {
+        let body = xml::error(error.code().as_str(), error.message().unwrap_or_default());
+        xml::response(error.status_code().unwrap_or(StatusCode::BAD_REQUEST), body)
+    })
 }
 
-async fn route(
-    service: &S3Service,
-    buckets: &BucketSettings,
-    request: HttpRequest,
-) -> S3Result<Response> {
+async fn route(service: &S3Service, buckets: &BucketSettings, request: HttpRequest) -> S3Result<Response> {
     let (mut parts, mut body) = request.into_parts();
     if s3_control::is_s3_control(&parts) {
-        return Ok(s3_control::answer(
-            buckets,
-            &parts,
-            &read_document(body).await?,
-        ));
+        return Ok(s3_control::answer(buckets, &parts, &read_document(body).await?));
     }
     // `s3s` also decodes the path before it splits it.
     let path = percent_decode_str(parts.uri.path()).decode_utf8_lossy();
@@ -60,9 +46,7 @@ async fn route(
     }
     match handling {
         Handling::Refused(what) => {
-            return Err(not_implemented(&format!(
-                "Lookback does not serve {what} of S3"
-            )));
+            return Err(not_implemented(&format!("Lookback does not serve {what} of S3")));
         }
         Handling::Setting(setting) => {
             return buckets.answer(bucket, setting, &parts, &read_document(body).await?);
@@ -79,10 +63,7 @@ async fn route(
         Ok(response) => Ok(response.map(Body::new)),
         Err(error) => {
             tracing::warn!(?error, "a request to S3 could not be answered");
-            Err(s3_error!(
-                InvalidRequest,
-                "The request could not be answered"
-            ))
+            Err(s3_error!(InvalidRequest, "The request could not be answered"))
         }
     }
 }
@@ -99,12 +80,10 @@ fn identify(parts: &Parts, resource: Resource) -> (Option<&'static str>, Handlin
     let named = Route::of(parts, resource).map(|it| it.operation.as_str());
     let setting = Subresource::for_request(parts).filter(|_| resource == Resource::Bucket);
     let refusal = match (named, setting, Served::closest(parts, resource)) {
-        (Some(name), Some(setting), _) if !Served::exists(name) => {
-            match undeclared_for_setting(parts, setting) {
-                None => return (named, Handling::Setting(setting)),
-                Some(extra) => format!("{extra} with {name}"),
-            }
-        }
+        (Some(name), Some(setting), _) if !Served::exists(name) => match undeclared_for_setting(parts, setting) {
+            None => return (named, Handling::Setting(setting)),
+            Some(extra) => format!("{extra} with {name}"),
+        },
         (Some(name), ..) if !Served::exists(name) => {
             return (named, Handling::Refused(name.to_owned()));
         }

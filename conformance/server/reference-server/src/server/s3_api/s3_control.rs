@@ -20,21 +20,13 @@ pub fn is_s3_control(parts: &Parts) -> bool {
 pub fn answer(buckets: &BucketSettings, parts: &Parts, body: &[u8]) -> Response {
     let extra = undeclared(parts, &[&["tagKeys", "x-id"]], &[&["x-amz-account-id"]]);
     let result = match (tagged_bucket(parts), extra) {
-        (Some(_), Some(extra)) => Err(not_implemented(&format!(
-            "Lookback does not serve {extra} of S3 Control"
-        ))),
-        (Some(bucket), None) => buckets
-            .with(&bucket, |settings| {
-                tag_operation(&mut settings.tags, parts, body)
-            })
-            .flatten(),
+        (Some(_), Some(extra)) => Err(not_implemented(&format!("Lookback does not serve {extra} of S3 Control"))),
+        (Some(bucket), None) => {
+            buckets.with(&bucket, |settings| tag_operation(&mut settings.tags, parts, body)).flatten()
+        }
         (None, _) => {
             let operation = format!("{} {}", parts.method, parts.uri.path());
-            Err(s3_error!(
-                NotImplemented,
-                "{}",
-                other_services::message("S3 Control", &operation)
-            ))
+            Err(s3_error!(NotImplemented, "{}", other_services::message("S3 Control", &operation)))
         }
     };
     result.unwrap_or_else(|error| {
@@ -45,10 +37,7 @@ pub fn answer(buckets: &BucketSettings, parts: &Parts, body: &[u8]) -> Response 
 
 /// The bucket in the resource ARN of a tag operation, or `None` for any other request.
 fn tagged_bucket(parts: &Parts) -> Option<String> {
-    let arn = String::from_utf8(percent_decoded(
-        parts.uri.path().strip_prefix("/v20180820/tags/")?,
-    ))
-    .ok()?;
+    let arn = String::from_utf8(percent_decoded(parts.uri.path().strip_prefix("/v20180820/tags/")?)).ok()?;
     Some(arn.split_once(":s3:::")?.1.to_owned())
 }
 
@@ -56,9 +45,7 @@ fn tagged_bucket(parts: &Parts) -> Option<String> {
 fn tag_operation(tags: &mut Tags, parts: &Parts, body: &[u8]) -> S3Result<Response> {
     match parts.method {
         Method::GET => {
-            let body = xml::element("ListTagsForResourceResult", |out| {
-                out.list("Tags", "Tag", &tag_set(tags.clone()))
-            });
+            let body = xml::element("ListTagsForResourceResult", |out| out.list("Tags", "Tag", &tag_set(tags.clone())));
             return Ok(xml::response(StatusCode::OK, body));
         }
         Method::POST => {

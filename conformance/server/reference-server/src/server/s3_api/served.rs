@@ -1,7 +1,7 @@
 //! The S3 operations that are served, each with all the parameters and headers that it understands.
 //!
-//! S3 tells operations apart by a parameter or a header, and keeps adding them. `PUT /bucket/key?annotation` would otherwise
-//! be taken for PutObject. So a request with anything that is not declared here is refused.
+//! S3 tells operations apart by a parameter or a header, and keeps adding them. `PUT /bucket/key?annotation` would
+//! otherwise be taken for PutObject. So a request with anything that is not declared here is refused.
 
 use axum::http::request::Parts;
 
@@ -68,11 +68,7 @@ const SOURCE: Names = &[
     "x-amz-source-expected-bucket-owner",
 ];
 /// No object has annotations, so either directive about them is obeyed.
-const DIRECTIVES: Names = &[
-    "x-amz-metadata-directive",
-    "x-amz-object-annotation-directive",
-    "x-amz-tagging-directive",
-];
+const DIRECTIVES: Names = &["x-amz-metadata-directive", "x-amz-object-annotation-directive", "x-amz-tagging-directive"];
 /// These only permit something.
 const DELETION: Names = &["x-amz-bypass-governance-retention", "x-amz-mfa"];
 /// No object is ever restored from an archive, so none has the attribute that this asks for.
@@ -112,14 +108,7 @@ const fn served(
     optional_parameters: Names,
     headers: &'static [Names],
 ) -> Served {
-    Served {
-        name,
-        method,
-        resource,
-        required_parameters,
-        optional_parameters,
-        headers,
-    }
+    Served { name, method, resource, required_parameters, optional_parameters, headers }
 }
 
 /// All but the [`Subresource`]s.
@@ -168,7 +157,8 @@ fn may_change_meaning(header: &str) -> bool {
     header.starts_with("x-amz-") || header.starts_with("if-") || header.ends_with("range")
 }
 
-/// A presigned URL may carry headers as parameters. Those that select what is read or copied count only as headers here.
+/// A presigned URL may carry headers as parameters. Those that select what is read or copied count only as headers
+/// here.
 fn counts_in_url(header: &str) -> bool {
     let groups = [COMMON, ACL, ATTRIBUTES, CUSTOMER_KEY];
     groups.iter().any(|it| allows(it, header, ""))
@@ -176,27 +166,22 @@ fn counts_in_url(header: &str) -> bool {
 
 /// The first parameter or header of a request that is not among these, in words.
 pub fn undeclared(parts: &Parts, parameters: &[&[&str]], headers: &[Names]) -> Option<String> {
-    let takes_header = |name: &str, value: &str| {
-        allows(COMMON, name, value) || headers.iter().any(|it| allows(it, name, value))
-    };
+    let takes_header =
+        |name: &str, value: &str| allows(COMMON, name, value) || headers.iter().any(|it| allows(it, name, value));
     for (name, value) in query(&parts.uri) {
         let header = name.to_ascii_lowercase();
         let is_declared = parameters.iter().any(|it| allows(it, &name, &value))
             || (counts_in_url(&header) && takes_header(&header, &value));
         if !is_declared {
             let equals = if value.is_empty() { "" } else { "=" };
-            return Some(format!(
-                "the parameter {:?}",
-                format!("{name}{equals}{value}")
-            ));
+            return Some(format!("the parameter {:?}", format!("{name}{equals}{value}")));
         }
     }
     // A trailer is a header that follows the body.
     let announced = parts.headers.get_all("x-amz-trailer").into_iter();
     let trailers = announced.flat_map(|it| it.to_str().unwrap_or_default().split(','));
     let trailers = trailers.map(|it| (it.trim().to_ascii_lowercase(), ""));
-    let sent =
-        (parts.headers.iter()).map(|it| (it.0.to_string(), it.1.to_str().unwrap_or_default()));
+    let sent = (parts.headers.iter()).map(|it| (it.0.to_string(), it.1.to_str().unwrap_or_default()));
     sent.chain(trailers)
         .find(|(name, value)| may_change_meaning(name) && !takes_header(name, value))
         .map(|(name, _)| format!("the header {name}"))
@@ -210,8 +195,7 @@ pub fn undeclared_for_setting(parts: &Parts, setting: &Subresource) -> Option<St
 impl Served {
     /// The most specific operation of which the request has all that is required.
     pub fn closest(parts: &Parts, resource: Resource) -> Option<&'static Self> {
-        let is_given =
-            |it: &&str| query(&parts.uri).any(|(name, value)| allows(&[it], &name, &value));
+        let is_given = |it: &&str| query(&parts.uri).any(|(name, value)| allows(&[it], &name, &value));
         let fitting = OPERATIONS.iter().filter(|it| {
             (it.method, it.resource) == (parts.method.as_str(), resource)
                 && it.required_parameters.iter().all(is_given)

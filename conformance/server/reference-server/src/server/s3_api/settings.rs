@@ -83,10 +83,7 @@ pub struct BucketSettings {
 
 impl BucketSettings {
     pub fn new(store: Arc<Store>) -> Self {
-        Self {
-            store,
-            buckets: Mutex::default(),
-        }
+        Self { store, buckets: Mutex::default() }
     }
 
     fn buckets(&self) -> MutexGuard<'_, BTreeMap<String, Settings>> {
@@ -113,19 +110,11 @@ impl BucketSettings {
                 && settings.region() == caller.region
                 && self.store.bucket(name).is_ok_and(|it| is_own(it.owner))
         });
-        tagged
-            .map(|(name, it)| (format!("arn:{partition}:s3:::{name}"), it.tags.clone()))
-            .collect()
+        tagged.map(|(name, it)| (format!("arn:{partition}:s3:::{name}"), it.tags.clone())).collect()
     }
 
     /// Reads, replaces or deletes a setting.
-    pub fn answer(
-        &self,
-        bucket: &str,
-        setting: &Subresource,
-        parts: &Parts,
-        body: &[u8],
-    ) -> S3Result<Response> {
+    pub fn answer(&self, bucket: &str, setting: &Subresource, parts: &Parts, body: &[u8]) -> S3Result<Response> {
         self.with(bucket, |settings| {
             let response = setting.answer(settings, parts, body)?;
             if parts.method != Method::GET {
@@ -156,11 +145,7 @@ const fn subresource(
     validator: Option<Validator>,
     initial: Result<&'static str, &'static str>,
 ) -> Subresource {
-    Subresource {
-        name,
-        initial,
-        validator,
-    }
+    Subresource { name, initial, validator }
 }
 
 #[rustfmt::skip]
@@ -192,8 +177,8 @@ fn validate<T: for<'a> s3s::xml::Deserialize<'a>>(body: &[u8]) -> S3Result<()> {
 impl Subresource {
     /// The setting that a request to a bucket reads or changes, or `None` if that request is not supported here.
     pub fn for_request(parts: &Parts) -> Option<&'static Self> {
-        let found = query(&parts.uri)
-            .find_map(|(name, _)| SUBRESOURCES.iter().find(|candidate| candidate.name == name))?;
+        let found =
+            query(&parts.uri).find_map(|(name, _)| SUBRESOURCES.iter().find(|candidate| candidate.name == name))?;
         let is_write = matches!(parts.method, Method::PUT | Method::DELETE);
         (parts.method == Method::GET || is_write && found.validator.is_some()).then_some(found)
     }
@@ -202,9 +187,7 @@ impl Subresource {
         match (&parts.method, self.validator) {
             (&Method::PUT, Some(validate)) => {
                 validate(body)?;
-                settings
-                    .documents
-                    .insert(self.name, String::from_utf8_lossy(body).into_owned());
+                settings.documents.insert(self.name, String::from_utf8_lossy(body).into_owned());
                 if self.name == "lifecycle" {
                     settings.transition_size = parts.headers.get(TRANSITION_SIZE_HEADER).cloned();
                 }
@@ -230,10 +213,7 @@ impl Subresource {
         let headers = response.headers_mut();
         if self.name == "lifecycle" {
             let default = HeaderValue::from_static("all_storage_classes_128K");
-            headers.insert(
-                TRANSITION_SIZE_HEADER,
-                settings.transition_size.clone().unwrap_or(default),
-            );
+            headers.insert(TRANSITION_SIZE_HEADER, settings.transition_size.clone().unwrap_or(default));
         } else if self.name == "policy" {
             headers.insert("content-type", HeaderValue::from_static("application/json"));
         }

@@ -19,9 +19,7 @@ pub fn assume(form: &[u8], accounts: &Accounts, now_us: i64) -> Option<(StatusCo
         return None;
     }
     let role = fields.get("RoleArn").and_then(|arn| parse_role(arn));
-    let session = fields
-        .get("RoleSessionName")
-        .filter(|name| is_iam_name(name));
+    let session = fields.get("RoleSessionName").filter(|name| is_iam_name(name));
     let (Some((account, role)), Some(session)) = (role, session) else {
         let error = format!(
             "<ErrorResponse xmlns=\"{XML_NAMESPACE}\"><Error><Type>Sender</Type><Code>ValidationError</Code><Message>\
@@ -34,9 +32,7 @@ pub fn assume(form: &[u8], accounts: &Accounts, now_us: i64) -> Option<(StatusCo
     // SDKs reject expired credentials, and the client may follow either the server's clock or the system clock.
     let issued = UNIX_EPOCH + Duration::from_micros(now_us.max(machine_us()).unsigned_abs());
     let mut expiration = Vec::new();
-    Timestamp::from(issued + CREDENTIALS_LIFETIME)
-        .format(TimestampFormat::DateTime, &mut expiration)
-        .ok()?;
+    Timestamp::from(issued + CREDENTIALS_LIFETIME).format(TimestampFormat::DateTime, &mut expiration).ok()?;
     let expiration = String::from_utf8_lossy(&expiration);
     let response = format!(
         "<AssumeRoleResponse xmlns=\"{XML_NAMESPACE}\"><AssumeRoleResult><Credentials><AccessKeyId>{account}</AccessKeyId>\

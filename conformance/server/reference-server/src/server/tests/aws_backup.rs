@@ -19,11 +19,7 @@ struct Shop(Running);
 
 fn rest(line: &str, body: &Value) -> Vec<u8> {
     let signed = authorization("k", "us-east-1").replace("dynamodb", "backup");
-    let body = if body.is_null() {
-        String::new()
-    } else {
-        body.to_string()
-    };
+    let body = if body.is_null() { String::new() } else { body.to_string() };
     request(line, &[("authorization", &signed)], body.as_bytes())
 }
 
@@ -38,19 +34,9 @@ fn encoded(arn: &str) -> String {
 impl Shop {
     /// The vault `main`, and the table `orders` with three items, of which a restore copies one at a time.
     async fn open(choices: Choices, clock: ClockKind) -> Self {
-        let accounts = Accounts {
-            single_account: true,
-            ..Accounts::default()
-        };
-        let config = Config {
-            clock,
-            accounts,
-            ..Config::default()
-        };
-        let service = new_service(Settings {
-            choices,
-            ..Settings::default()
-        });
+        let accounts = Accounts { single_account: true, ..Accounts::default() };
+        let config = Config { clock, accounts, ..Config::default() };
+        let service = new_service(Settings { choices, ..Settings::default() });
         let service = Box::new(service.with_items_per_step(NonZeroUsize::MIN));
         Self::on(Server::start_with(config, service).await.unwrap()).await
     }
@@ -64,11 +50,7 @@ impl Shop {
         shop.dynamodb("CreateTable", table).await;
         shop.advance(60).await;
         for id in ["a", "b", "c"] {
-            shop.dynamodb(
-                "PutItem",
-                json!({"TableName": "orders", "Item": {"id": {"S": id}}}),
-            )
-            .await;
+            shop.dynamodb("PutItem", json!({"TableName": "orders", "Item": {"id": {"S": id}}})).await;
         }
         shop.advance(61).await;
         shop.ok("PUT /backup-vaults/main", Value::Null).await;
@@ -76,25 +58,15 @@ impl Shop {
     }
 
     async fn dynamodb(&self, name: &str, input: Value) -> Value {
-        round_trip(
-            self.0.addr(),
-            &operation(name, input.to_string().as_bytes()),
-        )
-        .await
-        .json()
+        round_trip(self.0.addr(), &operation(name, input.to_string().as_bytes())).await.json()
     }
 
     async fn advance(&self, seconds: u32) {
-        self.ok("POST /_lookback/clock", json!({"advance_s": seconds}))
-            .await;
+        self.ok("POST /_lookback/clock", json!({"advance_s": seconds})).await;
     }
 
     async fn fault(&self, operation: &str, kind: &str) {
-        self.ok(
-            "POST /_lookback/faults",
-            json!([{"operation": operation, "nth": 1, "kind": kind}]),
-        )
-        .await;
+        self.ok("POST /_lookback/faults", json!([{"operation": operation, "nth": 1, "kind": kind}])).await;
     }
 
     async fn send(&self, line: &str, body: Value) -> RawResponse {
@@ -118,7 +90,8 @@ impl Shop {
         let plan = json!({"BackupPlan": {"BackupPlanName": name, "Rules": [rule]}});
         let plan = self.ok("PUT /backup/plans", plan).await;
         let path = format!("/backup/plans/{}", plan["BackupPlanId"].as_str().unwrap());
-        let selection = json!({"BackupSelection": {"SelectionName": "all", "IamRoleArn": "role", "Resources": [resource]}});
+        let selection =
+            json!({"BackupSelection": {"SelectionName": "all", "IamRoleArn": "role", "Resources": [resource]}});
         self.ok(&format!("PUT {path}/selections"), selection).await;
         path
     }
@@ -135,10 +108,7 @@ impl Shop {
     async fn back_up(&self) -> (String, String) {
         let started = self.ok("PUT /backup-jobs", backup_job()).await;
         let text = |member: &str| started[member].as_str().unwrap().to_owned();
-        (
-            format!("GET /backup-jobs/{}", text("BackupJobId")),
-            text("RecoveryPointArn"),
-        )
+        (format!("GET /backup-jobs/{}", text("BackupJobId")), text("RecoveryPointArn"))
     }
 }
 
@@ -149,32 +119,18 @@ async fn rule_1_a_point_is_found_by_its_encoded_arn_and_restored_whole() {
     shop.advance(1).await;
     for end in ["", "/", "/?maxResults=1"] {
         let line = format!("GET /resources/{}/recovery-points{end}", encoded(ORDERS));
-        assert_eq!(
-            shop.ok(&line, Value::Null).await["RecoveryPoints"][0]["RecoveryPointArn"],
-            point
-        );
+        assert_eq!(shop.ok(&line, Value::Null).await["RecoveryPoints"][0]["RecoveryPointArn"], point);
     }
-    let line = format!(
-        "GET /backup-vaults/main/recovery-points/{}",
-        encoded(&point)
-    );
+    let line = format!("GET /backup-vaults/main/recovery-points/{}", encoded(&point));
     assert_eq!(shop.ok(&line, Value::Null).await["ResourceArn"], ORDERS);
     let restore = json!({"RecoveryPointArn": point, "IamRoleArn": "role", "Metadata": {"targetTableName": "copy"}});
     let started = shop.ok("PUT /restore-jobs", restore).await;
     // The Scan is the first request after the job has started, and after it has ended.
     shop.advance(60).await;
-    assert_eq!(
-        shop.dynamodb("Scan", json!({"TableName": "copy"})).await["Count"],
-        3
-    );
-    let line = format!(
-        "PUT /restore-jobs/{}/validations",
-        started["RestoreJobId"].as_str().unwrap()
-    );
+    assert_eq!(shop.dynamodb("Scan", json!({"TableName": "copy"})).await["Count"], 3);
+    let line = format!("PUT /restore-jobs/{}/validations", started["RestoreJobId"].as_str().unwrap());
     let mut client = Client::connect(shop.0.addr()).await;
-    client
-        .send(&rest(&line, &json!({"ValidationStatus": "SUCCESSFUL"})))
-        .await;
+    client.send(&rest(&line, &json!({"ValidationStatus": "SUCCESSFUL"}))).await;
     assert_eq!(client.receive().await.unwrap().status, 204);
 }
 
@@ -183,45 +139,19 @@ async fn rules_3_8_an_error_is_named_in_a_header_also_under_a_fault() {
     let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
     for (line, fault, status, name) in [
         ("GET /restore-jobs/1", "", 400, "ResourceNotFoundException"),
-        (
-            "GET /backup-vaults/absent",
-            "",
-            403,
-            "AccessDeniedException",
-        ),
-        (
-            "GET /backup-vaults/?maxResults=many",
-            "",
-            400,
-            "SerializationException",
-        ),
+        ("GET /backup-vaults/absent", "", 403, "AccessDeniedException"),
+        ("GET /backup-vaults/?maxResults=many", "", 400, "SerializationException"),
         ("GET /legal-holds/", "", 400, "UnknownOperationException"),
-        (
-            "GET /backup-vaults/",
-            "throttle",
-            400,
-            "ThrottlingException",
-        ),
-        (
-            "GET /backup-vaults/",
-            "server_error",
-            500,
-            "ServiceUnavailableException",
-        ),
+        ("GET /backup-vaults/", "throttle", 400, "ThrottlingException"),
+        ("GET /backup-vaults/", "server_error", 500, "ServiceUnavailableException"),
     ] {
         if !fault.is_empty() {
             shop.fault("ListBackupVaults", fault).await;
         }
         let response = shop.send(line, Value::Null).await;
-        assert_eq!(
-            (response.status, response.header("x-amzn-errortype")),
-            (status, Some(name))
-        );
+        assert_eq!((response.status, response.header("x-amzn-errortype")), (status, Some(name)));
         let body = response.json();
-        assert!(
-            body["Message"].is_string() && body.get("__type").is_none(),
-            "{body}"
-        );
+        assert!(body["Message"].is_string() && body.get("__type").is_none(), "{body}");
     }
 }
 
@@ -245,10 +175,7 @@ async fn faults_fail_a_job_lose_its_response_and_shorten_a_page() {
 
 #[tokio::test]
 async fn polls_take_the_automatic_clock_through_a_job_that_starts_hours_late() {
-    let choices = Choices {
-        takes_longest: true,
-        ..Choices::adversarial(1)
-    };
+    let choices = Choices { takes_longest: true, ..Choices::adversarial(1) };
     let shop = Shop::open(choices, ClockKind::Auto).await;
     let (job, _) = shop.back_up().await;
     let mut polls = 1;
@@ -256,10 +183,7 @@ async fn polls_take_the_automatic_clock_through_a_job_that_starts_hours_late() {
         polls += 1;
         assert!(polls < 20);
     }
-    assert!(
-        polls >= 8,
-        "a poll moves the clock by an hour at most, not {polls} polls by nine"
-    );
+    assert!(polls >= 8, "a poll moves the clock by an hour at most, not {polls} polls by nine");
 }
 
 #[tokio::test]
@@ -267,40 +191,15 @@ async fn a_plan_fires_only_when_the_clock_is_moved_and_not_without_limit() {
     let shop = Shop::open(Choices::exact(), ClockKind::Auto).await;
     let copy = json!({"DestinationBackupVaultArn": "arn:aws:backup:us-east-1:111122223333:backup-vault:main"});
     let rule = json!({"RuleName": "hourly", "TargetBackupVaultName": "main", "ScheduleExpression": "cron(0 * * * ? *)", "CopyActions": vec![copy; 49]});
-    let plan = shop
-        .ok(
-            "PUT /backup/plans",
-            json!({"BackupPlan": {"BackupPlanName": "often", "Rules": [rule]}}),
-        )
-        .await;
+    let plan = shop.ok("PUT /backup/plans", json!({"BackupPlan": {"BackupPlanName": "often", "Rules": [rule]}})).await;
     let selection = json!({"BackupSelection": {"SelectionName": "all", "IamRoleArn": "role", "Resources": ["*"]}});
-    shop.ok(
-        &format!(
-            "PUT /backup/plans/{}/selections",
-            plan["BackupPlanId"].as_str().unwrap()
-        ),
-        selection,
-    )
-    .await;
+    shop.ok(&format!("PUT /backup/plans/{}/selections", plan["BackupPlanId"].as_str().unwrap()), selection).await;
     let tags = format!("/tags/{}", encoded(plan["BackupPlanArn"].as_str().unwrap()));
-    shop.ok(&format!("POST {tags}"), json!({"Tags": {"team": "shop"}}))
-        .await;
-    assert_eq!(
-        shop.ok(&format!("GET {tags}/"), Value::Null).await["Tags"]["team"],
-        "shop"
-    );
-    let refused = shop
-        .send(
-            "POST /_lookback/clock",
-            json!({"advance_s": 2 * 365 * 86_400}),
-        )
-        .await;
+    shop.ok(&format!("POST {tags}"), json!({"Tags": {"team": "shop"}})).await;
+    assert_eq!(shop.ok(&format!("GET {tags}/"), Value::Null).await["Tags"]["team"], "shop");
+    let refused = shop.send("POST /_lookback/clock", json!({"advance_s": 2 * 365 * 86_400})).await;
     assert_eq!(refused.status, 400);
-    assert!(
-        refused.text().contains("more than 500000 jobs"),
-        "{}",
-        refused.text()
-    );
+    assert!(refused.text().contains("more than 500000 jobs"), "{}", refused.text());
     for job_count in [0, 1] {
         let jobs = shop.ok("GET /backup-jobs/", Value::Null).await;
         assert_eq!(jobs["BackupJobs"].as_array().unwrap().len(), job_count);
@@ -331,9 +230,7 @@ async fn a_fault_fails_the_jobs_that_a_plan_starts_while_it_is_posted() {
 async fn a_replay_counts_the_jobs_of_plans_apart_from_calls() {
     let mut scenario = Scenario::empty(1);
     for (operation, nth) in [("StartBackupJob", 1), ("ScheduledBackupJob", 2)] {
-        scenario
-            .faults
-            .push(PlacedFault::new(operation, nth, Fault::FailJob));
+        scenario.faults.push(PlacedFault::new(operation, nth, Fault::FailJob));
     }
     let session = Session::replay(&scenario);
     let shop = Shop::on(session.serve(ClockKind::Manual).await.unwrap()).await;
@@ -370,15 +267,9 @@ async fn rule_68_the_notifications_of_a_vault_are_stored() {
     let shop = Shop::open(Choices::exact(), ClockKind::Manual).await;
     let line = |method| format!("{method} /backup-vaults/main/notification-configuration");
     let of = |topic, event| json!({"SNSTopicArn": topic, "BackupVaultEvents": [event]});
-    let (topic, event) = (
-        "arn:aws:sns:us-east-1:111122223333:alarms",
-        "COPY_JOB_FAILED",
-    );
+    let (topic, event) = ("arn:aws:sns:us-east-1:111122223333:alarms", "COPY_JOB_FAILED");
     shop.ok(&line("PUT"), of(topic, event)).await;
-    assert_eq!(
-        shop.send(&line("PUT"), of("alarms", event)).await.status,
-        400
-    );
+    assert_eq!(shop.send(&line("PUT"), of("alarms", event)).await.status, 400);
     let read = shop.ok(&line("GET"), Value::Null).await;
     assert_eq!(read["SNSTopicArn"], topic);
     assert_eq!(read["BackupVaultEvents"], json!([event]));
@@ -386,10 +277,7 @@ async fn rule_68_the_notifications_of_a_vault_are_stored() {
         shop.ok(&line("DELETE"), Value::Null).await;
     }
     let gone = shop.send(&line("GET"), Value::Null).await;
-    assert_eq!(
-        gone.header("x-amzn-errortype"),
-        Some("ResourceNotFoundException")
-    );
+    assert_eq!(gone.header("x-amzn-errortype"), Some("ResourceNotFoundException"));
 }
 
 #[tokio::test]
@@ -403,25 +291,13 @@ async fn the_server_says_once_why_each_plan_has_left_no_point() {
     shop.ok("PUT /account-settings", settings).await;
     for _ in 0..2 {
         shop.advance(2 * DAY_S).await;
-        assert_eq!(
-            notes::count("-idle fired, but its selections took no table"),
-            7
-        );
-        assert_eq!(
-            notes::count("-idle left tables out, because us-east-1 has not opted in"),
-            7
-        );
+        assert_eq!(notes::count("-idle fired, but its selections took no table"), 7);
+        assert_eq!(notes::count("-idle left tables out, because us-east-1 has not opted in"), 7);
     }
-    let rule = json!({"RuleName": "leap", "TargetBackupVaultName": "main", "ScheduleExpression": "cron(0 5 30 2 ? 2030)"});
-    shop.ok(
-        "PUT /backup/plans",
-        json!({"BackupPlan": {"BackupPlanName": "late", "Rules": [rule]}}),
-    )
-    .await;
-    assert_eq!(
-        notes::count("the rule leap of the plan late never fires"),
-        1
-    );
+    let rule =
+        json!({"RuleName": "leap", "TargetBackupVaultName": "main", "ScheduleExpression": "cron(0 5 30 2 ? 2030)"});
+    shop.ok("PUT /backup/plans", json!({"BackupPlan": {"BackupPlanName": "late", "Rules": [rule]}})).await;
+    assert_eq!(notes::count("the rule leap of the plan late never fires"), 1);
 }
 
 #[tokio::test]
@@ -432,28 +308,16 @@ async fn rule_70_a_plan_previews_its_runs_and_its_versions_outlive_it() {
     let plan = |name| json!({"BackupPlan": {"BackupPlanName": name, "Rules": [rule(0), rule(12)]}});
     let first = shop.ok("PUT /backup/plans", plan("first")).await;
     let path = format!("/backup/plans/{}", first["BackupPlanId"].as_str().unwrap());
-    let runs =
-        get(&format!("{path}?MaxScheduledRunsPreview=3")).await["ScheduledRunsPreview"].take();
+    let runs = get(&format!("{path}?MaxScheduledRunsPreview=3")).await["ScheduledRunsPreview"].take();
     let time = |run: &Value| run["ExecutionTime"].as_f64().unwrap();
-    let offsets = runs
-        .as_array()
-        .unwrap()
-        .iter()
-        .map(|it| time(it) - time(&runs[0]));
+    let offsets = runs.as_array().unwrap().iter().map(|it| time(it) - time(&runs[0]));
     assert_eq!(Vec::from_iter(offsets), [0.0, 43_200.0, 86_400.0]);
 
     shop.ok(&format!("POST {path}"), plan("second")).await;
     let versions = get(&format!("{path}/versions/")).await["BackupPlanVersionsList"].take();
-    assert_eq!(
-        [0, 1].map(|it| versions[it]["DeletionDate"].is_null()),
-        [true, false]
-    );
+    assert_eq!([0, 1].map(|it| versions[it]["DeletionDate"].is_null()), [true, false]);
     shop.ok(&format!("DELETE {path}"), Value::Null).await;
-    let old = get(&format!(
-        "{path}?versionId={}",
-        first["VersionId"].as_str().unwrap()
-    ))
-    .await;
+    let old = get(&format!("{path}?versionId={}", first["VersionId"].as_str().unwrap())).await;
     assert_eq!(old["BackupPlan"]["BackupPlanName"], "first");
     assert_eq!(get("/backup/plans").await["BackupPlansList"], json!([]));
     let all = get("/backup/plans?includeDeleted=true").await;
@@ -471,10 +335,7 @@ async fn rule_71_a_protected_table_is_listed_once_with_its_latest_point() {
         let described = shop.ok(&one, Value::Null).await;
         assert_eq!(described["LastRecoveryPointArn"], point);
         for line in ["GET /resources/", "GET /backup-vaults/main/resources/"] {
-            assert_eq!(
-                shop.ok(line, Value::Null).await["Results"],
-                json!([described])
-            );
+            assert_eq!(shop.ok(line, Value::Null).await["Results"], json!([described]));
         }
     }
 }

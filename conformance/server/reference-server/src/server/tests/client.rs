@@ -22,9 +22,7 @@ impl RawResponse {
             .lines()
             .skip(1)
             .filter_map(|line| line.split_once(':'))
-            .find_map(|(header_name, value)| {
-                header_name.eq_ignore_ascii_case(name).then(|| value.trim())
-            })
+            .find_map(|(header_name, value)| header_name.eq_ignore_ascii_case(name).then(|| value.trim()))
     }
 
     pub fn text(&self) -> String {
@@ -32,20 +30,13 @@ impl RawResponse {
     }
 
     pub fn json(&self) -> serde_json::Value {
-        serde_json::from_slice(&self.body)
-            .unwrap_or_else(|error| panic!("{error}: {}", self.text()))
+        serde_json::from_slice(&self.body).unwrap_or_else(|error| panic!("{error}: {}", self.text()))
     }
 
     /// The error code: what follows `#` in the body's `__type`.
     pub fn error(&self) -> String {
         let body = self.json();
-        body["__type"]
-            .as_str()
-            .unwrap()
-            .rsplit('#')
-            .next()
-            .unwrap()
-            .to_owned()
+        body["__type"].as_str().unwrap().rsplit('#').next().unwrap().to_owned()
     }
 }
 
@@ -57,10 +48,7 @@ pub struct Client {
 
 impl Client {
     pub async fn connect(addr: SocketAddr) -> Self {
-        Self {
-            stream: TcpStream::connect(addr).await.unwrap(),
-            unparsed: Vec::new(),
-        }
+        Self { stream: TcpStream::connect(addr).await.unwrap(), unparsed: Vec::new() }
     }
 
     /// Sends bytes. Errors are ignored, because the server may already have responded and closed the connection.
@@ -72,53 +60,32 @@ impl Client {
     pub async fn receive(&mut self) -> Option<RawResponse> {
         let read = async {
             let head_end = loop {
-                if let Some(offset) = self
-                    .unparsed
-                    .windows(4)
-                    .position(|window| window == b"\r\n\r\n")
-                {
+                if let Some(offset) = self.unparsed.windows(4).position(|window| window == b"\r\n\r\n") {
                     break offset + 4;
                 }
                 self.read_more().await?;
             };
             let head = String::from_utf8(self.unparsed.drain(..head_end).collect()).unwrap();
             let status = head.split(' ').nth(1).unwrap().parse().unwrap();
-            let mut raw = RawResponse {
-                status,
-                head,
-                body: Vec::new(),
-            };
-            let length = raw
-                .header("content-length")
-                .map_or(0, |text| text.parse().unwrap());
+            let mut raw = RawResponse { status, head, body: Vec::new() };
+            let length = raw.header("content-length").map_or(0, |text| text.parse().unwrap());
             while self.unparsed.len() < length {
                 self.read_more().await?;
             }
             raw.body = self.unparsed.drain(..length).collect();
             Some(raw)
         };
-        tokio::time::timeout(HANG_LIMIT, read)
-            .await
-            .expect("the server answers")
+        tokio::time::timeout(HANG_LIMIT, read).await.expect("the server answers")
     }
 
     /// Whether the server closes its side.
     pub async fn is_closed(&mut self) -> bool {
-        tokio::time::timeout(HANG_LIMIT, async {
-            while self.read_more().await.is_some() {}
-        })
-        .await
-        .is_ok()
+        tokio::time::timeout(HANG_LIMIT, async { while self.read_more().await.is_some() {} }).await.is_ok()
     }
 
     async fn read_more(&mut self) -> Option<()> {
         let mut buffer = [0; 16 * 1024];
-        let length = self
-            .stream
-            .read(&mut buffer)
-            .await
-            .ok()
-            .filter(|length| *length > 0)?;
+        let length = self.stream.read(&mut buffer).await.ok().filter(|length| *length > 0)?;
         self.unparsed.extend_from_slice(&buffer[..length]);
         Some(())
     }
@@ -133,10 +100,7 @@ pub fn authorization(access_key: &str, region: &str) -> String {
 
 /// The bytes of an HTTP request. `line` is the method and the path, such as `GET /`.
 pub fn request(line: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
-    let mut text = format!(
-        "{line} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n",
-        body.len()
-    );
+    let mut text = format!("{line} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n", body.len());
     for (name, value) in headers {
         text.push_str(&format!("{name}: {value}\r\n"));
     }
@@ -148,14 +112,7 @@ pub fn request(line: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
 /// The bytes of a signed request for the DynamoDB operation `name`.
 pub fn operation(name: &str, body: &[u8]) -> Vec<u8> {
     let target = format!("DynamoDB_20120810.{name}");
-    request(
-        "POST /",
-        &[
-            ("X-Amz-Target", &target),
-            ("Authorization", &authorization("k", "us-east-1")),
-        ],
-        body,
-    )
+    request("POST /", &[("X-Amz-Target", &target), ("Authorization", &authorization("k", "us-east-1"))], body)
 }
 
 /// Sends bytes on a new connection and reads one response.

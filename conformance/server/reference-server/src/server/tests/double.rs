@@ -1,5 +1,6 @@
-//! A test double for the model. It echoes requests, except for these made-up operations: `Empty` (no body), `Refuse` (HTTP
-//! 400), `Panic`, `Nonsense` (an invalid status code), `Slow` (blocks on a gate) and `Begin` (starts work that is due later).
+//! A test double for the model. It echoes requests, except for these made-up operations: `Empty` (no body), `Refuse`
+//! (HTTP 400), `Panic`, `Nonsense` (an invalid status code), `Slow` (blocks on a gate) and `Begin` (starts work that is
+//! due later).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -58,35 +59,15 @@ pub struct Double {
 }
 
 impl Backend for Double {
-    fn answer(
-        &mut self,
-        now_us: i64,
-        caller: &Caller,
-        target: Option<&str>,
-        body: &[u8],
-    ) -> Answer {
+    fn answer(&mut self, now_us: i64, caller: &Caller, target: Option<&str>, body: &[u8]) -> Answer {
         let operation = target.and_then(|target| target.strip_prefix("DynamoDB_20120810."));
-        let answer = |status, body: serde_json::Value| Answer {
-            status,
-            body: body.to_string().into_bytes(),
-            clause: None,
-        };
+        let answer =
+            |status, body: serde_json::Value| Answer { status, body: body.to_string().into_bytes(), clause: None };
         match operation {
-            Some("Empty") => Answer {
-                status: 200,
-                body: Vec::new(),
-                clause: None,
-            },
-            Some("Refuse") => answer(
-                400,
-                json!({"__type": "x#ValidationException", "message": "no"}),
-            ),
+            Some("Empty") => Answer { status: 200, body: Vec::new(), clause: None },
+            Some("Refuse") => answer(400, json!({"__type": "x#ValidationException", "message": "no"})),
             Some("Panic") => panic!("the Panic operation always panics"),
-            Some("Nonsense") => Answer {
-                status: 7,
-                body: Vec::new(),
-                clause: None,
-            },
+            Some("Nonsense") => Answer { status: 7, body: Vec::new(), clause: None },
             Some("Slow") => answer(200, json!({ "gate_opened": self.gate.wait() })),
             Some("Begin") => {
                 self.due_at_us = Some(now_us + PENDING_US);

@@ -31,27 +31,16 @@ async fn status(server: &Running, name: &str) -> Option<u16> {
 #[tokio::test]
 async fn each_fault_kind_fires_once() {
     let server = start(ClockKind::Manual).await;
-    for (kind, faulted_status) in [
-        ("lose_request", None),
-        ("lose_answer", None),
-        ("throttle", Some(400)),
-        ("server_error", Some(500)),
-    ] {
-        add_faults(
-            &server,
-            json!([{"operation": "PutItem", "nth": 1, "kind": kind}]),
-        )
-        .await;
+    for (kind, faulted_status) in
+        [("lose_request", None), ("lose_answer", None), ("throttle", Some(400)), ("server_error", Some(500))]
+    {
+        add_faults(&server, json!([{"operation": "PutItem", "nth": 1, "kind": kind}])).await;
         assert_eq!(status(&server, "GetItem").await, Some(200), "{kind}");
         assert_eq!(status(&server, "PutItem").await, faulted_status, "{kind}");
         assert_eq!(status(&server, "PutItem").await, Some(200), "{kind}");
     }
     let started_at = Instant::now();
-    add_faults(
-        &server,
-        json!([{"nth": 1, "kind": "delay", "delay_ms": 200}]),
-    )
-    .await;
+    add_faults(&server, json!([{"nth": 1, "kind": "delay", "delay_ms": 200}])).await;
     assert_eq!(status(&server, "PutItem").await, Some(200));
     assert!(started_at.elapsed() >= Duration::from_millis(200));
 }
@@ -86,26 +75,16 @@ async fn bad_input_is_a_400_and_other_methods_are_a_405() {
     let server = start(ClockKind::Manual).await;
     let raw = faults_request(&server, "POST", "lose everything").await;
     assert_eq!(raw.status, 400);
-    assert!(
-        raw.json()["error"]
-            .as_str()
-            .unwrap()
-            .contains("lose_answer")
-    );
+    assert!(raw.json()["error"].as_str().unwrap().contains("lose_answer"));
     let raw = faults_request(&server, "PUT", "[]").await;
-    assert_eq!(
-        (raw.status, raw.header("allow")),
-        (405, Some("GET, POST, DELETE"))
-    );
+    assert_eq!((raw.status, raw.header("allow")), (405, Some("GET, POST, DELETE")));
 }
 
 /// The status of an S3 call, or `None` if the connection broke.
 async fn s3_status(server: &Running, line: &str) -> Option<u16> {
     let signature = "AWS4-HMAC-SHA256 Credential=k/20260101/us-east-1/s3/aws4_request";
     let mut client = Client::connect(server.addr()).await;
-    client
-        .send(&request(line, &[("Authorization", signature)], b""))
-        .await;
+    client.send(&request(line, &[("Authorization", signature)], b"")).await;
     client.receive().await.map(|raw| raw.status)
 }
 
@@ -120,21 +99,9 @@ async fn s3_calls_get_only_the_faults_that_name_them() {
         ("server_error", Some(500), 404),
         ("lose_answer", None, 200),
     ] {
-        add_faults(
-            &server,
-            json!([{"operation": "PutObject", "nth": 1, "kind": kind}]),
-        )
-        .await;
-        assert_eq!(
-            s3_status(&server, "PUT /files/a").await,
-            put_status,
-            "{kind}"
-        );
-        assert_eq!(
-            s3_status(&server, "GET /files/a").await,
-            Some(get_status),
-            "{kind}"
-        );
+        add_faults(&server, json!([{"operation": "PutObject", "nth": 1, "kind": kind}])).await;
+        assert_eq!(s3_status(&server, "PUT /files/a").await, put_status, "{kind}");
+        assert_eq!(s3_status(&server, "GET /files/a").await, Some(get_status), "{kind}");
     }
     assert_eq!(status(&server, "Scan").await, Some(500));
 }

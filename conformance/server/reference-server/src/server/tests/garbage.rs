@@ -21,17 +21,12 @@ struct Rng(u64);
 impl Rng {
     /// A number in `0..bound`, from a linear congruential generator with Knuth's MMIX constants.
     fn next(&mut self, bound: usize) -> usize {
-        self.0 = self
-            .0
-            .wrapping_mul(6_364_136_223_846_793_005)
-            .wrapping_add(1_442_695_040_888_963_407);
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) as usize % bound
     }
 
     fn bytes(&mut self, length_max: usize) -> Vec<u8> {
-        (0..self.next(length_max))
-            .map(|_| self.next(256) as u8)
-            .collect()
+        (0..self.next(length_max)).map(|_| self.next(256) as u8).collect()
     }
 }
 
@@ -41,14 +36,7 @@ fn corrupted_request(rng: &mut Rng) -> Vec<u8> {
     let mut bytes = match rng.next(4) {
         0 => operation("Echo", &rng.bytes(64)),
         1 => request("POST /_lookback/clock", &[], br#"{"advance_s": 1}"#),
-        2 => request(
-            "GET /",
-            &[
-                ("Authorization", &authorization_header),
-                ("Expect", "100-continue"),
-            ],
-            b"",
-        ),
+        2 => request("GET /", &[("Authorization", &authorization_header), ("Expect", "100-continue")], b""),
         _ => rng.bytes(400),
     };
     for _ in 0..rng.next(6) {
@@ -70,33 +58,17 @@ async fn garbage_never_gets_a_5xx_and_never_stops_the_server() {
     let server = &start(ClockKind::Manual).await;
     let mut rng = Rng(7);
     let requests: Vec<Vec<u8>> = (0..400).map(|_| corrupted_request(&mut rng)).collect();
-    let rounds = requests
-        .iter()
-        .enumerate()
-        .map(|(round, bytes)| async move {
-            let mut client = Client::connect(server.addr()).await;
-            client.send(bytes).await;
-            let raw = client.receive().await?;
-            assert!(
-                raw.status < 500,
-                "round {round}: {} for {:?}",
-                raw.head,
-                String::from_utf8_lossy(bytes)
-            );
-            Some(())
-        });
+    let rounds = requests.iter().enumerate().map(|(round, bytes)| async move {
+        let mut client = Client::connect(server.addr()).await;
+        client.send(bytes).await;
+        let raw = client.receive().await?;
+        assert!(raw.status < 500, "round {round}: {} for {:?}", raw.head, String::from_utf8_lossy(bytes));
+        Some(())
+    });
     let mut answered = FuturesUnordered::from_iter(rounds).filter_map(std::future::ready);
-    assert_eq!(
-        answered.by_ref().take(ANSWERED_MIN).count().await,
-        ANSWERED_MIN
-    );
+    assert_eq!(answered.by_ref().take(ANSWERED_MIN).count().await, ANSWERED_MIN);
     let _ = tokio::time::timeout(RESPONSE_TIMEOUT, answered.count()).await;
-    assert_eq!(
-        round_trip(server.addr(), &operation("Echo", b"{}"))
-            .await
-            .status,
-        200
-    );
+    assert_eq!(round_trip(server.addr(), &operation("Echo", b"{}")).await.status, 200);
 }
 
 #[tokio::test]
@@ -106,10 +78,5 @@ async fn a_disconnect_does_not_affect_other_clients() {
         let mut client = Client::connect(server.addr()).await;
         client.send(&operation("Echo", b"{}")).await;
     }
-    assert_eq!(
-        round_trip(server.addr(), &operation("Echo", b"{}"))
-            .await
-            .status,
-        200
-    );
+    assert_eq!(round_trip(server.addr(), &operation("Echo", b"{}")).await.status, 200);
 }

@@ -1,7 +1,7 @@
 //! Request and response headers.
 //!
-//! The backend is a test double with made-up operations: `Echo` returns what it received, `Refuse` returns HTTP 400, `Empty` no
-//! body and `Nonsense` an invalid status code, and `Panic` panics.
+//! The backend is a test double with made-up operations: `Echo` returns what it received, `Refuse` returns HTTP 400,
+//! `Empty` no body and `Nonsense` an invalid status code, and `Panic` panics.
 
 use lookback_reference::Caller;
 use serde_json::json;
@@ -13,39 +13,20 @@ use crate::server::clock::ClockKind;
 fn assert_common_headers(raw: &RawResponse) {
     let id = raw.header("x-amzn-requestid").expect("a request id");
     assert_eq!(id.len(), 52, "{id}");
-    assert!(
-        id.bytes()
-            .all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit()),
-        "{id}"
-    );
-    assert_eq!(
-        raw.header("x-amz-crc32").unwrap(),
-        crc32fast::hash(&raw.body).to_string()
-    );
-    assert_eq!(
-        raw.header("content-length").unwrap(),
-        raw.body.len().to_string()
-    );
+    assert!(id.bytes().all(|byte| byte.is_ascii_uppercase() || byte.is_ascii_digit()), "{id}");
+    assert_eq!(raw.header("x-amz-crc32").unwrap(), crc32fast::hash(&raw.body).to_string());
+    assert_eq!(raw.header("content-length").unwrap(), raw.body.len().to_string());
     assert_eq!(raw.header("date").unwrap(), "Thu, 20 Nov 2025 12:00:00 GMT");
 }
 
 #[tokio::test]
 async fn every_response_has_the_common_headers() {
     let server = start(ClockKind::Manual).await;
-    for (name, status) in [
-        ("Echo", 200),
-        ("Refuse", 400),
-        ("Empty", 200),
-        ("Panic", 500),
-    ] {
+    for (name, status) in [("Echo", 200), ("Refuse", 400), ("Empty", 200), ("Panic", 500)] {
         let raw = round_trip(server.addr(), &operation(name, b"{}")).await;
         assert_eq!(raw.status, status, "{name}");
         assert_common_headers(&raw);
-        assert_eq!(
-            raw.header("content-type").unwrap(),
-            "application/x-amz-json-1.0",
-            "{name}"
-        );
+        assert_eq!(raw.header("content-type").unwrap(), "application/x-amz-json-1.0", "{name}");
     }
 }
 
@@ -53,10 +34,7 @@ async fn every_response_has_the_common_headers() {
 async fn an_empty_response_has_content_length_zero() {
     let server = start(ClockKind::Manual).await;
     let raw = round_trip(server.addr(), &operation("Empty", b"{}")).await;
-    assert_eq!(
-        (raw.body.len(), raw.header("content-length")),
-        (0, Some("0"))
-    );
+    assert_eq!((raw.body.len(), raw.header("content-length")), (0, Some("0")));
 }
 
 #[tokio::test]
@@ -64,22 +42,13 @@ async fn request_ids_differ() {
     let server = start(ClockKind::Manual).await;
     let first = round_trip(server.addr(), &operation("Echo", b"{}")).await;
     let second = round_trip(server.addr(), &operation("Echo", b"{}")).await;
-    assert_ne!(
-        first.header("x-amzn-requestid"),
-        second.header("x-amzn-requestid")
-    );
+    assert_ne!(first.header("x-amzn-requestid"), second.header("x-amzn-requestid"));
 }
 
 #[tokio::test]
 async fn the_model_receives_the_target_header_body_and_caller() {
     let server = start(ClockKind::Manual).await;
-    let headers = [
-        ("x-aMz-tArGeT", "Whatever.It-Is"),
-        (
-            "Authorization",
-            &*authorization("123456789012", "eu-west-1"),
-        ),
-    ];
+    let headers = [("x-aMz-tArGeT", "Whatever.It-Is"), ("Authorization", &*authorization("123456789012", "eu-west-1"))];
     let raw = round_trip(server.addr(), &request("POST /", &headers, b"12345")).await;
     assert_eq!(
         raw.json(),
@@ -91,15 +60,7 @@ async fn the_model_receives_the_target_header_body_and_caller() {
 #[tokio::test]
 async fn a_request_without_a_target_header_is_passed_to_the_model() {
     let server = start(ClockKind::Manual).await;
-    let raw = round_trip(
-        server.addr(),
-        &request(
-            "POST /",
-            &[("Authorization", &authorization("k", "r"))],
-            b"",
-        ),
-    )
-    .await;
+    let raw = round_trip(server.addr(), &request("POST /", &[("Authorization", &authorization("k", "r"))], b"")).await;
     assert_eq!(raw.json()["target"], json!(null));
     assert_eq!(raw.json()["account"], json!(Caller::account_of("k")));
 }
@@ -117,15 +78,7 @@ async fn a_presigned_url_identifies_the_caller() {
 #[tokio::test]
 async fn a_missing_authorization_header_gets_missing_authentication_token() {
     let server = start(ClockKind::Manual).await;
-    let raw = round_trip(
-        server.addr(),
-        &request(
-            "POST /",
-            &[("X-Amz-Target", "DynamoDB_20120810.Echo")],
-            b"{}",
-        ),
-    )
-    .await;
+    let raw = round_trip(server.addr(), &request("POST /", &[("X-Amz-Target", "DynamoDB_20120810.Echo")], b"{}")).await;
     assert_eq!(raw.status, 400);
     assert_common_headers(&raw);
     assert_eq!(
@@ -139,14 +92,8 @@ async fn a_presigned_url_that_lacks_a_parameter_is_rejected() {
     let server = start(ClockKind::Manual).await;
     let rest = "X-Amz-Credential=k%2F20260101%2Feu-west-1%2Fdynamodb%2Faws4_request&X-Amz-Date=0&X-Amz-Signature=0";
     for (parameter, error) in [
-        (
-            "X-Amz-SignedHeaders=host",
-            "MissingAuthenticationTokenException",
-        ),
-        (
-            "X-Amz-Algorithm=AWS4-HMAC-SHA256",
-            "IncompleteSignatureException",
-        ),
+        ("X-Amz-SignedHeaders=host", "MissingAuthenticationTokenException"),
+        ("X-Amz-Algorithm=AWS4-HMAC-SHA256", "IncompleteSignatureException"),
     ] {
         let headers = [("X-Amz-Target", "DynamoDB_20120810.Echo")];
         let line = format!("POST /?{parameter}&{rest}");
@@ -159,16 +106,8 @@ async fn a_presigned_url_that_lacks_a_parameter_is_rejected() {
 #[tokio::test]
 async fn a_malformed_authorization_header_gets_incomplete_signature() {
     let server = start(ClockKind::Manual).await;
-    for value in [
-        "AWS4-HMAC-SHA256 Credential=k/us-east-1",
-        "\u{7f}",
-        "AWS4-HMAC-SHA256 Credential=\u{e9}",
-    ] {
-        let raw = round_trip(
-            server.addr(),
-            &request("POST /", &[("Authorization", value)], b"{}"),
-        )
-        .await;
+    for value in ["AWS4-HMAC-SHA256 Credential=k/us-east-1", "\u{7f}", "AWS4-HMAC-SHA256 Credential=\u{e9}"] {
+        let raw = round_trip(server.addr(), &request("POST /", &[("Authorization", value)], b"{}")).await;
         assert_eq!(raw.status, 400, "{value}");
         if value != "\u{7f}" {
             assert_eq!(raw.error(), "IncompleteSignatureException", "{value}");
@@ -179,10 +118,5 @@ async fn a_malformed_authorization_header_gets_incomplete_signature() {
 #[tokio::test]
 async fn an_invalid_status_code_becomes_500() {
     let server = start(ClockKind::Manual).await;
-    assert_eq!(
-        round_trip(server.addr(), &operation("Nonsense", b"{}"))
-            .await
-            .status,
-        500
-    );
+    assert_eq!(round_trip(server.addr(), &operation("Nonsense", b"{}")).await.status, 500);
 }

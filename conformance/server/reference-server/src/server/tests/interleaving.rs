@@ -1,8 +1,8 @@
 //! Requests for other tables are served during a restore, an export or an import, and no request sees partial work.
 //!
 //! No test depends on timing. These tests call the handler without the background task, so a restore advances only when
-//! a request drives it. The object store allows one operation at a time, so an unfinished download (`permit`) pauses exports
-//! and imports.
+//! a request drives it. The object store allows one operation at a time, so an unfinished download (`permit`) pauses
+//! exports and imports.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -45,25 +45,21 @@ impl Fixture {
     /// Sets up an automatic clock, an empty table `other` and a table `large` with point-in-time recovery.
     async fn new() -> Self {
         let store = Arc::new(Store::within(Arc::new(LimitStore::new(InMemory::new(), 1))));
-        let lines: String = (0..ITEM_COUNT)
-            .map(|key| format!("{{\"Item\":{{\"pk\":{{\"S\":\"{key}\"}}}}}}\n"))
-            .collect();
+        let lines: String =
+            (0..ITEM_COUNT).map(|key| format!("{{\"Item\":{{\"pk\":{{\"S\":\"{key}\"}}}}}}\n")).collect();
         store.create_bucket("files", None).unwrap();
-        store
-            .put("files", "source", lines.as_bytes())
-            .await
-            .unwrap();
+        store.put("files", "source", lines.as_bytes()).await.unwrap();
         let clock = Clock::new(ClockKind::Auto, Some(START_US));
         let service = Box::new(new_service(Settings::default()));
         let state = State::new(clock, service, Arc::clone(&store));
         let fixture = Self { state, store };
         fixture.call("CreateTable", table_definition("other")).await;
-        fixture
-            .call("DescribeImport", fixture.import("large").await)
-            .await;
-        let enable = json!({"TableName": "large", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
+        fixture.call("DescribeImport", fixture.import("large").await).await;
+        let enable =
+            json!({"TableName": "large", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
         fixture.call("UpdateContinuousBackups", enable).await;
-        // A request that is polled only once must not queue for the lock behind the worker, because all others would wait for it.
+        // A request that is polled only once must not queue for the lock behind the worker, because all others would
+        // wait for it.
         fixture.state.scheduler.wait_for_all_transfers().await;
         fixture
     }
@@ -98,11 +94,8 @@ impl Fixture {
     async fn put_and_get_item(&self, table: &str) {
         let key = json!({"pk": {"S": "new"}});
         for _ in 0..4 {
-            self.call("PutItem", json!({"TableName": table, "Item": key}))
-                .await;
-            let read = self
-                .call("GetItem", json!({"TableName": table, "Key": key}))
-                .await;
+            self.call("PutItem", json!({"TableName": table, "Item": key})).await;
+            let read = self.call("GetItem", json!({"TableName": table, "Key": key})).await;
             assert_eq!(read["Item"], key);
         }
     }
@@ -116,11 +109,7 @@ impl Fixture {
 
 #[tokio::test(start_paused = true)]
 async fn a_restore_delays_only_requests_that_name_its_table() {
-    for table_name_json in [
-        "copy",
-        r"c\u006Fpy",
-        r"arn:aws:dynamodb:us-east-1:111122223333:table\/copy",
-    ] {
+    for table_name_json in ["copy", r"c\u006Fpy", r"arn:aws:dynamodb:us-east-1:111122223333:table\/copy"] {
         let server = Fixture::new().await;
         let restore = json!({"SourceTableName": "large", "TargetTableName": "copy", "UseLatestRestorableTime": true});
         server.call("RestoreTableToPointInTime", restore).await;
@@ -147,9 +136,7 @@ async fn the_first_read_of_a_new_index_lets_other_requests_run() {
         }}],
     });
     server.call("UpdateTable", update).await;
-    server
-        .call("DescribeTable", json!({"TableName": "large"}))
-        .await;
+    server.call("DescribeTable", json!({"TableName": "large"})).await;
     let scan = json!({"TableName": "large", "IndexName": "index", "Select": "COUNT"});
     let mut scan = pin!(server.call("Scan", scan));
     assert!(poll!(&mut scan).is_pending());
@@ -175,10 +162,7 @@ async fn an_import_delays_only_requests_that_can_observe_it() {
             drop(permit);
         }
     );
-    assert_eq!(
-        description["ImportTableDescription"]["ImportStatus"],
-        "COMPLETED"
-    );
+    assert_eq!(description["ImportTableDescription"]["ImportStatus"], "COMPLETED");
     assert_eq!(imports["ImportSummaryList"][0]["ImportStatus"], "COMPLETED");
     assert_eq!(tables["TableNames"], json!(["copy", "large", "other"]));
     assert_eq!(scan["Count"], ITEM_COUNT);

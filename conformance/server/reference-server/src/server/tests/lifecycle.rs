@@ -1,7 +1,7 @@
 //! Connections, starting and stopping.
 //!
-//! The backend is a test double with made-up operations: `Echo` succeeds, `Refuse` returns HTTP 400, `Empty` returns no body,
-//! `Panic` panics, and `Slow` blocks until the test opens a gate.
+//! The backend is a test double with made-up operations: `Echo` succeeds, `Refuse` returns HTTP 400, `Empty` returns no
+//! body, `Panic` panics, and `Slow` blocks until the test opens a gate.
 
 use std::time::Duration;
 
@@ -28,12 +28,7 @@ async fn a_backend_panic_fails_only_its_own_request() {
     for _ in 0..3 {
         let raw = round_trip(server.addr(), &operation("Panic", b"{}")).await;
         assert_eq!((raw.status, &*raw.error()), (500, "InternalServerError"));
-        assert_eq!(
-            round_trip(server.addr(), &operation("Echo", b"{}"))
-                .await
-                .status,
-            200
-        );
+        assert_eq!(round_trip(server.addr(), &operation("Echo", b"{}")).await.status, 200);
     }
 }
 
@@ -60,11 +55,7 @@ async fn requests_are_answered_one_at_a_time() {
         assert_eq!(gate.started_count(), 1, "two requests ran concurrently");
         gate.open();
     };
-    tokio::join!(
-        round_trip(server.addr(), &slow),
-        round_trip(server.addr(), &slow),
-        open_gate
-    );
+    tokio::join!(round_trip(server.addr(), &slow), round_trip(server.addr(), &slow), open_gate);
     assert_eq!(gate.started_count(), 2);
 }
 
@@ -94,9 +85,7 @@ async fn shutdown_finishes_requests_and_closes_idle_connections() {
 async fn shutdown_does_not_wait_for_a_stalled_client() {
     let server = start(ClockKind::Manual).await;
     let mut client = Client::connect(server.addr()).await;
-    client
-        .send(b"POST / HTTP/1.1\r\nContent-Length: 10\r\n\r\nhalf")
-        .await;
+    client.send(b"POST / HTTP/1.1\r\nContent-Length: 10\r\n\r\nhalf").await;
     tokio::time::pause();
     timeout(HANG_LIMIT, server.shutdown()).await.unwrap();
 }
@@ -111,51 +100,28 @@ async fn a_dropped_server_stops() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    timeout(HANG_LIMIT, stopping)
-        .await
-        .expect("still listening");
+    timeout(HANG_LIMIT, stopping).await.expect("still listening");
 }
 
 #[tokio::test]
 async fn the_error_for_a_port_in_use_suggests_another_port() {
     let server = start(ClockKind::Manual).await;
-    let config = Config {
-        listen: server.addr(),
-        ..Config::default()
-    };
-    let error = Server::start_with(config, Box::new(Double::default()))
-        .await
-        .unwrap_err();
+    let config = Config { listen: server.addr(), ..Config::default() };
+    let error = Server::start_with(config, Box::new(Double::default())).await.unwrap_err();
     assert!(matches!(error, Error::PortInUse(addr) if addr == server.addr()));
     assert!(error.to_string().contains("choose another one"), "{error}");
 }
 
 #[tokio::test]
 async fn the_error_for_a_non_local_listen_address_suggests_a_local_one() {
-    let config = Config {
-        listen: "192.0.2.1:0".parse().unwrap(),
-        ..Config::default()
-    };
-    let error = Server::start_with(config, Box::new(Double::default()))
-        .await
-        .unwrap_err();
-    assert!(
-        error.to_string().contains("an address of this machine"),
-        "{error}"
-    );
+    let config = Config { listen: "192.0.2.1:0".parse().unwrap(), ..Config::default() };
+    let error = Server::start_with(config, Box::new(Double::default())).await.unwrap_err();
+    assert!(error.to_string().contains("an address of this machine"), "{error}");
 }
 
 #[tokio::test]
 async fn the_url_of_a_server_on_every_interface_is_loopback() {
-    let config = Config {
-        listen: "0.0.0.0:0".parse().unwrap(),
-        ..Config::default()
-    };
-    let server = Server::start_with(config, Box::new(Double::default()))
-        .await
-        .unwrap();
-    assert_eq!(
-        server.url(),
-        format!("http://127.0.0.1:{}", server.addr().port())
-    );
+    let config = Config { listen: "0.0.0.0:0".parse().unwrap(), ..Config::default() };
+    let server = Server::start_with(config, Box::new(Double::default())).await.unwrap();
+    assert_eq!(server.url(), format!("http://127.0.0.1:{}", server.addr().port()));
 }

@@ -10,11 +10,7 @@ use crate::server::http::BODY_BYTES_MAX;
 #[tokio::test]
 async fn a_body_of_16_mb_is_read_whole() {
     let server = start(ClockKind::Manual).await;
-    let raw = round_trip(
-        server.addr(),
-        &operation("Echo", &vec![b'x'; BODY_BYTES_MAX]),
-    )
-    .await;
+    let raw = round_trip(server.addr(), &operation("Echo", &vec![b'x'; BODY_BYTES_MAX])).await;
     assert_eq!(raw.json()["bytes"], BODY_BYTES_MAX);
 }
 
@@ -22,9 +18,7 @@ async fn a_body_of_16_mb_is_read_whole() {
 async fn a_body_one_byte_over_the_limit_gets_413() {
     let server = start(ClockKind::Manual).await;
     let mut client = Client::connect(server.addr()).await;
-    client
-        .send(&operation("Echo", &vec![b'x'; BODY_BYTES_MAX + 1]))
-        .await;
+    client.send(&operation("Echo", &vec![b'x'; BODY_BYTES_MAX + 1])).await;
     let raw = client.receive().await.unwrap();
     assert_eq!((raw.status, &*raw.text()), (413, ""));
     assert_eq!(raw.header("content-type"), None);
@@ -61,11 +55,7 @@ async fn a_long_request_line_is_a_400() {
 async fn a_long_header_block_is_a_400() {
     let server = start(ClockKind::Manual).await;
     let long = "v".repeat(16 * 1024);
-    let raw = round_trip(
-        server.addr(),
-        &request("POST /", &[("X-Long", &long)], b"{}"),
-    )
-    .await;
+    let raw = round_trip(server.addr(), &request("POST /", &[("X-Long", &long)], b"{}")).await;
     assert_eq!((raw.status, &*raw.error()), (400, "ValidationException"));
 }
 
@@ -73,26 +63,15 @@ async fn a_long_header_block_is_a_400() {
 async fn a_large_header_block_within_the_limit_is_read() {
     let server = start(ClockKind::Manual).await;
     let long = "v".repeat(15 * 1024);
-    let headers = [
-        ("X-Long", &*long),
-        ("Authorization", &authorization("k", "r")),
-    ];
-    assert_eq!(
-        round_trip(server.addr(), &request("POST /", &headers, b"{}"))
-            .await
-            .status,
-        200
-    );
+    let headers = [("X-Long", &*long), ("Authorization", &authorization("k", "r"))];
+    assert_eq!(round_trip(server.addr(), &request("POST /", &headers, b"{}")).await.status, 200);
 }
 
 #[tokio::test]
 async fn a_body_that_does_not_match_its_content_encoding_gets_500() {
     let server = start(ClockKind::Manual).await;
     for encoding in ["gzip", "garbage"] {
-        let headers = [
-            ("Content-Encoding", encoding),
-            ("Authorization", &*authorization("k", "r")),
-        ];
+        let headers = [("Content-Encoding", encoding), ("Authorization", &*authorization("k", "r"))];
         let raw = round_trip(server.addr(), &request("POST /", &headers, b"\x1f\x8b")).await;
         assert_eq!((raw.status, &*raw.error()), (500, "InternalServerError"));
     }

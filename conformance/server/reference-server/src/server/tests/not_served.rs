@@ -11,9 +11,7 @@ async fn the_manual_lists_the_operations_that_are_not_served() {
     let server = Server::start(Config::default()).await.unwrap();
     let mut names = Vec::new();
     for name in OPERATION_NAMES {
-        let text = round_trip(server.addr(), &operation(name, b"{}"))
-            .await
-            .text();
+        let text = round_trip(server.addr(), &operation(name, b"{}")).await.text();
         if text.contains("UnknownOperationException") {
             assert!(text.contains(name), "{text}");
             names.push(format!("`{name}`"));
@@ -28,16 +26,8 @@ async fn the_manual_lists_the_operations_that_are_not_served() {
         let mut names = Vec::new();
         for (name, route) in routes[service].as_object().unwrap() {
             // This client expects a body, and the server answers HEAD wherever it answers GET.
-            let line = route
-                .as_str()
-                .unwrap()
-                .replace('*', "name")
-                .replace("HEAD", "GET");
-            let raw = round_trip(
-                server.addr(),
-                &request(&line, &[("authorization", &signed)], b""),
-            )
-            .await;
+            let line = route.as_str().unwrap().replace('*', "name").replace("HEAD", "GET");
+            let raw = round_trip(server.addr(), &request(&line, &[("authorization", &signed)], b"")).await;
             if raw.text().contains("Lookback does not serve") {
                 names.push(format!("`{name}`"));
             }
@@ -50,15 +40,9 @@ async fn the_manual_lists_the_operations_that_are_not_served() {
 fn check_manual(marker: &str, names: &[String]) {
     let lines: Vec<_> = names.chunks(4).map(|names| names.join(", ")).collect();
     let list = format!("\n{}\n", lines.join(",\n"));
-    let path = concat!(
-        env!("CARGO_MANIFEST_DIR"),
-        "/../../../corpus/api/not-served.md"
-    );
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../corpus/api/not-served.md");
     let page = std::fs::read_to_string(path).unwrap();
-    let (begin, end) = (
-        &*format!("<!-- {marker} -->"),
-        &*format!("<!-- /{marker} -->"),
-    );
+    let (begin, end) = (&*format!("<!-- {marker} -->"), &*format!("<!-- /{marker} -->"));
     let (before, rest) = page.split_once(begin).unwrap();
     let (listed, after) = rest.split_once(end).unwrap();
     if std::env::var_os("LOOKBACK_UPDATE_DOCS").is_some() {
@@ -73,14 +57,7 @@ async fn a_request_to_another_service_gets_an_error_in_that_services_protocol() 
     let server = Server::start(Config::default()).await.unwrap();
     let irrelevant_header = ("accept", "*/*");
     for (service, line, header, body, format, expected_text) in [
-        (
-            "ssm",
-            "POST /",
-            ("x-amz-target", "AmazonSSM.GetParameter"),
-            "{}",
-            "json",
-            "GetParameter of ssm",
-        ),
+        ("ssm", "POST /", ("x-amz-target", "AmazonSSM.GetParameter"), "{}", "json", "GetParameter of ssm"),
         (
             "backup",
             "PUT /restore-testing/plans",
@@ -89,34 +66,14 @@ async fn a_request_to_another_service_gets_an_error_in_that_services_protocol() 
             "json",
             "PUT /restore-testing/plans of AWS Backup",
         ),
-        (
-            "sns",
-            "POST /",
-            irrelevant_header,
-            "Action=%3CList",
-            "xml",
-            "&lt;List of sns",
-        ),
-        (
-            "monitoring",
-            "POST /operation/List",
-            ("smithy-protocol", "rpc-v2-cbor"),
-            "",
-            "cbor",
-            "List of monitoring",
-        ),
+        ("sns", "POST /", irrelevant_header, "Action=%3CList", "xml", "&lt;List of sns"),
+        ("monitoring", "POST /operation/List", ("smithy-protocol", "rpc-v2-cbor"), "", "cbor", "List of monitoring"),
     ] {
         let signed = authorization("key", "us-east-1").replace("dynamodb", service);
-        let raw = round_trip(
-            server.addr(),
-            &request(line, &[("authorization", &signed), header], body.as_bytes()),
-        )
-        .await;
+        let raw =
+            round_trip(server.addr(), &request(line, &[("authorization", &signed), header], body.as_bytes())).await;
         assert_eq!(raw.status, 400);
         assert!(raw.header("content-type").unwrap().ends_with(format));
-        assert!(
-            String::from_utf8_lossy(&raw.body).contains(expected_text),
-            "{expected_text}"
-        );
+        assert!(String::from_utf8_lossy(&raw.body).contains(expected_text), "{expected_text}");
     }
 }

@@ -16,9 +16,7 @@ impl Subscriber for Collector {
         metadata.target().starts_with("lookback")
     }
     fn event(&self, event: &Event<'_>) {
-        event.record(&mut |_: &Field, value: &dyn Debug| {
-            NOTES.lock().unwrap().push(format!("{value:?}"))
-        });
+        event.record(&mut |_: &Field, value: &dyn Debug| NOTES.lock().unwrap().push(format!("{value:?}")));
     }
     fn new_span(&self, _: &Attributes<'_>) -> Id {
         Id::from_u64(1)
@@ -39,10 +37,5 @@ pub fn collect() {
 }
 
 pub fn count(words: &str) -> usize {
-    NOTES
-        .lock()
-        .unwrap()
-        .iter()
-        .filter(|it| it.contains(words))
-        .count()
+    NOTES.lock().unwrap().iter().filter(|it| it.contains(words)).count()
 }

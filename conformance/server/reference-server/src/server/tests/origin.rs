@@ -15,11 +15,7 @@ async fn send(server: &Running, line: &str, headers: &str) -> RawResponse {
 #[tokio::test]
 async fn cross_site_requests_get_403_on_every_route() {
     let server = start(ClockKind::Manual).await;
-    let now = async || {
-        send(&server, "GET /_lookback/clock", "Host: localhost")
-            .await
-            .json()
-    };
+    let now = async || send(&server, "GET /_lookback/clock", "Host: localhost").await.json();
     let before = now().await;
     for headers in [
         "Host: 127.0.0.1\r\nOrigin: https://page.example",
@@ -28,17 +24,8 @@ async fn cross_site_requests_get_403_on_every_route() {
         "Host: page.example:8000\r\nOrigin: http://page.example:8000",
         "Host: page.example:8000\r\nUser-Agent: Mozilla/5.0",
     ] {
-        for line in [
-            "POST /_lookback/clock",
-            "POST /_lookback/faults",
-            "POST /",
-            "GET /?AWSAccessKeyId=k",
-        ] {
-            assert_eq!(
-                send(&server, line, headers).await.status,
-                403,
-                "{line} {headers}"
-            );
+        for line in ["POST /_lookback/clock", "POST /_lookback/faults", "POST /", "GET /?AWSAccessKeyId=k"] {
+            assert_eq!(send(&server, line, headers).await.status, 403, "{line} {headers}");
         }
     }
     assert_eq!(now().await, before);
@@ -53,10 +40,6 @@ async fn requests_from_programs_and_localhost_pages_are_accepted() {
         "Host: host.docker.internal:8000\r\nUser-Agent: Mozilla/5.0 PowerShell/7",
         "Host: [::1]:8000\r\nOrigin: http://localhost:3000\r\nUser-Agent: Mozilla/5.0",
     ] {
-        assert_eq!(
-            send(&server, "POST /_lookback/clock", headers).await.status,
-            200,
-            "{headers}"
-        );
+        assert_eq!(send(&server, "POST /_lookback/clock", headers).await.status, 200, "{headers}");
     }
 }

@@ -25,23 +25,15 @@ fn arn(name: &str) -> String {
 impl Shop {
     /// A bucket and the tables `orders` and `users`, each with two entries and two tags.
     async fn open(config: Config) -> Self {
-        let accounts = Accounts {
-            single_account: true,
-            ..Accounts::default()
-        };
-        let config = Config {
-            clock: ClockKind::Auto,
-            accounts,
-            ..config
-        };
+        let accounts = Accounts { single_account: true, ..Accounts::default() };
+        let config = Config { clock: ClockKind::Auto, accounts, ..config };
         let shop = Self(Server::start(config).await.unwrap());
         for line in ["PUT /files", "PUT /files/a", "PUT /files/b"] {
             shop.s3(line, "").await;
         }
         for name in ["orders", "users"] {
             let mut input = table(name);
-            input["Tags"] =
-                json!([{"Key": "name", "Value": name}, {"Key": "team", "Value": "shop"}]);
+            input["Tags"] = json!([{"Key": "name", "Value": name}, {"Key": "team", "Value": "shop"}]);
             shop.call("CreateTable", input).await;
             shop.control("clock", json!({"advance_s": 60})).await;
             for id in ["a", "b"] {
@@ -74,8 +66,7 @@ impl Shop {
 
     async fn control(&self, route: &str, body: Value) {
         let line = format!("POST /_lookback/{route}");
-        self.send(request(&line, &[], body.to_string().as_bytes()))
-            .await;
+        self.send(request(&line, &[], body.to_string().as_bytes())).await;
     }
 
     async fn fault(&self, operation: &str, kind: &str) {
@@ -96,13 +87,8 @@ impl Shop {
 async fn a_stale_read_misses_only_the_writes_of_the_last_second() {
     let shop = Shop::open(Config::default()).await;
     let key = |id| json!({"id": {"S": id}});
-    shop.call(
-        "DeleteItem",
-        json!({"TableName": "orders", "Key": key("a")}),
-    )
-    .await;
-    shop.call("PutItem", json!({"TableName": "orders", "Item": key("c")}))
-        .await;
+    shop.call("DeleteItem", json!({"TableName": "orders", "Key": key("a")})).await;
+    shop.call("PutItem", json!({"TableName": "orders", "Item": key("c")})).await;
     let finds = async |id, is_consistent: bool| {
         let keys = json!({"Keys": [key(id)], "ConsistentRead": is_consistent});
         let values = json!({":id": {"S": id}});
@@ -110,37 +96,22 @@ async fn a_stale_read_misses_only_the_writes_of_the_last_second() {
         for (name, mut input) in [
             ("GetItem", json!({"Key": key(id)})),
             ("BatchGetItem", json!({"RequestItems": {"orders": keys}})),
-            (
-                "Query",
-                json!({"KeyConditionExpression": "id = :id", "ExpressionAttributeValues": values}),
-            ),
+            ("Query", json!({"KeyConditionExpression": "id = :id", "ExpressionAttributeValues": values})),
             ("Scan", json!({})),
         ] {
             (input["TableName"], input["ConsistentRead"]) = (json!("orders"), json!(is_consistent));
             shop.fault(name, "stale_read").await;
-            found.push(
-                shop.call(name, input)
-                    .await
-                    .to_string()
-                    .contains(&key(id).to_string()),
-            );
+            found.push(shop.call(name, input).await.to_string().contains(&key(id).to_string()));
         }
         found
     };
-    for (id, is_consistent, is_found) in [
-        ("a", false, true),
-        ("b", false, true),
-        ("c", false, false),
-        ("a", true, false),
-        ("c", true, true),
-    ] {
+    for (id, is_consistent, is_found) in
+        [("a", false, true), ("b", false, true), ("c", false, false), ("a", true, false), ("c", true, true)]
+    {
         assert_eq!(finds(id, is_consistent).await, [is_found; 4], "{id}");
     }
     shop.control("clock", json!({"advance_s": 1.001})).await;
-    assert_eq!(
-        [finds("a", false).await, finds("c", false).await],
-        [[false; 4], [true; 4]]
-    );
+    assert_eq!([finds("a", false).await, finds("c", false).await], [[false; 4], [true; 4]]);
 }
 
 #[tokio::test]
@@ -177,8 +148,7 @@ async fn a_short_page_has_a_cursor_that_leads_to_the_rest() {
 #[tokio::test]
 async fn a_denied_transfer_is_accepted_and_then_fails_without_a_trace() {
     let shop = Shop::open(Config::default()).await;
-    shop.fault("ExportTableToPointInTime", "access_denied")
-        .await;
+    shop.fault("ExportTableToPointInTime", "access_denied").await;
     for status in ["FAILED", "COMPLETED"] {
         let input = json!({"TableArn": arn("orders"), "S3Bucket": "files", "ClientToken": status});
         let started = shop.call("ExportTableToPointInTime", input).await;
@@ -208,19 +178,9 @@ async fn a_denied_transfer_is_accepted_and_then_fails_without_a_trace() {
 async fn with_long_waits_a_restore_has_to_be_slept_through() {
     // A typical restore takes 200 s.
     // A client that does not sleep is spared the wait by its third poll, or sooner if it seems to sleep in real time.
-    for (has_long_waits, sleep_s, expected_polls) in
-        [(false, 20, 1..=1), (true, 20, 10..=10), (true, 0, 2..=3)]
-    {
-        let settings = Settings {
-            choices: Choices::typical(),
-            ..Settings::default()
-        };
-        let shop = Shop::open(Config {
-            settings,
-            has_long_waits,
-            ..Config::default()
-        })
-        .await;
+    for (has_long_waits, sleep_s, expected_polls) in [(false, 20, 1..=1), (true, 20, 10..=10), (true, 0, 2..=3)] {
+        let settings = Settings { choices: Choices::typical(), ..Settings::default() };
+        let shop = Shop::open(Config { settings, has_long_waits, ..Config::default() }).await;
         let input = json!({"SourceTableName": "orders", "TargetTableName": "copy", "UseLatestRestorableTime": true});
         shop.call("RestoreTableToPointInTime", input).await;
         let (mut polls, copy) = (1, json!({"TableName": "copy"}));
@@ -267,8 +227,7 @@ async fn the_tagging_service_lists_tables_and_buckets() {
         assert_eq!(error["__type"], "InvalidParameterException", "{member}");
     }
     let untag = json!({"ResourceArn": users, "TagKeys": ["name", "team"]});
-    shop.send(operation("UntagResource", untag.to_string().as_bytes()))
-        .await;
+    shop.send(operation("UntagResource", untag.to_string().as_bytes())).await;
     shop.control("clock", json!({"advance_s": 60})).await;
     shop.s3("DELETE /files?tagging", "").await;
     let input = json!({"ResourceARNList": [users, files, arn("untagged")]});
@@ -276,13 +235,6 @@ async fn the_tagging_service_lists_tables_and_buckets() {
         shop.get_resources(input).await["ResourceTagMappingList"],
         json!([{"ResourceARN": users, "Tags": []}, {"ResourceARN": files, "Tags": []}])
     );
-    let foreign = shop
-        .get_resources(json!({"ResourceTypeFilters": ["sqs"]}))
-        .await;
-    assert!(
-        foreign["Message"]
-            .as_str()
-            .unwrap()
-            .contains("not those of sqs")
-    );
+    let foreign = shop.get_resources(json!({"ResourceTypeFilters": ["sqs"]})).await;
+    assert!(foreign["Message"].as_str().unwrap().contains("not those of sqs"));
 }

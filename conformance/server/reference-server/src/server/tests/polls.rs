@@ -1,5 +1,5 @@
-//! Polling for a status change, such as CREATING to ACTIVE. The first poll should already see a change that is due soon,
-//! because SDK waiters sleep for 20 seconds before they poll again.
+//! Polling for a status change, such as CREATING to ACTIVE. The first poll should already see a change that is due
+//! soon, because SDK waiters sleep for 20 seconds before they poll again.
 //!
 //! The automatic clock stands still between requests, and jumps to the next change when a client polls.
 
@@ -32,10 +32,7 @@ fn start_with(clock: ClockKind, backend: Box<dyn Backend>) -> State {
 }
 
 fn start(clock: ClockKind, choices: Choices) -> State {
-    let settings = Settings {
-        choices,
-        ..Settings::default()
-    };
+    let settings = Settings { choices, ..Settings::default() };
     start_with(clock, Box::new(new_service(settings)))
 }
 
@@ -49,10 +46,7 @@ async fn post(server: &State, path: &str, headers: &[(&str, &str)], body: Value)
     RawResponse {
         status: response.status().as_u16(),
         head: String::new(),
-        body: to_bytes(response.into_body(), usize::MAX)
-            .await
-            .unwrap()
-            .into(),
+        body: to_bytes(response.into_body(), usize::MAX).await.unwrap().into(),
     }
 }
 
@@ -82,17 +76,10 @@ async fn the_at_once_header_makes_describe_return_without_waiting() {
         // Without the header, a poll would wait for this short transition.
         let server = start(clock, Choices::exact());
         create_table(&server).await;
-        let headers = [
-            ("X-Amz-Target", "DynamoDB_20120810.DescribeTable"),
-            ("X-Lookback-At-Once", "true"),
-        ];
+        let headers = [("X-Amz-Target", "DynamoDB_20120810.DescribeTable"), ("X-Lookback-At-Once", "true")];
         for _ in 0..2 {
             let table = post(&server, "/", &headers, json!({"TableName": "music"})).await;
-            assert_eq!(
-                table.json()["Table"]["TableStatus"],
-                "CREATING",
-                "{clock:?}"
-            );
+            assert_eq!(table.json()["Table"]["TableStatus"], "CREATING", "{clock:?}");
         }
     }
 }
@@ -110,9 +97,7 @@ async fn the_first_poll_waits_for_a_short_transition() {
         let restore = json!({"TargetTableName": "again", "BackupArn": arn});
         let restored = call(&server, "RestoreTableFromBackup", restore).await;
         assert_eq!(restored.status, 400, "{clock:?}: the backup is CREATING");
-        let response = call(&server, "DescribeBackup", json!({"BackupArn": arn}))
-            .await
-            .json();
+        let response = call(&server, "DescribeBackup", json!({"BackupArn": arn})).await.json();
         let details = &response["BackupDescription"]["BackupDetails"];
         assert_eq!(details["BackupStatus"], "AVAILABLE", "{clock:?}");
         assert_eq!(call_on_table(&server, "DeleteTable").await.status, 200);
@@ -128,11 +113,7 @@ impl Backend for Unhurried {
     fn answer(&mut self, _: i64, _: &Caller, _: Option<&str>, _: &[u8]) -> Answer {
         self.0 += 1;
         let body = json!({"TableStatus": "CREATING", "number": self.0});
-        Answer {
-            status: 200,
-            body: body.to_string().into_bytes(),
-            clause: None,
-        }
+        Answer { status: 200, body: body.to_string().into_bytes(), clause: None }
     }
 
     fn next_due(&self, now_us: i64) -> Option<i64> {
@@ -144,10 +125,7 @@ impl Backend for Unhurried {
 #[tokio::test(start_paused = true)]
 async fn a_poll_does_not_wait_for_a_long_transition() {
     let server = start_with(ClockKind::Real, Box::new(Unhurried(0)));
-    assert_eq!(
-        call_on_table(&server, "DescribeTable").await.json()["number"],
-        1
-    );
+    assert_eq!(call_on_table(&server, "DescribeTable").await.json()["number"], 1);
 }
 
 #[tokio::test(start_paused = true)]
@@ -159,10 +137,7 @@ async fn on_an_automatic_clock_a_rejected_call_succeeds_when_tried_again() {
     let mut tries = 0;
     while call_on_table(&server, "DeleteTable").await.status != 200 {
         tries += 1;
-        assert!(
-            tries < 5,
-            "DeleteTable is still rejected after five retries"
-        );
+        assert!(tries < 5, "DeleteTable is still rejected after five retries");
     }
 }
 
@@ -172,20 +147,13 @@ async fn an_unprocessed_fault_leaves_batch_items_unprocessed() {
     create_table(&server).await;
     call_on_table(&server, "DescribeTable").await;
     let faults = json!([{"nth": 1, "kind": "unprocessed", "operation": "BatchWriteItem"}]);
-    assert_eq!(
-        post(&server, "/_lookback/faults", &[], faults).await.status,
-        200
-    );
+    assert_eq!(post(&server, "/_lookback/faults", &[], faults).await.status, 200);
     let put = |pk: &str| json!({"PutRequest": {"Item": {"pk": {"S": pk}}}});
     let mut items = json!({"music": [put("1"), put("2"), put("3")]});
     for unprocessed_count in [1, 0] {
         let answer = call(&server, "BatchWriteItem", json!({ "RequestItems": items })).await;
         items = answer.json()["UnprocessedItems"].clone();
-        assert_eq!(
-            items["music"].as_array().map_or(0, Vec::len),
-            unprocessed_count,
-            "{items}"
-        );
+        assert_eq!(items["music"].as_array().map_or(0, Vec::len), unprocessed_count, "{items}");
     }
     let scanned = call(&server, "Scan", json!({"TableName": "music"})).await;
     assert_eq!(scanned.json()["Count"], 3);
@@ -196,24 +164,15 @@ async fn an_automatic_clock_does_not_jump_to_an_expiry() {
     let server = start(ClockKind::Auto, Choices::exact());
     create_table(&server).await;
     call_on_table(&server, "DescribeTable").await;
-    let enable_recovery = json!({"TableName": "music", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
-    assert_eq!(
-        call(&server, "UpdateContinuousBackups", enable_recovery)
-            .await
-            .status,
-        200
-    );
+    let enable_recovery =
+        json!({"TableName": "music", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": true}});
+    assert_eq!(call(&server, "UpdateContinuousBackups", enable_recovery).await.status, 200);
     call_on_table(&server, "DeleteTable").await;
     // Polling must not advance the clock to the SYSTEM backup's expiry in 35 days.
     for _ in 0..10 {
         let list = json!({"BackupType": "ALL"});
         call(&server, "ListBackups", list).await;
     }
-    let listed = call(&server, "ListBackups", json!({"BackupType": "ALL"}))
-        .await
-        .json();
-    assert_eq!(
-        listed["BackupSummaries"][0]["BackupType"], "SYSTEM",
-        "{listed}"
-    );
+    let listed = call(&server, "ListBackups", json!({"BackupType": "ALL"})).await.json();
+    assert_eq!(listed["BackupSummaries"][0]["BackupType"], "SYSTEM", "{listed}");
 }

@@ -8,10 +8,7 @@ use crate::server::clock::ClockKind;
 async fn get_on_the_root_reports_healthy() {
     let server = start(ClockKind::Manual).await;
     let raw = round_trip(server.addr(), &request("GET /", &[], b"")).await;
-    assert_eq!(
-        (raw.status, &*raw.text()),
-        (200, "healthy: dynamodb.us-east-1.amazonaws.com ")
-    );
+    assert_eq!((raw.status, &*raw.text()), (200, "healthy: dynamodb.us-east-1.amazonaws.com "));
     let headers = [("Authorization", &*authorization("k", "eu-west-1"))];
     let raw = round_trip(server.addr(), &request("GET /", &headers, b"")).await;
     assert_eq!(raw.text(), "healthy: dynamodb.eu-west-1.amazonaws.com ");
@@ -35,19 +32,9 @@ async fn the_health_check_does_not_wait_for_the_model() {
 #[tokio::test]
 async fn other_paths_are_not_found() {
     let server = start(ClockKind::Manual).await;
-    for line in [
-        "POST /tables",
-        "GET /favicon.ico",
-        "POST //",
-        "POST /_lookback/clock/",
-        "GET /_lookback",
-    ] {
+    for line in ["POST /tables", "GET /favicon.ico", "POST //", "POST /_lookback/clock/", "GET /_lookback"] {
         let raw = round_trip(server.addr(), &request(line, &[], b"{}")).await;
-        assert_eq!(
-            (raw.status, &*raw.error()),
-            (404, "UnknownOperationException"),
-            "{line}"
-        );
+        assert_eq!((raw.status, &*raw.error()), (404, "UnknownOperationException"), "{line}");
         assert!(raw.text().contains("POST to"), "{}", raw.text());
     }
 }
@@ -59,11 +46,7 @@ async fn a_wrong_method_gets_404_as_on_aws_and_405_on_the_servers_own_routes() {
         let raw = round_trip(server.addr(), &request(line, &[], b"{}")).await;
         assert_eq!(raw.status, 404, "{line}");
     }
-    let raw = round_trip(
-        server.addr(),
-        &request("PATCH /_lookback/clock", &[], b"{}"),
-    )
-    .await;
+    let raw = round_trip(server.addr(), &request("PATCH /_lookback/clock", &[], b"{}")).await;
     assert_eq!((raw.status, raw.header("allow")), (405, Some("GET, POST")));
     assert_eq!(raw.error(), "UnknownOperationException");
 }
@@ -72,10 +55,6 @@ async fn a_wrong_method_gets_404_as_on_aws_and_405_on_the_servers_own_routes() {
 async fn an_absolute_form_request_target_is_accepted() {
     let server = start(ClockKind::Manual).await;
     let headers = [("Authorization", &*authorization("k", "r"))];
-    let raw = round_trip(
-        server.addr(),
-        &request("POST http://localhost/", &headers, b"{}"),
-    )
-    .await;
+    let raw = round_trip(server.addr(), &request("POST http://localhost/", &headers, b"{}")).await;
     assert_eq!(raw.status, 200);
 }

@@ -9,12 +9,7 @@ use crate::server::clock::ClockKind;
 
 const CONTENT: &str = "hello";
 
-pub(super) async fn send(
-    server: &Running,
-    line: &str,
-    headers: &[(&str, &str)],
-    body: &[u8],
-) -> RawResponse {
+pub(super) async fn send(server: &Running, line: &str, headers: &[(&str, &str)], body: &[u8]) -> RawResponse {
     send_as("111122223333", "us-east-1", server, line, headers, body).await
 }
 
@@ -26,9 +21,8 @@ async fn send_as(
     headers: &[(&str, &str)],
     body: &[u8],
 ) -> RawResponse {
-    let signed = format!(
-        "AWS4-HMAC-SHA256 Credential={key}/20260101/{region}/s3/aws4_request, SignedHeaders=host, Signature=0"
-    );
+    let signed =
+        format!("AWS4-HMAC-SHA256 Credential={key}/20260101/{region}/s3/aws4_request, SignedHeaders=host, Signature=0");
     let mut all_headers = vec![("Authorization", signed.as_str())];
     all_headers.extend_from_slice(headers);
     round_trip(server.addr(), &request(line, &all_headers, body)).await
@@ -48,30 +42,17 @@ async fn a_bucket_belongs_to_its_creator() {
         200,
         "the owner may create the bucket again in us-east-1"
     );
-    for (key, region, code) in [
-        ("111122223333", "eu-west-1", "BucketAlreadyOwnedByYou"),
-        ("444455556666", "us-east-1", "BucketAlreadyExists"),
-    ] {
+    for (key, region, code) in
+        [("111122223333", "eu-west-1", "BucketAlreadyOwnedByYou"), ("444455556666", "us-east-1", "BucketAlreadyExists")]
+    {
         let raw = send_as(key, region, &server, "PUT /files", &[], b"").await;
         assert_eq!(raw.status, 409, "{key} {region}");
-        assert!(
-            raw.text().contains(&format!("<Code>{code}</Code>")),
-            "{}",
-            raw.text()
-        );
+        assert!(raw.text().contains(&format!("<Code>{code}</Code>")), "{}", raw.text());
     }
     let owner_buckets = send(&server, "GET /", &[], b"").await.text();
-    assert!(
-        owner_buckets.contains("<Name>files</Name>"),
-        "{owner_buckets}"
-    );
-    let other_account_buckets = send_as("444455556666", "us-east-1", &server, "GET /", &[], b"")
-        .await
-        .text();
-    assert!(
-        !other_account_buckets.contains("files"),
-        "{other_account_buckets}"
-    );
+    assert!(owner_buckets.contains("<Name>files</Name>"), "{owner_buckets}");
+    let other_account_buckets = send_as("444455556666", "us-east-1", &server, "GET /", &[], b"").await.text();
+    assert!(!other_account_buckets.contains("files"), "{other_account_buckets}");
 }
 
 #[tokio::test]
@@ -87,13 +68,7 @@ async fn preconditions_are_enforced() {
         ("If-Match", &other_etag, 412),
         ("If-Match", &etag, 200),
     ] {
-        let raw = send(
-            &server,
-            "PUT /files/lock",
-            &[(header, value)],
-            CONTENT.as_bytes(),
-        )
-        .await;
+        let raw = send(&server, "PUT /files/lock", &[(header, value)], CONTENT.as_bytes()).await;
         assert_eq!(raw.status, status, "{header}: {value}: {}", raw.text());
     }
     for (header, value, status) in [
@@ -126,18 +101,10 @@ async fn a_checksum_mismatch_rejects_the_upload() {
         let raw = send(&server, &line, &[(header, value)], CONTENT.as_bytes()).await;
         match code {
             None => assert_eq!(raw.status, 200, "{header} {value}: {}", raw.text()),
-            Some(code) => assert!(
-                raw.text().contains(code),
-                "{header} {value}: {}",
-                raw.text()
-            ),
+            Some(code) => assert!(raw.text().contains(code), "{header} {value}: {}", raw.text()),
         }
     }
-    assert_eq!(
-        send(&server, "GET /files/bad", &[], b"").await.status,
-        404,
-        "a rejected upload leaves no object"
-    );
+    assert_eq!(send(&server, "GET /files/bad", &[], b"").await.status, 404, "a rejected upload leaves no object");
 }
 
 #[tokio::test]
@@ -159,9 +126,7 @@ async fn a_trailing_checksum_is_verified() {
 #[tokio::test]
 async fn a_multipart_upload_needs_a_valid_part_list() {
     let server = start_with_bucket().await;
-    let created = send(&server, "POST /files/big?uploads", &[], b"")
-        .await
-        .text();
+    let created = send(&server, "POST /files/big?uploads", &[], b"").await.text();
     let (_, rest) = created.split_once("<UploadId>").unwrap();
     let id = rest.split('<').next().unwrap();
     let large = vec![b'x'; 5 * 1024 * 1024];
@@ -170,12 +135,7 @@ async fn a_multipart_upload_needs_a_valid_part_list() {
         assert_eq!(send(&server, &line, &[], body).await.status, 200);
     }
     let line = format!("PUT /files/big?partNumber=0&uploadId={id}");
-    assert!(
-        send(&server, &line, &[], b"")
-            .await
-            .text()
-            .contains("InvalidArgument")
-    );
+    assert!(send(&server, &line, &[], b"").await.text().contains("InvalidArgument"));
     let part = |number: u32, bytes: &[u8]| {
         let etag = Md5::of(bytes).to_hex();
         format!("<Part><PartNumber>{number}</PartNumber><ETag>\"{etag}\"</ETag></Part>")
@@ -200,10 +160,7 @@ async fn a_multipart_upload_needs_a_valid_part_list() {
         assert!(answer.contains(code), "{code}: {answer}");
     }
     let last = send(&server, "GET /files/big", &[("Range", "bytes=-3")], b"").await;
-    assert_eq!(
-        last.header("content-range"),
-        Some("bytes 5242880-5242882/5242883")
-    );
+    assert_eq!(last.header("content-range"), Some("bytes 5242880-5242882/5242883"));
     assert_eq!(last.text(), "end");
 }
 
@@ -246,11 +203,7 @@ async fn attributes_are_returned_copied_and_replaced_with_their_object() {
         (&[("x-amz-copy-source", "files/b")], 400),
         (&[("x-amz-copy-source", "files/missing")], 404),
     ] {
-        assert_eq!(
-            send(&server, "PUT /files/b", headers, b"").await.status,
-            status,
-            "{headers:?}"
-        );
+        assert_eq!(send(&server, "PUT /files/b", headers, b"").await.status, status, "{headers:?}");
     }
     let copy = send(&server, "GET /files/b", &[], b"").await;
     assert_eq!(copy.text(), CONTENT);
@@ -267,44 +220,23 @@ async fn s3_control_changes_the_tags_that_a_bucket_was_created_with() {
     let server = start(ClockKind::Manual).await;
     let tag = |key| format!("<Tag><Key>{key}</Key><Value>&lt;</Value></Tag>");
     let body = |root, key| format!("<{root}><Tags>{}</Tags></{root}>", tag(key));
-    send(
-        &server,
-        "PUT /files",
-        &[],
-        body("CreateBucketConfiguration", "a").as_bytes(),
-    )
-    .await;
+    send(&server, "PUT /files", &[], body("CreateBucketConfiguration", "a").as_bytes()).await;
     let control = async |method: &str, query: &str, body: &str| {
         let line = format!("{method} /v20180820/tags/arn%3Aaws%3As3%3A%3A%3Afiles{query}");
-        send(
-            &server,
-            &line,
-            &[("x-amz-account-id", "111122223333")],
-            body.as_bytes(),
-        )
-        .await
-        .text()
+        send(&server, &line, &[("x-amz-account-id", "111122223333")], body.as_bytes()).await.text()
     };
     control("POST", "", &body("TagResourceRequest", "b")).await;
-    assert!(
-        control("GET", "", "")
-            .await
-            .contains(&(tag("a") + &tag("b")))
-    );
+    assert!(control("GET", "", "").await.contains(&(tag("a") + &tag("b"))));
     control("DELETE", "?tagKeys=a", "").await;
     let tags = send(&server, "GET /files?tagging", &[], b"").await.text();
-    assert!(
-        tags.contains(&format!("<TagSet>{}</TagSet>", tag("b"))),
-        "{tags}"
-    );
+    assert!(tags.contains(&format!("<TagSet>{}</TagSet>", tag("b"))), "{tags}");
 }
 
 #[tokio::test]
 async fn bucket_settings_are_validated_and_deleted_with_their_bucket() {
     let server = start_with_bucket().await;
     let versioning = "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>";
-    let policy =
-        r#"{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":"*"}}"#;
+    let policy = r#"{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":"*"}}"#;
     for (line, body, status, text) in [
         ("PUT /files?cors", "<Other/>", 400, "MalformedXML"),
         ("PUT /files?policy", "{", 400, "MalformedPolicy"),
@@ -312,24 +244,14 @@ async fn bucket_settings_are_validated_and_deleted_with_their_bucket() {
         ("GET /files/?policy=", "", 200, "Statement"),
         ("PUT /files?versioning", versioning, 200, ""),
         ("GET /files?versioning", "", 200, "Enabled"),
-        (
-            "PUT /files?notification",
-            "<NotificationConfiguration/>",
-            200,
-            "",
-        ),
+        ("PUT /files?notification", "<NotificationConfiguration/>", 200, ""),
         ("DELETE /files", "", 204, ""),
         ("GET /files?versioning", "", 404, "NoSuchBucket<"),
         ("PUT /files", "", 200, ""),
         ("GET /files?policy", "", 404, "NoSuchBucketPolicy"),
     ] {
         let raw = send(&server, line, &[], body.as_bytes()).await;
-        assert!(
-            raw.status == status && raw.text().contains(text),
-            "{line}: {} {}",
-            raw.status,
-            raw.text()
-        );
+        assert!(raw.status == status && raw.text().contains(text), "{line}: {} {}", raw.status, raw.text());
     }
 }
 

@@ -1,7 +1,8 @@
 //! Maps the objects of one bucket to files.
 //!
-//! An object is stored at the path of its key. If the file system cannot represent that path (a name is too long, or both `p`
-//! and `p/q` exist), it is stored in the bucket's root under a digest of the key, next to a file that holds the key.
+//! An object is stored at the path of its key. If the file system cannot represent that path (a name is too long, or
+//! both `p` and `p/q` exist), it is stored in the bucket's root under a digest of the key, next to a file that holds
+//! the key.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -21,11 +22,10 @@ const KEY_PREFIX: &str = ".lookback-key-";
 /// The file name prefix of an unfinished upload.
 const UPLOAD_PREFIX: &str = ".lookback-upload-";
 
-/// Whether a key starts like the names of this module's own files. Such an object is stored under the digest of its key.
+/// Whether a key starts like the names of this module's own files. Such an object is stored under the digest of its
+/// key.
 fn is_reserved(key: &str) -> bool {
-    [OBJECT_PREFIX, KEY_PREFIX, UPLOAD_PREFIX]
-        .iter()
-        .any(|prefix| key.starts_with(prefix))
+    [OBJECT_PREFIX, KEY_PREFIX, UPLOAD_PREFIX].iter().any(|prefix| key.starts_with(prefix))
 }
 
 #[derive(Clone, Debug)]
@@ -33,8 +33,7 @@ pub(crate) struct BucketFolder(pub PathBuf);
 
 impl BucketFolder {
     fn digest_path(&self, name_prefix: &str, key: &str) -> PathBuf {
-        self.0
-            .join(format!("{name_prefix}{}", Md5::of(key).to_hex()))
+        self.0.join(format!("{name_prefix}{}", Md5::of(key).to_hex()))
     }
 
     /// The files and folders at the path of a key, trying both the literal and the escaped name of each segment.
@@ -42,37 +41,27 @@ impl BucketFolder {
         if is_reserved(key) {
             return Vec::new();
         }
-        key.split('/')
-            .fold(vec![self.0.clone()], |folders, segment| {
-                let names = names::to_file_names(segment);
-                let paths = folders
-                    .iter()
-                    .flat_map(|folder| names.iter().map(|name| folder.join(name)));
-                // Keep unreadable paths, so that they cause an error instead of looking empty.
-                let exists = |path: &PathBuf| {
-                    path.try_exists()
-                        .unwrap_or_else(|error| error.kind() == ErrorKind::PermissionDenied)
-                };
-                paths.filter(exists).collect()
-            })
+        key.split('/').fold(vec![self.0.clone()], |folders, segment| {
+            let names = names::to_file_names(segment);
+            let paths = folders.iter().flat_map(|folder| names.iter().map(|name| folder.join(name)));
+            // Keep unreadable paths, so that they cause an error instead of looking empty.
+            let exists =
+                |path: &PathBuf| path.try_exists().unwrap_or_else(|error| error.kind() == ErrorKind::PermissionDenied);
+            paths.filter(exists).collect()
+        })
     }
 
     /// The existing files that map to a key, under a literal, escaped or digest name. The first one holds the object.
     pub fn files(&self, key: &str) -> impl Iterator<Item = PathBuf> + use<> {
         let entries = self.entries(key).into_iter();
-        entries
-            .chain([self.digest_path(OBJECT_PREFIX, key)])
-            .filter(|path| path.is_file())
+        entries.chain([self.digest_path(OBJECT_PREFIX, key)]).filter(|path| path.is_file())
     }
 
     /// The keys below a folder, or all keys. The file of a returned key may no longer exist.
     pub fn keys(&self, folder: Option<&str>) -> io::Result<BTreeSet<String>> {
         let mut keys = BTreeSet::new();
         let roots = folder.map_or_else(|| vec![self.0.clone()], |folder| self.entries(folder));
-        for entry in roots
-            .iter()
-            .flat_map(|root| WalkDir::new(root).follow_links(true))
-        {
+        for entry in roots.iter().flat_map(|root| WalkDir::new(root).follow_links(true)) {
             let Some(entry) = if_present(entry.map_err(io::Error::from))? else {
                 continue;
             };
@@ -86,9 +75,7 @@ impl BucketFolder {
         for path in self.reserved_files(KEY_PREFIX)? {
             keys.extend(if_present(fs::read_to_string(path))?);
         }
-        let prefix = folder
-            .map(|folder| format!("{folder}/"))
-            .unwrap_or_default();
+        let prefix = folder.map(|folder| format!("{folder}/")).unwrap_or_default();
         keys.retain(|key| key.starts_with(&prefix));
         Ok(keys)
     }
@@ -106,9 +93,7 @@ impl BucketFolder {
 
     /// Creates a temporary file for an upload, on the bucket's file system and with default permissions.
     pub fn stage(&self) -> io::Result<NamedTempFile> {
-        tempfile::Builder::new()
-            .prefix(UPLOAD_PREFIX)
-            .make_in(&self.0, |path| File::create_new(path))
+        tempfile::Builder::new().prefix(UPLOAD_PREFIX).make_in(&self.0, |path| File::create_new(path))
     }
 
     /// Atomically renames an upload's temporary file so that it becomes the object at `key`.
@@ -117,10 +102,7 @@ impl BucketFolder {
             return fs::rename(staged, file);
         }
         let mut path = self.0.clone();
-        path.extend(
-            key.split('/')
-                .filter_map(|segment| names::to_file_names(segment).into_iter().next()),
-        );
+        path.extend(key.split('/').filter_map(|segment| names::to_file_names(segment).into_iter().next()));
         if !is_reserved(key) && !path.is_dir() {
             let folder = path.parent().unwrap_or(&self.0);
             match fs::create_dir_all(folder).and_then(|()| fs::rename(staged, &path)) {
@@ -146,9 +128,7 @@ impl BucketFolder {
         if self.0.is_symlink() {
             return fs::remove_file(&self.0);
         }
-        self.reserved_files(UPLOAD_PREFIX)?
-            .iter()
-            .try_for_each(fs::remove_file)?;
+        self.reserved_files(UPLOAD_PREFIX)?.iter().try_for_each(fs::remove_file)?;
         for entry in WalkDir::new(&self.0).contents_first(true) {
             let entry = entry?;
             if entry.file_type().is_dir() {

@@ -9,15 +9,8 @@ use tempfile::{TempDir, tempdir};
 use crate::storage::annotations::{Annotations, Kind};
 use crate::storage::{Location, Store, StoreError, keys};
 
-const KEYS_VALID_AS_PATHS: [&str; 7] = [
-    "données.json",
-    "t~1.json",
-    "x[1].json",
-    "p%20q.json",
-    "100%",
-    "dump#1",
-    "März/a b",
-];
+const KEYS_VALID_AS_PATHS: [&str; 7] =
+    ["données.json", "t~1.json", "x[1].json", "p%20q.json", "100%", "dump#1", "März/a b"];
 
 fn temp_dir_with_bucket() -> TempDir {
     let folder = tempdir().unwrap();
@@ -29,8 +22,8 @@ fn open(folder: &TempDir) -> Store {
     Store::open(&Location::Folder(folder.path().to_owned())).unwrap()
 }
 
-/// Asserts that the bucket has exactly these objects, each with its key as content. Then overwrites and deletes each one,
-/// and checks that the bucket can be deleted only once it is empty.
+/// Asserts that the bucket has exactly these objects, each with its key as content. Then overwrites and deletes each
+/// one, and checks that the bucket can be deleted only once it is empty.
 async fn assert_objects_then_delete(folder: &TempDir, keys: &[&str]) {
     let store = open(folder);
     assert_eq!(store.list("files", "").await.unwrap().len(), keys.len());
@@ -81,10 +74,7 @@ async fn every_key_and_its_etag_survive_a_restart() {
     for key in &keys {
         let mut upload = store.upload("files", key).unwrap();
         upload.write(key.as_bytes()).await.unwrap();
-        store
-            .complete_upload("files", key, upload, |_| "parts-2".to_owned())
-            .await
-            .unwrap();
+        store.complete_upload("files", key, upload, |_| "parts-2".to_owned()).await.unwrap();
     }
     for name in KEYS_VALID_AS_PATHS {
         assert!(folder.path().join("files").join(name).is_file(), "{name}");
@@ -108,10 +98,7 @@ async fn a_folder_written_by_an_earlier_release_is_readable() {
             "parts-2".to_owned(),
             true,
         );
-        assert_eq!(
-            open(&folder).head("files", key).await.unwrap().etag,
-            "parts-2"
-        );
+        assert_eq!(open(&folder).head("files", key).await.unwrap().etag, "parts-2");
     }
     fs::write(folder.path().join("files/M%C3%A4rz/é"), "März/é").unwrap();
     assert_objects_then_delete(&folder, &[&KEYS_VALID_AS_PATHS[..], &["März/é"]].concat()).await;

@@ -27,10 +27,7 @@ pub struct Bucket {
 
 impl Bucket {
     fn without_owner(created: SystemTime) -> Self {
-        Self {
-            owner: None,
-            created,
-        }
+        Self { owner: None, created }
     }
 }
 
@@ -55,8 +52,7 @@ enum Root {
 impl Buckets {
     /// Keeps buckets as the subfolders of a folder, which is created if it is missing.
     pub fn in_folder(folder: &Folder) -> Result<Self, OpenError> {
-        let open_error =
-            |error: std::io::Error| OpenError::Folder(folder.to_owned(), error.to_string());
+        let open_error = |error: std::io::Error| OpenError::Folder(folder.to_owned(), error.to_string());
         std::fs::create_dir_all(folder).map_err(open_error)?;
         let files = FolderStore(folder.canonicalize().map_err(open_error)?);
         Ok(Self::new(Root::Folder(Arc::new(files), folder.to_owned())))
@@ -73,10 +69,7 @@ impl Buckets {
     }
 
     fn new(root: Root) -> Self {
-        Self {
-            root,
-            created_here: Mutex::default(),
-        }
+        Self { root, created_here: Mutex::default() }
     }
 
     /// The root folder, for folder storage.
@@ -93,31 +86,19 @@ impl Buckets {
     }
 
     fn created_here(&self) -> MutexGuard<'_, BTreeMap<String, Bucket>> {
-        self.created_here
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.created_here.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Creates a bucket.
-    pub fn create(
-        &self,
-        name: &str,
-        owner: Option<&str>,
-        created: SystemTime,
-    ) -> Result<(), StoreError> {
+    pub fn create(&self, name: &str, owner: Option<&str>, created: SystemTime) -> Result<(), StoreError> {
         if self.get(name).is_ok() {
             return Err(StoreError::BucketExists(name.to_owned()));
         }
         if let Some(folder) = self.folder() {
             let result = std::fs::create_dir(folder.join(name));
-            result.map_err(|error| {
-                StoreError::Broken(format!("cannot make the bucket {name}: {error}"))
-            })?;
+            result.map_err(|error| StoreError::Broken(format!("cannot make the bucket {name}: {error}")))?;
         }
-        let bucket = Bucket {
-            owner: owner.map(str::to_owned),
-            created,
-        };
+        let bucket = Bucket { owner: owner.map(str::to_owned), created };
         self.created_here().insert(name.to_owned(), bucket);
         Ok(())
     }
@@ -128,17 +109,12 @@ impl Buckets {
         let bucket = match &self.root {
             Root::Objects(_) => created_here,
             Root::Folder(_, folder) => {
-                let is_valid_name =
-                    !name.is_empty() && !name.starts_with('.') && !name.contains(['/', '\\']);
-                let folder_metadata = is_valid_name
-                    .then(|| std::fs::metadata(folder.join(name)).ok())
-                    .flatten();
+                let is_valid_name = !name.is_empty() && !name.starts_with('.') && !name.contains(['/', '\\']);
+                let folder_metadata = is_valid_name.then(|| std::fs::metadata(folder.join(name)).ok()).flatten();
                 let folder_metadata = folder_metadata.filter(std::fs::Metadata::is_dir);
-                let created = folder_metadata.map(|folder_metadata| {
-                    folder_metadata.created().unwrap_or(SystemTime::UNIX_EPOCH)
-                });
-                created
-                    .map(|created| created_here.unwrap_or_else(|| Bucket::without_owner(created)))
+                let created =
+                    folder_metadata.map(|folder_metadata| folder_metadata.created().unwrap_or(SystemTime::UNIX_EPOCH));
+                created.map(|created| created_here.unwrap_or_else(|| Bucket::without_owner(created)))
             }
             Root::Endpoint(_) => Some(Bucket::without_owner(SystemTime::UNIX_EPOCH)),
         };
@@ -170,9 +146,7 @@ impl Buckets {
         if let Some(folder) = self.folder() {
             let result = BucketFolder(folder.join(name)).remove();
             result.map_err(|error| match error.kind() {
-                std::io::ErrorKind::DirectoryNotEmpty => {
-                    StoreError::BucketNotEmpty(name.to_owned())
-                }
+                std::io::ErrorKind::DirectoryNotEmpty => StoreError::BucketNotEmpty(name.to_owned()),
                 _ => StoreError::Broken(format!("cannot delete the bucket {name}: {error}")),
             })?;
         }
@@ -181,28 +155,18 @@ impl Buckets {
     }
 
     /// The object store and the path for a key.
-    pub fn locate(
-        &self,
-        bucket: &str,
-        key: &str,
-    ) -> Result<(Arc<dyn ObjectStore>, Path), StoreError> {
+    pub fn locate(&self, bucket: &str, key: &str) -> Result<(Arc<dyn ObjectStore>, Path), StoreError> {
         self.get(bucket)?;
         match &self.root {
-            Root::Objects(root) | Root::Folder(root, _) => {
-                Ok((Arc::clone(root), keys::path(Some(bucket), key)))
+            Root::Objects(root) | Root::Folder(root, _) => Ok((Arc::clone(root), keys::path(Some(bucket), key))),
+            Root::Endpoint(endpoint) => {
+                endpoint.locate(bucket, key).map_err(|error| StoreError::of(bucket, key, &error))
             }
-            Root::Endpoint(endpoint) => endpoint
-                .locate(bucket, key)
-                .map_err(|error| StoreError::of(bucket, key, &error)),
         }
     }
 
     /// Lists the objects with a key prefix, in any order.
-    pub async fn list(
-        &self,
-        bucket: &str,
-        prefix: &str,
-    ) -> Result<Vec<(String, ObjectMeta)>, StoreError> {
+    pub async fn list(&self, bucket: &str, prefix: &str) -> Result<Vec<(String, ObjectMeta)>, StoreError> {
         let root = match &self.root {
             Root::Objects(root) | Root::Folder(root, _) => root,
             Root::Endpoint(endpoint) => {
@@ -211,10 +175,7 @@ impl Buckets {
             }
         };
         // `object_store` lists whole folders, so list the prefix up to its last slash and filter the result.
-        let folder = prefix
-            .rsplit_once('/')
-            .map(|(folder, _)| folder)
-            .filter(|folder| !folder.is_empty());
+        let folder = prefix.rsplit_once('/').map(|(folder, _)| folder).filter(|folder| !folder.is_empty());
         let folder_path = match folder {
             Some(folder) => keys::path(Some(bucket), folder),
             None => Path::from_iter([bucket]),
@@ -225,9 +186,6 @@ impl Buckets {
             let key = keys::key(Some(bucket), &meta.location)?;
             key.starts_with(prefix).then_some((key, meta))
         };
-        Ok(listed
-            .into_iter()
-            .filter_map(with_key_if_matching)
-            .collect())
+        Ok(listed.into_iter().filter_map(with_key_if_matching).collect())
     }
 }

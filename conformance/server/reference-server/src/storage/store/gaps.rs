@@ -1,7 +1,8 @@
 //! What S3 would hold because of a bucket's settings, and this store does not: earlier versions and replicas.
 //!
-//! Those settings are accepted, because infrastructure code applies them to most buckets. A read that would be wrong without
-//! their effect is refused. Until an object is overwritten, deleted or due for replication, every read is right.
+//! Those settings are accepted, because infrastructure code applies them to most buckets. A read that would be wrong
+//! without their effect is refused. Until an object is overwritten, deleted or due for replication, every read is
+//! right.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,10 +36,7 @@ impl Keys<'_> {
     fn first_in(self, keys: &BTreeSet<String>) -> Option<&String> {
         match self {
             Self::One(key) => keys.get(key),
-            Self::Prefix(prefix) => keys
-                .range(prefix.to_owned()..)
-                .next()
-                .filter(|it| it.starts_with(prefix)),
+            Self::Prefix(prefix) => keys.range(prefix.to_owned()..).next().filter(|it| it.starts_with(prefix)),
         }
     }
 }
@@ -65,9 +63,7 @@ impl Store {
 
     /// Called before an object is written.
     pub(super) async fn note_write(&self, bucket: &str, key: &str) {
-        if self.with_gaps(bucket, |it| it.was_versioned) == Some(true)
-            && self.meta(bucket, key).await.is_ok()
-        {
+        if self.with_gaps(bucket, |it| it.was_versioned) == Some(true) && self.meta(bucket, key).await.is_ok() {
             self.note_lost_version(bucket, key);
         }
         self.with_gaps(bucket, |gaps| {
@@ -81,9 +77,7 @@ impl Store {
     }
 
     pub(super) fn note_lost_version(&self, bucket: &str, key: &str) {
-        self.with_gaps(bucket, |it| {
-            it.was_versioned && it.lost_versions.insert(key.to_owned())
-        });
+        self.with_gaps(bucket, |it| it.was_versioned && it.lost_versions.insert(key.to_owned()));
     }
 
     /// Why a request about the versions of these objects cannot be answered.
@@ -98,9 +92,7 @@ impl Store {
     pub(crate) fn lost_replica(&self, bucket: &str, keys: Keys<'_>) -> Option<String> {
         self.rules().iter().find_map(|(source, rules)| {
             let key = keys.first_in(rules.gaps.lost_replicas.get(bucket)?)?;
-            Some(format!(
-                "Lookback does not replicate, so the bucket {bucket} lacks {key:?} of the bucket {source}"
-            ))
+            Some(format!("Lookback does not replicate, so the bucket {bucket} lacks {key:?} of the bucket {source}"))
         })
     }
 }

@@ -29,10 +29,7 @@ pub(crate) enum Due {
 }
 
 fn day(time: SystemTime) -> u64 {
-    time.duration_since(SystemTime::UNIX_EPOCH)
-        .unwrap_or_default()
-        .as_secs()
-        / DAY_S
+    time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs() / DAY_S
 }
 
 impl Due {
@@ -57,11 +54,7 @@ impl Store {
     }
 
     /// Deletes or archives the objects that are due by this time, or else by now.
-    pub(crate) async fn apply_lifecycle(
-        &self,
-        bucket: &str,
-        at_us: Option<i64>,
-    ) -> Result<(), StoreError> {
+    pub(crate) async fn apply_lifecycle(&self, bucket: &str, at_us: Option<i64>) -> Result<(), StoreError> {
         let today = day(at_us.map_or_else(|| self.now(), system_time));
         let lifecycle = match self.rules().get(bucket) {
             Some(rules) if rules.searched_day < today => rules.lifecycle.clone(),
@@ -84,16 +77,9 @@ impl Store {
         Ok(())
     }
 
-    async fn apply_rule(
-        &self,
-        rule: &LifecycleRule,
-        bucket: &str,
-        key: &str,
-    ) -> Result<(), StoreError> {
+    async fn apply_rule(&self, rule: &LifecycleRule, bucket: &str, key: &str) -> Result<(), StoreError> {
         let text = self.attributes(bucket, key).await?;
-        let mut attributes: Map<String, Value> = text
-            .and_then(|it| serde_json::from_str(&it).ok())
-            .unwrap_or_default();
+        let mut attributes: Map<String, Value> = text.and_then(|it| serde_json::from_str(&it).ok()).unwrap_or_default();
         let tag = |name: &str| attributes.get("tags")?.get(name)?.as_str();
         if !rule.tags.iter().all(|it| tag(it.0) == Some(it.1)) {
             return Ok(());

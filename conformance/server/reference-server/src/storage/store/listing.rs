@@ -8,8 +8,8 @@ use object_store::ObjectMeta;
 
 use super::{ObjectInfo, Store, StoreError};
 
-/// The keys of each bucket, for a store that nothing else writes to. A key is added after its object, and removed before it. Whatever
-/// the order of concurrent requests, no object is therefore left without its key.
+/// The keys of each bucket, for a store that nothing else writes to. A key is added after its object, and removed
+/// before it. Whatever the order of concurrent requests, no object is therefore left without its key.
 #[derive(Debug, Default)]
 pub(super) struct KeyIndex(Mutex<BTreeMap<String, BTreeSet<Box<str>>>>);
 
@@ -36,9 +36,7 @@ impl KeyIndex {
 
     fn first_from(&self, bucket: &str, from: Bound<&str>) -> Option<String> {
         let buckets = self.buckets();
-        let mut keys = buckets
-            .get(bucket)?
-            .range::<str, _>((from, Bound::Unbounded));
+        let mut keys = buckets.get(bucket)?.range::<str, _>((from, Bound::Unbounded));
         keys.next().map(|key| key.to_string())
     }
 }
@@ -81,8 +79,7 @@ impl Listing<'_> {
                 Source::Index(index) => index.first_from(self.bucket, from).map(|key| (key, None)),
                 Source::Listed(objects) => {
                     let mut rest = objects.range::<str, _>((from, Bound::Unbounded));
-                    rest.next()
-                        .map(|(key, meta)| (key.clone(), Some(meta.clone())))
+                    rest.next().map(|(key, meta)| (key.clone(), Some(meta.clone())))
                 }
             };
             let Some((key, meta)) = next.filter(|(key, _)| key.starts_with(self.prefix)) else {
@@ -105,25 +102,13 @@ impl Store {
     ///
     /// # Errors
     /// There is no such bucket.
-    pub(crate) async fn listing<'s>(
-        &'s self,
-        bucket: &'s str,
-        prefix: &'s str,
-    ) -> Result<Listing<'s>, StoreError> {
+    pub(crate) async fn listing<'s>(&'s self, bucket: &'s str, prefix: &'s str) -> Result<Listing<'s>, StoreError> {
         self.buckets.get(bucket)?;
         let source = match &self.keys {
             Some(index) => Source::Index(index),
-            None => Source::Listed(BTreeMap::from_iter(
-                self.buckets.list(bucket, prefix).await?,
-            )),
+            None => Source::Listed(BTreeMap::from_iter(self.buckets.list(bucket, prefix).await?)),
         };
-        Ok(Listing {
-            store: self,
-            bucket,
-            prefix,
-            source,
-            from: Bound::Included(prefix.to_owned()),
-        })
+        Ok(Listing { store: self, bucket, prefix, source, from: Bound::Included(prefix.to_owned()) })
     }
 
     /// Lists the objects with a key prefix, in key order (IMPORT-024).

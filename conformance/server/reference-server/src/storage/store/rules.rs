@@ -29,16 +29,8 @@ impl Store {
 
     /// Tells the server's user, once, where AWS would act differently.
     pub(crate) fn note_unenforced(&self, bucket: &str, setting: &str, reason: &str) {
-        let note = format!(
-            "the {setting} setting of the bucket {bucket} is not enforced in full: {reason}"
-        );
-        if self
-            .rules()
-            .entry(bucket.to_owned())
-            .or_default()
-            .notes
-            .insert(note.clone())
-        {
+        let note = format!("the {setting} setting of the bucket {bucket} is not enforced in full: {reason}");
+        if self.rules().entry(bucket.to_owned()).or_default().notes.insert(note.clone()) {
             tracing::info!("{note}");
         }
     }
@@ -53,13 +45,7 @@ impl Store {
     }
 
     /// Fails if the bucket's policy denies an action such as `GetObject`. An empty key stands for the bucket.
-    pub(crate) fn authorize(
-        &self,
-        account: &str,
-        action: &str,
-        bucket: &str,
-        key: &str,
-    ) -> Result<(), StoreError> {
+    pub(crate) fn authorize(&self, account: &str, action: &str, bucket: &str, key: &str) -> Result<(), StoreError> {
         // Two access keys that have different accounts here may well belong to one account on AWS.
         if !self.is_granted(account, action, bucket, key)? {
             let reason = format!("on AWS it has to allow s3:{action} to the account {account}");
@@ -68,7 +54,8 @@ impl Store {
         Ok(())
     }
 
-    /// Like [`Self::authorize`], for an export or an import. It has named the bucket's owner, so another account needs an `Allow`.
+    /// Like [`Self::authorize`], for an export or an import. It has named the bucket's owner, so another account needs
+    /// an `Allow`.
     pub(crate) fn authorize_transfer(
         &self,
         account: &str,
@@ -79,33 +66,16 @@ impl Store {
         if self.is_granted(account, action, bucket, key)? {
             return Ok(());
         }
-        tracing::info!(
-            "the policy of the bucket {bucket} has to allow s3:{action} to the account {account}"
-        );
+        tracing::info!("the policy of the bucket {bucket} has to allow s3:{action} to the account {account}");
         Err(StoreError::Denied(bucket.to_owned()))
     }
 
     /// Whether the account owns the bucket, or the policy allows it the action. Fails if the policy denies it.
-    fn is_granted(
-        &self,
-        account: &str,
-        action: &str,
-        bucket: &str,
-        key: &str,
-    ) -> Result<bool, StoreError> {
+    fn is_granted(&self, account: &str, action: &str, bucket: &str, key: &str) -> Result<bool, StoreError> {
         let mut is_allowed = false;
         if let Some((policy, arn)) = self.rules().get(bucket).and_then(|it| it.policy.as_ref()) {
-            let arn = if key.is_empty() {
-                arn
-            } else {
-                &format!("{arn}/{key}")
-            };
-            let access = Access {
-                account,
-                role: None,
-                action: &format!("s3:{action}"),
-                resources: &[arn],
-            };
+            let arn = if key.is_empty() { arn } else { &format!("{arn}/{key}") };
+            let access = Access { account, role: None, action: &format!("s3:{action}"), resources: &[arn] };
             if policy.denies(&access) {
                 return Err(StoreError::Denied(arn.clone()));
             }

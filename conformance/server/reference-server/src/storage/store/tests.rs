@@ -10,10 +10,7 @@ const READ_TIME: Duration = Duration::from_secs(10);
 /// A store with the bucket `files`, in which a read takes [`READ_TIME`], and the objects behind it.
 fn slow_store() -> (Store, Arc<InMemory>) {
     let objects = Arc::new(InMemory::new());
-    let config = ThrottleConfig {
-        wait_get_per_call: READ_TIME,
-        ..ThrottleConfig::default()
-    };
+    let config = ThrottleConfig { wait_get_per_call: READ_TIME, ..ThrottleConfig::default() };
     let inner: Arc<dyn ObjectStore> = objects.clone();
     let store = Store::within(Arc::new(ThrottledStore::new(inner, config)));
     store.create_bucket("files", None).unwrap();
@@ -54,18 +51,10 @@ async fn a_listing_does_not_replace_the_etag_of_an_upload_that_is_ending() {
 fn a_transfer_of_another_account_needs_an_allow() {
     let (store, owner, other) = (Store::memory(), "111122223333", "444455556666");
     store.create_bucket("files", Some(owner)).unwrap();
-    let may = |account, action| {
-        store
-            .authorize_transfer(account, action, "files", "a")
-            .is_ok()
-    };
+    let may = |account, action| store.authorize_transfer(account, action, "files", "a").is_ok();
     assert!(may(owner, "PutObject") && !may(other, "PutObject"));
     let policy = r#"{"Statement": {"Effect": "Allow", "Principal": {"AWS": "444455556666"}, "Action": "s3:PutObject", "Resource": "*"}}"#;
-    store.set_policy(
-        "files",
-        "aws",
-        lookback_reference::AccessPolicy::parse(policy),
-    );
+    store.set_policy("files", "aws", lookback_reference::AccessPolicy::parse(policy));
     assert!(may(other, "PutObject") && !may(other, "GetObject"));
 }
 

@@ -12,12 +12,7 @@ const HANG: Duration = Duration::from_secs(600);
 
 fn spec_of(role: &str) -> LaunchSpec {
     let program = std::env::current_exe().unwrap().display().to_string();
-    let command = [
-        &*program,
-        "--ignored",
-        "--exact",
-        "process::job::tests::role",
-    ];
+    let command = [&*program, "--ignored", "--exact", "process::job::tests::role"];
     let environment = [("ROLE", role), ("PORT", "{port}")];
     let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned()));
     LaunchSpec {
@@ -86,10 +81,7 @@ fn assert_killed(mut worker: TcpStream) {
 #[test]
 fn cmd_gets_a_line_with_its_quotes_and_the_output_is_captured() {
     let words = CMD.into_iter().chain([r#"echo "a b" {port}&& exit 3"#]);
-    let spec = LaunchSpec {
-        command: words.map(str::to_owned).collect(),
-        ..spec_of("none")
-    };
+    let spec = LaunchSpec { command: words.map(str::to_owned).collect(), ..spec_of("none") };
     let mut process = Process::start(&spec, 7).unwrap();
     wait_until(|| process.has_ended());
     assert_eq!(process.output_tail(), "\"a b\" 7\n(exit status 3)");

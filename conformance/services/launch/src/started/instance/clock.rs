@@ -14,7 +14,8 @@ use crate::started::{Doubts, Mover, proof};
 const OFFSET_MAX: Duration = Duration::from_secs(5 * 365 * 86_400);
 /// A smaller advance cannot be told from a slow response, so it is proved together with the next.
 const PROVABLE_ADVANCE_MIN: Duration = Duration::from_secs(60);
-/// For how long work may hold the clock back by keeping a processor busy. A service may also spin while it waits for the clock.
+/// For how long work may hold the clock back by keeping a processor busy. A service may also spin while it waits for
+/// the clock.
 const COMPUTING_MAX: Duration = Duration::from_secs(20);
 
 /// What a run that has to confirm a failure does otherwise.
@@ -38,11 +39,7 @@ pub enum Monotonic {
 
 impl Instance {
     pub(super) fn moved_clock(&self) -> Option<MutexGuard<'_, PreloadedClock>> {
-        let (_, clock) = self
-            .recipe
-            .clock
-            .as_ref()
-            .filter(|_| self.has_moved_clock)?;
+        let (_, clock) = self.recipe.clock.as_ref().filter(|_| self.has_moved_clock)?;
         Some(lock(clock))
     }
 
@@ -59,7 +56,8 @@ impl Instance {
         *lock(&self.last_proof) = (self.clock_offset(), lag_s);
     }
 
-    /// Proves that the service has followed the advances since the last proof. It creates a table, so no case may be running.
+    /// Proves that the service has followed the advances since the last proof. It creates a table, so no case may be
+    /// running.
     ///
     /// # Errors
     /// It has not, so nothing that happened since can be judged. The text says so.
@@ -71,29 +69,24 @@ impl Instance {
         let advanced = self.clock_offset().saturating_sub(proved_offset);
         if advanced >= PROVABLE_ADVANCE_MIN && !self.has_ended() {
             let lag_s = proof::prove_again(self, lag_s, advanced).await;
-            self.note_proof(lag_s.map_err(|why| {
-                format!(
-                    "{} has stopped following the moved clock: {why}",
-                    self.description.name
-                )
-            })?);
+            self.note_proof(
+                lag_s
+                    .map_err(|why| format!("{} has stopped following the moved clock: {why}", self.description.name))?,
+            );
         }
         Ok(())
     }
 
-    /// Whether its clock has been moved so far that a new instance should take over. After a jump of its monotonic clock, timers
-    /// that were set before may be wrong.
+    /// Whether its clock has been moved so far that a new instance should take over. After a jump of its monotonic
+    /// clock, timers that were set before may be wrong.
     pub fn is_too_far_ahead(&self) -> bool {
-        self.moved_clock()
-            .is_some_and(|it| it.offset() > OFFSET_MAX || it.has_moved_monotonic())
+        self.moved_clock().is_some_and(|it| it.offset() > OFFSET_MAX || it.has_moved_monotonic())
     }
 
     /// Why some process of the service has not been on the moved clock, if the tracer has met an error.
     pub fn tracer_error(&self) -> Option<String> {
         let error = self.moved_clock()?.tracer_error()?;
-        Some(format!(
-            "{error} (a change of user may need CAP_SYS_PTRACE)"
-        ))
+        Some(format!("{error} (a change of user may need CAP_SYS_PTRACE)"))
     }
 
     /// What a jump does to its monotonic clocks.
@@ -112,11 +105,7 @@ impl Instance {
     }
 
     /// Gives running work real time, and lets the clock jump over the rest.
-    pub(super) async fn let_time_pass(
-        &self,
-        time: Duration,
-        care: Care,
-    ) -> Result<(), Unreachable> {
+    pub(super) async fn let_time_pass(&self, time: Duration, care: Care) -> Result<(), Unreachable> {
         let jump = time.saturating_sub(self.wait_while_computing(time).await);
         let jump = jump.saturating_sub(self.wait_for_work(jump, care.work_limit).await);
         let pause = lock(&self.jumps).real_time_before(jump);
@@ -134,20 +123,15 @@ impl Instance {
         };
         let advanced = clock.advance_both(jump, monotonic_jump);
         self.recipe.link.set_clock_offset(clock.offset());
-        advanced
-            .map_err(|error| Unreachable::Clock(format!("the clock cannot be advanced: {error}")))
+        advanced.map_err(|error| Unreachable::Clock(format!("the clock cannot be advanced: {error}")))
     }
 
-    /// Waits for at most `time` while work is running and the service computes, so that a failure afterwards needs no careful
-    /// run. Returns how long that took.
+    /// Waits for at most `time` while work is running and the service computes, so that a failure afterwards needs no
+    /// careful run. Returns how long that took.
     async fn wait_while_computing(&self, time: Duration) -> Duration {
         let (started, mut wait) = (Instant::now(), Wait::new(time));
         let polls = || lock(&self.jumps).polls(COMPUTING_MAX);
-        let is_computing = || {
-            lock(&self.running)
-                .as_ref()
-                .is_some_and(|it| it.process.is_computing())
-        };
+        let is_computing = || lock(&self.running).as_ref().is_some_and(|it| it.process.is_computing());
         let mut has_worked = false;
         while !polls().is_empty() && is_computing() {
             // At first, it may only be finishing its last response.

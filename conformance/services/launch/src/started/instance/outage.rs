@@ -1,7 +1,8 @@
-//! The only place where the process of an instance is replaced, and so where a crash or a failed restart is noticed and logged.
+//! The only place where the process of an instance is replaced, and so where a crash or a failed restart is noticed and
+//! logged.
 //!
-//! The supervisor proves a stop: it ends when no process of the service is left. No connection is open meanwhile, because a server
-//! may wait for it.
+//! The supervisor proves a stop: it ends when no process of the service is left. No connection is open meanwhile,
+//! because a server may wait for it.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, Weak};
@@ -18,7 +19,8 @@ use super::{Instance, POLL_INTERVAL, lock};
 
 /// How long a service has to save its state after SIGTERM.
 const CLEAN_STOP_S_MAX: u64 = 60;
-/// How long the other processes of a service may outlast the one that has closed its port. The supervisor gives them 5 s.
+/// How long the other processes of a service may outlast the one that has closed its port. The supervisor gives them 5
+/// s.
 const ENDING_TIMEOUT: Duration = Duration::from_secs(6);
 const CRASH_OUTPUT_LINES_MAX: usize = 20;
 
@@ -61,10 +63,7 @@ pub(in crate::started) struct History {
 
 impl History {
     pub fn new(incidents: IncidentLog) -> Self {
-        Self {
-            incidents,
-            ..Self::default()
-        }
+        Self { incidents, ..Self::default() }
     }
 
     /// Remembers a new instance for as long as it is in use.
@@ -154,7 +153,8 @@ impl Instance {
         }
     }
 
-    /// Like [`Self::outage_after`], after a request has got no response. A process closes its port a moment before it has ended.
+    /// Like [`Self::outage_after`], after a request has got no response. A process closes its port a moment before it
+    /// has ended.
     pub async fn outage_behind_silence(&self, count: usize) -> Option<Outage> {
         match self.failed_start.get().is_some() || self.witness().await.is_some() {
             true => self.outage_after(count),
@@ -170,9 +170,7 @@ impl Instance {
             let end = Vec::from_iter(output.iter().skip(output.len() / 2).cloned());
             if lock(&self.history.last_warning).replace(end.clone()) != Some(end) {
                 let (name, output) = (&self.description.name, output.join("\n"));
-                tracing::warn!(
-                    "{name} has ended, and is started again. Its output ends with:\n{output}"
-                );
+                tracing::warn!("{name} has ended, and is started again. Its output ends with:\n{output}");
             }
             self.stop_by(Shutdown::Kill).await;
             // Only a service that claims to survive a kill has to start on the files that a crash has left.

@@ -17,7 +17,8 @@ use crate::{LaunchSpec, Port, PreloadedClock, Process};
 const S3_PORT: &str = "{s3-port}";
 /// After this time, the user is told what the start is waiting for.
 const START_NOTICE_AFTER: Duration = Duration::from_secs(15);
-/// For so long, a server error of a new service means that it is loading. It may also be a defect of ListTables, which cases report.
+/// For so long, a server error of a new service means that it is loading. It may also be a defect of ListTables, which
+/// cases report.
 const FIRST_LOADING_MAX: Duration = Duration::from_secs(10);
 /// How long a port may stay open after the last process of the command has ended, as that of a container does.
 const PORT_CLOSING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -50,11 +51,7 @@ struct PortCheck {
 
 impl Drop for PortCheck {
     fn drop(&mut self) {
-        let Self {
-            name,
-            port,
-            is_expected_open,
-        } = self;
+        let Self { name, port, is_expected_open } = self;
         let started = Instant::now();
         while !*is_expected_open && TcpStream::connect(("127.0.0.1", *port)).is_ok() {
             if started.elapsed() > PORT_CLOSING_TIMEOUT {
@@ -99,21 +96,13 @@ pub(in crate::started) enum FailureKind {
 
 impl Failure {
     pub fn abandoned(why: &str) -> Self {
-        Self {
-            kind: FailureKind::Abandoned,
-            ..CommandError(why.to_owned()).into()
-        }
+        Self { kind: FailureKind::Abandoned, ..CommandError(why.to_owned()).into() }
     }
 }
 
 impl From<CommandError> for Failure {
     fn from(error: CommandError) -> Self {
-        Self {
-            kind: FailureKind::Failed,
-            problem: None,
-            output: Vec::new(),
-            error,
-        }
+        Self { kind: FailureKind::Failed, problem: None, output: Vec::new(), error }
     }
 }
 
@@ -127,9 +116,7 @@ impl Recipe {
         let spec = launcher.spec.clone();
         let s3_port = spec.mentions(S3_PORT).then(Port::reserve);
         let s3_port = s3_port.transpose().map_err(start_error)?;
-        let clock = launcher
-            .mover
-            .map(|mover| PreloadedClock::new().map(|clock| (mover, Mutex::new(clock))));
+        let clock = launcher.mover.map(|mover| PreloadedClock::new().map(|clock| (mover, Mutex::new(clock))));
         Ok(Self {
             spec: spec.with_port(S3_PORT, s3_port.as_ref().map_or(0, Port::number)),
             port: Port::reserve().map_err(start_error)?,
@@ -142,9 +129,7 @@ impl Recipe {
     pub fn spawn(&self) -> Result<Running, CommandError> {
         let port = self.port.number();
         let process = match &self.clock {
-            Some((Mover::Tracer, clock)) => {
-                Process::start_traced(&self.spec, port, lock(clock).offset_path())
-            }
+            Some((Mover::Tracer, clock)) => Process::start_traced(&self.spec, port, lock(clock).offset_path()),
             Some((Mover::Library, clock)) => {
                 let mut spec = self.spec.clone();
                 spec.environment.extend(lock(clock).environment());
@@ -156,11 +141,7 @@ impl Recipe {
         Ok(Running {
             process: process.map_err(start_error)?,
             crash: None,
-            port_check: PortCheck {
-                name,
-                port,
-                is_expected_open: false,
-            },
+            port_check: PortCheck { name, port, is_expected_open: false },
         })
     }
 
@@ -170,17 +151,8 @@ impl Recipe {
     }
 
     /// Ends the process of a failed start, and then finds out whether another program has its port.
-    pub async fn discard(
-        &self,
-        running: Running,
-        mut failure: Failure,
-        history: &History,
-    ) -> Failure {
-        let Running {
-            mut process,
-            mut port_check,
-            ..
-        } = running;
+    pub async fn discard(&self, running: Running, mut failure: Failure, history: &History) -> Failure {
+        let Running { mut process, mut port_check, .. } = running;
         port_check.is_expected_open = process.has_ended();
         self.link.close_connections();
         let _ = tokio::task::spawn_blocking(move || drop((process, port_check))).await;
@@ -208,9 +180,7 @@ impl Recipe {
             } else if started.elapsed() > timeout {
                 let problem = format!("did not answer within {} s", timeout.as_secs());
                 return Err((FailureKind::TimedOut, problem));
-            } else if started.elapsed() > START_NOTICE_AFTER
-                && !std::mem::replace(&mut has_noticed, true)
-            {
+            } else if started.elapsed() > START_NOTICE_AFTER && !std::mem::replace(&mut has_noticed, true) {
                 let output = process.output_tail();
                 let last_line = output.lines().last().unwrap_or("nothing");
                 tracing::warn!(
@@ -231,35 +201,21 @@ impl Recipe {
         }
     }
 
-    /// The error of a start, with the output. A usage text pushes its cause out of the last lines, so the first ones are kept too.
+    /// The error of a start, with the output. A usage text pushes its cause out of the last lines, so the first ones
+    /// are kept too.
     fn failure(&self, process: &mut Process, kind: FailureKind, problem: String) -> Failure {
         let output = process.output_excerpt(0, OUTPUT_EDGE_LINES);
-        let error = CommandError(format!(
-            "--start-cmd: {} {problem}. It printed:\n{}",
-            self.spec.name,
-            output.join("\n")
-        ));
-        Failure {
-            kind,
-            problem: Some(problem),
-            output,
-            error,
-        }
+        let error =
+            CommandError(format!("--start-cmd: {} {problem}. It printed:\n{}", self.spec.name, output.join("\n")));
+        Failure { kind, problem: Some(problem), output, error }
     }
 
     /// Connects to the first process of an instance.
-    pub async fn connect(
-        &self,
-        process: &mut Process,
-        launcher: &Launcher,
-    ) -> Result<Connection, Failure> {
+    pub async fn connect(&self, process: &mut Process, launcher: &Launcher) -> Result<Connection, Failure> {
         let limit = launcher.history.start_timeout();
         let urls = self.wait_for(process, limit, || self.urls()).await;
         let (url, s3_url) = urls.map_err(|(kind, problem)| {
-            let s3 = self
-                .s3_port
-                .as_ref()
-                .map_or("", |_| " and 127.0.0.1:{s3-port}");
+            let s3 = self.s3_port.as_ref().map_or("", |_| " and 127.0.0.1:{s3-port}");
             let need = format!("it has to keep running, and listen on 127.0.0.1:{{port}}{s3}");
             self.failure(process, kind, format!("{problem}; {need}"))
         })?;
@@ -275,11 +231,7 @@ impl Recipe {
             let is_loading = listed.is_none() && !never_lists.fetch_or(is_late, Ordering::Relaxed);
             // What a connection has found out while the service was loading does not hold.
             if !std::mem::replace(&mut was_loading, is_loading) && !is_loading {
-                return Ok(Connection {
-                    endpoint,
-                    options,
-                    lists_tables: listed == Some(true),
-                });
+                return Ok(Connection { endpoint, options, lists_tables: listed == Some(true) });
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }

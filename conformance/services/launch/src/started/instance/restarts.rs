@@ -1,8 +1,8 @@
-//! Restarts a persistent service: where a step of a case says so, and for `check` between a change and the request that relies on
-//! it, so that every case also tests what is stored.
+//! Restarts a persistent service: where a step of a case says so, and for `check` between a change and the request that
+//! relies on it, so that every case also tests what is stored.
 //!
-//! [`UnprovedChanges`] chooses those requests, but there is no restart while the service reports work in progress. A case that has restarts
-//! of its own gets no other, which would blur their before and after.
+//! [`UnprovedChanges`] chooses those requests, but there is no restart while the service reports work in progress. A
+//! case that has restarts of its own gets no other, which would blur their before and after.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -71,10 +71,7 @@ impl Instance {
         self.restart_by(self.shutdown()).await
     }
 
-    pub(in crate::started) async fn restart_by(
-        &self,
-        shutdown: Shutdown,
-    ) -> Result<(), CommandError> {
+    pub(in crate::started) async fn restart_by(&self, shutdown: Shutdown) -> Result<(), CommandError> {
         let broken = |error: Unreachable| CommandError(error.to_string());
         // A restart would hide the crash.
         if self.has_ended() {
@@ -83,15 +80,13 @@ impl Instance {
         // Every stop is a kill on Windows, so a service that saves only at a clean stop would be blamed for its loss.
         if cfg!(windows) && self.shutdown() == Shutdown::Clean {
             return Err(CommandError(
-                "--clean-stops needs SIGTERM, which Windows does not have; run Lookback in WSL"
-                    .to_owned(),
+                "--clean-stops needs SIGTERM, which Windows does not have; run Lookback in WSL".to_owned(),
             ));
         }
         let before_s = self.now().await.map_err(broken)?;
         self.replace_process(shutdown).await?;
         // A clock of the service's own may begin again.
-        if let Ok(lost) = Duration::try_from_secs_f64(before_s - self.now().await.map_err(broken)?)
-        {
+        if let Ok(lost) = Duration::try_from_secs_f64(before_s - self.now().await.map_err(broken)?) {
             self.endpoint.wait(lost).await.map_err(broken)?;
         }
         Ok(())
@@ -111,9 +106,7 @@ impl Instance {
         };
         // Another segment of a parallel Scan may have had the restart meanwhile.
         if self.is_restart_due(operation) && self.is_idle().await? {
-            self.crash_and_restart()
-                .await
-                .map_err(|error| Unreachable::Broken(error.0))?;
+            self.crash_and_restart().await.map_err(|error| Unreachable::Broken(error.0))?;
             *lock(&self.unproved) = UnprovedChanges::default();
             lock(&self.first_restart).get_or_insert_with(|| operation.to_owned());
         }

@@ -95,20 +95,14 @@ impl Instance {
         }
     }
 
-    /// Starts the service again on the same ports. If it was stopped in a way that it claims to survive, `survived` is that way,
-    /// and a failure is an outage.
-    pub(in crate::started) async fn start_again(
-        &self,
-        survived: Option<Shutdown>,
-    ) -> Result<(), CommandError> {
+    /// Starts the service again on the same ports. If it was stopped in a way that it claims to survive, `survived` is
+    /// that way, and a failure is an outage.
+    pub(in crate::started) async fn start_again(&self, survived: Option<Shutdown>) -> Result<(), CommandError> {
         let Err(failure) = self.start_until_certain(survived).await else {
             return Ok(());
         };
         let is_own_fault = matches!(failure.kind, FailureKind::Failed | FailureKind::TimedOut);
-        if let Some(problem) = failure
-            .problem
-            .filter(|_| is_own_fault && survived.is_some())
-        {
+        if let Some(problem) = failure.problem.filter(|_| is_own_fault && survived.is_some()) {
             let outage = self.log_outage(OutageKind::FailedRestart(problem), failure.output);
             lock(&self.outages).push(outage);
         }
@@ -118,13 +112,12 @@ impl Instance {
 
     async fn start_until_certain(&self, survived: Option<Shutdown>) -> Result<(), Failure> {
         let first_failure = match self.start_when_ports_are_free().await {
-            Err(failure) if failure.kind == FailureKind::Failed && failure.problem.is_some() => {
-                failure
-            }
+            Err(failure) if failure.kind == FailureKind::Failed && failure.problem.is_some() => failure,
             result => return result,
         };
         self.start_when_ports_are_free().await?;
-        // A service may need two starts after every stop, as when the first one removes a stale lock. That is no bad luck.
+        // A service may need two starts after every stop, as when the first one removes a stale lock. That is no bad
+        // luck.
         if let Some(shutdown) = survived
             && self.stop_by(shutdown).await
         {
@@ -189,12 +182,7 @@ impl Instance {
                     "--start-cmd: after a restart, {name} {problem}. It printed:\n{}",
                     output.join("\n")
                 ));
-                Failure {
-                    kind,
-                    problem: Some(problem),
-                    output,
-                    error,
-                }
+                Failure { kind, problem: Some(problem), output, error }
             }
             Err(why) => Failure::abandoned(why),
         };

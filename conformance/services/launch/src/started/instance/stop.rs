@@ -56,8 +56,8 @@ impl Instance {
         running
     }
 
-    /// After Ctrl-C, stops the instance once it has fallen silent. That ends every request to it, each of which a frozen service
-    /// would hold until its time limit.
+    /// After Ctrl-C, stops the instance once it has fallen silent. That ends every request to it, each of which a
+    /// frozen service would hold until its time limit.
     pub(super) fn stop_if_silent_after_interrupt(self: &Arc<Self>) {
         let weak = Arc::downgrade(self);
         tokio::spawn(async move {
@@ -80,9 +80,7 @@ async fn until_silent(weak: &Weak<Instance>) -> Option<Arc<Instance>> {
         // A restart has its own limit.
         if !is_interrupted() || !is_running {
             *silent_since = None;
-        } else if silent_since.get_or_insert_with(Instant::now).elapsed()
-            > SILENCE_AFTER_INTERRUPT_MAX
-        {
+        } else if silent_since.get_or_insert_with(Instant::now).elapsed() > SILENCE_AFTER_INTERRUPT_MAX {
             return Some(instance.clone());
         }
     }
@@ -91,7 +89,8 @@ async fn until_silent(weak: &Weak<Instance>) -> Option<Arc<Instance>> {
 impl Drop for Instance {
     fn drop(&mut self) {
         let (running, clock) = (self.take_process(), self.recipe.clock.take());
-        // A service may take seconds to stop, which must not delay the cases on other instances. The runtime waits for it.
+        // A service may take seconds to stop, which must not delay the cases on other instances. The runtime waits for
+        // it.
         if let (Some(running), Ok(runtime)) = (running, tokio::runtime::Handle::try_current()) {
             let incidents = self.history.incidents.clone();
             let stop = runtime.spawn_blocking(move || {

@@ -83,13 +83,9 @@ pub const ALL: &[Application] = &[
         before: reject_a_restore_to_a_new_window,
         occasion: || {
             let switch = |is_on| json!(["UpdateContinuousBackups", { "TableName": "music", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": is_on } }]);
-            let restore = json!({ "SourceTableName": "music", "TargetTableName": "copy", "RestoreDateTime": "${earliest}" });
-            json!([
-                switch(false),
-                switch(true),
-                60,
-                ["RestoreTableToPointInTime", restore]
-            ])
+            let restore =
+                json!({ "SourceTableName": "music", "TargetTableName": "copy", "RestoreDateTime": "${earliest}" });
+            json!([switch(false), switch(true), 60, ["RestoreTableToPointInTime", restore]])
         },
         ..NO_CHANGE
     },
@@ -123,8 +119,7 @@ fn blame_the_control_plane(_: &Call, memory: &mut Memory, reply: &mut Reply) {
         let count = note.as_u64().unwrap_or(0);
         *note = json!(count + 1);
         if count.is_multiple_of(3) {
-            reply.body["message"] =
-                json!("The rate of control plane requests made by this account is too high");
+            reply.body["message"] = json!("The rate of control plane requests made by this account is too high");
         }
     }
 }
@@ -141,12 +136,9 @@ fn keep_the_restore_summary(_: &Call, memory: &mut Memory, reply: &mut Reply) {
 }
 
 fn reject_a_restore_that_runs(call: &Call, _: &mut Memory, reply: &mut Reply) {
-    if call.is("RestoreTableFromBackup")
-        && call.input["OnDemandThroughputOverride"] == json!({})
-        && reply.status == 200
+    if call.is("RestoreTableFromBackup") && call.input["OnDemandThroughputOverride"] == json!({}) && reply.status == 200
     {
-        let [table, backup] =
-            ["TargetTableName", "BackupArn"].map(|it| call.input[it].as_str().unwrap());
+        let [table, backup] = ["TargetTableName", "BackupArn"].map(|it| call.input[it].as_str().unwrap());
         let message = format!("Table: {table} is already being restored from backup: {backup}");
         *reply = Reply::error("TableInUseException", &message);
     }
@@ -198,8 +190,7 @@ fn keep_the_name_of_a_deleted_table(call: &mut Call, memory: &mut Memory) -> Opt
 fn note_enabling(call: &Call, memory: &mut Memory, reply: &mut Reply) {
     if call.is("UpdateContinuousBackups") && reply.status == 200 {
         let window = &reply.body["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"];
-        *memory.note(format!("window of {}", call.table())) =
-            window["EarliestRestorableDateTime"].clone();
+        *memory.note(format!("window of {}", call.table())) = window["EarliestRestorableDateTime"].clone();
     }
 }
 
@@ -215,9 +206,7 @@ fn reject_a_restore_to_a_new_window(call: &mut Call, memory: &mut Memory) -> Opt
 fn reject_an_export_of_a_second_ago(call: &mut Call, _: &mut Memory) -> Option<Reply> {
     let age_s = call.now_s - call.input["ExportTime"].as_f64()?;
     let message = "Point in Time Recovery is not available for specified export time";
-    (1.0..2.0)
-        .contains(&age_s)
-        .then(|| Reply::error("InvalidExportTimeException", message))
+    (1.0..2.0).contains(&age_s).then(|| Reply::error("InvalidExportTimeException", message))
 }
 
 fn name_the_type_of_an_export(call: &Call, _: &mut Memory, reply: &mut Reply) {

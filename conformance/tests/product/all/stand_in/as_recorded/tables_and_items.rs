@@ -95,12 +95,7 @@ pub const ALL: &[Application] = &[
     Application {
         records: &["13.14", "13.15"],
         before: limit_an_update_expression,
-        occasion: || {
-            update(
-                json!({ "UpdateExpression": "SET v = :v" }),
-                json!({ "S": "x".repeat(409_590) }),
-            )
-        },
+        occasion: || update(json!({ "UpdateExpression": "SET v = :v" }), json!({ "S": "x".repeat(409_590) })),
         ..NO_CHANGE
     },
     Application {
@@ -134,20 +129,13 @@ pub const ALL: &[Application] = &[
 
 /// The values behind the placeholders of an UpdateItem, as an item may have them.
 fn values_of_update(call: &Call) -> Option<Result<Item, ServiceError>> {
-    let values = call
-        .input
-        .get("ExpressionAttributeValues")
-        .filter(|_| call.is("UpdateItem"))?;
+    let values = call.input.get("ExpressionAttributeValues").filter(|_| call.is("UpdateItem"))?;
     Some(item_from_wire(WireItem::deserialize(values).ok()?))
 }
 
 fn limit_an_update_expression(call: &mut Call, _: &mut Memory) -> Option<Reply> {
     let values = values_of_update(call)?.ok()?;
-    let values = BTreeMap::from_iter(
-        values
-            .iter()
-            .map(|(name, it)| (name.to_string(), it.clone())),
-    );
+    let values = BTreeMap::from_iter(values.iter().map(|(name, it)| (name.to_string(), it.clone())));
     let names = Option::deserialize(&call.input["ExpressionAttributeNames"]).ok()?;
     let mut placeholders = Placeholders::new(names.as_ref(), Some(&values)).ok()?;
     let update = Update::parse(call.input["UpdateExpression"].as_str()?, &mut placeholders).ok()?;
@@ -165,8 +153,7 @@ fn reject_a_deep_value(call: &mut Call, _: &mut Memory) -> Option<Reply> {
 }
 
 fn prolong_changes_of_a_destination(call: &Call, memory: &mut Memory, reply: &mut Reply) {
-    let Some(Value::Array(destinations)) = reply.body.get_mut("KinesisDataStreamDestinations")
-    else {
+    let Some(Value::Array(destinations)) = reply.body.get_mut("KinesisDataStreamDestinations") else {
         return;
     };
     let is_enabling = memory.is_within(64.0, "EnableKinesisStreamingDestination", call);
@@ -193,10 +180,7 @@ fn ignore_a_switch_back(call: &Call, memory: &mut Memory, reply: &mut Reply) {
             _ => Value::Null,
         };
     } else if is_in_use && call.input["BillingMode"] == "PAY_PER_REQUEST" && !switch.is_null() {
-        *reply = Reply {
-            status: 200,
-            body: switch.clone(),
-        };
+        *reply = Reply { status: 200, body: switch.clone() };
     }
 }
 
@@ -212,14 +196,10 @@ fn writes(call: &Call) -> Vec<(String, &Value)> {
     let table_of = |write: &Value| call.table_key(write["TableName"].as_str().unwrap_or(""));
     match call.request.operation.as_str() {
         "PutItem" | "UpdateItem" | "DeleteItem" => vec![(call.table(), item(&call.input))],
-        "TransactWriteItems" => actions(&call.input["TransactItems"])
-            .map(|it| (table_of(it), item(it)))
-            .collect(),
+        "TransactWriteItems" => actions(&call.input["TransactItems"]).map(|it| (table_of(it), item(it))).collect(),
         "BatchWriteItem" => {
             let tables = call.input["RequestItems"].as_object().into_iter().flatten();
-            tables
-                .flat_map(|(name, list)| actions(list).map(|it| (call.table_key(name), item(it))))
-                .collect()
+            tables.flat_map(|(name, list)| actions(list).map(|it| (call.table_key(name), item(it)))).collect()
         }
         _ => Vec::new(),
     }
@@ -240,10 +220,7 @@ struct Limit {
 
 impl Limit {
     fn of_provisioned(units_per_s: f64) -> Self {
-        Self {
-            units_per_s,
-            units_max: f64::max(FIRST_UNITS, units_per_s * BURST_S),
-        }
+        Self { units_per_s, units_max: f64::max(FIRST_UNITS, units_per_s * BURST_S) }
     }
 
     /// Takes units from the bucket with this state, if it has them.
@@ -299,10 +276,7 @@ fn throttle_a_hot_key(call: &mut Call, memory: &mut Memory) -> Option<Reply> {
     }
     let table = call.table();
     let partition = *key(memory, &table, &call.input["Item"])?.first()?;
-    let limit = Limit {
-        units_per_s: KEY_UNITS_MAX,
-        units_max: KEY_UNITS_MAX,
-    };
+    let limit = Limit { units_per_s: KEY_UNITS_MAX, units_max: KEY_UNITS_MAX };
     // The body is larger than its item, whose limit is 400 KB.
     let units = call.request.body.len().div_ceil(1_024).min(400);
     let state = memory.note(format!("capacity of {partition} in {table}"));
@@ -317,8 +291,7 @@ fn reject_what_meets_a_transaction(call: &mut Call, memory: &mut Memory) -> Opti
         return None;
     }
     memory.locked_items.retain(|it| it.0.strong_count() > 0);
-    let name =
-        |(table, item): (String, &Value)| Some(format!("{table} {:?}", key(memory, &table, item)?));
+    let name = |(table, item): (String, &Value)| Some(format!("{table} {:?}", key(memory, &table, item)?));
     let items: Vec<String> = writes(call).into_iter().map(name).collect::<Option<_>>()?;
     let is_locked = |item: &String| memory.locked_items.iter().any(|it| it.1 == *item);
     if !items.iter().any(is_locked) {
@@ -337,9 +310,7 @@ fn reject_what_meets_a_transaction(call: &mut Call, memory: &mut Memory) -> Opti
     };
     let reasons = Vec::from_iter(items.iter().map(reason));
     let codes = Vec::from_iter(reasons.iter().filter_map(|it| it["Code"].as_str())).join(", ");
-    let message = format!(
-        "Transaction cancelled, please refer cancellation reasons for specific reasons [{codes}]"
-    );
+    let message = format!("Transaction cancelled, please refer cancellation reasons for specific reasons [{codes}]");
     let mut reply = Reply::error("TransactionCanceledException", &message);
     reply.body["CancellationReasons"] = reasons.into();
     Some(reply)

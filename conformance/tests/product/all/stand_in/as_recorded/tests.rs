@@ -17,9 +17,7 @@ use lookback_explore::judge::items::message::EquivalentMessages;
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::search::items::explore;
-use lookback_explore::settings::{
-    CampaignControl, FailingCauses, ItemSettings, Settings as ExploreSettings,
-};
+use lookback_explore::settings::{CampaignControl, FailingCauses, ItemSettings, Settings as ExploreSettings};
 use lookback_in_process::model::Model;
 use lookback_in_process::reference;
 use lookback_reference::Settings;
@@ -55,21 +53,19 @@ async fn send(service: &dyn Target, call: &Value, variables: &Value) -> Value {
     answer.json.unwrap_or_default()
 }
 
-/// The responses to some steps, which find the table `music` with recovery and a backup. A step is a call, a number of seconds
-/// to wait, or a `call` that is sent several `times` at once.
+/// The responses to some steps, which find the table `music` with recovery and a backup. A step is a call, a number of
+/// seconds to wait, or a `call` that is sent several `times` at once.
 async fn transcript(applications: Vec<&'static Application>, steps: &Value) -> Vec<Value> {
     let server = Arc::new(Model::new(settings_with(&applications)));
     let service = wrap_with(applications, server);
-    let recovery = json!({ "TableName": "music", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
+    let recovery =
+        json!({ "TableName": "music", "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } });
     let set_up = json!([
         ["CreateTable", definition("music")], 60, ["DescribeTable", { "TableName": "music" }],
         ["UpdateContinuousBackups", recovery], ["CreateBackup", { "TableName": "music", "BackupName": "nightly" }], 600,
     ]);
     let (mut variables, mut responses) = (json!({}), Vec::new());
-    for step in [&set_up, steps]
-        .iter()
-        .flat_map(|it| it.as_array().unwrap())
-    {
+    for step in [&set_up, steps].iter().flat_map(|it| it.as_array().unwrap()) {
         if let Some(seconds) = step.as_u64() {
             service.wait(Duration::from_secs(seconds)).await.unwrap();
             continue;
@@ -83,10 +79,7 @@ async fn transcript(applications: Vec<&'static Application>, steps: &Value) -> V
         for (name, pointer) in [
             ("${arn}", "/Table/TableArn"),
             ("${backup}", "/BackupDetails/BackupArn"),
-            (
-                "${earliest}",
-                "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime",
-            ),
+            ("${earliest}", "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/EarliestRestorableDateTime"),
         ] {
             if let Some(value) = responses.last().unwrap().pointer(pointer) {
                 variables[name] = value.clone();
@@ -103,11 +96,7 @@ fn each_record_that_is_not_followed_is_applied() {
     let applied = BTreeSet::from_iter(applied.copied());
     assert!(applied.iter().all(|it| corpus.records.contains_key(*it)));
     let not_followed = corpus.records.values().filter(|it| !it.is_followed());
-    let open = Vec::from_iter(
-        not_followed
-            .map(|it| &*it.id)
-            .filter(|it| !applied.contains(it)),
-    );
+    let open = Vec::from_iter(not_followed.map(|it| &*it.id).filter(|it| !applied.contains(it)));
     assert!(open.is_empty(), "each of {open:?} needs an `Application`");
 }
 
@@ -193,13 +182,7 @@ async fn assert_item_programs_pass(seed: u64, steps: u64) {
         tears_down: false,
         has_unmoved_timers: false,
     };
-    let plan = ItemSettings {
-        seed,
-        steps,
-        jobs: 2,
-        keeps_going: true,
-        programs: Programs::default(),
-    };
+    let plan = ItemSettings { seed, steps, jobs: 2, keeps_going: true, programs: Programs::default() };
     let campaign = explore(&pair, &plan, &CampaignControl::default()).await;
     let unknown = campaign.causes.keys().filter(|it| it.0.is_none());
     assert_eq!(Vec::from_iter(unknown.map(|it| it.1.to_string())), [""; 0]);

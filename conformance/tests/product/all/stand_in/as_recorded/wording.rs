@@ -1,4 +1,5 @@
-//! The records that differ from the server only in how a request is rejected. Some are of an earlier time, or of a few regions.
+//! The records that differ from the server only in how a request is rejected. Some are of an earlier time, or of a few
+//! regions.
 
 use serde_json::{Value, json};
 
@@ -46,11 +47,7 @@ pub const ALL: &[Application] = &[
     Application {
         records: &["10.31"],
         after: |call, _, reply| reword(call, reply, as_a_fault_of_the_values),
-        occasion: || {
-            scan(
-                json!({ "FilterExpression": "a = :a", "ExpressionAttributeValues": { ":a": { "SS": [] } } }),
-            )
-        },
+        occasion: || scan(json!({ "FilterExpression": "a = :a", "ExpressionAttributeValues": { ":a": { "SS": [] } } })),
         ..NO_CHANGE
     },
     Application {
@@ -73,15 +70,9 @@ pub const ALL: &[Application] = &[
     },
     Application {
         records: &["13.5"],
-        after: |call, _, reply| {
-            reword(call, reply, |_, it| {
-                Some(it.replace("FOR_DELETE_OPERAND", "FOR_ADD_OPERAND"))
-            })
-        },
+        after: |call, _, reply| reword(call, reply, |_, it| Some(it.replace("FOR_DELETE_OPERAND", "FOR_ADD_OPERAND"))),
         occasion: || {
-            update(
-                json!({ "UpdateExpression": "DELETE a :a", "ExpressionAttributeValues": { ":a": { "S": "a" } } }),
-            )
+            update(json!({ "UpdateExpression": "DELETE a :a", "ExpressionAttributeValues": { ":a": { "S": "a" } } }))
         },
         ..NO_CHANGE
     },
@@ -139,13 +130,10 @@ fn without_a_count(call: &Call, message: &str) -> Option<String> {
 }
 
 fn with_the_earlier_sets(_: &Call, message: &str) -> Option<String> {
-    match message
-        .split_once("Value '")
-        .filter(|_| message.ends_with("[AND, OR]"))
-    {
-        Some((count, _)) => Some(format!(
-            "{count}Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]"
-        )),
+    match message.split_once("Value '").filter(|_| message.ends_with("[AND, OR]")) {
+        Some((count, _)) => {
+            Some(format!("{count}Failed to satisfy constraint: Member must satisfy enum value set: [ALL, OR]"))
+        }
         None => Some(message.replace("ALL_NEW, UPDATED_NEW, NONE]", "ALL_NEW, UPDATE_NEW, NONE]")),
     }
 }

@@ -1,7 +1,8 @@
 //! An AWS account for a whole run: the server with the recorded delays and throttles, behind the gateway on loopback.
 //!
-//! The command runs in this process, on a runtime whose time is virtual. That time stands still while a request crosses the
-//! sockets, and the server's clock is moved to it before. The network has one outage, and the first CreateTable is throttled.
+//! The command runs in this process, on a runtime whose time is virtual. That time stands still while a request crosses
+//! the sockets, and the server's clock is moved to it before. The network has one outage, and the first CreateTable is
+//! throttled.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -33,9 +34,7 @@ pub async fn start() -> (Gateway, MovableClock) {
     let settings = as_recorded::settings();
     let gateway = Gateway::with_clock(REGION, settings, ClockKind::Manual).await;
     let url = gateway.server.url();
-    let clock = MovableClock::probe(&format!("{url}{}", clock::PATH))
-        .await
-        .unwrap();
+    let clock = MovableClock::probe(&format!("{url}{}", clock::PATH)).await.unwrap();
     let owner = gateway.client(&url);
     for bucket in [BUCKET, SECRET] {
         owner.buckets().unwrap().create(bucket).await.unwrap();
@@ -47,24 +46,15 @@ pub async fn start() -> (Gateway, MovableClock) {
             "KeySchema": [{ "AttributeName": "pk", "KeyType": "HASH" }],
         })
     };
-    let arn = format!(
-        "arn:aws:dynamodb:{REGION}:{}:table/{SECRET}",
-        super::ACCOUNT
-    );
+    let arn = format!("arn:aws:dynamodb:{REGION}:{}:table/{SECRET}", super::ACCOUNT);
     for (operation, request) in [
         ("CreateTable", table(SECRET)),
-        (
-            "CreateBackup",
-            json!({ "TableName": SECRET, "BackupName": format!("{SECRET}-nightly") }),
-        ),
+        ("CreateBackup", json!({ "TableName": SECRET, "BackupName": format!("{SECRET}-nightly") })),
         (
             "UpdateContinuousBackups",
             json!({ "TableName": SECRET, "PointInTimeRecoverySpecification": { "PointInTimeRecoveryEnabled": true } }),
         ),
-        (
-            "ExportTableToPointInTime",
-            json!({ "TableArn": arn, "S3Bucket": SECRET }),
-        ),
+        ("ExportTableToPointInTime", json!({ "TableArn": arn, "S3Bucket": SECRET })),
         (
             "ImportTable",
             json!({
@@ -96,13 +86,7 @@ pub struct InVirtualTime {
 
 impl InVirtualTime {
     /// What the calls cost is added to `bill`.
-    pub fn new(
-        gateway: &Gateway,
-        clock: MovableClock,
-        sockets: Handle,
-        bill: &Estimate,
-        outage_s: Range<u64>,
-    ) -> Self {
+    pub fn new(gateway: &Gateway, clock: MovableClock, sockets: Handle, bill: &Estimate, outage_s: Range<u64>) -> Self {
         let after = |seconds| Instant::now() + Duration::from_secs(seconds);
         let this = Self {
             client: bill.meter(gateway.client(&gateway.url)),
@@ -122,10 +106,7 @@ impl InVirtualTime {
         futures::executor::block_on(tokio::task::unconstrained(work))
     }
 
-    async fn remotely<T, E: From<Unreachable>>(
-        &self,
-        work: impl Future<Output = Result<T, E>>,
-    ) -> Result<T, E> {
+    async fn remotely<T, E: From<Unreachable>>(&self, work: impl Future<Output = Result<T, E>>) -> Result<T, E> {
         tokio::time::sleep(HALF_LATENCY).await;
         if self.outage.contains(&Instant::now()) {
             return Err(Unreachable::Refused("the network is down".to_owned()).into());

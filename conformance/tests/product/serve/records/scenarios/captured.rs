@@ -11,13 +11,11 @@ use serde_json::{Value, json};
 
 use super::{Service, definition, table};
 
-/// Whether a value has all that a pattern has. `null` stands for an absent member, and a string that begins with `~` for any text
-/// that contains the rest. Lists have to be equally long.
+/// Whether a value has all that a pattern has. `null` stands for an absent member, and a string that begins with `~`
+/// for any text that contains the rest. Lists have to be equally long.
 fn fits(value: &Value, pattern: &Value) -> bool {
     match (value, pattern) {
-        (Value::Object(_), Value::Object(members)) => members
-            .iter()
-            .all(|(name, inner)| fits(&value[name], inner)),
+        (Value::Object(_), Value::Object(members)) => members.iter().all(|(name, inner)| fits(&value[name], inner)),
         (Value::Array(values), Value::Array(patterns)) => {
             values.len() == patterns.len() && values.iter().zip(patterns).all(|it| fits(it.0, it.1))
         }
@@ -116,13 +114,7 @@ impl Service {
     }
 
     /// Demands that the response to a request fits a pattern, and returns it.
-    async fn answers(
-        &mut self,
-        ids: &'static str,
-        operation: &str,
-        request: Value,
-        pattern: Value,
-    ) -> Value {
+    async fn answers(&mut self, ids: &'static str, operation: &str, request: Value, pattern: Value) -> Value {
         let response = self.send(operation, &request).await;
         self.fits(ids, &response, pattern);
         response

@@ -18,10 +18,7 @@ impl Service {
     }
 
     pub(super) async fn limits(&mut self) {
-        self.model = Model::new(Settings {
-            choices: Choices::typical(),
-            throttling: Throttling::Observed,
-        });
+        self.model = Model::new(Settings { choices: Choices::typical(), throttling: Throttling::Observed });
         let arn = self.create("limited", 0).await;
         let missing = json!({ "BackupArn": format!("{}/backup/01700000000000-0123abcd", arn.as_str().unwrap()) });
         let export = json!({ "TableArn": arn, "S3Bucket": BUCKET });
@@ -41,15 +38,8 @@ impl Service {
 
         let tags = json!({ "ResourceArn": arn, "Tags": [{ "Key": "a", "Value": "b" }] });
         self.call("TagResource", tags.clone()).await;
-        self.mentions(
-            "16.68",
-            ("TagResource", tags.clone()),
-            "LimitExceededException",
-        )
-        .await;
-        let waited_s = self
-            .until("TagResource", tags, |it| it.get("__type").is_none())
-            .await;
+        self.mentions("16.68", ("TagResource", tags.clone()), "LimitExceededException").await;
+        let waited_s = self.until("TagResource", tags, |it| it.get("__type").is_none()).await;
         self.takes("16.68", waited_s, 0.1..=60.0);
 
         let put = |action| {
@@ -59,12 +49,7 @@ impl Service {
         self.call("PutResourcePolicy", put("dynamodb:Scan")).await;
         for (wait_s, recorded) in [(14.5, "within the previous 15000"), (0.6, "RevisionId")] {
             self.wait(wait_s).await;
-            self.mentions(
-                "18.7",
-                ("PutResourcePolicy", put("dynamodb:Query")),
-                recorded,
-            )
-            .await;
+            self.mentions("18.7", ("PutResourcePolicy", put("dynamodb:Query")), recorded).await;
         }
     }
 }

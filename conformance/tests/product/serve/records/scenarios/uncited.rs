@@ -1,4 +1,5 @@
-//! The records about tables, items and signatures that no case cites, mostly because only their wording or timing is new.
+//! The records about tables, items and signatures that no case cites, mostly because only their wording or timing is
+//! new.
 
 use lookback_client::{Answer, Identities, Request, Target};
 use lookback_in_process::reference;
@@ -29,12 +30,7 @@ impl Service {
     }
 
     /// Demands that the response to a call contains a text.
-    pub(super) async fn mentions(
-        &mut self,
-        id: &'static str,
-        call: (&str, Value),
-        recorded: &'static str,
-    ) {
+    pub(super) async fn mentions(&mut self, id: &'static str, call: (&str, Value), recorded: &'static str) {
         let response = self.send(call.0, &call.1).await;
         self.shows(id, (!has(recorded)(&response)).then_some(response), None);
     }
@@ -58,37 +54,31 @@ impl Service {
     }
 
     async fn unusual_reads(&mut self) {
-        let numbered =
-            json!({ "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "N" }] });
-        self.call("CreateTable", with(definition("numbers"), numbered))
-            .await;
+        let numbered = json!({ "AttributeDefinitions": [{ "AttributeName": "pk", "AttributeType": "N" }] });
+        self.call("CreateTable", with(definition("numbers"), numbered)).await;
         self.wait(10.0).await;
         let key = |number| json!({ "pk": { "N": number } });
         let of_table = |fields| with(table("numbers"), fields);
-        self.call("PutItem", of_table(json!({ "Item": key("1000") })))
-            .await;
+        self.call("PutItem", of_table(json!({ "Item": key("1000") }))).await;
         let batch = json!({ "RequestItems": { "numbers": { "Keys": [key("1000"), key("1e3")] } } });
         let read = self.send("BatchGetItem", &batch).await;
         self.shows("17.7", &read["Responses"]["numbers"], &json!([key("1000")]));
 
         for (is_consistent, recorded) in [(true, 4.0), (false, 2.0)] {
-            let scan =
-                json!({ "ConsistentRead": is_consistent, "ReturnConsumedCapacity": "TOTAL" });
+            let scan = json!({ "ConsistentRead": is_consistent, "ReturnConsumedCapacity": "TOTAL" });
             let scanned = self.send("Scan", &of_table(scan)).await;
             let units = scanned["ConsumedCapacity"]["CapacityUnits"].as_f64();
             self.shows("17.8", units, Some(recorded));
         }
         let mut rejected_count = 0;
         for segment in 0..2 {
-            let scan =
-                json!({ "Segment": segment, "TotalSegments": 2, "ExclusiveStartKey": key("1000") });
+            let scan = json!({ "Segment": segment, "TotalSegments": 2, "ExclusiveStartKey": key("1000") });
             let response = self.send("Scan", &of_table(scan)).await;
             rejected_count += i32::from(has("ExclusiveStartKey with correct Segment")(&response));
         }
         self.shows("10.26", rejected_count, 1);
         let scan = json!({ "Segment": 2, "TotalSegments": 2, "FilterExpression": "(", "ExpressionAttributeNames": {} });
-        self.mentions("10.33", ("Scan", of_table(scan)), "Segment parameter")
-            .await;
+        self.mentions("10.33", ("Scan", of_table(scan)), "Segment parameter").await;
     }
 
     async fn repeated_writes(&mut self) {
@@ -127,18 +117,13 @@ impl Service {
         let of_index = json!({ "GlobalSecondaryIndexUpdates": [{ "Update": { "IndexName": "keys", "ProvisionedThroughput": units(9) } }] });
         let encryption = json!({ "SSESpecification": { "Enabled": true } });
         let warm = json!({ "WarmThroughput": { "ReadUnitsPerSecond": 13_000 } });
-        for (id, change, recorded_s) in [
-            ("20.15", of_index, 1.9..=4.0),
-            ("20.14", encryption, 21.0..=23.0),
-            ("20.14 10.24", warm, 2.0..=608.0),
-        ] {
+        for (id, change, recorded_s) in
+            [("20.15", of_index, 1.9..=4.0), ("20.14", encryption, 21.0..=23.0), ("20.14 10.24", warm, 2.0..=608.0)]
+        {
             let described = self.call("UpdateTable", changed(change)).await;
             self.shows(id, &described["TableStatus"], "ACTIVE");
-            self.mentions(id, ("DeleteTable", table("changed")), "ResourceInUse")
-                .await;
-            let took_s = self
-                .until("DescribeTable", table("changed"), is_settled)
-                .await;
+            self.mentions(id, ("DeleteTable", table("changed")), "ResourceInUse").await;
+            let took_s = self.until("DescribeTable", table("changed"), is_settled).await;
             self.takes(id, took_s, recorded_s);
         }
     }
@@ -148,7 +133,8 @@ impl Service {
         let of_table = |fields| with(table("integrated"), fields);
         let stream = arn.as_str().unwrap().replace("dynamodb", "kinesis");
         let destination = of_table(json!({ "StreamArn": stream.replace("table/", "stream/") }));
-        let precision = json!({ "UpdateKinesisStreamingConfiguration": { "ApproximateCreationDateTimePrecision": "MICROSECOND" } });
+        let precision =
+            json!({ "UpdateKinesisStreamingConfiguration": { "ApproximateCreationDateTimePrecision": "MICROSECOND" } });
         let update = with(destination.clone(), precision);
         #[rustfmt::skip]
         let changes = [
@@ -157,29 +143,24 @@ impl Service {
             ("DisableKinesisStreamingDestination", &destination, "DISABLING", "DISABLED", 1.0..=2.1, "ValidationException"),
         ];
         for (operation, request, first, last, recorded_s, repeated) in changes {
-            self.mentions("18.10", (operation, request.clone()), first)
-                .await;
+            self.mentions("18.10", (operation, request.clone()), first).await;
             let describe = "DescribeKinesisStreamingDestination";
             let took_s = self.until(describe, table("integrated"), has(last)).await;
             self.takes("18.11", took_s, recorded_s);
-            self.mentions("18.10 18.11", (operation, request.clone()), repeated)
-                .await;
+            self.mentions("18.10 18.11", (operation, request.clone()), repeated).await;
         }
 
-        for (action, recorded) in [
-            ("ENABLE", "ENABLING"),
-            ("DISABLE", "must be ENABLED or FAILED to perform DISABLE"),
-        ] {
+        for (action, recorded) in [("ENABLE", "ENABLING"), ("DISABLE", "must be ENABLED or FAILED to perform DISABLE")]
+        {
             let request = of_table(json!({ "ContributorInsightsAction": action }));
-            self.mentions("18.13", ("UpdateContributorInsights", request), recorded)
-                .await;
+            self.mentions("18.13", ("UpdateContributorInsights", request), recorded).await;
         }
 
-        let policy = json!({ "Statement": { "Effect": "Deny", "Principal": "*", "Action": "dynamodb:Scan", "Resource": arn } });
+        let policy =
+            json!({ "Statement": { "Effect": "Deny", "Principal": "*", "Action": "dynamodb:Scan", "Resource": arn } });
         let request = json!({ "ResourceArn": arn, "Policy": policy.to_string(), "ExpectedRevisionId": "NO_POLICY" });
         for recorded in ["RevisionId", "expecting none to be present for table"] {
-            self.mentions("18.15", ("PutResourcePolicy", request.clone()), recorded)
-                .await;
+            self.mentions("18.15", ("PutResourcePolicy", request.clone()), recorded).await;
             self.wait(60.0).await;
         }
     }
@@ -191,10 +172,7 @@ impl Service {
         for (header, recorded) in [
             (None, "MissingAuthenticationTokenException"),
             (Some("AWS4"), "MissingAuthenticationTokenException"),
-            (
-                Some("AWS4-HMAC-SHA256 Credential=a, Signature=0"),
-                "IncompleteSignatureException",
-            ),
+            (Some("AWS4-HMAC-SHA256 Credential=a, Signature=0"), "IncompleteSignatureException"),
         ] {
             let request = Request {
                 headers: vec![("authorization".to_owned(), header.map(str::to_owned))],
@@ -204,17 +182,9 @@ impl Service {
             self.shows("19.10", answer.error(), Some(recorded));
         }
         let without = |name: &str| (name.to_owned(), None);
-        let incomplete = (
-            "authorization".to_owned(),
-            Some("AWS4-HMAC-SHA256 Credential=a".to_owned()),
-        );
+        let incomplete = ("authorization".to_owned(), Some("AWS4-HMAC-SHA256 Credential=a".to_owned()));
         for (id, path, headers, recorded) in [
-            (
-                "16.46",
-                "/?X-Amz-Algorithm=AWS4-HMAC-SHA256",
-                vec![],
-                r#"#InvalidSignatureException"}"#,
-            ),
+            ("16.46", "/?X-Amz-Algorithm=AWS4-HMAC-SHA256", vec![], r#"#InvalidSignatureException"}"#),
             (
                 "16.47",
                 "/",
@@ -223,14 +193,8 @@ impl Service {
             ),
         ] {
             let path = Some(path.to_owned());
-            let request = Request {
-                path,
-                headers,
-                ..Request::of("ListTables", &json!({}))
-            };
-            let response = Answer::new(server.endpoint.call(&request).await.unwrap())
-                .json
-                .unwrap();
+            let request = Request { path, headers, ..Request::of("ListTables", &json!({})) };
+            let response = Answer::new(server.endpoint.call(&request).await.unwrap()).json.unwrap();
             self.shows(id, (!has(recorded)(&response)).then_some(response), None);
         }
     }

@@ -40,9 +40,7 @@ impl Generator {
     /// The items of a transaction: both if there are two; if there are three, a random two or all of them.
     fn transaction_items(&self, rng: &mut Rng) -> Vec<usize> {
         let excluded_item = rng.below(self.items + 1);
-        (0..self.items)
-            .filter(|item| *item != excluded_item || self.items == 2)
-            .collect()
+        (0..self.items).filter(|item| *item != excluded_item || self.items == 2).collect()
     }
 
     fn condition(&self, rng: &mut Rng) -> PutCondition {
@@ -67,17 +65,9 @@ impl Generator {
             (false, _) => rng.below(12),
         };
         match kind {
-            0..=2 => Operation::Write {
-                item,
-                written: self.state(rng),
-                unanswered,
-            },
+            0..=2 => Operation::Write { item, written: self.state(rng), unanswered },
             3 | 4 | 7 if self.counters => match rng.below(2) {
-                0 => Operation::Add {
-                    item,
-                    unanswered,
-                    returned: None,
-                },
+                0 => Operation::Add { item, unanswered, returned: None },
                 _ => Operation::ConditionalPut {
                     item,
                     written: self.value(rng),
@@ -90,20 +80,11 @@ impl Generator {
                 let has_check = !unanswered && rng.one_in(3);
                 let check = has_check.then(|| (items.remove(rng.below(items.len())), None));
                 let writes = items.into_iter().map(|item| (item, self.state(rng)));
-                Operation::TransactWrite {
-                    writes: writes.collect(),
-                    check,
-                    unanswered,
-                }
+                Operation::TransactWrite { writes: writes.collect(), check, unanswered }
             }
             6 if self.atomic_groups => {
-                let observed = self
-                    .transaction_items(rng)
-                    .into_iter()
-                    .map(|item| (item, None));
-                Operation::TransactGet {
-                    observed: observed.collect(),
-                }
+                let observed = self.transaction_items(rng).into_iter().map(|item| (item, None));
+                Operation::TransactGet { observed: observed.collect() }
             }
             9..=11 => {
                 let mode = match rng.below(if self.atomic_groups { 6 } else { 4 }) {
@@ -112,16 +93,9 @@ impl Generator {
                     4 => ArtefactMode::Atomic,
                     _ => ArtefactMode::AtomicWritesOnly,
                 };
-                Operation::Artefact {
-                    mode,
-                    observed: vec![None; self.items],
-                }
+                Operation::Artefact { mode, observed: vec![None; self.items] }
             }
-            _ => Operation::Get {
-                item,
-                observed: None,
-                strong: !rng.one_in(4),
-            },
+            _ => Operation::Get { item, observed: None, strong: !rng.one_in(4) },
         }
     }
 }

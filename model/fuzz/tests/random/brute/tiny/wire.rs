@@ -30,9 +30,7 @@ fn get_item_output(item: usize, state: ItemState) -> Value {
 
 fn items_json(states: &[ItemState]) -> Vec<Value> {
     let items = states.iter().enumerate();
-    items
-        .filter_map(|(item, state)| Some(item_json(item, (*state)?)))
-        .collect()
+    items.filter_map(|(item, state)| Some(item_json(item, (*state)?))).collect()
 }
 
 impl TinyHistory {
@@ -47,7 +45,11 @@ impl TinyHistory {
         lines.push((0, 0, table));
         if self.expires {
             let input = json!({"TableName": "t", "TimeToLiveSpecification": {"AttributeName": "x", "Enabled": true}});
-            lines.push((0, 0, json!({"call": {"id": 999, "at_us": 0, "client": 999, "op": "UpdateTimeToLive", "in": input}})));
+            lines.push((
+                0,
+                0,
+                json!({"call": {"id": 999, "at_us": 0, "client": 999, "op": "UpdateTimeToLive", "in": input}}),
+            ));
             lines.push((0, 0, json!({"return": {"id": 999, "at_us": 0, "out": {}}})));
         }
         for (index, op) in self.ops.iter().enumerate() {
@@ -60,7 +62,11 @@ impl TinyHistory {
                 continue;
             }
             let (name, input, mut returned) = op.operation.to_json(op.legacy);
-            lines.push((from_us, 1, json!({"call": {"id": index, "at_us": from_us, "client": index, "op": name, "in": input}})));
+            lines.push((
+                from_us,
+                1,
+                json!({"call": {"id": index, "at_us": from_us, "client": index, "op": name, "in": input}}),
+            ));
             returned["id"] = json!(index);
             returned["at_us"] = json!(to_us);
             lines.push((to_us, 2, json!({"return": returned})));
@@ -85,29 +91,15 @@ impl Operation {
             false => json!({"out": out}),
         };
         match self {
-            Self::Write {
-                item,
-                written: Some(written),
-                unanswered,
-            } => (
+            Self::Write { item, written: Some(written), unanswered } => (
                 "PutItem",
                 json!({"TableName": "t", "Item": item_json(*item, *written)}),
                 return_entry(*unanswered, json!({})),
             ),
-            Self::Write {
-                item,
-                written: None,
-                unanswered,
-            } => (
-                "DeleteItem",
-                json!({"TableName": "t", "Key": key(*item)}),
-                return_entry(*unanswered, json!({})),
-            ),
-            Self::Add {
-                item,
-                unanswered,
-                returned,
-            } => {
+            Self::Write { item, written: None, unanswered } => {
+                ("DeleteItem", json!({"TableName": "t", "Key": key(*item)}), return_entry(*unanswered, json!({})))
+            }
+            Self::Add { item, unanswered, returned } => {
                 let mut input = json!({"TableName": "t", "Key": key(*item)});
                 set_members(&mut input, addition(legacy));
                 let mut out = json!({});
@@ -117,12 +109,7 @@ impl Operation {
                 }
                 ("UpdateItem", input, return_entry(*unanswered, out))
             }
-            Self::ConditionalPut {
-                item,
-                written,
-                put_condition,
-                put_outcome: outcome,
-            } => {
+            Self::ConditionalPut { item, written, put_condition, put_outcome: outcome } => {
                 let mut input = json!({"TableName": "t", "Item": item_json(*item, *written)});
                 set_members(&mut input, condition(*put_condition, legacy));
                 let returned = match outcome {
@@ -133,11 +120,7 @@ impl Operation {
                 };
                 ("PutItem", input, returned)
             }
-            Self::TransactWrite {
-                writes,
-                check,
-                unanswered,
-            } => {
+            Self::TransactWrite { writes, check, unanswered } => {
                 let mut members: Vec<Value> = writes
                     .iter()
                     .map(|(item, written)| match written {
@@ -148,42 +131,23 @@ impl Operation {
                     })
                     .collect();
                 members.extend(check.map(|(item, required)| {
-                    let mut check = condition(
-                        required.map_or(PutCondition::Absent, PutCondition::Has),
-                        false,
-                    );
+                    let mut check = condition(required.map_or(PutCondition::Absent, PutCondition::Has), false);
                     set_members(&mut check, json!({"TableName": "t", "Key": key(item)}));
                     json!({ "ConditionCheck": check })
                 }));
-                (
-                    "TransactWriteItems",
-                    json!({"TransactItems": members}),
-                    return_entry(*unanswered, json!({})),
-                )
+                ("TransactWriteItems", json!({"TransactItems": members}), return_entry(*unanswered, json!({})))
             }
-            Self::Get {
-                item,
-                observed,
-                strong,
-            } => (
+            Self::Get { item, observed, strong } => (
                 "GetItem",
                 json!({"TableName": "t", "Key": key(*item), "ConsistentRead": strong}),
                 json!({"out": get_item_output(*item, *observed)}),
             ),
             Self::TransactGet { observed } => {
-                let gets: Vec<Value> = observed
-                    .iter()
-                    .map(|(item, _)| json!({"Get": {"TableName": "t", "Key": key(*item)}}))
-                    .collect();
-                let responses: Vec<Value> = observed
-                    .iter()
-                    .map(|(item, observed)| get_item_output(*item, *observed))
-                    .collect();
-                (
-                    "TransactGetItems",
-                    json!({"TransactItems": gets}),
-                    json!({"out": {"Responses": responses}}),
-                )
+                let gets: Vec<Value> =
+                    observed.iter().map(|(item, _)| json!({"Get": {"TableName": "t", "Key": key(*item)}})).collect();
+                let responses: Vec<Value> =
+                    observed.iter().map(|(item, observed)| get_item_output(*item, *observed)).collect();
+                ("TransactGetItems", json!({"TransactItems": gets}), json!({"out": {"Responses": responses}}))
             }
             Self::Artefact { .. } => unreachable!("no call"),
         }

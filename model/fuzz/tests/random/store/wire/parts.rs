@@ -89,17 +89,11 @@ pub(super) fn with_legacy_parameters(item_write: &ItemWrite, form: u64) -> Value
         1 => (json!({name: long_form}), None),
         2 => {
             let always_true = json!({"Exists": false});
-            (
-                json!({name: short_form, MISSING_ATTRIBUTE: always_true}),
-                Some("AND"),
-            )
+            (json!({name: short_form, MISSING_ATTRIBUTE: always_true}), Some("AND"))
         }
         _ => {
             let always_false = comparison("NOT_NULL", &[]);
-            (
-                json!({name: long_form, MISSING_ATTRIBUTE: always_false}),
-                Some("OR"),
-            )
+            (json!({name: long_form, MISSING_ATTRIBUTE: always_false}), Some("OR"))
         }
     };
     input["Expected"] = condition;

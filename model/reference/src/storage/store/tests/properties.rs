@@ -32,38 +32,23 @@ struct StoreAndOracle {
 impl StoreAndOracle {
     /// An empty store with a recovery window of one day.
     fn new() -> Self {
-        let mut actual = StoreWithClock {
-            store: Store::new(0, TOLERANCE_US),
-            ..StoreWithClock::default()
-        };
+        let mut actual = StoreWithClock { store: Store::new(0, TOLERANCE_US), ..StoreWithClock::default() };
         let mut recovery = PointInTimeRecovery::default();
         recovery.enable(ORIGIN, 0, Some(1), 0);
         let window = recovery.window().copied();
         actual.store.retention_mut().set_window(window);
-        Self {
-            actual,
-            oracle: Vec::new(),
-            pinned: Vec::new(),
-        }
+        Self { actual, oracle: Vec::new(), pinned: Vec::new() }
     }
 
     fn write(&mut self, now_us: i64, pk: &str, item: Option<Arc<Item>>) {
-        let written_at = Position {
-            instant_us: now_us,
-            sequence: self.actual.sequence,
-        };
+        let written_at = Position { instant_us: now_us, sequence: self.actual.sequence };
         for version in &mut self.oracle {
             if version.pk == pk && version.until.is_none() {
                 version.until = Some(written_at);
             }
         }
         if let Some(item) = item.clone() {
-            self.oracle.push(OracleVersion {
-                pk: pk.to_owned(),
-                written_at,
-                until: None,
-                item,
-            });
+            self.oracle.push(OracleVersion { pk: pk.to_owned(), written_at, until: None, item });
         }
         self.actual.write(now_us, pk, item);
     }
@@ -104,9 +89,7 @@ impl StoreAndOracle {
         let change_of_key = |pk: &str| {
             let version_at = |cutoff: Position| {
                 self.oracle.iter().find(|version| {
-                    version.pk == pk
-                        && version.written_at < cutoff
-                        && version.until.is_none_or(|until| until >= cutoff)
+                    version.pk == pk && version.written_at < cutoff && version.until.is_none_or(|until| until >= cutoff)
                 })
             };
             let (before, after) = (version_at(from), version_at(to));
@@ -115,8 +98,7 @@ impl StoreAndOracle {
             let instants = versions.flat_map(|version| [Some(version.written_at), version.until]);
             let writes_in_period = instants.flatten().filter(|at| (from..to).contains(at));
             let last_write_us = writes_in_period.max()?.instant_us;
-            let copy =
-                |version: Option<&OracleVersion>| version.map(|version| (*version.item).clone());
+            let copy = |version: Option<&OracleVersion>| version.map(|version| (*version.item).clone());
             Some((key(pk), last_write_us, copy(before), copy(after)))
         };
         let mut found: Vec<ChangeRecord> = keys.into_iter().filter_map(change_of_key).collect();
@@ -130,14 +112,10 @@ impl StoreAndOracle {
         let (mut actual, mut after) = (Vec::new(), None);
         loop {
             let (page, last) = self.actual.store.changes_page((from, to), after, 1);
-            actual.extend(page.into_iter().map(|(key, change)| {
-                (
-                    key.clone(),
-                    change.last_write_us,
-                    copy(change.before),
-                    copy(change.after),
-                )
-            }));
+            actual.extend(
+                page.into_iter()
+                    .map(|(key, change)| (key.clone(), change.last_write_us, copy(change.before), copy(change.after))),
+            );
             if last.is_none() {
                 return actual;
             }
@@ -171,10 +149,7 @@ fn random_steps() -> impl Strategy<Value = Vec<(u8, u8, i64)>> {
 }
 
 /// Runs the steps and calls `check` after each. Returns the fixture and the final time.
-fn run(
-    steps: Vec<(u8, u8, i64)>,
-    mut check: impl FnMut(&StoreAndOracle, i64),
-) -> (StoreAndOracle, i64) {
+fn run(steps: Vec<(u8, u8, i64)>, mut check: impl FnMut(&StoreAndOracle, i64)) -> (StoreAndOracle, i64) {
     let mut fixture = StoreAndOracle::new();
     let mut now_us = 0;
     for (number, (action, key_number, gap_us)) in steps.into_iter().enumerate() {
@@ -184,17 +159,10 @@ fn run(
             0..=3 => fixture.write(now_us, &pk, Some(item(&pk, number as u32))),
             4..=5 => fixture.write(now_us, &pk, None),
             6 => {
-                let first_excluded = Position {
-                    instant_us: now_us,
-                    sequence: fixture.actual.sequence,
-                };
+                let first_excluded = Position { instant_us: now_us, sequence: fixture.actual.sequence };
                 fixture.pin(Snapshot::Before { first_excluded });
             }
-            7 => fixture.pin(Snapshot::Fuzzy {
-                requested_us: now_us,
-                tolerance_us: TOLERANCE_US,
-                seed: number as u64,
-            }),
+            7 => fixture.pin(Snapshot::Fuzzy { requested_us: now_us, tolerance_us: TOLERANCE_US, seed: number as u64 }),
             8 => fixture.release(number),
             _ => fixture.actual.store.sweep(now_us, 3),
         }

@@ -66,7 +66,8 @@ impl ProgramRunner {
             return;
         }
         assert_eq!(code, "BackupInUseException");
-        let restores_backup = |pending: &PendingRestore| matches!(pending.content, ExpectedContent::Backup(n) if n == number);
+        let restores_backup =
+            |pending: &PendingRestore| matches!(pending.content, ExpectedContent::Backup(n) if n == number);
         let is_being_restored = self.pending_restores.iter().any(restores_backup);
         assert!(is_being_restored || self.aws.backup_status(&backup.arn) == "CREATING");
         self.tally.backups_in_use += 1;
@@ -96,11 +97,7 @@ impl ProgramRunner {
                 "LimitExceededException" => assert!(self.pending_restores.len() >= 50),
                 "TableAlreadyExistsException" => assert_ne!(self.aws.table_status(&target), "gone"),
                 "TableInUseException" => {
-                    assert!(
-                        self.pending_restores
-                            .iter()
-                            .any(|pending| pending.target == target)
-                    );
+                    assert!(self.pending_restores.iter().any(|pending| pending.target == target));
                 }
                 code => self.check_backup_rejection(number, code),
             },
@@ -127,21 +124,13 @@ impl ProgramRunner {
         let backup = &self.backups[number];
         let differs = observed != &backup.snapshot;
         if self.tolerance_us == 0 {
-            assert!(
-                !differs,
-                "{}: {observed:?}, not {:?}",
-                backup.arn, backup.snapshot
-            );
+            assert!(!differs, "{}: {observed:?}, not {:?}", backup.arn, backup.snapshot);
         } else {
             let from_us = backup.requested_us - self.tolerance_us;
             let to_us = backup.requested_us + self.tolerance_us;
             let source = &self.histories[backup.source];
             let is_valid = source.allows_backup_between(from_us, to_us, observed);
-            assert!(
-                is_valid,
-                "{}: {observed:?}, at the request {:?}",
-                backup.arn, backup.snapshot
-            );
+            assert!(is_valid, "{}: {observed:?}, at the request {:?}", backup.arn, backup.snapshot);
         }
         self.tally.backups_restored += 1;
         self.tally.backups_differing_from_request_time += usize::from(differs);

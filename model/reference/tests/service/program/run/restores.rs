@@ -34,8 +34,7 @@ impl ProgramRunner {
             When::Latest => None,
             When::Earliest => Some(earliest_us),
             When::Inside(window_fraction) => {
-                let length_us =
-                    i128::from(now_us - earliest_us) * i128::from(*window_fraction) / 65_535;
+                let length_us = i128::from(now_us - earliest_us) * i128::from(*window_fraction) / 65_535;
                 Some(earliest_us + i64::try_from(length_us).unwrap())
             }
             When::NearCommit { commit, after_ms } => {
@@ -60,21 +59,18 @@ impl ProgramRunner {
         let in_window = requested_us.is_none_or(|us| (earliest_us..=now_us).contains(&us));
         let expected_error = match &*status {
             "gone" => Some("TableNotFoundException"),
-            _ if status == "CREATING" || window.is_none() => {
-                Some("PointInTimeRecoveryUnavailableException")
-            }
+            _ if status == "CREATING" || window.is_none() => Some("PointInTimeRecoveryUnavailableException"),
             _ if !in_window => Some("InvalidRestoreTimeException"),
             // At most 50 restores may run concurrently.
             _ if self.pending_restores.len() >= 50 => Some("LimitExceededException"),
             _ => None,
         };
-        let answer = self
-            .aws
-            .call("RestoreTableToPointInTime", merged(input, time));
+        let answer = self.aws.call("RestoreTableToPointInTime", merged(input, time));
         let body = match answer {
             Ok(body) => body,
             Err(error) => {
-                // A DELETING table is found only briefly, and a CREATING one only after the first seconds of its restore.
+                // A DELETING table is found only briefly, and a CREATING one only after the first seconds of its
+                // restore.
                 let is_gone = status != "ACTIVE" && error.code == "TableNotFoundException";
                 let is_valid = is_gone || expected_error == Some(&*error.code);
                 assert!(is_valid, "{when:?}: {error:?}, not {expected_error:?}");
@@ -95,9 +91,7 @@ impl ProgramRunner {
             target,
             source,
             content: ExpectedContent::At {
-                at_us: window
-                    .unwrap()
-                    .restored_us(restored_us, requested_us.is_some()),
+                at_us: window.unwrap().restored_us(restored_us, requested_us.is_some()),
                 snapshot_count: self.histories[source].snapshot_count(),
             },
         });
@@ -149,36 +143,23 @@ impl ProgramRunner {
         };
         let (arn, source) = backups[number].clone();
         let target = if into_original {
-            let deleted = self
-                .deleted_tables
-                .iter()
-                .find(|(_, number)| *number == source);
+            let deleted = self.deleted_tables.iter().find(|(_, number)| *number == source);
             deleted.unwrap().0.clone()
         } else {
             self.new_target_name()
         };
         let input = restore_input(&arn, &target, json!({}));
         match self.aws.call("RestoreTableFromBackup", input) {
-            Ok(_) => self.pending_restores.push(PendingRestore {
-                target,
-                source,
-                content: ExpectedContent::AtDeletion,
-            }),
+            Ok(_) => {
+                self.pending_restores.push(PendingRestore { target, source, content: ExpectedContent::AtDeletion })
+            }
             Err(error) => match &*error.code {
                 "TableAlreadyExistsException" => assert_ne!(self.aws.table_status(&target), "gone"),
                 "TableInUseException" => {
-                    assert!(
-                        self.pending_restores
-                            .iter()
-                            .any(|pending| pending.target == target)
-                    );
+                    assert!(self.pending_restores.iter().any(|pending| pending.target == target));
                 }
                 "BackupInUseException" => {
-                    assert!(
-                        self.pending_restores
-                            .iter()
-                            .any(|pending| pending.source == source)
-                    );
+                    assert!(self.pending_restores.iter().any(|pending| pending.source == source));
                 }
                 code => panic!("{code}"),
             },

@@ -45,9 +45,8 @@ impl ProgramRunner {
         let input = json!({"RequestItems": {name: requests}});
         self.write(name, "BatchWriteItem", input, |_, answer| {
             let unprocessed = answer["UnprocessedItems"][name].as_array();
-            let was_processed = |request: &&Value| {
-                !unprocessed.is_some_and(|unprocessed| unprocessed.contains(request))
-            };
+            let was_processed =
+                |request: &&Value| !unprocessed.is_some_and(|unprocessed| unprocessed.contains(request));
             let requests_and_writes = requests.iter().zip(writes);
             requests_and_writes
                 .filter(|(request, _)| was_processed(request))
@@ -58,10 +57,8 @@ impl ProgramRunner {
 
     /// Sends a transaction of (table, key, value) writes, where `None` deletes. `fails` adds a condition that is false.
     pub(super) fn transact(&mut self, writes: &[(usize, u8, Option<u8>)], fails: bool) {
-        let writes: BTreeMap<(String, String), Option<u8>> = writes
-            .iter()
-            .map(|(table, key, value)| ((self.table_name(*table), key_name(*key)), *value))
-            .collect();
+        let writes: BTreeMap<(String, String), Option<u8>> =
+            writes.iter().map(|(table, key, value)| ((self.table_name(*table), key_name(*key)), *value)).collect();
         let mut transact_items: Vec<Value> = writes
             .iter()
             .map(|((table, key), value)| match value {
@@ -86,9 +83,7 @@ impl ProgramRunner {
                 for table in tables {
                     let history = &mut self.histories[self.history_index_by_name[table]];
                     let writes = writes.iter().filter(|((name, _), _)| name == table);
-                    let writes = writes
-                        .map(|((_, key), value)| (key.clone(), value.map(|v| item(key, v))))
-                        .collect();
+                    let writes = writes.map(|((_, key), value)| (key.clone(), value.map(|v| item(key, v)))).collect();
                     history.write(self.aws.now_us, writes);
                 }
                 self.tally.transactions += 1;
@@ -99,14 +94,8 @@ impl ProgramRunner {
             }
             Err(error) => {
                 assert_eq!(error.code, "ResourceNotFoundException");
-                let statuses: Vec<String> = tables
-                    .into_iter()
-                    .map(|table| self.aws.table_status(table))
-                    .collect();
-                assert!(
-                    statuses.iter().any(|status| status != "ACTIVE"),
-                    "{statuses:?}"
-                );
+                let statuses: Vec<String> = tables.into_iter().map(|table| self.aws.table_status(table)).collect();
+                assert!(statuses.iter().any(|status| status != "ACTIVE"), "{statuses:?}");
             }
         }
     }

@@ -9,7 +9,8 @@ use crate::recovery::{Burst, Change, Format, Id, NewTable, Overrides, Place, Sco
 /// The changes of `ManyChanges`: more than a log of 10,000 entries holds. The paths that need no log get a tenth.
 const MANY_CHANGES: u16 = 10_500;
 const MANY_CHANGES_OF_SMALL_DATA: u16 = 300;
-/// The backups of `ManyBackups` that each hold other values, on either side of the capture: enough for a count with two digits.
+/// The backups of `ManyBackups` that each hold other values, on either side of the capture: enough for a count with two
+/// digits.
 const DIFFERENT_BACKUPS: usize = 11;
 
 impl Crossing<'_> {
@@ -25,10 +26,8 @@ impl Crossing<'_> {
             name = Some(predecessor);
         }
         self.table = self.create_table(name, self.data.clone())?;
-        let needs_living_table = matches!(
-            situation,
-            WrittenDuringJob | BackupRunning | ExportRunning | IndexBackfilling | TableUpdating
-        );
+        let needs_living_table =
+            matches!(situation, WrittenDuringJob | BackupRunning | ExportRunning | IndexBackfilling | TableUpdating);
         self.other = self.table;
         if situation == Neighbour || path == Path::SystemBackup && needs_living_table {
             self.other = self.create_table(None, self.data.clone())?;
@@ -55,16 +54,12 @@ impl Crossing<'_> {
             }
             RestoreRunning | EarlierBackupDeleted => {
                 self.generator.wait(BACKUP_TOLERANCE_S);
-                self.earlier_backup =
-                    self.add_new(|backup| Step::CreateBackup { table, backup })?;
+                self.earlier_backup = self.add_new(|backup| Step::CreateBackup { table, backup })?;
                 self.generator.wait(BACKUP_TOLERANCE_S);
                 self.write(table)
             }
             WrittenDuringBackfill => {
-                let steps = [
-                    self.change(Change::ToggleIndex(self.index)),
-                    self.write_step(table),
-                ];
+                let steps = [self.change(Change::ToggleIndex(self.index)), self.write_step(table)];
                 self.add(Step::Together(Box::new(steps)))
             }
             LowCapacity => self.add(self.change(Change::Provision)),
@@ -78,15 +73,14 @@ impl Crossing<'_> {
                 self.add(Step::WriteExpiring { table })?;
                 self.act_on_source()
             }
-            ManyChanges if path == Path::SystemBackup || self.has_every_state => {
-                self.act_on_source()
-            }
+            ManyChanges if path == Path::SystemBackup || self.has_every_state => self.act_on_source(),
             ManyBackups | OtherRegion | OtherAccount => self.act_on_source(),
             _ => Some(()),
         }
     }
 
-    /// What has gone on since the capture. `oldest` is the backup, export or earliest saved time that the recovery needs.
+    /// What has gone on since the capture. `oldest` is the backup, export or earliest saved time that the recovery
+    /// needs.
     pub(super) fn after_capture(&mut self, oldest: Id) -> Option<()> {
         let (table, is_deleted) = (self.table, self.pair.path == Path::SystemBackup);
         match self.pair.situation {
@@ -107,9 +101,7 @@ impl Crossing<'_> {
                 self.other = self.create_table(Some(table), self.data.with_next_seed())?;
                 Some(())
             }
-            EarlierBackupDeleted => self.add(Step::DeleteBackup {
-                backup: self.earlier_backup,
-            }),
+            EarlierBackupDeleted => self.add(Step::DeleteBackup { backup: self.earlier_backup }),
             EndOfRetention => self.wait_for_end_of_retention(oldest),
             _ if is_deleted => Some(()),
             IndexDeleted => self.add(self.change(Change::ToggleIndex(self.index))),
@@ -125,10 +117,7 @@ impl Crossing<'_> {
         // Half of the changes come before the capture, and half after it.
         let halvings = u32::from(self.has_every_state && self.pair.path != Path::SystemBackup);
         self.add(match self.pair.situation {
-            ManyBackups => Step::Burst {
-                table,
-                burst: Burst::CreateBackup,
-            },
+            ManyBackups => Step::Burst { table, burst: Burst::CreateBackup },
             ManyChanges => Step::WriteAs {
                 table,
                 activity: Activity::Churn(
@@ -153,8 +142,8 @@ impl Crossing<'_> {
         }
     }
 
-    /// Takes backups with a round of writes before and after each, so that their order matters. On the path of backups, the
-    /// last one is restored.
+    /// Takes backups with a round of writes before and after each, so that their order matters. On the path of backups,
+    /// the last one is restored.
     fn take_different_backups(&mut self) -> Option<()> {
         let (table, is_restored) = (self.table, self.pair.path == Path::Backup);
         for _ in 1..if is_restored { DIFFERENT_BACKUPS } else { 3 } {
@@ -176,14 +165,8 @@ impl Crossing<'_> {
             Path::Backup | Path::Import => {
                 return self.generator.wait(SYSTEM_BACKUP_RETENTION_S + DAY_S);
             }
-            Path::SystemBackup => (
-                state.backups.get(&oldest)?.created_at,
-                SYSTEM_BACKUP_RETENTION_S,
-            ),
-            _ => (
-                *state.saved_times.get(&oldest)?,
-                state.tables.get(&self.table)?.recovery?.period_s,
-            ),
+            Path::SystemBackup => (state.backups.get(&oldest)?.created_at, SYSTEM_BACKUP_RETENTION_S),
+            _ => (*state.saved_times.get(&oldest)?, state.tables.get(&self.table)?.recovery?.period_s),
         };
         // The wait for the lag follows.
         let margin_s = state.now.since(since).s_max + 2 * JOB_S_MAX + 2 * CHANGE_S_MAX;
@@ -225,22 +208,11 @@ impl Crossing<'_> {
     pub(super) fn create_table(&mut self, name: Option<Id>, data: Dataset) -> Option<Id> {
         let Pair { situation, path } = self.pair;
         let table = self.add_new(|id| Step::CreateTable {
-            target: NewTable {
-                id,
-                name: name.unwrap_or(id),
-            },
+            target: NewTable { id, name: name.unwrap_or(id) },
             data,
-            has_indexes: !matches!(
-                situation,
-                IndexBackfilling | WrittenDuringBackfill | LowCapacity
-            ),
+            has_indexes: !matches!(situation, IndexBackfilling | WrittenDuringBackfill | LowCapacity),
         })?;
-        if path != Path::Backup
-            || matches!(
-                situation,
-                ExportRunning | RecoveryEnabledAgain | PeriodChanged
-            )
-        {
+        if path != Path::Backup || matches!(situation, ExportRunning | RecoveryEnabledAgain | PeriodChanged) {
             // A shorter period lets a program that has little time left reach its end.
             let is_short = situation == EndOfRetention && !self.generator.can_wait(35 * DAY_S);
             let period_days = Some(if is_short { 1 } else { 35 });

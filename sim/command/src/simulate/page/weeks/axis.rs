@@ -1,8 +1,8 @@
 //! The axis of days.
 //!
-//! A run does most of its work within a few hours, and waits for weeks in between. On a linear axis, all the work would fall on a
-//! few pixels. So the waits share one part of the width in proportion to their days, and the *busy stretches* between them are
-//! magnified and shaded. The arithmetic is in integers, so that every machine draws the same picture.
+//! A run does most of its work within a few hours, and waits for weeks in between. On a linear axis, all the work would
+//! fall on a few pixels. So the waits share one part of the width in proportion to their days, and the *busy stretches*
+//! between them are magnified and shaded. The arithmetic is in integers, so that every machine draws the same picture.
 
 use std::collections::BTreeSet;
 
@@ -41,8 +41,7 @@ struct Knot {
 
 /// The weight of an interval in a busy stretch, or `None` for a wait.
 fn busy_weight(duration_us: i64) -> Option<i64> {
-    (duration_us < WAIT_US_MIN)
-        .then(|| WEIGHT_MIN + i64::from((1 + duration_us / SECOND_US).ilog2()))
+    (duration_us < WAIT_US_MIN).then(|| WEIGHT_MIN + i64::from((1 + duration_us / SECOND_US).ilog2()))
 }
 
 impl Axis {
@@ -51,10 +50,7 @@ impl Axis {
         let mut instants_us = Vec::from_iter(instants_us);
         instants_us.dedup_by(|next, kept| *next - *kept < RESOLUTION_US);
         let start_us = instants_us.first().copied().unwrap_or(0);
-        let durations_us = instants_us
-            .iter()
-            .zip(instants_us.iter().skip(1))
-            .map(|(from_us, to_us)| to_us - from_us);
+        let durations_us = instants_us.iter().zip(instants_us.iter().skip(1)).map(|(from_us, to_us)| to_us - from_us);
         let total_weight: i64 = durations_us.clone().filter_map(busy_weight).sum();
         let total_wait_us: i64 = durations_us.clone().filter(|it| *it >= WAIT_US_MIN).sum();
         let waits_width = match total_wait_us {
@@ -63,10 +59,7 @@ impl Axis {
         };
         let busy_width = right - left - waits_width;
 
-        let mut knot = Knot {
-            at_us: start_us,
-            x: left,
-        };
+        let mut knot = Knot { at_us: start_us, x: left };
         let mut knots = vec![knot];
         let (mut weight, mut wait_us) = (0, 0);
         for duration_us in durations_us {
@@ -75,9 +68,7 @@ impl Axis {
                 None => wait_us += duration_us,
             }
             knot.at_us += duration_us;
-            knot.x = left
-                + busy_width * weight / total_weight.max(1)
-                + waits_width * wait_us / total_wait_us.max(1);
+            knot.x = left + busy_width * weight / total_weight.max(1) + waits_width * wait_us / total_wait_us.max(1);
             knots.push(knot);
         }
         Self { knots }
@@ -88,15 +79,14 @@ impl Axis {
         let next = self.knots.partition_point(|knot| knot.at_us <= at_us);
         let before = next.checked_sub(1).and_then(|it| self.knots.get(it));
         match (before, self.knots.get(next)) {
-            (Some(from), Some(to)) => {
-                from.x + (to.x - from.x) * (at_us - from.at_us) / (to.at_us - from.at_us)
-            }
+            (Some(from), Some(to)) => from.x + (to.x - from.x) * (at_us - from.at_us) / (to.at_us - from.at_us),
             (Some(end), None) | (None, Some(end)) => end.x,
             (None, None) => 0,
         }
     }
 
-    /// The left and the right end of the longest wait between two instants. Nothing happens there, so it has room for a label.
+    /// The left and the right end of the longest wait between two instants. Nothing happens there, so it has room for a
+    /// label.
     pub fn longest_wait(&self, from_us: i64, to_us: i64) -> Option<(i64, i64)> {
         let intervals = self.knots.iter().zip(self.knots.iter().skip(1));
         intervals
@@ -135,9 +125,7 @@ impl Axis {
     fn labelled_days(&self) -> Vec<i64> {
         let last_day = self.knots.last().map_or(0, |knot| knot.at_us / DAY_US);
         let mut days = Vec::from_iter((0..=last_day).step_by(DAYS_PER_TICK));
-        days.dedup_by(|next, kept| {
-            self.x(*next * DAY_US) - self.x(*kept * DAY_US) < TICK_DISTANCE_MIN
-        });
+        days.dedup_by(|next, kept| self.x(*next * DAY_US) - self.x(*kept * DAY_US) < TICK_DISTANCE_MIN);
         days
     }
 }

@@ -1,4 +1,5 @@
-//! Reads from a history what happened to each table: its writes, its backups, its deletion, and the copies that were made of it.
+//! Reads from a history what happened to each table: its writes, its backups, its deletion, and the copies that were
+//! made of it.
 //!
 //! A *copy* is a restored table or an export. All times are microseconds since the run began.
 
@@ -80,10 +81,7 @@ struct Exchange<'a> {
 impl Table {
     /// Whether the table was only restored in order to be read.
     pub fn is_mere_copy(&self) -> bool {
-        self.is_restored
-            && self.writes_us.is_empty()
-            && self.backups.is_empty()
-            && self.copies.is_empty()
+        self.is_restored && self.writes_us.is_empty() && self.backups.is_empty() && self.copies.is_empty()
     }
 }
 
@@ -205,12 +203,7 @@ impl Events {
 
     /// Returns the table's position.
     fn add_table(&mut self, name: &str, created_us: i64, is_restored: bool) -> usize {
-        self.tables.push(Table {
-            name: name.to_owned(),
-            created_us,
-            is_restored,
-            ..Table::default()
-        });
+        self.tables.push(Table { name: name.to_owned(), created_us, is_restored, ..Table::default() });
         self.tables.len() - 1
     }
 
@@ -262,19 +255,14 @@ impl Events {
         let target = text(&exchange.input, "/TargetTableName")?;
         let kind = CopyKind::Restore(self.add_table(target, exchange.at_us, true));
         let source = self.table_mut(text(&exchange.input, "/SourceTableName")?)?;
-        source.copies.push(TableCopy {
-            kind,
-            source: Source::Time(time_us),
-            requested_us: exchange.at_us,
-        });
+        source.copies.push(TableCopy { kind, source: Source::Time(time_us), requested_us: exchange.at_us });
         Some(())
     }
 
     fn add_export(&mut self, exchange: &Exchange<'_>) -> Option<()> {
         let period_end = "/IncrementalExportSpecification/ExportToTime";
-        let time_us = time_us(&exchange.input, "/ExportTime")
-            .or(time_us(&exchange.input, period_end))
-            .unwrap_or(exchange.at_us);
+        let time_us =
+            time_us(&exchange.input, "/ExportTime").or(time_us(&exchange.input, period_end)).unwrap_or(exchange.at_us);
         let (_, name) = text(&exchange.input, "/TableArn")?.rsplit_once('/')?;
         self.table_mut(name)?.copies.push(TableCopy {
             kind: CopyKind::Export,

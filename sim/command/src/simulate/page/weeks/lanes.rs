@@ -1,7 +1,7 @@
 //! Lays out and draws the lanes: one for each table, and a last one for the faults.
 //!
-//! The lane of a table has a row for the table, one for each backup, and one where the arrows of its restores and exports end.
-//! A restored table gets a lane of its own only if the run goes on to use it.
+//! The lane of a table has a row for the table, one for each backup, and one where the arrows of its restores and
+//! exports end. A restored table gets a lane of its own only if the run goes on to use it.
 
 use std::collections::BTreeMap;
 
@@ -66,14 +66,7 @@ impl<'a> Lane<'a> {
             });
         }
         let copies_y = (!table.copies.is_empty()).then(|| next_row() + ARROW_ROOM);
-        Self {
-            table,
-            top,
-            table_y,
-            backups_y,
-            copies_y,
-            bottom: copies_y.unwrap_or(y) + ROW_HEIGHT / 2 + LANE_PADDING,
-        }
+        Self { table, top, table_y, backups_y, copies_y, bottom: copies_y.unwrap_or(y) + ROW_HEIGHT / 2 + LANE_PADDING }
     }
 }
 
@@ -87,12 +80,7 @@ impl<'a> Lanes<'a> {
                 lanes.insert(index, lane);
             }
         }
-        Self {
-            events,
-            axis,
-            lanes,
-            faults_top: top,
-        }
+        Self { events, axis, lanes, faults_top: top }
     }
 
     pub fn bottom(&self) -> i64 {
@@ -198,10 +186,7 @@ impl<'a> Lanes<'a> {
             return html! {};
         };
         let copies = &lane.table.copies;
-        let export_count = copies
-            .iter()
-            .filter(|it| it.kind == CopyKind::Export)
-            .count();
+        let export_count = copies.iter().filter(|it| it.kind == CopyKind::Export).count();
         let name = match export_count {
             0 => "restores",
             _ if export_count == copies.len() => "exports",
@@ -246,18 +231,20 @@ impl<'a> Lanes<'a> {
     /// A note in the longest wait between two times, if it fits there.
     fn note(&self, note: &str, from_us: i64, to_us: i64, y: i64) -> Option<Html> {
         match self.axis.longest_wait(from_us, to_us) {
-            Some((left, right)) if right - left >= note.len() as i64 * CHARACTER_WIDTH => Some(
-                shapes::text("remark middle", i64::midpoint(left, right), y, note),
-            ),
+            Some((left, right)) if right - left >= note.len() as i64 * CHARACTER_WIDTH => {
+                Some(shapes::text("remark middle", i64::midpoint(left, right), y, note))
+            }
             _ => None,
         }
     }
 
     fn fault_rows(&self) -> Html {
         let faults = self.events.faults_us.iter();
-        let rows = faults
-            .map(|(kind, times_us)| ("fault", fault_name(kind), times_us))
-            .chain([("throttle", "throttled calls", &self.events.throttled_us)]);
+        let rows = faults.map(|(kind, times_us)| ("fault", fault_name(kind), times_us)).chain([(
+            "throttle",
+            "throttled calls",
+            &self.events.throttled_us,
+        )]);
         html! {
             @for ((class, name, times_us), row) in rows.zip(0..) {
                 @let y = self.faults_top + LANE_PADDING + row * ROW_HEIGHT + ROW_HEIGHT / 2;

@@ -1,4 +1,5 @@
-//! The shapes of the picture, which the lanes and the legend share. `y` is the middle of a row, and `weeks.css` has the classes.
+//! The shapes of the picture, which the lanes and the legend share. `y` is the middle of a row, and `weeks.css` has the
+//! classes.
 
 use std::collections::BTreeSet;
 

@@ -48,14 +48,8 @@ fn first_failure(
 
 /// The kinds of the faults that remain after shrinking.
 fn needed_faults(plan: &ReferencePlan, finding: &Finding) -> Vec<FaultKind> {
-    let budget = Budget {
-        runs_max: SHRINK_RUNS,
-        go_on: &mut |_, size| size.faults > 1,
-    };
-    match recovery::shrink(&plan.reference, &plan.scenario, finding, budget)
-        .scenario
-        .faults
-    {
+    let budget = Budget { runs_max: SHRINK_RUNS, go_on: &mut |_, size| size.faults > 1 };
+    match recovery::shrink(&plan.reference, &plan.scenario, finding, budget).scenario.faults {
         Faults::Listed(faults) => faults.iter().map(|it| it.kind).collect(),
         Faults::PerMille(_) => panic!("{:?} makes the simulation panic", plan.reference.bug),
     }
@@ -69,10 +63,7 @@ struct Row {
 
 fn measure(bug: ReferenceBug) -> Result<Row, String> {
     if let Some((plan, finding)) = first_failure(bug, 1..=SEEDS, &FaultKind::ALL) {
-        return Err(format!(
-            "seed {} has a finding without faults: {finding}",
-            plan.scenario.seed
-        ));
+        return Err(format!("seed {} has a finding without faults: {finding}", plan.scenario.seed));
     }
     let mut failure = first_failure(bug, 1..=SEEDS, &[]);
     let seed = failure.as_ref().ok_or("it is not caught")?.0.scenario.seed;
@@ -113,11 +104,7 @@ fn each_kind_of_fault_has_a_bug_that_only_it_reveals() {
                     Vec::from_iter(kinds.iter().map(|it| format!("`{}`", it.name()))).join(" and ")
                 };
                 let catchers = Vec::from_iter(catchers.iter().map(names)).join(", or ");
-                let row = format!(
-                    "| `{}` | {catchers} | {seed} | {} |",
-                    bug.name(),
-                    bug.about()
-                );
+                let row = format!("| `{}` | {catchers} | {seed} | {} |", bug.name(), bug.about());
                 eprintln!("{row}");
                 writeln!(table, "{row}").unwrap();
             }
@@ -125,25 +112,14 @@ fn each_kind_of_fault_has_a_bug_that_only_it_reveals() {
         }
         Ok(true)
     };
-    pool::run_in_order(
-        cores,
-        &bugs(),
-        "bugs",
-        &Interrupt::default(),
-        |bug| measure(*bug),
-        add_row,
-    )
-    .unwrap();
+    pool::run_in_order(cores, &bugs(), "bugs", &Interrupt::default(), |bug| measure(*bug), add_row).unwrap();
     if std::env::var_os("LOOKBACK_UPDATE_DOCS").is_some() {
         std::fs::write(table_path(), &table).unwrap();
     }
     assert_eq!(problems, [""; 0]);
     assert_eq!(unproven, BTreeSet::new(), "no bug needs just these kinds");
     let is_current = table == std::fs::read_to_string(table_path()).unwrap();
-    assert!(
-        is_current,
-        "sim/faults.md is stale: run this test with LOOKBACK_UPDATE_DOCS=1"
-    );
+    assert!(is_current, "sim/faults.md is stale: run this test with LOOKBACK_UPDATE_DOCS=1");
 }
 
 /// The table's seed is tried first, so this is quick while the table is current.
@@ -151,12 +127,9 @@ fn each_kind_of_fault_has_a_bug_that_only_it_reveals() {
 fn each_bug_is_caught_by_a_seed_that_passes_without_its_faults() {
     let table = std::fs::read_to_string(table_path()).unwrap();
     for bug in bugs() {
-        let row = table
-            .lines()
-            .find(|it| it.starts_with(&format!("| `{}` ", bug.name())));
+        let row = table.lines().find(|it| it.starts_with(&format!("| `{}` ", bug.name())));
         let known_seed = row.and_then(|it| it.split('|').nth(3)?.trim().parse().ok());
-        let (mut plan, _) =
-            first_failure(bug, known_seed.into_iter().chain(1..=SEEDS), &[]).expect(bug.name());
+        let (mut plan, _) = first_failure(bug, known_seed.into_iter().chain(1..=SEEDS), &[]).expect(bug.name());
         plan.scenario.faults = Faults::default();
         assert_eq!(finding(&plan), None, "{bug:?}");
     }
@@ -167,9 +140,7 @@ fn the_list_of_the_faults_that_have_struck_gives_the_same_run() {
     let mut kinds = BTreeSet::new();
     for seed in 1..=12 {
         let mut plan = ReferencePlan::new(seed, None);
-        let run = |plan: &ReferencePlan| {
-            recovery::run(&plan.reference, &plan.scenario, RunOptions::default()).unwrap()
-        };
+        let run = |plan: &ReferencePlan| recovery::run(&plan.reference, &plan.scenario, RunOptions::default()).unwrap();
         let drawn = run(&plan);
         kinds.extend(drawn.struck.iter().map(|it| it.kind));
         plan.scenario.faults = Faults::Listed(drawn.struck);

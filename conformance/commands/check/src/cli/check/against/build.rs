@@ -1,4 +1,5 @@
-//! Runs cases on one of the two builds that `check` compares. A *turn* repeats a few cases in which the builds have differed.
+//! Runs cases on one of the two builds that `check` compares. A *turn* repeats a few cases in which the builds have
+//! differed.
 
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
@@ -29,7 +30,8 @@ pub struct Build<'a> {
     args: CheckArgs,
     corpus: &'a Corpus,
     pub setup: TargetSetup,
-    /// What the first run has learnt, such as which responses no wait changes. That spares a suspect's turns those waits.
+    /// What the first run has learnt, such as which responses no wait changes. That spares a suspect's turns those
+    /// waits.
     learnt: Arc<Shared>,
     /// What it has lost in any run.
     pub losses: LossRecord,
@@ -60,9 +62,7 @@ impl<'a> Build<'a> {
         incidents: &IncidentLog,
         losses: LossRecord,
     ) -> Result<Self, CommandError> {
-        let setup = args
-            .set_up_target(check.declared_unsupported.needs(), incidents)
-            .await?;
+        let setup = args.set_up_target(check.declared_unsupported.needs(), incidents).await?;
         setup.check_shared_clock(&args.at).await?;
         Ok(Self {
             learnt: args.separate_options(check.corpus, &setup, &losses)?.shared,
@@ -97,9 +97,7 @@ impl<'a> Build<'a> {
             return 1;
         };
         let count = if second.is_some() { jobs } else { 1 };
-        self.spares
-            .borrow_mut()
-            .extend(second.into_iter().chain([first]));
+        self.spares.borrow_mut().extend(second.into_iter().chain([first]));
         count
     }
 
@@ -112,13 +110,8 @@ impl<'a> Build<'a> {
     ) -> Result<FirstRun, CommandError> {
         let (args, setup) = (&self.args, &self.setup);
         if !args.tries_promises(check.selection, setup.description.movable_clock) {
-            let results = self
-                .run(args, setup, cases, Some(&self.learnt), shows_progress)
-                .await?;
-            return Ok(FirstRun {
-                results,
-                ..FirstRun::default()
-            });
+            let results = self.run(args, setup, cases, Some(&self.learnt), shows_progress).await?;
+            return Ok(FirstRun { results, ..FirstRun::default() });
         }
         let mut options = args.separate_options(self.corpus, setup, &self.losses)?;
         let shared = Arc::into_inner(options.shared).unwrap_or_default();
@@ -129,53 +122,30 @@ impl<'a> Build<'a> {
             let so_far = check.report_in(check.corpus, runs, &self.losses, Some(setup), 0.0);
             promises::open_paths(&so_far.promises, check.selection)
         };
-        let generation = Generation {
-            search: &search,
-            open_paths: &open_paths,
-        };
-        let run = self.run_with(
-            args,
-            setup,
-            cases,
-            options.clone(),
-            Some(generation),
-            shows_progress,
-        );
-        Ok(FirstRun {
-            results: run.await?,
-            generated: search.into_cases(),
-            throttles: options.throttles(),
-        })
+        let generation = Generation { search: &search, open_paths: &open_paths };
+        let run = self.run_with(args, setup, cases, options.clone(), Some(generation), shows_progress);
+        Ok(FirstRun { results: run.await?, generated: search.into_cases(), throttles: options.throttles() })
     }
 
     /// Runs all cases again, exactly as the first time.
-    pub async fn whole_run(
-        &self,
-        cases: &[&Case],
-        shows_progress: bool,
-    ) -> Result<Vec<CaseResult>, CommandError> {
+    pub async fn whole_run(&self, cases: &[&Case], shows_progress: bool) -> Result<Vec<CaseResult>, CommandError> {
         let renewed = self.renewed().await?;
         let setup = renewed.as_ref().unwrap_or(&self.setup);
-        self.run(&self.args, setup, cases, None, shows_progress)
-            .await
+        self.run(&self.args, setup, cases, None, shows_progress).await
     }
 
     /// Runs the cases of a turn. `is_short` says that they do not repay the start of a second process.
-    pub async fn turn(
-        &self,
-        cases: &[&Case],
-        is_short: bool,
-    ) -> Result<Vec<CaseResult>, CommandError> {
+    pub async fn turn(&self, cases: &[&Case], is_short: bool) -> Result<Vec<CaseResult>, CommandError> {
         let (renewed, mut args) = (self.renewed().await?, self.args.clone());
         if is_short && self.setup.description.movable_clock {
             args.jobs = Some(1);
         }
         let setup = renewed.as_ref().unwrap_or(&self.setup);
-        self.run(&args, setup, cases, Some(&self.learnt), false)
-            .await
+        self.run(&args, setup, cases, Some(&self.learnt), false).await
     }
 
-    /// A new process of a started build, because some defects last as long as one, such as those that depend on a hash's seed.
+    /// A new process of a started build, because some defects last as long as one, such as those that depend on a
+    /// hash's seed.
     async fn renewed(&self) -> Result<Option<TargetSetup>, CommandError> {
         let Some(launcher) = self.launcher() else {
             return Ok(None);
@@ -202,8 +172,7 @@ impl<'a> Build<'a> {
     ) -> Result<Vec<CaseResult>, CommandError> {
         let mut options = args.separate_options(self.corpus, setup, &self.losses)?;
         options.shared = shared.cloned().unwrap_or(options.shared);
-        self.run_with(args, setup, cases, options, None, shows_progress)
-            .await
+        self.run_with(args, setup, cases, options, None, shows_progress).await
     }
 
     /// Runs the cases, and cleans up.
@@ -221,18 +190,13 @@ impl<'a> Build<'a> {
             progress: Progress::of(shows_progress, cases.len(), &options).into(),
             generation,
             // Any other second run would hide from the comparison what strikes by chance.
-            reruns: RerunPolicy {
-                doubts_clock: true,
-                isolates_crashes: true,
-                ..RerunPolicy::default()
-            },
+            reruns: RerunPolicy { doubts_clock: true, isolates_crashes: true, ..RerunPolicy::default() },
             sparing: Sparing::default(),
         };
         let signals = (listen()?, listen()?);
         let run = execute::run_cases(args, setup, cases, &options, steering, signals);
         let (results, completion) = Box::pin(run).await?;
-        self.is_interrupted
-            .update(|it| it || completion.interrupted);
+        self.is_interrupted.update(|it| it || completion.interrupted);
         if let Some((_, instance)) = &setup.started {
             instance.stop().await;
         }

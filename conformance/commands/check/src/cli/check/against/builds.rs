@@ -62,10 +62,7 @@ fn is_repetition(first: &CaseResult, second: &CaseResult) -> bool {
 pub fn paired([baseline, change]: BothResults) -> Vec<RunPair<CheckedRun>> {
     let mut of_baseline = BTreeMap::<String, Vec<CaseResult>>::new();
     for result in baseline {
-        of_baseline
-            .entry(result.id.clone())
-            .or_default()
-            .push(result);
+        of_baseline.entry(result.id.clone()).or_default().push(result);
     }
     let pairs = change.into_iter().filter_map(|result| {
         Some(RunPair {
@@ -85,9 +82,7 @@ impl Builds<'_> {
     ) -> Result<Option<BothResults>, CommandError> {
         match runs {
             Ok(runs) => Ok(Some(runs)),
-            Err(error)
-                if self.baseline.has_failed_start.get() || self.change.has_failed_start.get() =>
-            {
+            Err(error) if self.baseline.has_failed_start.get() || self.change.has_failed_start.get() => {
                 lookback_command::warn(&format!("a repetition is not judged: {error}"));
                 Ok(None)
             }
@@ -95,15 +90,9 @@ impl Builds<'_> {
         }
     }
 
-    pub async fn first_runs(
-        &self,
-        check: &CheckCommand<'_>,
-    ) -> Result<[FirstRun; 2], CommandError> {
+    pub async fn first_runs(&self, check: &CheckCommand<'_>) -> Result<[FirstRun; 2], CommandError> {
         let (has_ended, end) = oneshot::channel::<()>();
-        let baseline = self
-            .baseline
-            .first_run(check, &self.cases, false)
-            .inspect(|_| drop(has_ended));
+        let baseline = self.baseline.first_run(check, &self.cases, false).inspect(|_| drop(has_ended));
         let change = async {
             let run = self.change.first_run(check, &self.cases, true).await;
             let bar = Bar::new(1, "runs", "waiting for the baseline");
@@ -114,16 +103,11 @@ impl Builds<'_> {
         both(Box::pin(baseline), Box::pin(change)).await
     }
 
-    /// Runs on the baseline the generated programs that only the change has drawn, and has not passed. The builds draw other programs if
-    /// they differ in their features, or in the promises that their cases leave standing.
-    pub async fn complete_baseline(
-        &self,
-        [baseline, change]: &mut BothResults,
-    ) -> Result<(), CommandError> {
+    /// Runs on the baseline the generated programs that only the change has drawn, and has not passed. The builds draw
+    /// other programs if they differ in their features, or in the promises that their cases leave standing.
+    pub async fn complete_baseline(&self, [baseline, change]: &mut BothResults) -> Result<(), CommandError> {
         let lacks_baseline = |case: &&Case| {
-            change
-                .iter()
-                .any(|it| it.id == case.id && it.verdict != Verdict::Pass)
+            change.iter().any(|it| it.id == case.id && it.verdict != Verdict::Pass)
                 && baseline.iter().all(|it| it.id != case.id)
         };
         let cases = Vec::from_iter(self.cases.iter().copied().filter(lacks_baseline));
@@ -136,10 +120,7 @@ impl Builds<'_> {
     }
 
     /// Finds out whose fault wrong bulk data is, which takes another run, only where the builds differ.
-    pub async fn complete_blame(
-        &self,
-        [baseline, change]: &mut BothResults,
-    ) -> Result<(), CommandError> {
+    pub async fn complete_blame(&self, [baseline, change]: &mut BothResults) -> Result<(), CommandError> {
         let spare = |spares| [&self.baseline, &self.change].map(|it| it.spares_blame.set(spares));
         spare(false);
         for now in change {
@@ -155,8 +136,8 @@ impl Builds<'_> {
         Ok(())
     }
 
-    /// Runs a case with bulk data again on both builds, if they differ and a result lacks its controls. `None` if the first results
-    /// stay.
+    /// Runs a case with bulk data again on both builds, if they differ and a result lacks its controls. `None` if the
+    /// first results stay.
     async fn results_with_blame(
         &self,
         before: &CaseResult,
@@ -197,11 +178,7 @@ impl Builds<'_> {
         };
         // The change gets the probe too, so that both have had the same work.
         let cases = [&probe];
-        let [run, _] = both(
-            self.baseline.turn(&cases, true),
-            self.change.turn(&cases, true),
-        )
-        .await?;
+        let [run, _] = both(self.baseline.turn(&cases, true), self.change.turn(&cases, true)).await?;
         let failed = run.into_iter().find(|it| !it.trail.has_created_table());
         failed.map_or(Ok(()), |it| Err(creates_no_table(it)))
     }
@@ -211,11 +188,7 @@ impl Builds<'_> {
         let cases = Vec::from_iter(ids.iter().filter_map(|id| case(id.as_ref())));
         let took_s: f64 = cases.iter().filter_map(|it| self.took_s.get(&it.id)).sum();
         let is_short = took_s <= SHORT_TURN_S;
-        both(
-            self.baseline.turn(&cases, is_short),
-            self.change.turn(&cases, is_short),
-        )
-        .await
+        both(self.baseline.turn(&cases, is_short), self.change.turn(&cases, is_short)).await
     }
 }
 
@@ -228,11 +201,9 @@ impl Repeater<CheckedRun> for Builds<'_> {
         *self.turns_max.get_or_init(find_out).await
     }
 
-    /// Shows its progress, because turns with large tables take minutes, and CI systems kill a job that is silent for too long.
-    async fn repeat(
-        &self,
-        turns: &[Vec<Job>],
-    ) -> Result<Vec<Vec<RunPair<CheckedRun>>>, CommandError> {
+    /// Shows its progress, because turns with large tables take minutes, and CI systems kill a job that is silent for
+    /// too long.
+    async fn repeat(&self, turns: &[Vec<Job>]) -> Result<Vec<Vec<RunPair<CheckedRun>>>, CommandError> {
         const WHERE: &str = "on each build";
         let ids = BTreeSet::from_iter(turns.iter().flatten().map(|it| &it.sample));
         print_diagnostic(&format!(
@@ -264,10 +235,7 @@ impl Repeater<CheckedRun> for Builds<'_> {
             "progress: the whole run again, for what did not recur alone, {} s",
             self.started.elapsed().as_secs()
         ));
-        let results = both(
-            self.baseline.whole_run(&self.cases, false),
-            self.change.whole_run(&self.cases, true),
-        );
+        let results = both(self.baseline.whole_run(&self.cases, false), self.change.whole_run(&self.cases, true));
         let Some(results) = self.unless_start_failed(results.await)? else {
             return Ok(false);
         };

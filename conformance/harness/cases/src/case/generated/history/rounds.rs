@@ -1,7 +1,8 @@
 //! The writes of the ordinary history, and the items that they leave.
 //!
-//! Round 0 fills the table with more than a page. Each later round has every kind of write, and changes the same items again, so
-//! that a copy which shares a value with its source shows it. The partition key of an item says what happens to it.
+//! Round 0 fills the table with more than a page. Each later round has every kind of write, and changes the same items
+//! again, so that a copy which shares a value with its source shows it. The partition key of an item says what happens
+//! to it.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -40,7 +41,8 @@ pub(crate) struct HistoryWrite {
 }
 
 impl HistoryWrite {
-    /// The step that sends it to `table`. A batch or a transaction also writes an item to the `neighbour`, if there is one.
+    /// The step that sends it to `table`. A batch or a transaction also writes an item to the `neighbour`, if there is
+    /// one.
     pub fn step(&self, table: &str, neighbour: Option<&str>) -> Value {
         let foreign = json!({ "Item": plain("of another table", 0, 0) });
         let call = |input| Call::new(self.operation, input);
@@ -70,10 +72,7 @@ impl HistoryWrite {
 /// An action of a transaction, such as `{"Put": {...}}`, with the name of its table.
 fn in_table(action: &Value, table: &str) -> Value {
     let named = |body: &Value| with(body.clone(), "TableName", table.into());
-    action
-        .fields("")
-        .map(|(kind, body)| (kind, named(body)))
-        .collect()
+    action.fields("").map(|(kind, body)| (kind, named(body))).collect()
 }
 
 struct ApplicationHistory {
@@ -114,10 +113,7 @@ pub(crate) fn items_after(round: usize) -> Option<&'static HistoryItems> {
 
 /// The key of an item, if it has the form of this history's.
 pub(crate) fn key_of(item: &Value) -> Option<HistoryKey> {
-    Some((
-        item.text("/pk/S")?.to_owned(),
-        item.text("/sk/N")?.parse().ok()?,
-    ))
+    Some((item.text("/pk/S")?.to_owned(), item.text("/sk/N")?.parse().ok()?))
 }
 
 pub(crate) fn is_large(key: &HistoryKey) -> bool {
@@ -148,11 +144,7 @@ fn team(round: usize) -> Value {
 
 /// An item that is in every index, and has an attribute that only one of them projects.
 fn indexed(pk: &str, sk: usize, round: usize) -> Value {
-    let badge = if round.is_multiple_of(2) {
-        "AAE="
-    } else {
-        "/+8="
-    };
+    let badge = if round.is_multiple_of(2) { "AAE=" } else { "/+8=" };
     let mut item = with(plain(pk, sk, round), "team", team(round));
     item.set("score", number(round));
     item.set("badge", json!({ "B": badge }));
@@ -185,30 +177,19 @@ fn nested(round: usize) -> Value {
 /// Every type of value, each with the partition key of the item that holds it.
 pub(crate) fn typed_values() -> [(&'static str, Value); 13] {
     let mixed = json!([{ "N": "2" }, { "S": "one" }, { "N": "2" }, { "B": "/w==" }, { "NULL": true }, { "L": [] }]);
-    let members = json!({ "set": { "NS": ["1"] }, "flag": { "BOOL": false }, "none": { "M": {} }, "list": { "L": mixed } });
+    let members =
+        json!({ "set": { "NS": ["1"] }, "flag": { "BOOL": false }, "none": { "M": {} }, "list": { "L": mixed } });
     [
-        (
-            "strings",
-            json!({ "S": " Zoë said \"hi\" \\ 東京 🎵\nin two lines " }),
-        ),
+        ("strings", json!({ "S": " Zoë said \"hi\" \\ 東京 🎵\nin two lines " })),
         ("empty strings", json!({ "S": "" })),
-        (
-            "long numbers",
-            json!({ "N": "12345678901234567890123456789012345678" }),
-        ),
-        (
-            "fractions",
-            json!({ "N": "-1234567890.0123456789012345678" }),
-        ),
+        ("long numbers", json!({ "N": "12345678901234567890123456789012345678" })),
+        ("fractions", json!({ "N": "-1234567890.0123456789012345678" })),
         ("binary values", json!({ "B": "AP/+gAr7/w==" })),
         ("true values", json!({ "BOOL": true })),
         ("false values", json!({ "BOOL": false })),
         ("nulls", json!({ "NULL": true })),
         ("string sets", json!({ "SS": ["a", "b, c", "é"] })),
-        (
-            "number sets",
-            json!({ "NS": ["-1.5", "0", "9007199254740993"] }),
-        ),
+        ("number sets", json!({ "NS": ["-1.5", "0", "9007199254740993"] })),
         ("binary sets", json!({ "BS": ["AA==", "/+8="] })),
         ("lists", json!({ "L": mixed })),
         ("maps", json!({ "M": { "inner": { "M": members } } })),
@@ -225,8 +206,7 @@ struct HistoryTable {
 impl HistoryTable {
     /// Notes a request that stores the items `put`, and deletes those with the keys `deleted`.
     fn send(&mut self, operation: &'static str, input: Value, put: &[Value], deleted: &[Value]) {
-        self.items
-            .extend(put.iter().filter_map(|it| Some((key_of(it)?, it.clone()))));
+        self.items.extend(put.iter().filter_map(|it| Some((key_of(it)?, it.clone()))));
         for key in deleted.iter().filter_map(key_of) {
             self.items.remove(&key);
         }
@@ -270,14 +250,7 @@ impl HistoryTable {
     }
 
     fn fill(&mut self) {
-        for pk in [
-            "updated",
-            "trimmed",
-            "put again",
-            "batch-replaced",
-            "transact-updated",
-            "guarded",
-        ] {
+        for pk in ["updated", "trimmed", "put again", "batch-replaced", "transact-updated", "guarded"] {
             self.put(indexed(pk, 0, 0));
         }
         self.put(with(indexed("replaced", 0, 0), "old0", number(0)));
@@ -359,10 +332,7 @@ impl HistoryTable {
     }
 
     fn write_several(&mut self, round: usize) {
-        let put = [
-            indexed("batch-put", round, round),
-            indexed("batch-replaced", 0, round),
-        ];
+        let put = [indexed("batch-put", round, round), indexed("batch-replaced", 0, round)];
         self.batch(&put, &[key("batch-deleted", round)]);
 
         let put = indexed("transact-put", round, round);
@@ -408,19 +378,9 @@ impl HistoryTable {
             ("PutItem", put, failed, &guarded),
             ("UpdateItem", update, failed, &guarded),
             ("DeleteItem", check, failed, &guarded),
-            (
-                "TransactWriteItems",
-                actions,
-                "TransactionCanceledException",
-                &cancelled,
-            ),
+            ("TransactWriteItems", actions, "TransactionCanceledException", &cancelled),
         ] {
-            self.writes.push(HistoryWrite {
-                operation,
-                input,
-                error: Some(error),
-                keys: Vec::from_iter(key_of(item)),
-            });
+            self.writes.push(HistoryWrite { operation, input, error: Some(error), keys: Vec::from_iter(key_of(item)) });
         }
     }
 }

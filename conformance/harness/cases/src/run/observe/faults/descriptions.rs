@@ -38,10 +38,7 @@ pub struct KeptDescription {
 }
 
 /// The descriptions that would stay the same without a restart.
-pub async fn read(
-    session: &mut Session<'_>,
-    keeps: &[Value],
-) -> Result<Vec<KeptDescription>, Stop> {
+pub async fn read(session: &mut Session<'_>, keeps: &[Value]) -> Result<Vec<KeptDescription>, Stop> {
     let mut descriptions = Vec::new();
     let reads = Vec::from_iter(keeps.iter().flat_map(|it| it.fields("")));
     for (position, (operation, input)) in reads.into_iter().enumerate() {
@@ -57,11 +54,7 @@ pub async fn read(
         let is_settled = work_in_progress(operation, &answer).is_none()
             && !may_expire(&answer, session.env.service_clock_s().await?);
         if is_settled && (answer.is_ok() || is_not_found(&answer)) {
-            descriptions.push(KeptDescription {
-                position,
-                request,
-                content: content(&answer),
-            });
+            descriptions.push(KeptDescription { position, request, content: content(&answer) });
         }
     }
     Ok(descriptions)
@@ -92,9 +85,7 @@ fn normalised(value: &Value) -> Value {
     let is_empty = |it: &Value| match it {
         Value::Array(list) => list.is_empty(),
         Value::Object(fields) => fields.is_empty(),
-        scalar => {
-            scalar.is_null() || *scalar == false || scalar.as_f64() == Some(0.0) || scalar == ""
-        }
+        scalar => scalar.is_null() || *scalar == false || scalar.as_f64() == Some(0.0) || scalar == "",
     };
     match value {
         Value::Object(fields) => {
@@ -113,16 +104,10 @@ fn normalised(value: &Value) -> Value {
 }
 
 /// The path to the first difference, with both values. It ends at a list, and a time may have lost its fraction.
-fn difference<'v>(
-    before: &'v Value,
-    after: &'v Value,
-) -> Option<(Vec<&'v str>, &'v Value, &'v Value)> {
+fn difference<'v>(before: &'v Value, after: &'v Value) -> Option<(Vec<&'v str>, &'v Value, &'v Value)> {
     let is_same = match (before, after) {
         (Value::Object(_), Value::Object(_) | Value::Null) | (Value::Null, Value::Object(_)) => {
-            let names = [before, after]
-                .into_iter()
-                .filter_map(Value::as_object)
-                .flat_map(Map::keys);
+            let names = [before, after].into_iter().filter_map(Value::as_object).flat_map(Map::keys);
             return names.into_iter().find_map(|name| {
                 let [old, new] = [before, after].map(|it| it.get(name).unwrap_or(&Value::Null));
                 let (mut path, old, new) = difference(old, new)?;
@@ -134,9 +119,7 @@ fn difference<'v>(
             let mut pairs = old.iter().zip(new);
             old.len() == new.len() && pairs.all(|(old, new)| difference(old, new).is_none())
         }
-        _ if let (Some(old), Some(new)) = (before.as_f64(), after.as_f64()) => {
-            (old - new).abs() < 1.0
-        }
+        _ if let (Some(old), Some(new)) = (before.as_f64(), after.as_f64()) => (old - new).abs() < 1.0,
         _ => before == after,
     };
     (!is_same).then_some((Vec::new(), before, after))
@@ -156,24 +139,16 @@ pub async fn compare(session: &mut Session<'_>, before: Vec<KeptDescription>) ->
         };
         let finding = match (&old, &content(&answer)) {
             (None, None) => continue,
-            (None, Some(_)) => {
-                harm("").finding("an error, as before the restart", (&answer).into())
-            }
-            (Some(_), None) => {
-                harm("").finding("the same response as before the restart", (&answer).into())
-            }
+            (None, Some(_)) => harm("").finding("an error, as before the restart", (&answer).into()),
+            (Some(_), None) => harm("").finding("the same response as before the restart", (&answer).into()),
             (Some(old), Some(new)) => {
                 let Some((path, old, new)) = difference(old, new) else {
                     continue;
                 };
-                let old = if old.is_null() {
-                    "nothing".to_owned()
-                } else {
-                    Shown::of(old).json
-                };
+                let old = if old.is_null() { "nothing".to_owned() } else { Shown::of(old).json };
                 let got = Got::of(Some(new).filter(|it| !it.is_null()));
-                let mut finding = harm(path.last().unwrap_or(&"response"))
-                    .finding(format!("{old}, as before the restart"), got);
+                let mut finding =
+                    harm(path.last().unwrap_or(&"response")).finding(format!("{old}, as before the restart"), got);
                 finding.place = crate::finding::Place::Member(format!("/{}", path.join("/")));
                 finding
             }
@@ -196,7 +171,8 @@ mod tests {
 
     #[test]
     fn another_spelling_of_the_same_description_is_no_change() {
-        let before = json!({ "ItemCount": 0, "Time": 10.75, "On": false, "List": [], "Tags": [{ "K": "a" }, { "K": "b" }] });
+        let before =
+            json!({ "ItemCount": 0, "Time": 10.75, "On": false, "List": [], "Tags": [{ "K": "a" }, { "K": "b" }] });
         let after = json!({ "ItemCount": 7, "Time": 10, "Null": null, "Tags": [{ "K": "b" }, { "K": "a" }] });
         assert_eq!(changed(before, after), None);
     }
@@ -205,17 +181,9 @@ mod tests {
     fn a_setting_that_goes_changes_or_comes_back_is_one() {
         for (before, after, path) in [
             (json!({ "On": true }), json!({ "On": false }), "Table/On"),
-            (
-                json!({}),
-                json!({ "Stream": { "On": true } }),
-                "Table/Stream/On",
-            ),
+            (json!({}), json!({ "Stream": { "On": true } }), "Table/Stream/On"),
             (json!({ "Days": 7 }), json!({ "Days": 8 }), "Table/Days"),
-            (
-                json!({ "Tags": ["a", "b"] }),
-                json!({ "Tags": ["a"] }),
-                "Table/Tags",
-            ),
+            (json!({ "Tags": ["a", "b"] }), json!({ "Tags": ["a"] }), "Table/Tags"),
         ] {
             assert_eq!(changed(before, after).as_deref(), Some(path));
         }

@@ -1,4 +1,5 @@
-//! A restart while a job is in progress. The job may complete, fail or vanish, but has to end. Unless it completes, it is started again.
+//! A restart while a job is in progress. The job may complete, fail or vanish, but has to end. Unless it completes, it
+//! is started again.
 
 use std::time::Duration;
 
@@ -31,16 +32,8 @@ const PROGRESS_PAUSE: Duration = Duration::from_millis(10);
 /// For each job with an ARN: the operation that describes it, the field of the ARN, and where a response has it.
 const ARNS: [[&str; 3]; 3] = [
     ["DescribeBackup", "BackupArn", "/BackupDetails/BackupArn"],
-    [
-        "DescribeExport",
-        "ExportArn",
-        "/ExportDescription/ExportArn",
-    ],
-    [
-        "DescribeImport",
-        "ImportArn",
-        "/ImportTableDescription/ImportArn",
-    ],
+    ["DescribeExport", "ExportArn", "/ExportDescription/ExportArn"],
+    ["DescribeImport", "ImportArn", "/ImportTableDescription/ImportArn"],
 ];
 
 pub fn arn(answer: &Answer) -> Option<&Value> {
@@ -51,11 +44,7 @@ fn describe_table(name: &str) -> Request {
     Request::of("DescribeTable", &json!({ "TableName": name }))
 }
 
-pub async fn interrupt(
-    session: &mut Session<'_>,
-    shutdown: Shutdown,
-    request: &Request,
-) -> Result<Answer, Stop> {
+pub async fn interrupt(session: &mut Session<'_>, shutdown: Shutdown, request: &Request) -> Result<Answer, Stop> {
     let operation = request.operation.as_str();
     let mut input = body_of(request);
     let table = input.text(created_table_pointer(operation).unwrap_or("TableName"));
@@ -66,12 +55,9 @@ pub async fn interrupt(
     if !first.is_ok() {
         return Ok(first);
     }
-    let of_arn = ARNS.iter().find_map(|[describe, field, pointer]| {
-        Some(Request::of(
-            describe,
-            &json!({ *field: first.at(pointer)? }),
-        ))
-    });
+    let of_arn = ARNS
+        .iter()
+        .find_map(|[describe, field, pointer]| Some(Request::of(describe, &json!({ *field: first.at(pointer)? }))));
     let describe = of_arn.unwrap_or_else(|| describe_table(&table));
     if operation == "ImportTable" {
         await_progress(session, &describe).await?;
@@ -79,11 +65,7 @@ pub async fn interrupt(
     stop_and_start(session.env, shutdown).await?;
     check_tables(session, &tables).await?;
     let end = await_end(session, operation, &describe).await?;
-    let has_failed = |it: &Value| {
-        ["FAILED", "CANCELLED", "DELETED"]
-            .iter()
-            .any(|end| it == end)
-    };
+    let has_failed = |it: &Value| ["FAILED", "CANCELLED", "DELETED"].iter().any(|end| it == end);
     // Only a second request shows whether a change of an existing table has happened.
     let is_complete = !["UpdateTable", "DeleteTable"].contains(&operation)
         && end.is_ok()
@@ -100,15 +82,14 @@ pub async fn interrupt(
         token.push('2');
     }
     let second = session.call(operation, &input).await?;
-    Ok(
-        match has_error_among(&second, errors_of_repetition(operation)) {
-            true => first,
-            false => second,
-        },
-    )
+    Ok(match has_error_among(&second, errors_of_repetition(operation)) {
+        true => first,
+        false => second,
+    })
 }
 
-/// Waits in real time until a large import is well under way, or has ended. One that only a moved clock advances never is.
+/// Waits in real time until a large import is well under way, or has ended. One that only a moved clock advances never
+/// is.
 async fn await_progress(session: &mut Session<'_>, describe: &Request) -> Result<(), Stop> {
     let line_counts = session.env.program.steps.iter().filter_map(|it| match it {
         Action::Put(put) => put.lines.as_ref().map(Vec::len),
@@ -139,11 +120,7 @@ async fn remove_table(session: &mut Session<'_>, operation: &str, table: &str) -
 }
 
 /// Repeats `describe` until its response shows no work in progress, and returns that.
-pub async fn await_end(
-    session: &mut Session<'_>,
-    operation: &str,
-    describe: &Request,
-) -> Result<Answer, Stop> {
+pub async fn await_end(session: &mut Session<'_>, operation: &str, describe: &Request) -> Result<Answer, Stop> {
     let mut poll = Poll::new(session, WITHIN_S, None);
     loop {
         let answer = session.send(describe.clone()).await?;
@@ -153,24 +130,15 @@ pub async fn await_end(
         if poll.pause(session).await? {
             continue;
         }
-        let harm = Harm::StuckJob {
-            operation: operation.to_owned(),
-            status: status.to_owned(),
-        };
+        let harm = Harm::StuckJob { operation: operation.to_owned(), status: status.to_owned() };
         let wanted = "the job to complete, fail or vanish";
         let failure = session.fail(vec![harm.finding(wanted, Got::Status(status.to_owned()))]);
         let stop = poll.timed_out(failure);
         if let Stop::Fail(_) = stop {
             session.note_stuck();
             // The clean-up of the case would wait as long again.
-            if let Some(name) = body_of(describe)
-                .text("TableName")
-                .filter(|_| describe.operation == "DescribeTable")
-            {
-                session
-                    .resources
-                    .created
-                    .release(&Resource::Table(Caller::Own, name.to_owned()));
+            if let Some(name) = body_of(describe).text("TableName").filter(|_| describe.operation == "DescribeTable") {
+                session.resources.created.release(&Resource::Table(Caller::Own, name.to_owned()));
             }
         }
         return Err(stop);

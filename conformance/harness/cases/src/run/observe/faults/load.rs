@@ -1,7 +1,8 @@
-//! A restart under writes. Those that were acknowledged have to be there, and the others whole or not at all. Indexes match their table.
+//! A restart under writes. Those that were acknowledged have to be there, and the others whole or not at all. Indexes
+//! match their table.
 //!
-//! Each write has new keys: item `n` has that number in every attribute of the table's keys and indexes. The service stops after a
-//! number of responses, not after a time, so that writes are in flight on a machine of any speed.
+//! Each write has new keys: item `n` has that number in every attribute of the table's keys and indexes. The service
+//! stops after a number of responses, not after a time, so that writes are in flight on a machine of any speed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -101,26 +102,16 @@ pub async fn write_until_stopped(
     if !writes.iter().any(|(_, is_acknowledged)| *is_acknowledged) {
         return Err(session.give_up("no write of the load was acknowledged"));
     }
-    Ok(LoadWrites {
-        table,
-        definition,
-        writes,
-    })
+    Ok(LoadWrites { table, definition, writes })
 }
 
 pub async fn check(session: &mut Session<'_>, written: &LoadWrites) -> Result<(), Stop> {
-    let LoadWrites {
-        table,
-        definition,
-        writes,
-    } = written;
+    let LoadWrites { table, definition, writes } = written;
     let items = session.scan(table, None).await?;
     if let Some((harm, wanted, got)) = harm_to_items(writes, &items) {
         return Err(session.fail(vec![harm.finding(wanted, got)]));
     }
-    let indexes = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"]
-        .iter()
-        .flat_map(|it| definition.list(it));
+    let indexes = ["GlobalSecondaryIndexes", "LocalSecondaryIndexes"].iter().flat_map(|it| definition.list(it));
     for index in indexes.filter_map(|it| it.text("IndexName")) {
         let Some(expected) = entries(definition, index, &items) else {
             return Err(session.give_up(format!("DescribeTable does not define the index {index}")));
@@ -132,10 +123,7 @@ pub async fn check(session: &mut Session<'_>, written: &LoadWrites) -> Result<()
             let Some((has_extra, wanted, got)) = harm_to_index(&expected, &by_value(&found)) else {
                 break;
             };
-            let harm = Harm::WrongIndex {
-                index: index.to_owned(),
-                has_extra,
-            };
+            let harm = Harm::WrongIndex { index: index.to_owned(), has_extra };
             let finding = harm.finding(wanted, got);
             if !poll.retries(session, || vec![finding.clone()]).await? {
                 return Err(session.fail(vec![finding]));
@@ -201,13 +189,7 @@ mod tests {
 
     #[test]
     fn an_unanswered_write_is_whole_or_absent_and_an_acknowledged_one_is_there() {
-        let items = |numbers: &[u8]| {
-            Vec::from_iter(
-                numbers
-                    .iter()
-                    .map(|it| json!({ "pk": { "N": it.to_string() } })),
-            )
-        };
+        let items = |numbers: &[u8]| Vec::from_iter(numbers.iter().map(|it| json!({ "pk": { "N": it.to_string() } })));
         let writes = [(items(&[0, 1]), true), (items(&[2, 3]), false)];
         for (found, harm) in [
             (&[0, 1][..], None),
@@ -217,11 +199,7 @@ mod tests {
             (&[0, 1, 1], Some(Harm::DamagedItem)),
             (&[0, 1, 4], Some(Harm::DamagedItem)),
         ] {
-            assert_eq!(
-                harm_to_items(&writes, &items(found)).map(|it| it.0),
-                harm,
-                "{found:?}"
-            );
+            assert_eq!(harm_to_items(&writes, &items(found)).map(|it| it.0), harm, "{found:?}");
         }
     }
 }

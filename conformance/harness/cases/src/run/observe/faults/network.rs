@@ -20,11 +20,7 @@ use crate::run::steps::files::into_answer;
 /// The real time between a closed connection and the retry, so that the first copy usually comes first.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
-pub async fn retry(
-    session: &mut Session<'_>,
-    fault: Fault,
-    request: &Request,
-) -> Result<Answer, Stop> {
+pub async fn retry(session: &mut Session<'_>, fault: Fault, request: &Request) -> Result<Answer, Stop> {
     // The responses that the client has not seen.
     let mut unseen = Vec::new();
     match fault {
@@ -48,15 +44,11 @@ pub async fn retry(
         None => send_again(session, request).await?,
     };
     let operation = request.operation.as_str();
-    if let (Some(first), Some(second), Some(_)) = (
-        unseen.first().and_then(job::arn),
-        job::arn(&last),
-        token_field(operation),
-    ) && first != second
+    if let (Some(first), Some(second), Some(_)) =
+        (unseen.first().and_then(job::arn), job::arn(&last), token_field(operation))
+        && first != second
     {
-        let harm = Harm::SecondJob {
-            operation: operation.to_owned(),
-        };
+        let harm = Harm::SecondJob { operation: operation.to_owned() };
         let finding = harm.finding(format!("the first job, {first}"), Got::of(Some(second)));
         return Err(session.fail(vec![finding]));
     }
@@ -65,8 +57,7 @@ pub async fn retry(
         let listing = json!({ "TableName": body_of(request).get("TableName") });
         job::await_end(session, operation, &Request::of("ListBackups", &listing)).await?;
     }
-    let is_done =
-        fault != Fault::LostRequest && has_error_among(&last, errors_of_repetition(operation));
+    let is_done = fault != Fault::LostRequest && has_error_among(&last, errors_of_repetition(operation));
     Ok(match (is_done, unseen.pop()) {
         (false, _) => last,
         (true, Some(first)) => first,
@@ -77,8 +68,7 @@ pub async fn retry(
 
 /// Once an import has ended, its own table may be in the way of its retry. Later steps need its ARN.
 async fn find_import(session: &mut Session<'_>, request: &Request) -> Result<Answer, Stop> {
-    let name =
-        json!({ "TableName": body_of(request).pointer("/TableCreationParameters/TableName") });
+    let name = json!({ "TableName": body_of(request).pointer("/TableCreationParameters/TableName") });
     let table = session.call("DescribeTable", &name).await?;
     let arn = json!({ "TableArn": table.at("/Table/TableArn") });
     let listing = session.call("ListImports", &arn).await?;
@@ -88,9 +78,9 @@ async fn find_import(session: &mut Session<'_>, request: &Request) -> Result<Ans
     let latest_s = imports.clone().filter_map(start_s).reduce(f64::max);
     match *Vec::from_iter(imports.filter(|it| start_s(it) == latest_s)) {
         [only] => Ok(into_answer(json!({ "ImportTableDescription": only }))),
-        _ => Err(session.give_up(
-            "the retry of an import was rejected, and ListImports does not say which is the first",
-        )),
+        _ => {
+            Err(session.give_up("the retry of an import was rejected, and ListImports does not say which is the first"))
+        }
     }
 }
 
@@ -101,13 +91,8 @@ async fn cut(session: &mut Session<'_>, request: &Request, cut: Cut) -> Result<(
     } else if !is_remote {
         return Ok(());
     }
-    let request = Request {
-        cut: Some(cut),
-        ..request.clone()
-    };
-    if let Err(error @ (Unreachable::Refused(_) | Unreachable::Timeout(_))) =
-        session.env.call(&request).await
-    {
+    let request = Request { cut: Some(cut), ..request.clone() };
+    if let Err(error @ (Unreachable::Refused(_) | Unreachable::Timeout(_))) = session.env.call(&request).await {
         return Err(session.give_up(format!("the fault was not injected: {error}")));
     }
     if is_remote {
@@ -117,8 +102,8 @@ async fn cut(session: &mut Session<'_>, request: &Request, cut: Cut) -> Result<(
     check_listens(session).await
 }
 
-/// The runner's own requests would wait until a service that has crashed is started again. Only a refused connection shows a crash:
-/// a service may close any that is idle.
+/// The runner's own requests would wait until a service that has crashed is started again. Only a refused connection
+/// shows a crash: a service may close any that is idle.
 async fn check_listens(session: &mut Session<'_>) -> Result<(), Stop> {
     let listing = Request::of("ListTables", &json!({ "Limit": 1 }));
     let send = || session.env.service.call(&listing);

@@ -26,14 +26,9 @@ pub async fn run_restart(session: &mut Session<'_>, restart: &Restart) -> Result
     outcome
 }
 
-async fn check_restart(
-    session: &mut Session<'_>,
-    shutdown: Shutdown,
-    restart: &Restart,
-) -> Result<(), Stop> {
+async fn check_restart(session: &mut Session<'_>, shutdown: Shutdown, restart: &Restart) -> Result<(), Stop> {
     let tables = active_tables(session).await?;
-    let before =
-        descriptions::read(session, restart.input.keeps.as_deref().unwrap_or_default()).await?;
+    let before = descriptions::read(session, restart.input.keeps.as_deref().unwrap_or_default()).await?;
     let written = match &restart.input.load {
         Some(load) => Some(load::write_until_stopped(session, shutdown, load).await?),
         None => stop_and_start(session.env, shutdown).await.map(|()| None)?,
@@ -55,14 +50,10 @@ pub async fn stop_and_start(env: Env<'_>, shutdown: Shutdown) -> Result<(), Stop
 
 /// The tables of the case that are ACTIVE.
 pub async fn active_tables(session: &mut Session<'_>) -> Result<Vec<String>, Stop> {
-    let names = session
-        .resources
-        .created
-        .remaining()
-        .filter_map(|it| match it {
-            Resource::Table(Caller::Own, name) => Some(name.clone()),
-            _ => None,
-        });
+    let names = session.resources.created.remaining().filter_map(|it| match it {
+        Resource::Table(Caller::Own, name) => Some(name.clone()),
+        _ => None,
+    });
     let mut active = Vec::new();
     for name in Vec::from_iter(names) {
         let answer = (session.call("DescribeTable", &json!({ "TableName": name }))).await?;
@@ -85,14 +76,8 @@ pub async fn check_tables(session: &mut Session<'_>, tables: &[String]) -> Resul
     let table = name.strip_prefix(&session.resources.prefix).unwrap_or(name);
     let table = table.trim_start_matches('-').to_owned();
     let wanted = format!("the table `{table}`, which was ACTIVE before the restart");
-    let got = format!(
-        "ResourceNotFoundException for {lost_count} of {} tables",
-        tables.len()
-    );
-    let harm = Harm::LostTable {
-        table,
-        are_all: lost_count == tables.len(),
-    };
+    let got = format!("ResourceNotFoundException for {lost_count} of {} tables", tables.len());
+    let harm = Harm::LostTable { table, are_all: lost_count == tables.len() };
     session.calls.last_exchange = exchange;
     Err(session.fail(vec![harm.finding(wanted, Got::Words(got))]))
 }

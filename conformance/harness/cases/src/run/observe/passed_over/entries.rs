@@ -1,4 +1,5 @@
-//! Judges an earlier page of a listing. It may lack any entry, because each was absent once, and may have entries that have left since.
+//! Judges an earlier page of a listing. It may lack any entry, because each was absent once, and may have entries that
+//! have left since.
 //!
 //! It may not exceed its limit, have an entry that its request excludes, or describe a backup or a job in a way that is
 //! [impossible](super::members) beside the later page. What the later page does as well is for its step to judge.
@@ -29,30 +30,10 @@ pub(super) struct Listing {
 }
 
 static LISTINGS: [Listing; 5] = [
-    Listing {
-        operation: "ListBackups",
-        entries: "BackupSummaries",
-        limit: "Limit",
-        arn: Some("BackupArn"),
-    },
-    Listing {
-        operation: "ListExports",
-        entries: "ExportSummaries",
-        limit: "MaxResults",
-        arn: Some("ExportArn"),
-    },
-    Listing {
-        operation: "ListImports",
-        entries: "ImportSummaryList",
-        limit: "PageSize",
-        arn: Some("ImportArn"),
-    },
-    Listing {
-        operation: "ListTables",
-        entries: "TableNames",
-        limit: "Limit",
-        arn: None,
-    },
+    Listing { operation: "ListBackups", entries: "BackupSummaries", limit: "Limit", arn: Some("BackupArn") },
+    Listing { operation: "ListExports", entries: "ExportSummaries", limit: "MaxResults", arn: Some("ExportArn") },
+    Listing { operation: "ListImports", entries: "ImportSummaryList", limit: "PageSize", arn: Some("ImportArn") },
+    Listing { operation: "ListTables", entries: "TableNames", limit: "Limit", arn: None },
     Listing {
         operation: "ListContributorInsights",
         entries: "ContributorInsightsSummaries",
@@ -72,13 +53,7 @@ impl Listing {
     }
 
     /// What makes the `earlier` response to a request impossible, given the `later` one.
-    pub fn finding(
-        &self,
-        input: &Value,
-        earlier: &Value,
-        later: &Value,
-        history: History<'_>,
-    ) -> Option<Finding> {
+    pub fn finding(&self, input: &Value, earlier: &Value, later: &Value, history: History<'_>) -> Option<Finding> {
         let pages = [earlier, later].map(|it| it.list(self.entries));
         let [entries, later_entries] = pages;
         let limit = input.at(self.limit).as_u64().unwrap_or(u64::MAX);
@@ -87,23 +62,14 @@ impl Listing {
             let wanted = Wanted::Words(format!("at most {limit} entries"));
             return Some(Finding::at(&pointer, wanted, Got::of(list)));
         }
-        for pointer in NAMING_CURSORS
-            .into_iter()
-            .filter(|_| entries == later_entries)
-        {
+        for pointer in NAMING_CURSORS.into_iter().filter(|_| entries == later_entries) {
             let cursors = earlier.text(pointer).zip(later.text(pointer));
             if cursors.is_some_and(|(cursor, later_cursor)| cursor != later_cursor) {
                 let wanted = Wanted::words("the cursor that the same page has later");
-                return Some(Finding::at(
-                    pointer,
-                    wanted,
-                    Got::of(earlier.field(pointer)),
-                ));
+                return Some(Finding::at(pointer, wanted, Got::of(earlier.field(pointer))));
             }
         }
-        let applies_filters = !later_entries
-            .iter()
-            .any(|it| self.excludes(input, it, history));
+        let applies_filters = !later_entries.iter().any(|it| self.excludes(input, it, history));
         entries.iter().enumerate().find_map(|(index, entry)| {
             let pointer = format!("/{}/{index}", self.entries);
             if applies_filters && self.excludes(input, entry, history) {
@@ -158,7 +124,8 @@ impl Listing {
         let other_type = entry.text("BackupType").filter(|it| *it != wanted_type);
         let created_s = entry.at("BackupCreationDateTime").as_f64();
         let after_s = |bound| Some(created_s? - input.at(bound).as_f64()?);
-        // The ARN of no backup stands for a position (LIST-BACKUPS-015). Where that of a backup stands is for the service to say.
+        // The ARN of no backup stands for a position (LIST-BACKUPS-015). Where that of a backup stands is for the
+        // service to say.
         let is_before_start = |(arn, start): (&str, &str)| {
             let is_invented = history.is_unannounced(start) && table_name(arn) == table_name(start);
             arn == start || (is_invented && arn < start)
@@ -168,8 +135,6 @@ impl Listing {
             || (other_type.is_some() && wanted_type != "ALL")
             || after_s("TimeRangeLowerBound").is_some_and(|it| it < -FRACTION_S_MAX)
             || after_s("TimeRangeUpperBound").is_some_and(|it| it > FRACTION_S_MAX)
-            || arn
-                .zip(input.text("ExclusiveStartBackupArn"))
-                .is_some_and(is_before_start)
+            || arn.zip(input.text("ExclusiveStartBackupArn")).is_some_and(is_before_start)
     }
 }

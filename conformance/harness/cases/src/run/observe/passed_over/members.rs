@@ -1,4 +1,5 @@
-//! Compares an earlier description with a later one, member by member. The row of each in `corpus/api/fields.txt` says how it may change.
+//! Compares an earlier description with a later one, member by member. The row of each in `corpus/api/fields.txt` says
+//! how it may change.
 //!
 //! | class | the earlier value is |
 //! | --- | --- |
@@ -8,7 +9,8 @@
 //! | `near`, `past` | not after the later one |
 //! | any other | anything |
 //!
-//! Each member may be of another state. While either description shows work in progress, only statuses, ids and ARNs are compared.
+//! Each member may be of another state. While either description shows work in progress, only statuses, ids and ARNs
+//! are compared.
 
 use std::collections::BTreeSet;
 
@@ -27,13 +29,7 @@ use crate::margins::LAG_WAIT_S;
 const TIME_TOLERANCE_S: f64 = 1.0;
 
 /// The members that identify an element of a list, whose order is not promised.
-const IDENTIFIERS: [&str; 5] = [
-    "IndexName",
-    "AttributeName",
-    "Key",
-    "StreamArn",
-    "TableName",
-];
+const IDENTIFIERS: [&str; 5] = ["IndexName", "AttributeName", "Key", "StreamArn", "TableName"];
 
 const STATUSES_OF_RECOVERY: [&str; 3] = ["BackupStatus", "ExportStatus", "ImportStatus"];
 
@@ -61,12 +57,7 @@ struct Member<'m> {
 }
 
 impl<'c> Comparison<'c> {
-    pub fn new(
-        operation: &'c str,
-        earlier: &'c Value,
-        later: &'c Value,
-        history: History<'c>,
-    ) -> Self {
+    pub fn new(operation: &'c str, earlier: &'c Value, later: &'c Value, history: History<'c>) -> Self {
         // A deleted backup may be described with fewer members.
         let is_deleted = |it: &Value| it.is("BackupStatus", "DELETED");
         let is_settled = |it| pending_status(it).is_none() && !anywhere(it, &is_deleted);
@@ -80,12 +71,14 @@ impl<'c> Comparison<'c> {
         }
     }
 
-    /// The first impossible member, if the subject no longer changes once its work has ended. `pointer` leads to the earlier description.
+    /// The first impossible member, if the subject no longer changes once its work has ended. `pointer` leads to the
+    /// earlier description.
     pub fn of_one_state(self, pointer: &str) -> Option<Finding> {
         self.among(pointer, &[])
     }
 
-    /// The same for a restored or imported table, which may show its restore for a while after it is ACTIVE (RESTORE-004).
+    /// The same for a restored or imported table, which may show its restore for a while after it is ACTIVE
+    /// (RESTORE-004).
     pub fn of_copy(self) -> Option<Finding> {
         let [earlier, later] = [self.earlier, self.later].map(|it| it.at("/Table/RestoreSummary"));
         let is_restoring = |it: &Value| *it.at("RestoreInProgress") == true;
@@ -158,19 +151,14 @@ impl<'c> Comparison<'c> {
                 name: "",
                 earlier: namesake(list.earlier, element),
                 later: namesake(list.later, element),
-                states: list
-                    .states
-                    .iter()
-                    .map(|it| namesake(*it, element))
-                    .collect(),
+                states: list.states.iter().map(|it| namesake(*it, element)).collect(),
             })
         })
     }
 
     fn may_be_missing(self, member: &Member<'_>, row: &KnowledgeRow) -> bool {
-        let is_empty = |it: Option<&Value>| {
-            it.is_none_or(|it| *it == false || it.as_array().is_some_and(Vec::is_empty))
-        };
+        let is_empty =
+            |it: Option<&Value>| it.is_none_or(|it| *it == false || it.as_array().is_some_and(Vec::is_empty));
         !self.is_settled
             || matches!(row.presence, Presence::Optional | Presence::Repeated)
             || is_empty(member.later)
@@ -197,9 +185,7 @@ impl<'c> Comparison<'c> {
         let is_not_after = lead_s <= LAG_WAIT_S;
         match row.class {
             FieldClass::Equal | FieldClass::Count | FieldClass::Lines => member.has_had(earlier),
-            FieldClass::Id | FieldClass::Arn | FieldClass::Kept | FieldClass::Key => {
-                member.has_had_another_value()
-            }
+            FieldClass::Id | FieldClass::Arn | FieldClass::Kept | FieldClass::Key => member.has_had_another_value(),
             FieldClass::Time | FieldClass::Expiry => {
                 lead_s.abs() <= TIME_TOLERANCE_S || (is_not_after && member.has_had_another_value())
             }

@@ -1,4 +1,5 @@
-//! Finds the states that a table has had, as [`crate::stale`] does for items: a new model replays its changes, and is read after each.
+//! Finds the states that a table has had, as [`crate::stale`] does for items: a new model replays its changes, and is
+//! read after each.
 //!
 //! That model takes the longest time for everything, so that it also shows the states in between.
 
@@ -16,15 +17,12 @@ use crate::fields::description::{arn_of, changed_table, description, identities_
 use crate::json::{Json, body_of};
 use crate::run::Answer;
 
-/// The pauses before the reads that follow a change. After the last, every change has ended, and TTL may be changed again.
+/// The pauses before the reads that follow a change. After the last, every change has ended, and TTL may be changed
+/// again.
 const PAUSES_S: [u64; 6] = [0, 2, 5, 20, 120, 3_600];
 
 /// The operations whose table is a copy.
-const COPYING: [&str; 3] = [
-    "RestoreTableFromBackup",
-    "RestoreTableToPointInTime",
-    "ImportTable",
-];
+const COPYING: [&str; 3] = ["RestoreTableFromBackup", "RestoreTableToPointInTime", "ImportTable"];
 
 /// A request that the service has accepted, and that may have changed something other than items.
 pub(super) struct Change {
@@ -43,11 +41,7 @@ impl Change {
             false => changed_table(&request.operation, &input),
         };
         let arn = answer.json.as_ref().and_then(|it| arn_of(description(it)));
-        Self {
-            request: request.clone(),
-            table: table.map(str::to_owned),
-            arn: arn.map(str::to_owned),
-        }
+        Self { request: request.clone(), table: table.map(str::to_owned), arn: arn.map(str::to_owned) }
     }
 
     fn makes_copy(&self) -> bool {
@@ -139,23 +133,14 @@ impl History<'_> {
 }
 
 fn empty_listing() -> Answer {
-    let raw = lookback_client::RawAnswer {
-        status: 200,
-        ..Default::default()
-    };
+    let raw = lookback_client::RawAnswer { status: 200, ..Default::default() };
     let json = Some(Value::Object(Default::default()));
     Answer { raw, json }
 }
 
 /// A model in the account and the region of this ARN.
 fn slowest_model(arn: &str) -> Model {
-    let choices = Choices {
-        takes_longest: true,
-        ..Choices::adversarial(0)
-    };
-    let settings = Settings {
-        choices,
-        ..Settings::default()
-    };
+    let choices = Choices { takes_longest: true, ..Choices::adversarial(0) };
+    let settings = Settings { choices, ..Settings::default() };
     Model::new(settings).with_identities(identities_of(arn))
 }

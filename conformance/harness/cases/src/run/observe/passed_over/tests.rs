@@ -19,10 +19,7 @@ struct Run {
 impl Run {
     /// It has a table with a capacity of 5.
     async fn new() -> Self {
-        let mut run = Self {
-            model: Model::new(Default::default()),
-            noted: PassedOver::default(),
-        };
+        let mut run = Self { model: Model::new(Default::default()), noted: PassedOver::default() };
         run.change("CreateTable", table()).await;
         run
     }
@@ -46,14 +43,11 @@ impl Run {
         Answer::new(self.model.call(&request).await.unwrap())
     }
 
-    /// Asserts for each edit whether the present response may have been preceded by the edited one. Null removes a member.
+    /// Asserts for each edit whether the present response may have been preceded by the edited one. Null removes a
+    /// member.
     async fn assert_lawful(&self, operation: &str, input: Value, edits: &[(&str, Value, bool)]) {
         let last = self.read(operation, &input).await;
-        let history = History {
-            changes: &self.noted.changes,
-            is_complete: true,
-            prefix: "lb-",
-        };
+        let history = History { changes: &self.noted.changes, is_complete: true, prefix: "lb-" };
         for (pointer, value, is_lawful) in edits {
             let mut earlier = last.clone();
             let body = earlier.json.as_mut().unwrap();
@@ -107,10 +101,7 @@ async fn an_earlier_table_of_the_same_name_had_another_id() {
     let input = json!({ "TableName": MUSIC });
     run.change("DeleteTable", input.clone()).await;
     run.change("CreateTable", table()).await;
-    let edits = [
-        ("/Table/TableId", json!("another"), true),
-        ("/Table/TableArn", json!("another"), false),
-    ];
+    let edits = [("/Table/TableId", json!("another"), true), ("/Table/TableArn", json!("another"), false)];
     run.assert_lawful("DescribeTable", input, &edits).await;
 }
 
@@ -120,10 +111,8 @@ async fn a_setting_of_a_copy_may_have_shown_only_what_it_has_had() {
     let restore = json!({ "TargetTableName": "lb-copy", "BackupArn": run.backup("one").await });
     let restored = run.change("RestoreTableFromBackup", restore).await;
     let input = json!({ "TableName": "lb-copy" });
-    let edits = [
-        ("/Table/TableStatus", json!("CREATING"), true),
-        ("/Table/KeySchema/0/AttributeName", json!("id"), false),
-    ];
+    let edits =
+        [("/Table/TableStatus", json!("CREATING"), true), ("/Table/KeySchema/0/AttributeName", json!("id"), false)];
     run.assert_lawful("DescribeTable", input, &edits).await;
 
     let arn = restored.at("/TableDescription/TableArn");

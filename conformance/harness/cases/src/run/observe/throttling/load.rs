@@ -1,7 +1,8 @@
 //! The steps `$rates`, which sends patterns of calls within the documented rates, and `$burst`, which exceeds one.
 //!
-//! A throttle in a pattern is *proved* if neither another case nor a jump of the clock can have caused it. Otherwise the pattern is sent
-//! again, with its seconds in real time too. If it stays throttled without proof, [it is judged](super) like a throttle of any step.
+//! A throttle in a pattern is *proved* if neither another case nor a jump of the clock can have caused it. Otherwise
+//! the pattern is sent again, with its seconds in real time too. If it stays throttled without proof, [it is
+//! judged](super) like a throttle of any step.
 
 use lookback_client::Request;
 use serde_json::Value;
@@ -18,11 +19,12 @@ use crate::json::Json;
 use crate::run::observe::session::Session;
 use crate::verdict::reason::ReasonKind;
 
-/// A burst has as many calls as the documented rate allows in this many seconds. It clearly exceeds that rate only if it is over in
-/// half that time.
+/// A burst has as many calls as the documented rate allows in this many seconds. It clearly exceeds that rate only if
+/// it is over in half that time.
 const BURST_S: u16 = 6;
 const BURST_OPERATION: &str = "ListBackups";
-/// For so many seconds, calls are sent again whose throttle other cases may have caused. A run alone has to wait for all of those.
+/// For so many seconds, calls are sent again whose throttle other cases may have caused. A run alone has to wait for
+/// all of those.
 const RETRIES_S_MAX: f64 = 30.0;
 
 /// What a burst has shown.
@@ -41,14 +43,11 @@ pub(crate) fn is_load(step: &CallStep) -> bool {
 /// Runs either step. Its calls depend on timing, so a recording has only its result.
 pub(crate) async fn run_load(session: &mut Session<'_>, step: &CallStep) -> Result<(), Stop> {
     let input = session.value(&step.input).await?;
-    // The pacer does not count the calls of this step, so tell it that it no longer knows how many may follow without a pause.
+    // The pacer does not count the calls of this step, so tell it that it no longer knows how many may follow without a
+    // pause.
     session.calls.pacer.room = None;
     let mut sender = PatternSender::new(session);
-    if step.call == RATES {
-        sender.judge_rates(&input).await
-    } else {
-        sender.observe_burst(&input).await
-    }
+    if step.call == RATES { sender.judge_rates(&input).await } else { sender.observe_burst(&input).await }
 }
 
 impl PatternSender<'_, '_> {
@@ -85,11 +84,7 @@ impl PatternSender<'_, '_> {
         // A limit of a day or a total may be used up, and a repetition of the pattern may not reach it again.
         let one_call = RatePattern::of_beat(Beat {
             rounds: 1,
-            calls: vec![SameCalls::new(
-                &throttle.operation,
-                throttle.input.clone(),
-                1,
-            )],
+            calls: vec![SameCalls::new(&throttle.operation, throttle.input.clone(), 1)],
             ..Beat::default()
         });
         // A throttle that is proved counts even if the run ends before it is explained.
@@ -186,36 +181,28 @@ impl PatternSender<'_, '_> {
             }
         }
         // A replay takes these from its recording, which has a throttle only after this flag.
-        let has_early_throttle = env
-            .journal
-            .flag("has_early_throttle", burst.early_throttle.is_some());
-        if has_early_throttle
-            && let Some(throttle) = env.journal.input("throttle", burst.early_throttle)
-        {
+        let has_early_throttle = env.journal.flag("has_early_throttle", burst.early_throttle.is_some());
+        if has_early_throttle && let Some(throttle) = env.journal.input("throttle", burst.early_throttle) {
             self.judge(throttle);
         }
         match env.journal.input("is_throttled", burst.is_throttled) {
             Some(true) => Ok(()),
-            Some(false) => Err(Stop::NotPromised(
-                "a service need not enforce the limits".into(),
-            )),
+            Some(false) => Err(Stop::NotPromised("a service need not enforce the limits".into())),
             None => Err(Stop::StatusMissed(
-                ReasonKind::TransientStatusMissed
-                    .because("the calls came no faster than the limit allows"),
+                ReasonKind::TransientStatusMissed.because("the calls came no faster than the limit allows"),
             )),
         }
     }
 
-    /// Sends one call at a time, so that all use one connection. DynamoDB was recorded to enforce the limit only within a connection.
+    /// Sends one call at a time, so that all use one connection. DynamoDB was recorded to enforce the limit only within
+    /// a connection.
     async fn burst(&mut self, table: &Value) -> Result<Burst, Stop> {
         let env = self.session.env;
         let rate = judged_rate(BURST_OPERATION).unwrap_or_default();
         self.waits_in_real_time = self.session.calls.pacer.runs_alone;
         self.pause(QUIET_S).await?;
-        let one_call = Beat {
-            calls: vec![SameCalls::about(BURST_OPERATION, table, &Value::Null, 1)],
-            ..Beat::default()
-        };
+        let one_call =
+            Beat { calls: vec![SameCalls::about(BURST_OPERATION, table, &Value::Null, 1)], ..Beat::default() };
         let started = Moment::now(env).await?;
         let mut early = RateTally::default();
         let mut late = RateTally::default();
@@ -230,10 +217,7 @@ impl PatternSender<'_, '_> {
         let took_s = Moment::now(env).await?.service_s - started.service_s;
         let is_throttled = !early.throttles.is_empty() || !late.throttles.is_empty();
         let is_conclusive = is_throttled || took_s <= f64::from(BURST_S) / 2.0;
-        Ok(Burst {
-            early_throttle: most_telling(early.throttles),
-            is_throttled: is_conclusive.then_some(is_throttled),
-        })
+        Ok(Burst { early_throttle: most_telling(early.throttles), is_throttled: is_conclusive.then_some(is_throttled) })
     }
 }
 
@@ -245,10 +229,6 @@ fn summary(throttle: &Throttle, name: &str, is_lasting: bool) -> String {
         Some(error) => format!("fails with {error}"),
         None => format!("is throttled below {rate} calls a second"),
     };
-    let end = if is_lasting {
-        ", and still after a pause"
-    } else {
-        ""
-    };
+    let end = if is_lasting { ", and still after a pause" } else { "" };
     format!("{operation} {symptom} {name}{end}")
 }

@@ -17,10 +17,7 @@ pub struct Moment {
 impl Moment {
     pub async fn now(env: Env<'_>) -> Result<Self, Stop> {
         let service_s = env.service.now().await?;
-        Ok(Self {
-            real: Instant::now(),
-            service_s,
-        })
+        Ok(Self { real: Instant::now(), service_s })
     }
 
     /// Waits until `seconds` have passed since this moment on the clock of the service.

@@ -1,7 +1,8 @@
 //! Sends a [pattern](RatePattern) of calls without retries, and finds the calls that are rejected for a limit.
 //!
-//! A call waits until a second has passed since the response to the call that is a second's worth of calls before it. However slow the
-//! machine is, the service then never gets more calls in a second than documented, except from a beat that is meant to exceed them.
+//! A call waits until a second has passed since the response to the call that is a second's worth of calls before it.
+//! However slow the machine is, the service then never gets more calls in a second than documented, except from a beat
+//! that is meant to exceed them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -109,7 +110,8 @@ fn is_limit(answer: &Answer) -> bool {
     is_rate_error(answer) || answer.error() == Some(QUOTA_ERROR)
 }
 
-/// The room that the latest calls of one operation take: each until so many seconds after its response. The newest is first.
+/// The room that the latest calls of one operation take: each until so many seconds after its response. The newest is
+/// first.
 type TakenRoom = VecDeque<(Moment, f64)>;
 
 pub(super) struct PatternSender<'l, 'a> {
@@ -125,13 +127,7 @@ pub(super) struct PatternSender<'l, 'a> {
 
 impl<'l, 'a> PatternSender<'l, 'a> {
     pub fn new(session: &'l mut Session<'a>) -> Self {
-        Self {
-            session,
-            waits_in_real_time: false,
-            created_count: 0,
-            backups: VecDeque::new(),
-            last_deleted: None,
-        }
+        Self { session, waits_in_real_time: false, created_count: 0, backups: VecDeque::new(), last_deleted: None }
     }
 
     /// Sends a pattern, until a call within its rate is throttled.
@@ -175,12 +171,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
         Ok(most_telling(rejections))
     }
 
-    async fn wait_for_room(
-        &self,
-        beat: &Beat,
-        operation: &str,
-        taken: &TakenRoom,
-    ) -> Result<(), Stop> {
+    async fn wait_for_room(&self, beat: &Beat, operation: &str, taken: &TakenRoom) -> Result<(), Stop> {
         let count = beat.count_of(operation);
         let rate = usize::from(judged_rate(operation).unwrap_or_default());
         match taken.get(rate.saturating_sub(count)).filter(|_| count > 0) {
@@ -189,8 +180,8 @@ impl<'l, 'a> PatternSender<'l, 'a> {
         }
     }
 
-    /// Deletes the backups of the patterns on a movable clock. The clean-up at the end of the case would take far longer, because
-    /// it keeps to the rate of DeleteBackup in real time.
+    /// Deletes the backups of the patterns on a movable clock. The clean-up at the end of the case would take far
+    /// longer, because it keeps to the rate of DeleteBackup in real time.
     pub async fn delete_backups(&mut self) -> Result<(), Stop> {
         self.waits_in_real_time = false;
         let rate = judged_rate("DeleteBackup").unwrap_or_default();
@@ -200,10 +191,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
             self.pause(pause_s).await?;
             let count_before = self.backups.len();
             let count = u16::try_from(count_before).map_or(rate, |it| it.min(rate));
-            let beat = Beat {
-                calls: vec![SameCalls::new("DeleteBackup", json!({}), count)],
-                ..Beat::default()
-            };
+            let beat = Beat { calls: vec![SameCalls::new("DeleteBackup", json!({}), count)], ..Beat::default() };
             self.send_beat(&beat).await?;
             if self.backups.len() < count_before {
                 pause_s = SECOND_S;
@@ -216,10 +204,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
     }
 
     /// Sends the calls of a beat once.
-    pub async fn send_beat<'b>(
-        &mut self,
-        beat: &'b Beat,
-    ) -> Result<Vec<(&'b SameCalls, Answer)>, Stop> {
+    pub async fn send_beat<'b>(&mut self, beat: &'b Beat) -> Result<Vec<(&'b SameCalls, Answer)>, Stop> {
         let env = self.session.env;
         env.check_interrupted()?;
         let mut requests = Vec::new();
@@ -271,10 +256,7 @@ impl<'l, 'a> PatternSender<'l, 'a> {
             let arn = self.backups.pop_front();
             input.set("BackupArn", arn.or_else(|| self.last_deleted.clone())?);
         }
-        Some(Request {
-            keeps_own_pace: LIMITED.contains(&&*calls.call),
-            ..Request::of(&calls.call, &input)
-        })
+        Some(Request { keeps_own_pace: LIMITED.contains(&&*calls.call), ..Request::of(&calls.call, &input) })
     }
 
     pub async fn pause(&self, seconds: f64) -> Result<(), Stop> {

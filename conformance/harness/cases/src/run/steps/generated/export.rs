@@ -9,13 +9,13 @@ use crate::judge::export::{ExportCheck, ExportPeriod};
 use crate::run::observe::session::Session;
 use crate::transcript::KnownItems;
 
-/// Builds the check for an `export` step, and says what the table held; `None` unless the step refers to generated data.
+/// Builds the check for an `export` step, and says what the table held; `None` unless the step refers to generated
+/// data.
 pub async fn export_check(
     session: &mut Session<'_>,
     step: &ExportStep,
 ) -> Result<Option<(ExportCheck, KnownItems)>, Stop> {
-    let [items, changes] =
-        [&step.are, &step.changes].map(|list| data_reference(list.as_ref()?.as_array()));
+    let [items, changes] = [&step.are, &step.changes].map(|list| data_reference(list.as_ref()?.as_array()));
     let (mut period, mut allowed_versions) = (None, AllowedVersions::default());
     let (dataset, mut contents);
     if let Some(reference) = items {

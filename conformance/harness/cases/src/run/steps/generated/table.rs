@@ -1,8 +1,9 @@
 //! Compares a table with a generated dataset: by Scan, and then in each other way of reading.
 //!
-//! A recovered table is scanned as soon as it is ACTIVE. If the Scan is right, the table is read by key, in segments (up to 700
-//! items), by Query in both directions and through each index. Only a global index gets time to catch up. Finally the table is
-//! written to and read again. Emulators are slowest at returning items, so the quick profile reads most copies with one Scan.
+//! A recovered table is scanned as soon as it is ACTIVE. If the Scan is right, the table is read by key, in segments
+//! (up to 700 items), by Query in both directions and through each index. Only a global index gets time to catch up.
+//! Finally the table is written to and read again. Emulators are slowest at returning items, so the quick profile reads
+//! most copies with one Scan.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -33,8 +34,8 @@ use crate::run::steps::table::wait_for_table_status;
 use crate::transcript::KnownItems;
 use crate::verdict::trail;
 
-/// Compares a table with a dataset. A global index has `index_within_s` to catch up (CONSISTENCY-008); every other read must
-/// be correct immediately.
+/// Compares a table with a dataset. A global index has `index_within_s` to catch up (CONSISTENCY-008); every other read
+/// must be correct immediately.
 pub async fn check_table(
     session: &mut Session<'_>,
     table: &str,
@@ -46,15 +47,12 @@ pub async fn check_table(
     let schema = &dataset.schema();
     let mut contents = session.resources.datasets.contents(&dataset);
     if let Some(oldest) = &expected.or_since {
-        // Each item may have any version since the dataset state `oldest`. A first Scan shows which versions the table has,
-        // and all further reads have to agree with it.
-        let mut allowed_versions =
-            AllowedVersions::between(&dataset_of(session, oldest)?, &dataset);
+        // Each item may have any version since the dataset state `oldest`. A first Scan shows which versions the table
+        // has, and all further reads have to agree with it.
+        let mut allowed_versions = AllowedVersions::between(&dataset_of(session, oldest)?, &dataset);
         let mut first_scan = ReadComparison::new(schema, []);
         first_scan.collected = Some(Vec::new());
-        View::of(table, schema, &contents)
-            .read_pages(session, "Scan", json!({}), &mut first_scan)
-            .await?;
+        View::of(table, schema, &contents).read_pages(session, "Scan", json!({}), &mut first_scan).await?;
         for (key, item) in first_scan.collected.iter().flatten() {
             allowed_versions.accept_if_legal(&mut contents, key, Some(item));
         }
@@ -67,11 +65,10 @@ pub async fn check_table(
         let blames = blames(session, BlamedRead::Table(table), &compared, Some(&items)).await;
         blamed.push((compared, blames));
     }
-    // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or beside a
-    // baseline, they have to agree with the Scan.
+    // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or
+    // beside a baseline, they have to agree with the Scan.
 
-    let went_on = !session.observers.controls.can_read
-        && session.env.journal.reads_on_in(&session.at.to_string());
+    let went_on = !session.observers.controls.can_read && session.env.journal.reads_on_in(&session.at.to_string());
     let are_inherited = blamed.iter().all(|(compared, blames)| {
         let reads_on = session.env.policy().makes_every_check && !compared.shows_nothing();
         (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
@@ -102,9 +99,7 @@ pub async fn check_table(
         return Ok(());
     };
     // The failure omits the last response, because that page rarely holds the item that differs.
-    session.calls.last_exchange = first
-        .request_of_example(blames)
-        .map(|it| (it.clone(), None));
+    session.calls.last_exchange = first.request_of_example(blames).map(|it| (it.clone(), None));
     let findings = blamed.iter().flat_map(|(it, blames)| {
         let insight = insight::of_generated(&dataset, it, blames);
         blame::findings(session.at.id(), it, blames, insight)
@@ -154,14 +149,11 @@ async fn indexes<'s>(
     let mut indexes: Vec<&Index> = schema
         .indexes
         .iter()
-        .filter(|index| {
-            expected.includes(index) && !session.resources.omitted_indexes.includes(index)
-        })
+        .filter(|index| expected.includes(index) && !session.resources.omitted_indexes.includes(index))
         .collect();
     if matches!(expected, Indexes::Listed) {
         let answer = wait_for_table_status(session, table, "ACTIVE", 0.0).await?;
-        let lists =
-            ["Global", "Local"].map(|it| answer.list(&format!("/Table/{it}SecondaryIndexes")));
+        let lists = ["Global", "Local"].map(|it| answer.list(&format!("/Table/{it}SecondaryIndexes")));
         let listed = lists.concat();
         indexes.retain(|index| listed.iter().any(|it| it.is("IndexName", index.name)));
     }

@@ -55,13 +55,7 @@ fn are_right(comparisons: &[ComparedItems]) -> bool {
 
 impl<'a> View<'a> {
     pub fn of(table: &'a str, schema: &'a Schema, contents: &'a Contents) -> Self {
-        Self {
-            table,
-            schema,
-            index: None,
-            selects_all: false,
-            items: contents.items().collect(),
-        }
+        Self { table, schema, index: None, selects_all: false, items: contents.items().collect() }
     }
 
     fn read(&self, by: ReadBy) -> Read {
@@ -86,8 +80,7 @@ impl<'a> View<'a> {
 
     pub async fn scan(&self, session: &mut Session<'_>) -> Comparisons {
         let mut comparison = ReadComparison::new(self.schema, self.items.iter().copied());
-        self.read_pages(session, "Scan", json!({}), &mut comparison)
-            .await?;
+        self.read_pages(session, "Scan", json!({}), &mut comparison).await?;
         Ok(vec![comparison.finish(self.read(ReadBy::Scan))])
     }
 
@@ -98,10 +91,8 @@ impl<'a> View<'a> {
         }
         let mut comparison = ReadComparison::new(self.schema, self.items.iter().copied());
         for segment in 0..2 {
-            let input =
-                json!({ "Segment": segment, "TotalSegments": 2, "Limit": SMALL_PAGE_ITEMS });
-            self.read_pages(session, "Scan", input, &mut comparison)
-                .await?;
+            let input = json!({ "Segment": segment, "TotalSegments": 2, "Limit": SMALL_PAGE_ITEMS });
+            self.read_pages(session, "Scan", input, &mut comparison).await?;
         }
         Ok(vec![comparison.finish(self.read(ReadBy::ParallelScan))])
     }
@@ -114,9 +105,7 @@ impl<'a> View<'a> {
             let partition = partitions.entry(Scalar::of(item, hash)).or_default();
             partition.push((key, item));
         }
-        let Some((Some(partition), mut items)) =
-            partitions.into_iter().max_by_key(|(_, items)| items.len())
-        else {
+        let Some((Some(partition), mut items)) = partitions.into_iter().max_by_key(|(_, items)| items.len()) else {
             return Ok(Vec::new());
         };
         let input = json!({
@@ -125,8 +114,7 @@ impl<'a> View<'a> {
             "ExpressionAttributeValues": { ":h": partition.value() },
         });
         let mut comparison = ReadComparison::new(self.schema, items.iter().copied());
-        self.read_pages(session, "Query", input, &mut comparison)
-            .await?;
+        self.read_pages(session, "Query", input, &mut comparison).await?;
         let [forwards, backwards] = match self.selects_all {
             true => [Aspect::AllAttributes, Aspect::AllAttributesBackwards],
             false => [Aspect::Plain, Aspect::Backwards],
@@ -139,9 +127,7 @@ impl<'a> View<'a> {
 
         let sort_key = |item: &Item| Scalar::of(item, range?);
         items.sort_by_cached_key(|(_, item)| sort_key(item));
-        let middle_sort_key = items
-            .get(items.len().min(SAMPLE_MAX) / 2)
-            .and_then(|(_, item)| sort_key(item));
+        let middle_sort_key = items.get(items.len().min(SAMPLE_MAX) / 2).and_then(|(_, item)| sort_key(item));
         let reads_on = session.env.policy().makes_every_check || are_right(&comparisons);
         let Some(middle_sort_key) = middle_sort_key.filter(|_| reads_on) else {
             return Ok(comparisons);
@@ -155,13 +141,13 @@ impl<'a> View<'a> {
             "Limit": items.len() / 2 + 1,
         });
         let mut comparison = ReadComparison::new(self.schema, items);
-        self.read_pages(session, "Query", input, &mut comparison)
-            .await?;
+        self.read_pages(session, "Query", input, &mut comparison).await?;
         comparisons.push(finished(comparison, backwards));
         Ok(comparisons)
     }
 
-    /// Looks up present and deleted keys: a restored table may store an item under a key that differs from its key attributes.
+    /// Looks up present and deleted keys: a restored table may store an item under a key that differs from its key
+    /// attributes.
     async fn look_up(&self, session: &mut Session<'_>, contents: &Contents) -> Comparisons {
         let stride = contents.written_since(0).count() / SAMPLE_MAX + 1;
         let sample: Vec<_> = contents.written_since(0).step_by(stride).collect();
@@ -174,12 +160,8 @@ impl<'a> View<'a> {
             batched.note_request(request, chunk.iter().map(|(key, _)| *key));
             succeeded_or_abort(&answer, "BatchGetItem", &mut batched);
         }
-        let single_keys: Vec<_> = sample
-            .iter()
-            .step_by(sample.len() / SINGLE_KEYS + 1)
-            .collect();
-        let mut single =
-            ReadComparison::new(self.schema, single_keys.iter().copied().filter_map(present));
+        let single_keys: Vec<_> = sample.iter().step_by(sample.len() / SINGLE_KEYS + 1).collect();
+        let mut single = ReadComparison::new(self.schema, single_keys.iter().copied().filter_map(present));
         for (key, _) in single_keys {
             let request = get_item(self.table, &key_json(self.schema, key));
             single.note_request(request.clone(), [*key]);
@@ -190,30 +172,18 @@ impl<'a> View<'a> {
                 single.add(item);
             }
         }
-        Ok(vec![
-            batched.finish(self.read(ReadBy::BatchGetItem)),
-            single.finish(self.read(ReadBy::GetItem)),
-        ])
+        Ok(vec![batched.finish(self.read(ReadBy::BatchGetItem)), single.finish(self.read(ReadBy::GetItem))])
     }
 
     /// Scans and queries an index. A global one is polled for up to `within_s` until it is correct.
-    async fn read_index(
-        &self,
-        session: &mut Session<'_>,
-        index: &Index,
-        within_s: f64,
-    ) -> Comparisons {
-        let project =
-            |(key, item): &(&Key, &Item)| Some(((*key).clone(), self.schema.project(index, item)?));
+    async fn read_index(&self, session: &mut Session<'_>, index: &Index, within_s: f64) -> Comparisons {
+        let project = |(key, item): &(&Key, &Item)| Some(((*key).clone(), self.schema.project(index, item)?));
         let projected: Vec<(Key, Item)> = self.items.iter().filter_map(project).collect();
         let items = projected.iter().map(|(key, item)| (key, item)).collect();
-        let view = View {
-            index: Some(index),
-            items,
-            ..*self
-        };
+        let view = View { index: Some(index), items, ..*self };
         let mut poll = Poll::new(session, if index.is_local { 0.0 } else { within_s }, None);
-        // An index that has answered one way of reading is ready, so what it rejects from then on it will always reject.
+        // An index that has answered one way of reading is ready, so what it rejects from then on it will always
+        // reject.
         let mut is_ready = false;
         loop {
             let takes_detours = session.transcript().is_some();
@@ -223,28 +193,20 @@ impl<'a> View<'a> {
             // An index that cannot be scanned may still be queried.
             let is_rejected = |it: &ComparedItems| it.wrongs.iter().any(|it| it.got.is_error());
             let reads_on = session.env.policy().makes_every_check;
-            if reads_on
-                || are_right(&comparisons)
-                || (takes_detours && comparisons.iter().all(is_rejected))
-            {
+            if reads_on || are_right(&comparisons) || (takes_detours && comparisons.iter().all(is_rejected)) {
                 let of_query = view.query(session).await?;
                 is_ready |= are_right(&of_query) && !view.items.is_empty();
                 comparisons.extend(of_query);
             }
             if (reads_on || are_right(&comparisons)) && index.is_local {
                 // A query of a local index can also return unprojected attributes, which it fetches from the table.
-                let is_indexed =
-                    |(_, item): &(&Key, &Item)| self.schema.project(index, item).is_some();
+                let is_indexed = |(_, item): &(&Key, &Item)| self.schema.project(index, item).is_some();
                 let items = self.items.iter().copied().filter(is_indexed).collect();
-                let of_all = View {
-                    items,
-                    selects_all: true,
-                    ..view
-                };
+                let of_all = View { items, selects_all: true, ..view };
                 comparisons.extend(of_all.query(session).await?);
             }
-            // Stop if nothing differs, or if waiting cannot help: it helps against index lag, but not against a wrong sort order
-            // or a persistent error.
+            // Stop if nothing differs, or if waiting cannot help: it helps against index lag, but not against a wrong
+            // sort order or a persistent error.
             let is_lasting = |wrong: &Wrong| {
                 let status = wrong.got.reply().map(|it| it.status);
                 let is_lasting_error = status == Some(500) || (was_ready && status == Some(400));
@@ -296,8 +258,7 @@ impl<'a> View<'a> {
                     && first != second
                     && (first < second) != is_forward
                 {
-                    let [first, second] =
-                        [first, second].map(|key| format_brief(&json!(key.value())));
+                    let [first, second] = [first, second].map(|key| format_brief(&json!(key.value())));
                     let wanted = Wanted::Words(format!("the sort key {second} before {first}"));
                     let got = Got::words("the reverse");
                     let tally = &mut comparison.tally;
@@ -331,11 +292,7 @@ impl<'a> View<'a> {
 }
 
 /// Whether the read succeeded. An error is counted as a mismatch and aborts the comparison.
-fn succeeded_or_abort(
-    answer: &Answer,
-    operation: &str,
-    comparison: &mut ReadComparison<'_>,
-) -> bool {
+fn succeeded_or_abort(answer: &Answer, operation: &str, comparison: &mut ReadComparison<'_>) -> bool {
     if !answer.is_ok() {
         comparison.abort(Wanted::Success(operation.to_owned()), answer.into());
     }

@@ -1,8 +1,8 @@
-//! The `$write` step: sends the next round (batch) of writes from a generated dataset, and records which of them the service
-//! acknowledged.
+//! The `$write` step: sends the next round (batch) of writes from a generated dataset, and records which of them the
+//! service acknowledged.
 //!
-//! A rejected valid write fails the case in the tier `behaviour`. The case continues without that item, unless more than a
-//! quarter of the round was rejected.
+//! A rejected valid write fails the case in the tier `behaviour`. The case continues without that item, unless more
+//! than a quarter of the round was rejected.
 
 use std::collections::BTreeSet;
 
@@ -32,11 +32,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
         Some(Some(at_s)) => Activity::PutExpiring(at_s as u64),
         Some(None) => return Err(invalid_case(session, "`expiring_at` is not a number")),
     };
-    note_expected(
-        session,
-        &input.table,
-        &KnownItems::Generated(dataset.clone()),
-    );
+    note_expected(session, &input.table, &KnownItems::Generated(dataset.clone()));
     let table = match activity {
         Activity::ByArn => arn_of_table(session, &input.table).await?,
         _ => input.table,
@@ -53,9 +49,7 @@ pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Resu
         misanswered: Vec::new(),
     };
     for write in session.resources.datasets.next_writes(&dataset, activity) {
-        round
-            .send_if_judgeable(session, &write, dataset.kind(), activity)
-            .await?;
+        round.send_if_judgeable(session, &write, dataset.kind(), activity).await?;
     }
     // After a wrong response, a case about the live table continues only if at most a quarter of the item writes had an
     // unexpected result. A recovery path is judged by whatever the table holds.
@@ -94,12 +88,9 @@ async fn arn_of_table(session: &mut Session<'_>, table: &str) -> Result<String, 
     }
 }
 
-/// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect again.
-async fn rejects_opposite_condition(
-    session: &mut Session<'_>,
-    write: &Write,
-    mut body: Value,
-) -> Result<bool, Stop> {
+/// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect
+/// again.
+async fn rejects_opposite_condition(session: &mut Session<'_>, write: &Write, mut body: Value) -> Result<bool, Stop> {
     let condition = body.get_mut("ConditionExpression");
     let Some(Value::String(condition)) =
         condition.filter(|_| session.env.journal.does(Added::OPPOSITE_CONDITION, true))
@@ -164,8 +155,8 @@ impl RoundProgress {
         let Activity::PutExpiring(at_s) = activity else {
             return self.send(session, write).await;
         };
-        // A service that wrongly deletes items with an earlier expiry does it when its timer happens to fire. Only a case that
-        // waits for the timer shows that in every run.
+        // A service that wrongly deletes items with an earlier expiry does it when its timer happens to fire. Only a
+        // case that waits for the timer shows that in every run.
         let env = session.env;
         let is_untimed = !env.program.waits_for_expiry();
         if !env.journal.does(Added::NO_PAST_EXPIRIES, is_untimed) {
@@ -192,14 +183,12 @@ impl RoundProgress {
         let is_transaction = write.operation == "TransactWriteItems" && !write.effects.is_empty();
         let is_expected = match sent {
             // A service that lacks a way of writing can still be tested with the others.
-            Err(Stop::Unsupported(_)) if is_transaction || (takes_detours && !is_plain(write)) => {
-                !is_valid
-            }
+            Err(Stop::Unsupported(_)) if is_transaction || (takes_detours && !is_plain(write)) => !is_valid,
             sent => sent?,
         };
-        // One item that the service rejects must not keep the other 24 from being checked, nor one way of writing a path.
-        let has_detour =
-            || write.operation == "BatchWriteItem" || (takes_detours && !is_plain(write));
+        // One item that the service rejects must not keep the other 24 from being checked, nor one way of writing a
+        // path.
+        let has_detour = || write.operation == "BatchWriteItem" || (takes_detours && !is_plain(write));
         if is_expected || !is_valid || !has_detour() {
             self.record(write, is_expected);
             return Ok(());
@@ -217,8 +206,7 @@ impl RoundProgress {
         self.effect_count = effects.end;
         if !is_expected {
             self.unexpected_effects.extend(effects);
-            self.diverged_keys
-                .extend(write.effects.iter().map(|(key, _)| key.clone()));
+            self.diverged_keys.extend(write.effects.iter().map(|(key, _)| key.clone()));
         }
     }
 
@@ -229,20 +217,14 @@ impl RoundProgress {
     }
 
     /// Sends a write, and returns whether it was accepted or rejected as the dataset expects.
-    async fn send_and_check(
-        &mut self,
-        session: &mut Session<'_>,
-        write: &Write,
-    ) -> Result<bool, Stop> {
+    async fn send_and_check(&mut self, session: &mut Session<'_>, write: &Write) -> Result<bool, Stop> {
         let body = write.body(&self.schema, &self.table);
         let request = Request::of(write.operation, &body);
         let is_valid = write.expected.is_accepted();
-        let answer = session
-            .send_batch(request, "/UnprocessedItems", |_| {})
-            .await?;
+        let answer = session.send_batch(request, "/UnprocessedItems", |_| {}).await?;
         // An `AcceptedOnce` write fails its condition only if an earlier try has applied it.
-        let was_already_applied = write.expected == Expected::AcceptedOnce
-            && answer.error() == Some("ConditionalCheckFailedException");
+        let was_already_applied =
+            write.expected == Expected::AcceptedOnce && answer.error() == Some("ConditionalCheckFailedException");
         if is_valid == (answer.is_ok() || was_already_applied) {
             if write.operation == "TransactWriteItems" && write.effects.is_empty() {
                 let difference = Finding {
@@ -274,12 +256,11 @@ impl RoundProgress {
         if table_is_gone && answer.error() == Some("ResourceNotFoundException") {
             return Err(failure);
         }
-        // The conditional writes after a repeated transaction succeed if it was applied again, or if conditions are ignored.
+        // The conditional writes after a repeated transaction succeed if it was applied again, or if conditions are
+        // ignored.
         let is_probe = write.expected == Expected::ConditionFails && answer.is_ok();
         let failure = match self.repeated_transaction.take().filter(|_| is_probe) {
-            Some(transaction) if rejects_opposite_condition(session, write, body).await? => {
-                transaction
-            }
+            Some(transaction) if rejects_opposite_condition(session, write, body).await? => transaction,
             _ => failure,
         };
         self.failure.get_or_insert(failure);

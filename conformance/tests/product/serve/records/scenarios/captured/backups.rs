@@ -51,8 +51,7 @@ impl Service {
     async fn recorded_features(&mut self) {
         let request = json!({ "TableName": "featured", "BackupName": "evening" });
         let missing = error("TableNotFoundException", "Table not found: featured");
-        self.answers("21.18", "CreateBackup", request.clone(), missing)
-            .await;
+        self.answers("21.18", "CreateBackup", request.clone(), missing).await;
         let keys = |second| json!([{ "AttributeName": "pk", "KeyType": "HASH" }, { "AttributeName": second, "KeyType": "RANGE" }]);
         let local = index(json!({ "IndexName": "local", "KeySchema": keys("town") }));
         let settings = json!({
@@ -61,20 +60,13 @@ impl Service {
         });
         let limited = indexed(json!({ "OnDemandThroughput": maxima(5, 7) }));
         self.ready_table("featured", with(limited, settings)).await;
-        let expiry =
-            json!({ "TimeToLiveSpecification": { "Enabled": true, "AttributeName": "until" } });
-        self.call("UpdateTimeToLive", with(table("featured"), expiry))
-            .await;
+        let expiry = json!({ "TimeToLiveSpecification": { "Enabled": true, "AttributeName": "until" } });
+        self.call("UpdateTimeToLive", with(table("featured"), expiry)).await;
 
         let created = self.call("CreateBackup", request).await;
-        self.fits(
-            "21.18",
-            &created,
-            json!({ "BackupStatus": "CREATING", "BackupSizeBytes": 0 }),
-        );
+        self.fits("21.18", &created, json!({ "BackupStatus": "CREATING", "BackupSizeBytes": 0 }));
         self.wait(0.4).await;
-        let capacity =
-            |limits| json!({ "OnDemandThroughput": limits, "ProvisionedThroughput": units(0, 0) });
+        let capacity = |limits| json!({ "OnDemandThroughput": limits, "ProvisionedThroughput": units(0, 0) });
         let description = json!({
             "BackupDetails": { "BackupStatus": "AVAILABLE" }, "SourceTableDetails": capacity(maxima(31, 41)),
             "SourceTableFeatureDetails": {
@@ -89,13 +81,7 @@ impl Service {
 
     async fn listed_backups(&mut self) {
         let page = |summaries, cursor| json!({ "BackupSummaries": summaries, "LastEvaluatedBackupArn": cursor });
-        self.answers(
-            "21.19",
-            "ListBackups",
-            table("listed"),
-            page(json!([]), None),
-        )
-        .await;
+        self.answers("21.19", "ListBackups", table("listed"), page(json!([]), None)).await;
         let arn = self.backup_of_new_table("listed").await;
         let (first, second) = (backup(&arn), self.back_up("listed").await);
         let mut described = self.call("DescribeBackup", first.clone()).await;
@@ -106,26 +92,11 @@ impl Service {
         for (filter, pattern) in [
             (json!({}), page(json!([first, second]), None)),
             (json!({ "Limit": 1 }), page(json!([first]), Some(&arn))),
-            (
-                json!({ "Limit": 1, "ExclusiveStartBackupArn": arn }),
-                page(json!([second]), None),
-            ),
-            (
-                json!({ "TimeRangeLowerBound": time }),
-                page(json!([first, second]), None),
-            ),
-            (
-                json!({ "TimeRangeUpperBound": time }),
-                page(json!([first]), None),
-            ),
+            (json!({ "Limit": 1, "ExclusiveStartBackupArn": arn }), page(json!([second]), None)),
+            (json!({ "TimeRangeLowerBound": time }), page(json!([first, second]), None)),
+            (json!({ "TimeRangeUpperBound": time }), page(json!([first]), None)),
         ] {
-            self.answers(
-                "21.19",
-                "ListBackups",
-                with(table("listed"), filter),
-                pattern,
-            )
-            .await;
+            self.answers("21.19", "ListBackups", with(table("listed"), filter), pattern).await;
         }
 
         let again = self.call("DescribeBackup", first.clone()).await;
@@ -133,20 +104,12 @@ impl Service {
         described["BackupDetails"]["BackupStatus"] = "DELETED".into();
         let deleted = self.call("DeleteBackup", first.clone()).await;
         self.shows("21.20", deleted, described);
-        for (operation, request) in [
-            ("DescribeBackup", first.clone()),
-            ("DeleteBackup", first),
-            ("RestoreTableFromBackup", restore(&arn)),
-        ] {
+        for (operation, request) in
+            [("DescribeBackup", first.clone()), ("DeleteBackup", first), ("RestoreTableFromBackup", restore(&arn))]
+        {
             self.answers("21.20", operation, request, not_found()).await;
         }
-        self.answers(
-            "21.20",
-            "ListBackups",
-            table("listed"),
-            page(json!([second]), None),
-        )
-        .await;
+        self.answers("21.20", "ListBackups", table("listed"), page(json!([second]), None)).await;
     }
 
     async fn arn_grammar(&mut self) {
@@ -154,10 +117,7 @@ impl Service {
         let (prefix, id) = arn.rsplit_once('/').unwrap();
         let with_id = |id: &str| format!("{prefix}/{id}");
         let field = |position, text| with_field(&arn, position, text);
-        let (not_valid, no_backup) = (
-            invalid("BackupArn is not valid"),
-            invalid("Invalid Backup ARN"),
-        );
+        let (not_valid, no_backup) = (invalid("BackupArn is not valid"), invalid("Invalid Backup ARN"));
         let foreign = field(4, "999999999999");
         for (text, pattern) in [
             (with_id("00000000000000-0a1b2c3d"), not_found()),
@@ -173,63 +133,33 @@ impl Service {
             (field(4, "1"), denied()),
             (with_field(&foreign, 2, "s3"), denied()),
         ] {
-            self.answers("21.35", "DescribeBackup", backup(&text), pattern)
-                .await;
+            self.answers("21.35", "DescribeBackup", backup(&text), pattern).await;
         }
 
         let in_capitals = with_id(&id.to_uppercase());
         assert_ne!(in_capitals, arn, "the id has no letter");
         for text in [with_field(&in_capitals, 3, "EU-NORTH-1"), in_capitals] {
-            self.answers("21.36", "DescribeBackup", backup(&text), not_found())
-                .await;
+            self.answers("21.36", "DescribeBackup", backup(&text), not_found()).await;
         }
         let own_region = arn.split(':').nth(3).unwrap().to_uppercase();
         let request = restore(&with_field(&arn, 3, &own_region));
-        self.answers(
-            "21.36",
-            "RestoreTableFromBackup",
-            request,
-            invalid("cross-region"),
-        )
-        .await;
+        self.answers("21.36", "RestoreTableFromBackup", request, invalid("cross-region")).await;
     }
 
     async fn arns_of_other_regions(&mut self) {
         let arn = self.backup_of_new_table("regional").await;
         let (foreign, elsewhere) = (with_field(&arn, 4, "999999999999"), in_another_region(&arn));
         let echoed = json!({ "BackupDescription": { "BackupDetails": backup(&elsewhere) } });
-        self.answers("21.34", "DescribeBackup", backup(&foreign), denied())
-            .await;
-        self.answers(
-            "21.34",
-            "RestoreTableFromBackup",
-            restore(&foreign),
-            denied(),
-        )
-        .await;
-        self.answers(
-            "21.34",
-            "DescribeBackup",
-            backup(&elsewhere),
-            echoed.clone(),
-        )
-        .await;
+        self.answers("21.34", "DescribeBackup", backup(&foreign), denied()).await;
+        self.answers("21.34", "RestoreTableFromBackup", restore(&foreign), denied()).await;
+        self.answers("21.34", "DescribeBackup", backup(&elsewhere), echoed.clone()).await;
         let needs_key = invalid("sseSpecificationOverride must be provided");
-        self.answers(
-            "21.34",
-            "RestoreTableFromBackup",
-            restore(&elsewhere),
-            needs_key,
-        )
-        .await;
+        self.answers("21.34", "RestoreTableFromBackup", restore(&elsewhere), needs_key).await;
 
         self.caller = Caller::OtherRegion;
-        self.answers("22.30", "DeleteBackup", backup(&arn), not_found())
-            .await;
+        self.answers("22.30", "DeleteBackup", backup(&arn), not_found()).await;
         self.caller = Caller::Own;
-        self.answers("22.30", "DeleteBackup", backup(&elsewhere), echoed)
-            .await;
-        self.answers("22.30", "DescribeBackup", backup(&arn), not_found())
-            .await;
+        self.answers("22.30", "DeleteBackup", backup(&elsewhere), echoed).await;
+        self.answers("22.30", "DescribeBackup", backup(&arn), not_found()).await;
     }
 }

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use super::super::{Service, definition, recovery, table};
 use super::backups::in_another_region;
 use super::{
-    accepted, attributes, error, index, indexed, invalid, maxima, provisioned,
-    provisioned_with_index, stream, units, warm, with,
+    accepted, attributes, error, index, indexed, invalid, maxima, provisioned, provisioned_with_index, stream, units,
+    warm, with,
 };
 
 const DAY_S: f64 = 86_400.0;
@@ -58,8 +58,7 @@ impl Service {
         let request = with(definition("dated"), settings);
         let created = self.call("CreateTable", request).await;
         self.fits("21.4 21.6", &created, summaries(&Value::Null));
-        self.describes("21.4", "dated", summaries(&Value::Null))
-            .await;
+        self.describes("21.4", "dated", summaries(&Value::Null)).await;
         self.wait(10.0).await;
         let dated = summaries(&created["CreationDateTime"]);
         self.describes("21.4 21.6", "dated", dated).await;
@@ -76,31 +75,23 @@ impl Service {
         self.wait(7.0).await;
         for operation in ["DescribeTable", "DeleteTable"] {
             let missing = error("ResourceNotFoundException", "Table: dated not found");
-            self.answers("21.7", operation, table("dated"), missing)
-                .await;
+            self.answers("21.7", operation, table("dated"), missing).await;
         }
     }
 
     async fn provisioned_table(&mut self) {
-        let settings = with(
-            provisioned_with_index(2),
-            json!({ "StreamSpecification": stream() }),
-        );
+        let settings = with(provisioned_with_index(2), json!({ "StreamSpecification": stream() }));
         let created = self.ready_table("raised", settings).await;
         let new = json!({ "BillingModeSummary": null, "WarmThroughput": null, "AttributeDefinitions": attributes(&["pk", "town"]), "LatestStreamArn": "~/stream/" });
         self.fits("21.12", &created, new);
         self.put("raised", super::key("a")).await;
         self.wait(60.0).await;
         let warmed = json!({ "ItemCount": 0, "WarmThroughput": warm(2, 2, "ACTIVE") });
-        let active = with(
-            warmed.clone(),
-            json!({ "GlobalSecondaryIndexes": [warmed] }),
-        );
+        let active = with(warmed.clone(), json!({ "GlobalSecondaryIndexes": [warmed] }));
         self.describes("21.12", "raised", active).await;
 
         let updating = |read, write| {
-            let earlier =
-                json!({ "IndexStatus": "UPDATING", "ProvisionedThroughput": units(read, write) });
+            let earlier = json!({ "IndexStatus": "UPDATING", "ProvisionedThroughput": units(read, write) });
             json!({ "TableDescription": { "GlobalSecondaryIndexes": [earlier] } })
         };
         let both = with(capacity(5, 6), index_capacity(6, 5));
@@ -110,91 +101,61 @@ impl Service {
         let described = self.describes("21.9", "raised", pattern).await;
         let history = &described["GlobalSecondaryIndexes"][0]["ProvisionedThroughput"];
         self.shows("21.9", history["LastIncreaseDateTime"].is_number(), true);
-        self.updates("21.9", "raised", index_capacity(7, 7), updating(6, 5))
-            .await;
-        self.updates("22.23", "raised", index_capacity(7, 7), invalid(""))
-            .await;
+        self.updates("21.9", "raised", index_capacity(7, 7), updating(6, 5)).await;
+        self.updates("22.23", "raised", index_capacity(7, 7), invalid("")).await;
     }
 
     async fn added_index(&mut self) {
         self.create("growing", 0).await;
         let unlimited = json!({ "OnDemandThroughput": maxima(-1, 3) });
-        let out_of_range =
-            invalid("MaxReadRequestUnits for OnDemandThroughput for index: by-town is outside");
+        let out_of_range = invalid("MaxReadRequestUnits for OnDemandThroughput for index: by-town is outside");
         let request = with(definition("never"), indexed(unlimited.clone()));
-        self.answers("22.27", "CreateTable", request, out_of_range.clone())
-            .await;
-        self.updates("22.27", "growing", new_index(unlimited), out_of_range)
-            .await;
+        self.answers("22.27", "CreateTable", request, out_of_range.clone()).await;
+        self.updates("22.27", "growing", new_index(unlimited), out_of_range).await;
 
-        let state =
-            |status, index| json!({ "TableStatus": status, "GlobalSecondaryIndexes": [index] });
-        let allocating = state(
-            "UPDATING",
-            json!({ "Backfilling": false, "WarmThroughput": null }),
-        );
+        let state = |status, index| json!({ "TableStatus": status, "GlobalSecondaryIndexes": [index] });
+        let allocating = state("UPDATING", json!({ "Backfilling": false, "WarmThroughput": null }));
         let pattern = json!({ "TableDescription": allocating });
-        self.updates("21.10", "growing", new_index(json!({})), pattern)
-            .await;
+        self.updates("21.10", "growing", new_index(json!({})), pattern).await;
         let disable = recovery("growing", false);
-        self.answers("21.10", "UpdateContinuousBackups", disable, accepted())
-            .await;
+        self.answers("21.10", "UpdateContinuousBackups", disable, accepted()).await;
         for wait_s in [138.0, 135.0] {
             self.wait(wait_s).await;
-            let filling =
-                json!({ "Backfilling": true, "WarmThroughput": warm(12_000, 4_000, "UPDATING") });
-            self.describes("21.10", "growing", state("ACTIVE", filling))
-                .await;
+            let filling = json!({ "Backfilling": true, "WarmThroughput": warm(12_000, 4_000, "UPDATING") });
+            self.describes("21.10", "growing", state("ACTIVE", filling)).await;
         }
         let busy = error("ResourceInUseException", "while indexes are being created");
-        self.answers("21.10", "DeleteTable", table("growing"), busy)
-            .await;
+        self.answers("21.10", "DeleteTable", table("growing"), busy).await;
 
         let short = json!({ "IndexStatus": "DELETING", "KeySchema": null, "Projection": null, "Backfilling": null });
-        let cancelled = with(
-            state("UPDATING", short),
-            json!({ "AttributeDefinitions": attributes(&["pk"]) }),
-        );
+        let cancelled = with(state("UPDATING", short), json!({ "AttributeDefinitions": attributes(&["pk"]) }));
         let delete = index_update(json!({ "Delete": { "IndexName": "by-town" } }));
-        self.updates(
-            "21.11",
-            "growing",
-            delete,
-            json!({ "TableDescription": cancelled }),
-        )
-        .await;
+        self.updates("21.11", "growing", delete, json!({ "TableDescription": cancelled })).await;
     }
 
     async fn decreases(&mut self) {
         // The count starts again at midnight.
         let now_s = self.model.now().await.unwrap();
         self.wait(DAY_S - now_s % DAY_S).await;
-        self.ready_table("lowered", provisioned_with_index(20))
-            .await;
+        self.ready_table("lowered", provisioned_with_index(20)).await;
         for earlier_count in 0..4 {
-            let counted = json!({ "TableDescription": { "ProvisionedThroughput": { "NumberOfDecreasesToday": earlier_count } } });
+            let counted =
+                json!({ "TableDescription": { "ProvisionedThroughput": { "NumberOfDecreasesToday": earlier_count } } });
             let mixed = capacity(19 - earlier_count, 21 + earlier_count);
             self.updates("22.22", "lowered", mixed, counted).await;
         }
         let counted = json!({ "ProvisionedThroughput": { "NumberOfDecreasesToday": 4 } });
         let described = self.describes("22.22", "lowered", counted).await;
         let history = &described["ProvisionedThroughput"];
-        self.shows(
-            "22.22",
-            &history["LastIncreaseDateTime"],
-            &history["LastDecreaseDateTime"],
-        );
+        self.shows("22.22", &history["LastIncreaseDateTime"], &history["LastDecreaseDateTime"]);
         let exceeded = || error("LimitExceededException", "");
-        self.updates("22.21", "lowered", capacity(1, 1), exceeded())
-            .await;
+        self.updates("22.21", "lowered", capacity(1, 1), exceeded()).await;
         for count in (16..20).rev() {
-            self.updates("22.21", "lowered", index_capacity(count, count), accepted())
-                .await;
+            self.updates("22.21", "lowered", index_capacity(count, count), accepted()).await;
         }
         let both = with(capacity(30, 30), index_capacity(1, 1));
         self.updates("22.21", "lowered", both, exceeded()).await;
-        self.updates("22.21", "lowered", capacity(30, 30), accepted())
-            .await;
+        self.updates("22.21", "lowered", capacity(30, 30), accepted()).await;
 
         let deleted = self.call("DeleteTable", table("lowered")).await;
         let uncounted = with(units(30, 30), json!({ "NumberOfDecreasesToday": 0 }));
@@ -223,64 +184,35 @@ impl Service {
                 self.updates("22.24", "switched", change, accepted()).await;
             }
         }
-        let exceeded = error(
-            "LimitExceededException",
-            "are limited to 4 in 1 day(s). Last update at ",
-        );
-        self.updates("22.24", "switched", on_demand(), exceeded)
-            .await;
+        let exceeded = error("LimitExceededException", "are limited to 4 in 1 day(s). Last update at ");
+        self.updates("22.24", "switched", on_demand(), exceeded).await;
         self.wait(DAY_S).await;
-        self.updates("22.24", "switched", on_demand(), accepted())
-            .await;
+        self.updates("22.24", "switched", on_demand(), accepted()).await;
     }
 
     async fn table_requests(&mut self) {
         let include = json!({ "Projection": { "ProjectionType": "INCLUDE" } });
         for (fault, message) in [
-            (
-                json!({ "AttributeDefinitions": attributes(&["pk", "unused"]) }),
-                "does not exactly match",
-            ),
-            (
-                indexed(include),
-                "INCLUDE, but NonKeyAttributes is not specified",
-            ),
-            (
-                capacity(1, 1),
-                "Neither ReadCapacityUnits nor WriteCapacityUnits",
-            ),
+            (json!({ "AttributeDefinitions": attributes(&["pk", "unused"]) }), "does not exactly match"),
+            (indexed(include), "INCLUDE, but NonKeyAttributes is not specified"),
+            (capacity(1, 1), "Neither ReadCapacityUnits nor WriteCapacityUnits"),
         ] {
             let request = with(definition("never"), fault);
-            self.answers("22.16", "CreateTable", request, invalid(message))
-                .await;
+            self.answers("22.16", "CreateTable", request, invalid(message)).await;
         }
         let created = self.ready_table("zz-A", json!({})).await;
         let arn = created["TableArn"].as_str().unwrap();
         let by_arn = definition(&arn.replace("zz-A", "zz-a"));
         let named = json!({ "TableDescription": { "TableName": "zz-a" } });
-        self.answers("22.16 22.31", "CreateTable", by_arn, named)
-            .await;
-        self.describes("22.31", arn, json!({ "TableName": "zz-A" }))
-            .await;
+        self.answers("22.16 22.31", "CreateTable", by_arn, named).await;
+        self.describes("22.31", arn, json!({ "TableName": "zz-A" })).await;
         let elsewhere = in_another_region(arn);
         let message = format!("1 validation error detected: Invalid AWS region in '{elsewhere}'");
-        self.answers(
-            "22.31",
-            "DescribeTable",
-            table(&elsewhere),
-            invalid(&message),
-        )
-        .await;
+        self.answers("22.31", "DescribeTable", table(&elsewhere), invalid(&message)).await;
 
         for (cursor, page) in [
-            (
-                "zz-",
-                json!({ "TableNames": ["zz-A"], "LastEvaluatedTableName": "zz-A" }),
-            ),
-            (
-                "zz-A",
-                json!({ "TableNames": ["zz-a"], "LastEvaluatedTableName": null }),
-            ),
+            ("zz-", json!({ "TableNames": ["zz-A"], "LastEvaluatedTableName": "zz-A" })),
+            ("zz-A", json!({ "TableNames": ["zz-a"], "LastEvaluatedTableName": null })),
             ("zzz", json!({ "TableNames": [] })),
         ] {
             let request = json!({ "ExclusiveStartTableName": cursor, "Limit": 1 });
@@ -290,10 +222,8 @@ impl Service {
             "AccountMaxReadCapacityUnits": 80_000, "AccountMaxWriteCapacityUnits": 80_000,
             "TableMaxReadCapacityUnits": 40_000, "TableMaxWriteCapacityUnits": 40_000,
         });
-        self.answers("22.20", "DescribeLimits", json!({}), limits)
-            .await;
+        self.answers("22.20", "DescribeLimits", json!({}), limits).await;
         let cached = json!({ "Endpoints": [{ "CachePeriodInMinutes": 1_440 }] });
-        self.answers("22.20", "DescribeEndpoints", json!({}), cached)
-            .await;
+        self.answers("22.20", "DescribeEndpoints", json!({}), cached).await;
     }
 }
