@@ -80,7 +80,7 @@ impl Bindings {
     /// it, and `unique:NAME` or `unique:NAME:NUMBER` is a name that no other case uses.
     pub fn get(&self, name: &str) -> Option<Value> {
         if let Some(unique) = name.strip_prefix(UNIQUE) {
-            // Recordings and suspended cases of releases without this form hold the bare name.
+            // Suspended cases of releases without this form hold the bare name.
             return Some(match self.values.get(UNIQUE).and_then(Value::as_str) {
                 Some(prefix) => format!("{prefix}-{}", unique.replace(':', "-")).into(),
                 None => unique.split(':').next().into(),

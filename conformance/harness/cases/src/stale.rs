@@ -115,11 +115,6 @@ impl ItemStates {
         Self { reads: TableRead::all_of(read), responses: accepted.filter_map(|it| it.json).collect() }
     }
 
-    /// Whether a response has exactly the latest items.
-    pub fn are_latest_in(&self, response: &Value) -> bool {
-        self.reads.iter().all(|it| self.has_latest(it, response))
-    }
-
     /// Whether lag may be why this response is not the expected one.
     pub fn may_be_stale(&self, response: &Value) -> bool {
         // The replay lacks a restored or imported table, so nothing is known about its states.

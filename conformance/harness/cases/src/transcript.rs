@@ -123,8 +123,6 @@ pub struct Transcript {
     pub has_faults: bool,
     /// The top-level steps whose calls overlap, so that their writes take effect in any order.
     pub overlapping_steps: BTreeSet<usize>,
-    /// What the release of a replayed recording did not do yet.
-    pub omits: Omissions,
     tables: Vec<Table>,
     /// For each ARN, every state for which the service has returned it. A correct service returns it for one.
     backups: BTreeMap<String, Vec<State>>,
@@ -135,17 +133,6 @@ pub struct Transcript {
     twins: BTreeMap<Twin, Option<Arc<Control>>>,
     /// A part of the ARNs of the other region's tables.
     other_region: String,
-}
-
-/// A replay has to send the requests of its recording, so it cannot gather more evidence than that did.
-#[derive(Debug, Default)]
-pub struct Omissions {
-    /// It reads no [`bystanders`], and takes the indexes of a backup from the present.
-    pub bystanders: bool,
-    /// A twin starts from its table's own items instead.
-    pub expiry_in_twins: bool,
-    /// Any deleted namesake may count as the source of a SYSTEM backup.
-    pub namesakes: bool,
 }
 
 impl Transcript {

@@ -152,7 +152,7 @@ impl<'t> Tracer<'t> {
             return Ok(None);
         };
         // Which item a Scan repeats may depend on the others, so the twin needs a reading of those that are left.
-        if symptom.is_repeated && !transcript.omits.bystanders && transcript.control(state)?.is_some() {
+        if symptom.is_repeated && transcript.control(state)?.is_some() {
             let is_shown = self.shows(transcript.twin(state, false)?, Some(state), symptom)?;
             return Ok((is_shown == Some(true)).then_some(Blamed::LiveTable));
         }
@@ -260,10 +260,7 @@ impl<'t> Tracer<'t> {
             }
         };
         // The control is the first reading of its state, and the table may have changed by itself since.
-        if !is_shown
-            && !self.transcript.omits.bystanders
-            && let Some(blamed) = source::changer(self.transcript, end, &wrong.key)?
-        {
+        if !is_shown && let Some(blamed) = source::changer(self.transcript, end, &wrong.key)? {
             return Ok(blamed);
         }
         // The table was wrong at the end of the period, or else at its start.

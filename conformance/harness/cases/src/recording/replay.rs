@@ -176,7 +176,10 @@ impl Header {
             "Changed or gone since, and judged by the case in the recording",
             &ids(|it| it.carried.is_some() && !it.keeps_verdict),
         );
-        text += &note("Changed or gone since, and not judged again: these keep their recorded verdicts", &not_replayed);
+        text += &note(
+            "Not judged again, because the case or the runner now sends other requests: these keep their recorded verdicts",
+            &not_replayed,
+        );
         let analyses = all.iter().filter_map(|(id, it)| Some((id, it.analysis.as_ref()?)));
         text += &format!(
             "\nVerdicts that differ from the recorded ones: {}\n{}{}\n",

@@ -12,7 +12,6 @@ use super::events::{RecordedEvent, events, last_attempt_events};
 use super::playback::Playback;
 use crate::finding::StepId;
 use crate::journal::{Fact, Journal};
-use crate::stored::recording::without_former_requests;
 use crate::sync::lock;
 
 #[derive(Debug, Default)]
@@ -29,7 +28,7 @@ impl JournalWriter {
     }
 
     pub fn replaying(events: &[RecordedEvent]) -> Self {
-        let events = without_former_requests(last_attempt_events(events).cloned().collect());
+        let events = last_attempt_events(events).cloned().collect();
         let divergence = None;
         Self { playback: Some(Mutex::new(Playback { events, divergence })), ..Self::default() }
     }
@@ -85,8 +84,7 @@ impl JournalWriter {
         live
     }
 
-    /// Like [`Self::input`], for a decision that is recorded only when it is true. Older recordings thus lack it
-    /// harmlessly.
+    /// Like [`Self::input`], for a decision that is recorded only when it is true.
     pub fn flag(&self, name: &str, live: bool) -> bool {
         let is_set = self.playback().map_or(live, |playback| {
             // A decision that follows a later wait belongs to that wait, although no request lies between them.

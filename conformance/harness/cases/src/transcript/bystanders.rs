@@ -91,8 +91,7 @@ impl Transcript {
 
     fn steady(&self, bystanders: impl IntoIterator<Item = Bystander>) -> Vec<Bystander> {
         let is_steady = |it: &Bystander| self.readable(it.0).is_some_and(|it| !it.is_volatile);
-        let is_watched = self.reads_first && !self.omits.bystanders;
         let bystanders = bystanders.into_iter();
-        bystanders.filter(|it| is_watched && is_steady(it)).collect()
+        bystanders.filter(|it| self.reads_first && is_steady(it)).collect()
     }
 }

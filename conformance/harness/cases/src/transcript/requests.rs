@@ -279,14 +279,14 @@ impl Transcript {
 
     fn sources_of_system(&self, arn: &str) -> Vec<State> {
         match self.tied_to(arn) {
-            tied if !self.omits.namesakes && !tied.is_empty() => tied,
+            tied if !tied.is_empty() => tied,
             _ => self.deleted_states(arn),
         }
     }
 
     /// Whether a copy is of a SYSTEM backup that any of several tables may have left.
     pub fn is_ambiguous(&self, source: &CopySource) -> bool {
-        !self.omits.namesakes && source.path == RecoveryPath::SystemBackup && source.states.len() > 1
+        source.path == RecoveryPath::SystemBackup && source.states.len() > 1
     }
 
     fn add_restored(&mut self, caller: Caller, input: &Value, source: CopySource) -> Option<()> {
@@ -294,7 +294,7 @@ impl Transcript {
         let original = original.and_then(|it| self.table(*it)?.definition.as_ref());
         let backup = input.text("BackupArn");
         let of_backup = backup.and_then(|it| self.backup_definitions.get(it));
-        let original = of_backup.filter(|_| !self.omits.bystanders).or(original);
+        let original = of_backup.or(original);
         let definition = original.and_then(|it| definition_of(it, Some(input)));
         let name = input.text("TargetTableName")?;
         self.add(caller, name, definition, Some(source)).map(drop)

@@ -112,24 +112,19 @@ impl Transcript {
     pub fn recipe(&self, twin: Twin, name: &str) -> Option<TwinRecipe> {
         let (state, table) = (twin.state, self.table(twin.state)?);
 
-        let mut earlier = state.and_earlier().filter(|_| self.copies_into_twin(state));
-        let read = earlier.find_map(|it| Some((it, self.control(it).ok()??)));
-        let (mut recipe, mut written_count) = match (read, &table.source) {
-            (Some((read, control)), _) => {
-                let items = control.items().cloned().collect();
-                (TwinRecipe::of(items), self.write_count(read))
-            }
-            (None, None) => (TwinRecipe::default(), 0),
-            (None, Some(source)) if self.is_ambiguous(source) => return None,
-            (None, Some(source)) => match source.original() {
-                Some(state) => (self.recipe(self.twin_of(state), name)?, 0),
-                None => (TwinRecipe::of(table.writes.imported.as_ref()?.to_vec()), 0),
+        let mut recipe = match &table.source {
+            None => TwinRecipe::default(),
+            Some(source) if self.is_ambiguous(source) => return None,
+            Some(source) => match source.original() {
+                Some(state) => self.recipe(self.twin_of(state), name)?,
+                None => TwinRecipe::of(table.writes.imported.as_ref()?.to_vec()),
             },
         };
         if twin.is_sample {
             recipe.items.truncate(BATCH_ITEMS_MAX);
         }
 
+        let mut written_count = 0;
         for state in Vec::from_iter(state.and_earlier()).into_iter().rev() {
             let writes = table.writes.list.iter().take(self.write_count(state));
             for write in writes.skip(written_count) {
@@ -147,15 +142,10 @@ impl Transcript {
         Some(recipe)
     }
 
-    /// Whether the twin starts from its table's own items. It then inherits their defects.
-    pub fn copies_into_twin(&self, state: State) -> bool {
-        self.omits.expiry_in_twins && self.table(state).is_some_and(|it| it.expiry_attribute.is_some())
-    }
-
     /// Whether items may have expired by a state, so that its twin needs a reading of it.
     pub fn may_have_expired(&self, state: State) -> bool {
         let from = self.table(state).and_then(|it| it.expiring_from);
-        !self.omits.expiry_in_twins && from.is_some_and(|it| it <= state.number)
+        from.is_some_and(|it| it <= state.number)
     }
 
     fn expiry_in(&self, state: State) -> Option<Expiry> {

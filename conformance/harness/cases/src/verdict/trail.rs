@@ -125,10 +125,6 @@ impl SentRequests {
         *steps.entry(position).or_default() |= has_succeeded;
     }
 
-    pub fn has_sent(&self, operation: &str) -> bool {
-        self.by_operation.contains_key(operation)
-    }
-
     pub fn has_succeeded(&self, operation: &str) -> bool {
         let steps = self.by_operation.get(operation);
         steps.is_some_and(|it| it.values().any(|has_succeeded| *has_succeeded))

@@ -28,7 +28,6 @@ use crate::program::{Action, Program, flattened};
 use crate::run::Answer;
 use crate::run::observe::reads::get_item;
 use crate::run::schedule::attempt::AttemptPlan;
-use crate::stored::recording::Added;
 use crate::transcript::bystanders::Bystander;
 use crate::transcript::control::Control;
 use crate::transcript::evidence::TableEvidence;
@@ -51,8 +50,6 @@ const IDLE_S_MIN: f64 = 3600.0;
 pub struct Controls {
     /// While requests are sent that are no part of the case, in whose name.
     pub aside: Option<Caller>,
-    /// False if the case needs no controls, or its recording has none.
-    pub can_read: bool,
     /// Whether the current step follows the start of a job at once.
     pub is_beside_job: bool,
     pub twins: super::twins::Twins,
@@ -75,20 +72,16 @@ impl Controls {
         let compares_items = program.steps.iter().any(compares_data);
         let has_bystanders = compares_items && BYSTANDER_EVENTS.iter().any(|it| program.has_call(it));
         let takes_a_path = has_bystanders || program.is_random() || !RecoveryPath::all_in(program).is_empty();
-        let has_transcript = env.journal.does(Added::TRANSCRIPT, takes_a_path);
-        let can_read = env.journal.does(Added::CONTROLS, takes_a_path);
-        let reads_first = can_read
+        let reads_first = takes_a_path
             && program.unspecified.is_none()
             && compares_items
             && (plan.reads_bulk_controls || !program.has_bulk_data());
         let mut transcript = Transcript::new(other_region, reads_first);
-        transcript.omits = env.journal.omissions(takes_a_path);
         transcript.has_faults = env.program.faults().next().is_some();
         let groups = program.groups();
         let overlapping = groups.flat_map(|(first, _, steps)| first..first + steps.len());
         transcript.overlapping_steps = overlapping.collect();
-        let controls = Self { can_read, ..Self::default() };
-        (controls, has_transcript.then_some(transcript))
+        (Self::default(), takes_a_path.then_some(transcript))
     }
 
     pub fn after_step(&mut self, step: &Action) {
@@ -133,7 +126,6 @@ pub async fn before_step(session: &mut Session<'_>, steps: &[Action]) {
 /// Reads and ends the states that a request is about to change or hand to a path. `None` if it is no evidence.
 pub(super) async fn before_request(session: &mut Session<'_>, request: &Request) -> Result<Option<Before>, Stop> {
     let is_evidence = session.observers.controls.aside.is_none()
-        && (request.caller == Caller::Own || session.observers.controls.can_read)
         && (!is_read(&request.operation) || request.operation == "ListBackups");
     let Some(transcript) = session.transcript().filter(|_| is_evidence) else {
         return Ok(None);
@@ -292,8 +284,7 @@ pub(super) async fn read_control(
     state: State,
     looks_up: bool,
 ) -> Option<Control> {
-    let transcript = session.transcript();
-    let transcript = transcript.filter(|_| session.observers.controls.can_read)?;
+    let transcript = session.transcript()?;
     let key_names = transcript.table(state)?.key_names();
     let keys = looks_up.then(|| transcript.keys(state, &|| listed_items(session.env.program, &session.bindings)));
     let was = session.step_aside(caller);

@@ -25,7 +25,6 @@ use crate::judge::response::statement_errors;
 use crate::program::Action;
 use crate::run::Answer;
 use crate::run::observe::reads::{delete_item, get_item, put_item};
-use crate::stored::recording::Added;
 use crate::transcript::evidence::TableEvidence;
 use crate::transcript::key_of;
 use crate::transcript::writes::writes_items;
@@ -223,7 +222,7 @@ pub async fn waits_for_busy_table(
         && is_item_operation(&request.operation)
         && matches!(session.at.kind, StepKind::GeneratedWrites | StepKind::Items { .. })
         && session.env.program.unspecified.is_none();
-    if !is_busy || session.calls.detours.stays_busy || !session.env.journal.does(Added::WAIT_FOR_BUSY_TABLE, true) {
+    if !is_busy || session.calls.detours.stays_busy {
         return Ok(false);
     }
     let poll = poll.get_or_insert_with(|| Poll::new(session, BUSY_S_MAX, None));

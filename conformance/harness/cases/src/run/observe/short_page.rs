@@ -11,7 +11,6 @@ use crate::finding::Finding;
 use crate::journal::Stop;
 use crate::json::Json;
 use crate::run::Answer;
-use crate::stored::recording::Added;
 
 /// The one clause that a short page breaks: a limit counts entries after the filters.
 const FULL_PAGES_CLAUSE: &str = "LIST-BACKUPS-021";
@@ -40,10 +39,7 @@ pub async fn fill_page(session: &mut Session<'_>, request: &Request, first: Answ
     let Some(mut page) = ShortPage::of(request, &first) else {
         return Ok(first);
     };
-    let program = session.env.program;
-    let journal = session.env.journal;
-    let is_under_test = program.clauses.iter().any(|it| it == FULL_PAGES_CLAUSE);
-    if !journal.does(Added::FILLED_PAGES, !is_under_test) {
+    if session.env.program.clauses.iter().any(|it| it == FULL_PAGES_CLAUSE) {
         return Ok(first);
     }
     while let Some(next) = page.next_request() {

@@ -46,9 +46,7 @@ pub(super) async fn read_twin(session: &mut Session<'_>, twin: Twin) {
     };
     let control = control.await;
     session.step_back(was);
-    let is_independent = session.knows(|it| !it.copies_into_twin(twin.state));
-    let control = control.filter(|_| is_independent).map(Into::into);
-    session.note(TableEvidence::ReadTwin(twin, control));
+    session.note(TableEvidence::ReadTwin(twin, control.map(Into::into)));
 }
 
 /// The name of a twin, which is made if it does not exist.
@@ -72,9 +70,6 @@ fn next_twin_name(session: &mut Session<'_>) -> String {
 
 /// Creates and fills a table like that of `state`.
 async fn fill(session: &mut Session<'_>, name: &str, state: State, recipe: TwinRecipe) -> Option<()> {
-    if !session.observers.controls.can_read {
-        return None;
-    }
     let table = session.transcript()?.table(state)?;
     let key_names = table.key_names();
     let mut definition = table.definition.clone()?;
@@ -132,9 +127,6 @@ pub async fn next_stand_in(
     repeated: &mut Repeated<'_>,
     more_items: &[Value],
 ) -> Option<(StandIn, String)> {
-    if !session.observers.controls.can_read {
-        return None;
-    }
     let state = repeated.state?;
     while let Some(stand_in) = repeated.next_stand_in() {
         let transcript = session.transcript()?;

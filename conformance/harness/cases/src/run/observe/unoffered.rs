@@ -17,7 +17,6 @@ use crate::json::Json;
 use crate::program::Action;
 use crate::run::Answer;
 use crate::run::steps::files::into_answer;
-use crate::stored::recording::Added;
 use crate::transcript::evidence::TableEvidence;
 use crate::verdict::reason::ReasonKind;
 
@@ -57,7 +56,7 @@ pub async fn past_unoffered(session: &mut Session<'_>, step: &Action, stop: Stop
         && matches!(why.kind, ReasonKind::Declared | ReasonKind::Refused(_))
         && leaves_items_alone(step)
         && dependents.iter().all(|(_, it)| is_dispensable(it));
-    if !env.journal.does(Added::PAST_UNOFFERED, is_due) {
+    if !is_due {
         return Err(stop);
     }
     let next_recovery = later().find(|(_, it)| RecoveryPath::started_by(env.program, it).is_some());

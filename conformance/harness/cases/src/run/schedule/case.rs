@@ -117,10 +117,11 @@ async fn finish_attempt(
     run: CaseResult,
 ) -> (CaseResult, Option<AttemptPlan>) {
     let env = session.env;
+    let can_read_controls = session.transcript().is_some();
     let attempt = &mut session.attempt;
     let mut run = match outage {
         Some(_) => run,
-        None => attempt.conclude(env, session.observers.controls.can_read, run),
+        None => attempt.conclude(env, can_read_controls, run),
     };
     let keeps_variables = env.policy().keeps_variables && run.trail.calls.is_complete;
     run.trail.variables = keeps_variables.then(|| session.bindings.values().clone());

@@ -24,7 +24,6 @@ use crate::run::observe::throttling::is_caused_by_job;
 use crate::run::observe::transient::{
     TransientStatus, ignoring_backup_progress, run_control_attempt, verify_status_held,
 };
-use crate::stored::recording::Added;
 
 /// The default time limit of a polling step (`within_s`), in seconds.
 pub const CALL_WITHIN_S: f64 = 60.0;
@@ -39,7 +38,6 @@ pub async fn run_call(session: &mut Session<'_>, step: &CallStep) -> Result<(), 
     let transient = session.attempt.transient_status.take();
     let transient = transient.map(|it| it.before_step(step));
     let is_sighting = transient.is_none() && TransientStatus::is_sighted_by(step);
-    let is_sighting = session.env.journal.does(Added::SIGHTED_STATUS, is_sighting);
     let sent_at_s = match TransientStatus::may_be_triggered_by(&request) || is_sighting {
         true => session.env.clock_s().await?,
         false => 0.0,
@@ -144,9 +142,7 @@ async fn call_once(
         }
         let differences = ignoring_backup_progress(&step.call, response::findings(&expectation, &answer));
         if differences.is_empty() {
-            if let Some(transient) = unverified_status.filter(|it| it.may_have_ended_before(&answer))
-                && session.env.journal.does(Added::STATUS_OF_PASS, true)
-            {
+            if let Some(transient) = unverified_status.filter(|it| it.may_have_ended_before(&answer)) {
                 verify_status_held(session, transient, step, request, &answer).await?;
             }
             return Ok(answer);

@@ -23,7 +23,6 @@ use crate::run::Answer;
 use crate::run::observe::control::end_states;
 use crate::run::observe::env::Env;
 use crate::run::observe::session::Session;
-use crate::stored::recording::Added;
 use crate::verdict::reason::ReasonKind;
 
 /// One of the [`WINDOW_WAITS_S`] ends only when the recovery window has passed its start by so much. That is what the
@@ -65,7 +64,7 @@ impl Timed {
     /// The time that the recovery windows have to reach during a wait that starts now, if it is one for their lag.
     pub async fn window_goal_s(&self, env: Env<'_>, seconds: f64) -> Result<Option<f64>, Stop> {
         let is_for_lag = WINDOW_WAITS_S.contains(&seconds) && !self.recovering.is_empty();
-        match env.journal.does(Added::WAIT_FOR_WINDOW, is_for_lag) {
+        match is_for_lag {
             true => Ok(Some(env.service_clock_s().await? + WINDOW_MARGIN_S)),
             false => Ok(None),
         }

@@ -11,22 +11,13 @@ use crate::json::Json;
 use crate::judge::export_content::ExportContent;
 use crate::judge::export_files::{DeadEnd, Inconsistencies};
 use crate::run::observe::session::Session;
-use crate::stored::recording::Added;
 
 /// The export's folder, unless it has no file manifest and the folder of `ExportManifest` has one: users look there.
-fn folder_of_manifests<'f>(
-    session: &Session<'_>,
-    description: &'f Value,
-    folder: &'f str,
-    listed: &[ListedObject],
-) -> &'f str {
+fn folder_of_manifests<'f>(description: &'f Value, folder: &'f str, listed: &[ListedObject]) -> &'f str {
     let summary_key = description.text("ExportManifest");
     let named = summary_key.and_then(|it| it.strip_suffix("manifest-summary.json")).unwrap_or(folder);
     let is_elsewhere = !has_file_manifest(listed, folder) && has_file_manifest(listed, named);
-    match session.env.journal.does(Added::MANIFEST_ELSEWHERE, is_elsewhere) {
-        true => named,
-        false => folder,
-    }
+    if is_elsewhere { named } else { folder }
 }
 
 /// The keys of the summary and of the file manifest, if the step asks to find them as a consumer does. Where that way
@@ -88,7 +79,7 @@ pub(super) async fn read_export(
     let root = destination.root.as_str();
     let folder = format!("{root}{id}/");
     let listed = list_destination(session, &destination).await?;
-    let manifest_folder = folder_of_manifests(session, description, &folder, &listed);
+    let manifest_folder = folder_of_manifests(description, &folder, &listed);
     let bucket = &destination.bucket;
     let mut inconsistencies = Inconsistencies::default();
     let mut manifests =

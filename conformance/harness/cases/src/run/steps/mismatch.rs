@@ -18,7 +18,6 @@ use crate::run::Answer;
 use crate::run::observe::session::Session;
 use crate::run::observe::twins::repeat_read;
 use crate::run::observe::variables::nothing_to_bind;
-use crate::stored::recording::Added;
 use crate::words;
 
 /// Blames and records the failure of a step. Returns `Ok` if the case can continue.
@@ -71,8 +70,7 @@ pub async fn handle_step_failure(
         let requested = exchange.and_then(requested_backups);
         let has_only_others =
             answer.as_ref().is_some_and(lists_backup) && requested.as_ref().is_some_and(|it| !lists_backup(it));
-        let journal = session.env.journal;
-        if journal.does(Added::ONLY_REQUESTED_BACKUPS, has_only_others) {
+        if has_only_others {
             step.bound().for_each(|(name, _)| unbind(session, name));
         } else {
             let usable = requested.filter(lists_backup).or(answer);

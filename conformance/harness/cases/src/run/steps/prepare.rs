@@ -17,7 +17,6 @@ use crate::run::observe::omitted_indexes::OmittedIndexes;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::reads::put_item;
 use crate::run::observe::session::Session;
-use crate::stored::recording::Added;
 
 /// How long a table may take to become ACTIVE, in seconds.
 const ACTIVE_WITHIN_S: f64 = 300.0;
@@ -34,9 +33,7 @@ pub async fn prepare(session: &mut Session<'_>) -> Result<(), Stop> {
         return Err(Stop::Unsupported(why));
     }
     super::early_skip::skip_if_unsupported(session)?;
-    if session.env.journal.does(Added::UNIQUE_NAMES, true) {
-        session.bindings.make_names_unique(&session.resources.prefix);
-    }
+    session.bindings.make_names_unique(&session.resources.prefix);
     match prepare_buckets(session).await {
         Err(Stop::Unsupported(why)) if why.kind.lacks_buckets() => {
             check_use_of_buckets_is_offered(session).await?;
@@ -93,9 +90,6 @@ async fn check_use_of_buckets_is_offered(session: &mut Session<'_>) -> Result<()
     let Some(call) = calls.find(|it| USES_OF_BUCKETS.contains(&it.call.as_str())) else {
         return Ok(());
     };
-    if !session.env.journal.flag("asks_for_operation", true) {
-        return Ok(());
-    }
     let request = Request::of(&call.call, &json!({}));
     session.env.check_offered(&request)?;
     match session.env.target.call(&request).await {

@@ -10,7 +10,6 @@ use crate::json::Json;
 use crate::run::Answer;
 use crate::run::observe::poll::Poll;
 use crate::run::observe::session::Session;
-use crate::stored::recording::Added;
 
 /// The default time limit of the step (`within_s`), in seconds.
 pub const TABLE_WITHIN_S: f64 = 60.0;
@@ -23,8 +22,7 @@ pub async fn run_table(session: &mut Session<'_>, step: &TableStep) -> Result<()
     let follows_failed_import = session.calls.last_answer().is_some_and(has_failed);
     let exchange = session.calls.last_exchange.clone();
     // Nothing is going to create that table any more.
-    let journal = session.env.journal;
-    if journal.does(Added::LOOK_FOR_TABLE, follows_failed_import) {
+    if follows_failed_import {
         let request = Request::of("DescribeTable", &json!({ "TableName": name }));
         if session.send(request).await?.error() == Some("ResourceNotFoundException") {
             within_s = 0.0;

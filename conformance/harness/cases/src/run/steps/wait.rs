@@ -11,7 +11,6 @@ use crate::margins::{LAG_WAIT_S, NO_LAG_WAIT_S};
 use crate::program::Action;
 use crate::run::observe::control::before_wait;
 use crate::run::observe::session::Session;
-use crate::stored::recording::Added;
 use crate::transcript::evidence::TableEvidence;
 use crate::verdict::reason::Prerequisite;
 
@@ -62,7 +61,7 @@ async fn stop_if_lag_is_too_long(session: &Session<'_>, seconds: f64) -> Result<
         _ => None,
     };
     let is_due = !has_time_for_lag && seconds >= NO_LAG_WAIT_S && later_steps.is_some_and(needs_lag_first);
-    if !env.journal.does(Added::EARLY_LAG, is_due) {
+    if !env.journal.flag("measures_lag_early", is_due) {
         return Ok(0.0);
     }
     match session.resources.timed.has_no_lag(env).await? {

@@ -67,12 +67,9 @@ pub async fn check_table(
     }
     // Where the Scan is wrong, the other reads would only repeat its differences. If those are the live table's, or
     // beside a baseline, they have to agree with the Scan.
-
-    let went_on = !session.observers.controls.can_read && session.env.journal.reads_on_in(&session.at.to_string());
     let are_inherited = blamed.iter().all(|(compared, blames)| {
         let reads_on = session.env.policy().makes_every_check && !compared.shows_nothing();
-        (went_on || reads_on || blames.iter().all(|it| it.is_live_table()))
-            && adopt(&compared.wrongs, schema, &mut contents)
+        (reads_on || blames.iter().all(|it| it.is_live_table())) && adopt(&compared.wrongs, schema, &mut contents)
     });
     let wrongs = blamed.iter().flat_map(|(it, _)| &it.wrongs);
     let wrong_keys = BTreeSet::from_iter(wrongs.map(|it| key_text(&it.key)));

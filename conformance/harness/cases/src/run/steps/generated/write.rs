@@ -21,7 +21,6 @@ use crate::program;
 use crate::run::observe::control::note_expected;
 use crate::run::observe::session::Session;
 use crate::run::steps::files::into_answer;
-use crate::stored::recording::Added;
 use crate::transcript::KnownItems;
 
 pub async fn run_write(session: &mut Session<'_>, step: &program::Round) -> Result<(), Stop> {
@@ -91,10 +90,7 @@ async fn arn_of_table(session: &mut Session<'_>, table: &str) -> Result<String, 
 /// Whether a write that has just succeeded fails with the opposite condition. If not, it only has the same effect
 /// again.
 async fn rejects_opposite_condition(session: &mut Session<'_>, write: &Write, mut body: Value) -> Result<bool, Stop> {
-    let condition = body.get_mut("ConditionExpression");
-    let Some(Value::String(condition)) =
-        condition.filter(|_| session.env.journal.does(Added::OPPOSITE_CONDITION, true))
-    else {
+    let Some(Value::String(condition)) = body.get_mut("ConditionExpression") else {
         return Ok(false);
     };
     *condition = format!("NOT {condition}");
@@ -157,9 +153,7 @@ impl RoundProgress {
         };
         // A service that wrongly deletes items with an earlier expiry does it when its timer happens to fire. Only a
         // case that waits for the timer shows that in every run.
-        let env = session.env;
-        let is_untimed = !env.program.waits_for_expiry();
-        if !env.journal.does(Added::NO_PAST_EXPIRIES, is_untimed) {
+        if session.env.program.waits_for_expiry() {
             return self.send(session, write).await;
         }
         for single in write.effects.iter().cloned().map(Write::single) {
