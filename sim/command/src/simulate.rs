@@ -112,7 +112,7 @@ fn run(args: &SimulateArgs) -> Result<u8, CommandError> {
     if args.system.is_none() && system(args) == SystemName::Specimen {
         let option = if args.profile.is_some() { "--profile" } else { "this --bug" };
         eprintln!(
-            "note: {option} belongs to the specimen, so this run does not test the reference model; --system specimen says so"
+            "note: {option} belongs to the specimen, so this run does not test the reference model; add --system specimen"
         );
     }
     if args.meta {

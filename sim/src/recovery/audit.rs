@@ -9,7 +9,7 @@ use lookback_traffic::recovery::Id;
 use serde_json::json;
 
 use super::backups::wait_until_restorable;
-use super::client::Client;
+use super::client::{Client, body_of, string_at};
 use super::coverage::CoveragePoint;
 use super::tables::Table;
 
@@ -64,6 +64,8 @@ impl Client {
         for id in exports {
             self.read_export_again(id).await;
         }
+        self.check_listed_statuses(Operation::ListExports, ["ExportSummaries", "/ExportArn", "/ExportStatus"]).await;
+        self.check_listed_statuses(Operation::ListImports, ["ImportSummaryList", "/ImportArn", "/ImportStatus"]).await;
         let names = self.list_tables().await?;
         let doubtful = std::mem::take(&mut self.state().doubtful_tables);
         for name in doubtful.iter().filter(|it| names.contains(it)) {
@@ -78,6 +80,24 @@ impl Client {
             for backup in summaries.filter(|it| it.backup_status.as_deref() == Some("CREATING")) {
                 let input = json!({ "BackupArn": backup.backup_arn });
                 self.wait_until_backup_is_built(&input, &[BackupNotFoundException]).await?;
+            }
+        }
+        Some(())
+    }
+
+    /// Each export or import has to be listed with the status with which it has ended. `fields` are those of the list,
+    /// and of the ARN and the status in an entry.
+    async fn check_listed_statuses(&self, operation: Operation, fields: [&str; 3]) -> Option<()> {
+        let [list, arn_pointer, status_pointer] = fields;
+        for page in self.fetch_all_pages(operation, json!({}), ("NextToken", "NextToken")).await? {
+            for entry in body_of(&page)?.get(list)?.as_array()? {
+                let (arn, listed) = (string_at(entry, arn_pointer)?, string_at(entry, status_pointer)?);
+                let Some(ended) = self.state().final_statuses.get(arn).cloned() else {
+                    continue;
+                };
+                let sides = [format!("{ended}, as it was described"), format!("{listed} from {}", operation.name())];
+                let promise = "a listing contradicts the final status of a job (LIFECYCLE-007)";
+                self.ensure(listed == ended, promise, arn, sides.each_ref().map(String::as_str))?;
             }
         }
         Some(())

@@ -359,7 +359,9 @@ impl Client {
         cursor: (&str, &str),
     ) -> Option<Vec<Response>> {
         let mut pages = Vec::new();
-        if let (Some(size), false) = (self.driver.scenario.page_size, operation == Operation::ListExports) {
+        if let (Some(size), false) =
+            (self.driver.scenario.page_size, matches!(operation, Operation::ListExports | Operation::ListImports))
+        {
             input = merged(input, json!({ "Limit": size.get().min(100) }));
         }
         loop {

@@ -67,6 +67,8 @@ pub(super) struct State {
     pub name_numbers: BTreeMap<Id, usize>,
     /// The number of CreateBackup steps so far.
     pub backup_count: u32,
+    /// The status with which each export and import was seen to end, by its ARN.
+    pub final_statuses: BTreeMap<String, String>,
     /// The token of each export that may have been started, with the ARN of its table.
     pub export_tokens: BTreeMap<String, String>,
 }

@@ -311,6 +311,8 @@ impl Client {
         let description = self.poll_replies(operation, input, &[], goal, if_finished).await?;
         let status = string_at(&description, status_pointer).unwrap_or_default();
         let code = string_at(&description, "/FailureCode").unwrap_or_default();
+        let arn = input.as_object()?.values().next()?.as_str()?;
+        self.state().final_statuses.insert(arn.to_owned(), status.to_owned());
         if status == "COMPLETED" || is_import && code == BAD_ITEMS_FAILURE {
             return Some(description);
         }
@@ -322,7 +324,7 @@ impl Client {
                 true => "an import fails without a fault",
                 false => "an accepted export fails without a fault (EXPORT-FULL-018, EXPORT-FULL-019)",
             },
-            input.as_object()?.values().next()?.as_str()?,
+            arn,
             [
                 "the status COMPLETED, since the service has not crashed and S3 has not failed since the request",
                 &format!("the status {status}, with the FailureCode {code:?}"),

@@ -165,6 +165,14 @@ impl Faults {
         }
     }
 
+    /// The listed faults that are not among those that a run has `struck` with, because it has made no such call.
+    pub fn missed(&self, struck: &[PlannedFault]) -> Vec<&PlannedFault> {
+        match self {
+            Self::PerMille(_) => Vec::new(),
+            Self::Listed(faults) => faults.iter().filter(|it| !struck.contains(it)).collect(),
+        }
+    }
+
     /// Checks the faults of a file whose scenario has `step_count` steps. The error names the invalid field.
     pub(super) fn validate(&self, step_count: usize) -> Result<(), String> {
         match self {
@@ -199,7 +207,10 @@ impl PlannedFault {
             return Err(format!("kind: {name} cannot strike at {call}"));
         }
         if !(size_ms_min..=size_ms_max).contains(&self.size_ms) {
-            return Err(format!("size_ms of {name} lies between {size_ms_min} and {size_ms_max}"));
+            return Err(match size_ms_max {
+                0 => format!("size_ms: {name} has no size, so leave this field out"),
+                _ => format!("size_ms: give {name} a size between {size_ms_min} and {size_ms_max}"),
+            });
         }
         match self.after_ms {
             Some(_) if !self.kind.is_of_service() => {

@@ -144,6 +144,9 @@ impl Scenario {
             {
                 return Err(format!("scenario.steps[{index}]: {problem}"));
             }
+            if let Step::SetRecovery { period_days: Some(days @ (0 | 36..)), .. } = step {
+                return Err(format!("scenario.steps[{index}]: period_days lies between 1 and 35, not {days}"));
+            }
             if valid_program.steps().get(index) != Some(step) {
                 return Err(format!(
                     "scenario.steps[{index}] cannot follow the earlier steps: check the ids that it uses"

@@ -32,7 +32,7 @@ pub const MODES: &[Mode] = &[
         commands: SIMULATE,
         applies: |it| it.has("seed plan"),
         when: "on the single run of --seed or --plan",
-        unread: Only("jobs verbose"),
+        unread: Only("jobs"),
         refused: "",
     },
 ];

@@ -40,6 +40,7 @@ pub fn render(report: &Report, table: &Table, stories: &[Story], reproduce_comma
         (story::section(stories))
         @if plan.profile.name.starts_with(recovery::PROFILE) {
             figure tabindex="0" { (weeks::render(report, table, &format!("Seed {} of the reference model", plan.seed))) }
+            p { "The picture ends with the last call on these tables. The whole run takes " (format_duration(stats.virtual_us)) "." }
         } @else {
             table {
                 @for row in &table.rows {

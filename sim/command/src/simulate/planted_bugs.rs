@@ -197,10 +197,13 @@ fn render_results(
         descriptions.extend(result.story.iter().map(|it| it.text(columns()) + "\n"));
     }
     let mut text = format!(
-        "{descriptions}\n{table}\n{caught} of {} planted bugs were caught, in {:.0} s; the small plans are in {}\n",
+        "{descriptions}\n{table}\n{caught} of {} planted bugs were caught, in {:.0} s{}\n",
         results.len(),
         elapsed.as_secs_f64(),
-        args.save_folder().display()
+        match results.iter().any(|it| it.after.is_some()) {
+            true => format!("; the small plans are in {}", args.save_folder().display()),
+            false => String::new(),
+        }
     );
     if let Some(interrupted) = interrupted {
         text.push_str(&format!("{interrupted} planted bugs\n"));

@@ -25,6 +25,9 @@ pub fn replay(folder: &Path) -> Result<bool, CommandError> {
     let mut failing_count = 0;
     for (path, plan) in &plans {
         let result = plan.run(RunOptions::default());
+        for line in result.iter().map(|report| plan.missed_faults(report)).collect::<String>().lines() {
+            print(&format!("{}: {line}\n", path.display()));
+        }
         let stories = stories::of(plan, &result, &command::for_plan(path));
         if let Some(worst) = stories.first() {
             failing_count += 1;

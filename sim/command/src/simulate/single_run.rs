@@ -31,7 +31,7 @@ pub fn run(args: &SimulateArgs, plan: AnyPlan) -> Result<u8, CommandError> {
     let reproduce_command = reproduce_command(args, &plan);
     let stories = stories::of(&plan, &result, &reproduce_command);
     let text = match &result {
-        Ok(report) => render_report(report, &stories, real_s, args),
+        Ok(report) => plan.missed_faults(report) + &render_report(report, &stories, real_s, args),
         Err(_) => stories::text(&stories),
     };
     if args.trace {
@@ -130,13 +130,11 @@ fn render_report(report: &Report, stories: &[Story], real_s: f64, args: &Simulat
 /// What a run has done and reached, for those who work on the simulation.
 fn coverage(report: &Report) -> String {
     let stats = &report.stats;
-    let mut text = format!(
-        "  {} of {} finished, {}, {}\n",
-        stats.deeds.ended,
-        counted(stats.deeds.begun, "admin operation"),
-        counted(stats.messages, "message"),
-        counted(stats.groups, "Raft group"),
-    );
+    let mut text = format!("  {} of {} finished", stats.deeds.ended, counted(stats.deeds.begun, "admin operation"));
+    if stats.groups > 0 {
+        let _ = write!(text, ", {}, {}", counted(stats.messages, "message"), counted(stats.groups, "Raft group"));
+    }
+    text += "\n";
     for (error, times) in &stats.deeds.oddities {
         let _ = writeln!(text, "  {} {error}", counted(times, "time"));
     }

@@ -138,29 +138,30 @@ pub fn text(campaign: &Campaign, titles: &Titles, elapsed: Option<Duration>, is_
 fn faults(campaign: &Campaign, injected_count: u64) -> String {
     let mut faults = Vec::from_iter(campaign.totals(|it| &it.faults_by_kind));
     faults.sort_by_key(|(_, count)| Reverse(*count));
-    match Vec::from_iter(faults.iter().map(|(kind, count)| format!("{count} {}", fault_name(kind)))) {
+    match Vec::from_iter(faults.iter().map(|(kind, count)| format!("{count} {}", fault_name(kind, *count)))) {
         kinds if kinds.is_empty() => injected_count.to_string(),
         kinds => Vec::from_iter(kinds.chunks(FAULT_KINDS_PER_LINE).map(|it| it.join(", "))).join(",\n"),
     }
 }
 
 /// What a user calls the faults of a kind that a history names.
-pub fn fault_name(kind: &str) -> &str {
-    match kind {
-        "answer-dropped" => "lost responses",
-        "request-dropped" => "lost requests",
-        "delayed" => "delayed calls",
-        "duplicated" => "duplicated calls",
-        "client-clock" => "wrong clocks of clients",
-        "crash" => "crashes",
-        "stall" => "stalls",
-        "clock-step" => "steps of the clock",
-        "clock-drift" => "drifts of the clock",
-        "s3-error" | "objects" | "objects-fail" => "failures of S3",
-        "s3-hang" => "hanging calls of S3",
-        "s3-half-object" => "half objects in S3",
-        other => other,
-    }
+pub fn fault_name(kind: &str, count: u64) -> &str {
+    let (one, several) = match kind {
+        "answer-dropped" => ("lost response", "lost responses"),
+        "request-dropped" => ("lost request", "lost requests"),
+        "delayed" => ("delayed call", "delayed calls"),
+        "duplicated" => ("duplicated call", "duplicated calls"),
+        "client-clock" => ("wrong clock of a client", "wrong clocks of clients"),
+        "crash" | "crashed" => ("crash", "crashes"),
+        "stall" => ("stall", "stalls"),
+        "clock-step" => ("step of the clock", "steps of the clock"),
+        "clock-drift" => ("drift of the clock", "drifts of the clock"),
+        "s3-error" | "objects" | "objects-fail" => ("failure of S3", "failures of S3"),
+        "s3-hang" => ("hanging call of S3", "hanging calls of S3"),
+        "s3-half-object" => ("half object in S3", "half objects in S3"),
+        other => (other, other),
+    };
+    if count == 1 { one } else { several }
 }
 
 /// How many rare situations and kinds of events were reached, and a line for each situation that was not.

@@ -181,6 +181,18 @@ impl AnyPlan {
         self
     }
 
+    /// A line for each listed fault that the run has not met. A plan that has gone stale would otherwise pass unnoticed.
+    pub fn missed_faults(&self, report: &Report) -> String {
+        let Self::Reference(plan) = self else {
+            return String::new();
+        };
+        let lines = plan.scenario.faults.missed(&report.struck).into_iter().map(|fault| {
+            let (kind, step, call, skip) = (fault.kind.name(), fault.step, &fault.call, fault.skip);
+            format!("not injected: the listed {kind}, because step {step} has no {call} number {}\n", skip + 1)
+        });
+        lines.collect()
+    }
+
     /// Runs the plan. An `Err` is the message of a panic.
     pub fn run(&self, options: RunOptions) -> Result<Report, String> {
         match self {

@@ -90,6 +90,12 @@ fn saved_plan_and_history_reproduce_a_shrunk_bug() {
             "listed[0].kind: s3-hang cannot strike at PutItem",
         ),
         ("/scenario/steps/0", json!({"Wait": {"duration_s": u64::MAX}}), 2, "365 days"),
+        (
+            "/scenario/faults",
+            json!({ "listed": [{ "step": 0, "call": "DeleteBackup", "kind": "duplicated" }] }),
+            1,
+            "not injected: the listed duplicated, because step 0 has no DeleteBackup number 1",
+        ),
         ("/scenario/steps/0", json!({"Read": {"table": 77}}), 2, "steps[0]"),
     ] {
         let mut plan = plan.clone();

@@ -266,7 +266,10 @@ fn change_clock(kind: FaultKind, by_us: i64) -> String {
     let bound_us = CLOCK_ERROR_MS_MAX * MILLISECOND_US;
     let is_beyond_bound = (error_us + by_us).abs() > bound_us;
     let by_us = if is_beyond_bound { -by_us } else { by_us };
-    let amount = format_duration(by_us);
+    let mut amount = format_duration(by_us);
+    if is_beyond_bound {
+        amount += " (the other way than planned, to stay within its bound)";
+    }
     if kind == FaultKind::ClockStep {
         time::step_clock(by_us);
         let direction = if by_us < 0 { "back" } else { "forward" };

@@ -240,11 +240,9 @@ impl<'a> Lanes<'a> {
 
     fn fault_rows(&self) -> Html {
         let faults = self.events.faults_us.iter();
-        let rows = faults.map(|(kind, times_us)| ("fault", fault_name(kind), times_us)).chain([(
-            "throttle",
-            "throttled calls",
-            &self.events.throttled_us,
-        )]);
+        let rows = faults
+            .map(|(kind, times_us)| ("fault", fault_name(kind, times_us.len() as u64), times_us))
+            .chain([("throttle", "throttled calls", &self.events.throttled_us)]);
         html! {
             @for ((class, name, times_us), row) in rows.zip(0..) {
                 @let y = self.faults_top + LANE_PADDING + row * ROW_HEIGHT + ROW_HEIGHT / 2;
