@@ -60,7 +60,7 @@ prop_compose! {
         facts in vec(fact(), 0..12),
         context in vec(fact(), 0..30),
     ) -> Violation {
-        Violation { rule, grade: Grade::Inference, clauses, also, witness: Witness { summary, facts, context, wrong_read: None, repeated_call: None } }
+        Violation { rule, grade: Grade::Inference, clauses, also, witness: Witness { summary, facts, context, wrong_read: None, expected: String::new(), repeated_call: None } }
     }
 }
 

@@ -46,6 +46,7 @@ pub fn lost_write() -> Violation {
         also: 0,
         witness: Witness {
             wrong_read: None,
+            expected: String::new(),
             repeated_call: None,
             summary: "A@12:00:03.120 is present, B@12:00:01.900 was acknowledged 61.2 s before the backup's creation \
                       time and is missing"
@@ -113,6 +114,7 @@ pub fn torn_transaction() -> Violation {
         also: 0,
         witness: Witness {
             wrong_read: None,
+            expected: String::new(),
             repeated_call: None,
             summary: "the restored table holds X of the second transaction and Y from before the first: no instant \
                       has both"
@@ -162,6 +164,7 @@ pub fn resurrected_item() -> Violation {
         also: 0,
         witness: Witness {
             wrong_read: None,
+            expected: String::new(),
             repeated_call: None,
             summary: "the export shows n=1, which was deleted 75 s before its ExportTime; the write that was never \
                       answered would have left n=2"

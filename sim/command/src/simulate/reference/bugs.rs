@@ -1,7 +1,8 @@
 //! The planted bugs of the reference model, as a plan can name them: mutants, and defects of the process around the
 //! model.
 
-#[cfg(all(test, feature = "slow"))]
+#[cfg(test)]
+#[cfg(feature = "slow")]
 mod fault_tests;
 
 use std::fmt;
