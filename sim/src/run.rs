@@ -210,6 +210,9 @@ fn report_without_verdict(context: &RunContext, store: &dyn Store, result: Workl
         subject: format!("{unapplied_count} of {} planned faults", context.plan.faults.len()),
         text: NOT_APPLIED.to_owned(),
     });
+    let mut broken = Vec::from_iter(result.admin_stats.broken.keys().cloned());
+    // Later ones often only follow from the first.
+    broken.sort_by_key(|it| it.at_us);
     let history = context.recorder.end();
     for entry in &history.entries {
         let body = match entry {
@@ -225,7 +228,7 @@ fn report_without_verdict(context: &RunContext, store: &dyn Store, result: Workl
         struck: context.injector.struck(),
         verdict: Verdict { remarks: Vec::from_iter(unapplied), ..Verdict::default() },
         unfinished: result.unfinished,
-        broken: result.admin_stats.broken.keys().cloned().collect(),
+        broken,
         sometimes: store_stats.sometimes,
         logged: context.log.take(),
         stats: Stats {

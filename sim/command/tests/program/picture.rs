@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::reference::{read, simulate};
 
 /// The run that the README shows.
-const README_RUN: &str = "--seed 75";
+const README_RUN: &str = "--seed 123";
 
 /// Runs the program, and cuts the picture out of its page.
 fn picture(arguments: &str, page: &str, status: i32) -> String {
@@ -37,6 +37,7 @@ fn the_readme_shows_a_real_run_that_has_everything() {
         ">the table as it was 35 days before<",
         ">restores, exports<",
         ">lost responses<",
+        ">crashes<",
     ] {
         assert!(drawn.contains(words), "choose a seed that shows {words}");
     }

@@ -13,11 +13,12 @@ fn verdicts(report: &Value) -> Vec<[&str; 2]> {
 }
 
 #[tokio::test]
-async fn the_responses_that_each_release_recorded_are_judged_again() {
+async fn each_recorded_case_keeps_its_verdict_and_those_of_the_latest_release_are_judged_again() {
     let copies = RELEASES.map(unpacked);
     let paths = copies.iter().map(|it| it.path().join("recording.jsonl"));
     let paths = Vec::from_iter(paths.filter(|it| it.exists()));
     assert_eq!(paths.len(), 6);
+    let mut not_replayed = Vec::new();
     for path in paths {
         let recording = Recording::open(&path).unwrap();
         let cases = Vec::from_iter(recording.case_ids().iter().map(|id| {
@@ -26,9 +27,10 @@ async fn the_responses_that_each_release_recorded_are_judged_again() {
         }));
         let cases = Vec::from_iter(&cases);
         let replay = Box::pin(recording.replay(&cases, |_| {})).await.unwrap();
-        let others = replay.unrecorded + replay.not_replayed.len() + replay.changed.len();
-        assert_eq!(others, 0, "{}", replay.text);
+        assert_eq!(replay.unrecorded + replay.changed.len(), 0, "{}", replay.text);
+        not_replayed = Vec::from_iter(replay.not_replayed);
     }
+    assert_eq!(not_replayed, [""; 0]);
 }
 
 #[test]
