@@ -9,14 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use criterion::{Criterion, SamplingMode, criterion_group, criterion_main};
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::{CaseResult, Options, Verdict};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_client::{Identities, Target};
 use lookback_engine::judge_many;
 use lookback_in_process::model::Model;
 use lookback_in_process::reference;
 use lookback_reference::Settings;
+use lookback_runner::run::{CaseResult, Options, Verdict};
 use tokio::runtime::Runtime;
 
 fn catalogue(criterion: &mut Criterion) {

@@ -16,11 +16,10 @@ mod sweep;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
 
-use args::{Cli, Command, SchemaOf};
 use clap::FromArgMatches;
 use clap::parser::ValueSource;
 use lookback_bench::cli as bench;
-use lookback_cases::case;
+use lookback_case_format::case;
 use lookback_check::cli::{cases, check, clauses, compare, table, triage};
 use lookback_check::report;
 use lookback_client::environment::Environment;
@@ -37,6 +36,8 @@ use lookback_service::connection::{self, At};
 use lookback_soak_command as soak;
 use lookback_verify_export::cli as verify_export;
 use tracing::Level;
+
+use args::{Cli, Command, SchemaOf};
 
 /// Runs the command.
 pub fn main() -> ExitCode {

@@ -6,17 +6,17 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
-use lookback_cases::case::lint::{self, LintWarning};
-use lookback_cases::case::load;
-use lookback_cases::corpus::{Corpus, Source, Strength};
-use lookback_cases::expectations::Expectations;
-use lookback_cases::run::Verdict;
+use lookback_case_format::case::lint::{self, LintWarning};
+use lookback_case_format::case::load;
+use lookback_case_format::corpus::{Corpus, Source, Strength};
 use lookback_check::check::{Selection, SmokeProfile};
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_check::report::paths::{self, PathsRow};
 use lookback_check::report::table::{Column, MARKS, replace_section, totals};
 use lookback_explore::judge::items::known::{EvidenceClass, KnownCauses, Matchers};
 use lookback_explore::report::table;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Expectations;
 use serde_json::json;
 
 fn root() -> PathBuf {

@@ -1,8 +1,8 @@
 //! The folders of the workspace are its layers, and packages are named after their folders.
 #![cfg(test)]
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 /// From the bottom up. A crate imports only from its own layer and from those before it.
 const LAYERS: [&[&str]; 9] = [
@@ -57,4 +57,76 @@ fn a_package_is_named_after_its_folder() {
         let own_name = format!("lookback-{last}");
         assert!(name == own_name || name == format!("lookback-simulate-{last}"), "{name} is in {folder}");
     }
+}
+
+fn conformance() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// The source files below a folder, without tests.
+fn sources(path: &Path) -> Vec<PathBuf> {
+    match path.read_dir() {
+        _ if path.file_stem().unwrap() == "tests" => Vec::new(),
+        Ok(entries) => Vec::from_iter(entries.flat_map(|it| sources(&it.unwrap().path()))),
+        Err(_) => Vec::from_iter((path.extension() == Some("rs".as_ref())).then(|| path.to_owned())),
+    }
+}
+
+#[test]
+fn the_format_of_a_case_and_the_judge_never_talk_to_a_service() {
+    for folder in ["findings", "case-format", "judge"] {
+        for path in sources(&conformance().join("harness").join(folder).join("src")) {
+            assert!(!std::fs::read_to_string(&path).unwrap().contains(".await"), "{}", path.display());
+        }
+    }
+}
+
+#[test]
+fn no_type_of_the_runner_is_implemented_in_more_than_five_files() {
+    let implemented = regex::Regex::new(r"(?m)^impl(?:<.*?>)? (?:.* for )?(\w+)").unwrap();
+    let mut files = BTreeMap::<String, BTreeSet<PathBuf>>::new();
+    for path in sources(&conformance().join("harness/runner/src/run")) {
+        for found in implemented.captures_iter(&std::fs::read_to_string(&path).unwrap()) {
+            let (_, [name]) = found.extract();
+            files.entry(name.to_owned()).or_default().insert(path.clone());
+        }
+    }
+    assert!(files.values().all(|it| it.len() <= 5), "{files:#?}");
+}
+
+/// Whatever searches the JSON of a case also finds the texts of its items and notes. Everything else asks its program.
+#[test]
+fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
+    const ALLOWED: [&str; 13] = [
+        "case-format/src/case.rs",
+        "case-format/src/case/check.rs",
+        "case-format/src/case/names.rs",
+        "stored-files/src/expectations/ran.rs",
+        "runner/src/replay.rs",
+        "stored-files/src/resume/carried.rs",
+        "stored-files/src/resume/state.rs",
+        "stored-files/src/resume/migration.rs",
+        "explore/src/save/drafts.rs",
+        "explore/src/save/entry.rs",
+        "explore/src/save/case_file.rs",
+        "explore/src/shrink/assertion.rs",
+        "reproduce/src/literal.rs",
+    ];
+    let root = conformance();
+    let reads = |code: &str| {
+        let is_read_of = |name| {
+            let mut before = code.match_indices(".source").map(|it| code.split_at(it.0).0);
+            before.any(|it| it.trim_end().ends_with(name))
+        };
+        is_read_of("case") || is_read_of("plain") || (code.contains("impl Case {") && is_read_of("self"))
+    };
+    let crates =
+        ["commands", "tools", "harness", "services", "server", "support"].map(|it| root.join(it).read_dir().unwrap());
+    let mut readers =
+        Vec::from_iter(crates.into_iter().flatten().flat_map(|it| sources(&it.unwrap().path().join("src"))));
+    readers.retain(|path| {
+        let text = std::fs::read_to_string(path).unwrap();
+        reads(text.split("#[cfg(test)]\nmod tests {").next().unwrap()) && !ALLOWED.iter().any(|it| path.ends_with(it))
+    });
+    assert_eq!(readers, [] as [PathBuf; 0]);
 }

@@ -1,9 +1,9 @@
 //! The options that name the baseline of a gate, which are the same for every command.
 
 use clap::Args;
-use lookback_cases::baseline::CheckedRun;
-use lookback_cases::run::CaseResult;
 use lookback_command::CommandError;
+use lookback_judge::baseline::CheckedRun;
+use lookback_runner::run::CaseResult;
 
 use crate::connection::At;
 use crate::values::{start_command, url};

@@ -9,14 +9,14 @@ use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
 use lookback_account::clean::{self, CleanupReport};
 use lookback_account::names::ResourceFilter;
-use lookback_cases::resume::ResumeStore;
-use lookback_cases::run::Options;
 use lookback_client::clock::shared::{self as shared_clock, cleaning_up};
 use lookback_client::ledger::{GuardedTarget, Ledger};
 use lookback_client::wait::Wait;
 use lookback_client::{RateLimitedTarget, Target};
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, print_diagnostic, quote};
 use lookback_launch::one_clock;
+use lookback_runner::run::Options;
+use lookback_stored_files::resume::ResumeStore;
 
 use crate::connection::{At, REGION};
 
@@ -381,7 +381,7 @@ mod tests {
     async fn the_clean_up_runs_after_a_panic() {
         let model = Arc::new(Model::new(Default::default()));
         let run = OwnedRun::on_endpoint(model.clone(), "lb-1", &At::default());
-        let spec: lookback_cases::case::TableSpec = serde_json::from_value(json!({})).unwrap();
+        let spec: lookback_case_format::case::TableSpec = serde_json::from_value(json!({})).unwrap();
         let work = async {
             let create = Request::of("CreateTable", &spec.create_body("lb-1-t"));
             assert_eq!(run.target.call(&create).await.unwrap().status, 200);

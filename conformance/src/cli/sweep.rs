@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use args::SweepArgs;
 use lookback_account::clean::{CleanupReport, clean, dry_run};
 use lookback_account::names::{ResourceFilter, now_ms};
 use lookback_account::shared_bucket::SharedBucket;
@@ -16,6 +15,8 @@ use lookback_command::{CommandError, EXIT_ERROR, print};
 use lookback_drill::sweep::Sweep;
 use lookback_service::aws::args::AwsArgs;
 use lookback_service::setup;
+
+use args::SweepArgs;
 
 /// Runs the command and returns the exit status: 2 if the search was incomplete or something could not be deleted,
 /// otherwise 0.
@@ -34,7 +35,7 @@ pub async fn run(args: &SweepArgs) -> Result<u8, CommandError> {
     let (mut resumable_runs, mut suspended_prefixes) = (BTreeSet::new(), BTreeSet::new());
     let mut locks = Vec::new();
     for path in &args.resume {
-        let (lock, state) = lookback_cases::resume::invocation::read(path).map_err(|error| {
+        let (lock, state) = lookback_runner::invocation::read(path).map_err(|error| {
             CommandError(format!("{error}. For the file of a drill, give its field `name` as --prefix instead"))
         })?;
         suspended_prefixes.extend(state.suspended_prefixes());

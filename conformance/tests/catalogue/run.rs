@@ -7,11 +7,11 @@ use std::path::Path;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 use lookback_allocator as _;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::{Options, Verdict, judge_case};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_in_process::model::Model;
 use lookback_reference::Settings;
+use lookback_runner::run::{Options, Verdict, judge_case};
 
 /// Whether a case has many or large items.
 pub fn is_large(case: &Case) -> bool {
@@ -43,6 +43,6 @@ async fn assert_case_passes(case_index: usize, case: &Case) -> Result<(), Failed
     if passed && run.leftovers.is_empty() {
         return Ok(());
     }
-    let text = serde_json::to_string_pretty(&lookback_cases::stored::StoredResult::from(&run)).unwrap_or_default();
+    let text = serde_json::to_string_pretty(&lookback_judge::stored::StoredResult::from(&run)).unwrap_or_default();
     Err(text.into())
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use lookback_cases::knowledge::{self, AnswerKind, ApiSubject, MemberDeviation, RowRuling};
+use lookback_case_format::knowledge::{self, AnswerKind, ApiSubject, MemberDeviation, RowRuling};
 use lookback_client::access::Access;
 use lookback_protocol::shape::Kind;
 

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use lookback_cases::run::Shared;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_protocol::error::ErrorCode;
+use lookback_runner::run::Shared;
 use serde_json::{Value, json};
 
 use crate::defect::{Change, Defect};

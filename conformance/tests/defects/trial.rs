@@ -3,12 +3,8 @@
 use std::sync::Arc;
 
 use clap::Parser;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{self, Corpus};
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Criteria, Standing};
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Options, Shared, Verdict, judge_case};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{self, Corpus};
 use lookback_check::report::terminal::{self, Layout};
 use lookback_check::report::{Outcome, Report, RunInfo, TargetReport};
 use lookback_engine::pool::Pool;
@@ -16,8 +12,12 @@ use lookback_engine::{Engine, RerunPolicy};
 use lookback_explore::cli::args::ExploreArgs;
 use lookback_explore::cli::one_by_one::{PlannedRun, RecoveryProgram};
 use lookback_explore::run::TargetFactory;
+use lookback_findings::finding::Tier;
 use lookback_in_process::model::Model;
 use lookback_reference::Settings;
+use lookback_runner::run::{CaseResult, Options, Shared, Verdict, judge_case};
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::expectations::{Criteria, Standing};
 use lookback_traffic::program::Program;
 
 use crate::defect::Defect;

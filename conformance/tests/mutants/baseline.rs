@@ -3,9 +3,9 @@
 
 use fastrand::Rng;
 use libtest_mimic::Trial;
-use lookback_cases::baseline::CheckedRun;
-use lookback_cases::case::Case;
-use lookback_cases::finding::Tier;
+use lookback_case_format::case::Case;
+use lookback_findings::finding::Tier;
+use lookback_judge::baseline::CheckedRun;
 
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -57,7 +57,7 @@ fn run(mutants: &[Mutant], case: &Case) -> CheckedRun {
 fn regressions(baseline: &CheckedRun, change: &CheckedRun) -> Vec<String> {
     let worse = change.results.worse_than(&baseline.results, Tier::Wording).into_iter();
     worse
-        .map(|it| format!("{}: {}", it.id.position, lookback_cases::words::difference(&it.defects[0].example())))
+        .map(|it| format!("{}: {}", it.id.position, lookback_findings::words::difference(&it.defects[0].example())))
         .collect()
 }
 

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use libtest_mimic::Trial;
-use lookback_cases::case::Case;
-use lookback_cases::expectations::Criteria;
-use lookback_cases::expectations::standing::Rules;
+use lookback_case_format::case::Case;
 use lookback_check::report::{Report, RunInfo, TargetReport, causes, terminal};
+use lookback_stored_files::expectations::Criteria;
+use lookback_stored_files::expectations::standing::Rules;
 
 use crate::mutant::Layer;
 use crate::prelude::*;
@@ -52,7 +52,7 @@ fn loses_index_entries(suffix: &'static str) -> Layer {
 
 /// The clause, the cause and the text of the failure of one case.
 fn finding(layer: &Layer, id: &str) -> (String, String, String) {
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let cases: Vec<&Case> = corpus.cases.iter().filter(|it| it.id == id).collect();
     let target = TargetReport { name: String::new(), url: None, versions: Vec::new(), movable_clock: true };
     let info = RunInfo { target, profile: String::new(), took_s: 0.0, repeat: String::new() };
@@ -167,7 +167,7 @@ fn the_timer_decides_nothing() {
         }
         reply
     }));
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     for (name, fails) in [("a-minute-after-re-creation", false), ("after-expiry", true)] {
         let id = format!("data-chain/{name}-numbers");
         let case = corpus.cases.iter().find(|it| it.id == id).unwrap();

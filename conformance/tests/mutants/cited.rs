@@ -1,9 +1,9 @@
 //! The story of a mutant cites the clause that the mutant breaks, or none.
 
-use lookback_cases::case::Case;
-use lookback_cases::finding::Place;
-use lookback_cases::knowledge::{self, rule_of_finding};
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::knowledge::{self, rule_of_finding};
+use lookback_findings::finding::Place;
+use lookback_runner::run::CaseResult;
 
 use crate::mutant::Mutant;
 

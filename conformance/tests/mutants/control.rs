@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::{Expectations, KnownDifferences};
-use lookback_cases::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::words;
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::recovery_paths;
 use lookback_check::report::paths::{self, PathsRow};
+use lookback_findings::finding::{Blamed, Finding, Findings, Got, Kind, RecoveryPath, Tier, Wanted};
+use lookback_findings::words;
 use lookback_mutants::objects::{Objects, gzip};
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::{Expectations, KnownDifferences};
 
 use crate::live_tables::{LIVE_TABLES, beside, habits, of_the_live_table};
 use crate::model::unmodified;
@@ -284,8 +285,8 @@ fn a_filter_is_applied_to_the_control(corpus: &Corpus) {
 /// No case with listed items blames a path, and every story is told to its end.
 fn listed_items_blame_no_path(corpus: &Corpus, mutant: &Mutant) {
     let cases = Vec::from_iter(corpus.cases.iter().filter(|it| {
-        Tier::of_case(it) == Tier::Data
-            && !RecoveryPath::all_of(it).is_empty()
+        recovery_paths::tier_of(it) == Tier::Data
+            && !recovery_paths::all_of(it).is_empty()
             && (it.kind().is_fixed() || !it.has_generated_data())
     }));
     let mut results = judge(mutant, &cases);

@@ -4,12 +4,12 @@
 //! A sample runs by default, and `-- --include-ignored culprit-` runs all. With `--nocapture`, each prints its story.
 
 use libtest_mimic::Trial;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Finding, Kind, Mismatch};
-use lookback_cases::run::CaseResult;
-use lookback_cases::story;
+use lookback_case_format::corpus::Corpus;
 use lookback_check::report::{Outcome, terminal};
+use lookback_findings::finding::{Finding, Kind, Mismatch};
+use lookback_findings::story;
 use lookback_reporting::story::{Event, plain};
+use lookback_runner::run::CaseResult;
 
 use crate::kept::generated::{self, Damage, Generated};
 use crate::kept::profile::{self, CORPUS, Clock, EXPORTS, RECOVERY};

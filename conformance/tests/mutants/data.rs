@@ -9,14 +9,14 @@ pub mod target;
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::Case;
-use lookback_cases::expectations::{Criteria, Standing};
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::stored::Failure;
+use lookback_case_format::case::Case;
 use lookback_check::check::SmokeProfile;
 use lookback_client::Target;
+use lookback_judge::stored::Failure;
 use lookback_mutants::Mutated;
 use lookback_mutants::data::{Damage, damaging, defects};
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::{Criteria, Standing};
 
 use crate::live_tables::{LIVE_TABLES, beside};
 use crate::model::{Mutation, unmodified};

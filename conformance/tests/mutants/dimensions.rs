@@ -1,10 +1,10 @@
 //! For each dimension of the stories, slips that its case blames on the right path, and explains.
 
 use libtest_mimic::Trial;
-use lookback_cases::case::paths::RecoveryPath::{self, Backup, Incremental, PointInTime};
-use lookback_cases::corpus::Corpus;
-use lookback_cases::words;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::recovery_paths::RecoveryPath::{self, Backup, Incremental, PointInTime};
 use lookback_check::report::{Outcome, terminal};
+use lookback_findings::words;
 
 use crate::prelude::*;
 use crate::{control, evidence, trial};

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::RecoveryPath::{self, Backup, Export, Import, Incremental, PointInTime, SystemBackup};
-use lookback_cases::program::Action;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::program::Action;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_findings::finding::RecoveryPath::{self, Backup, Export, Import, Incremental, PointInTime, SystemBackup};
+use lookback_runner::run::{CaseResult, Verdict};
 
 use crate::control::{SAMPLE_STRIDE, blamed_paths, case, findings, is_judged, judge, summary};
 use crate::evidence::delete;

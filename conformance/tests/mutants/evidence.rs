@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use libtest_mimic::Trial;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::{Expectations, Standing};
-use lookback_cases::finding::{Blamed, Finding, Insight, RecoveryPath};
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::corpus::Corpus;
 use lookback_check::report::{Outcome, Report, RunInfo, TargetReport, paths, terminal};
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings;
+use lookback_findings::finding::{Blamed, Finding, Insight, RecoveryPath};
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::{Expectations, Standing};
 
 use crate::control::{self, blamed_paths, case, findings, judge, summary};
 use crate::data::target::{Defect, damaged_model};

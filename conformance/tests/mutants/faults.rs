@@ -8,11 +8,10 @@ use std::process::Command;
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::fault::Fault;
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::Corpus;
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Shared, UnsupportedCapabilities, Verdict, judge_program};
+use lookback_case_format::case::fault::Fault;
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::program::Program;
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings;
@@ -21,10 +20,11 @@ use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Server};
 use lookback_reproduce::files::Folder;
 use lookback_reproduce::{Limits, Reproduction, TrackedFailure, reproduce, test_of_whole_case};
+use lookback_runner::run::{CaseResult, Options, Shared, UnsupportedCapabilities, Verdict, judge_program};
 use serde_json::{Value, json};
-use service::Defect;
 
 use crate::trial;
+use service::Defect;
 
 const ALL_FAULTS: [Fault; 6] =
     [Fault::CleanStop, Fault::Kill, Fault::LostResponse, Fault::Disconnect, Fault::Duplicate, Fault::LostRequest];
@@ -244,7 +244,7 @@ async fn a_story_has_the_restart_during_the_job_of_another_table() {
     let steps = json!([&puts[..], &others].concat());
     let row = Row("other", Defect::Forgets("PutItem"), steps, "");
     let result = judge(row.1, Choices::typical(), row.case().program().clone()).await;
-    let story = lookback_cases::story::of(&result.failure.unwrap().0[0]).text(None);
+    let story = lookback_findings::story::of(&result.failure.unwrap().0[0]).text(None);
     assert!(story.contains("(kill, then a retry)"), "{story}");
 }
 

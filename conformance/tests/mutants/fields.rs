@@ -4,16 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::{Case, load};
-use lookback_cases::finding::{Finding, Findings};
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_program};
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::program::Program;
 use lookback_client::Target;
+use lookback_findings::finding::{Finding, Findings};
 use lookback_in_process::model::Model as ModelTarget;
 use lookback_machine::ProgramPlan;
 use lookback_mutants::objects::{edit_data_lines, edit_texts};
 use lookback_reference::{Choices, Settings};
 use lookback_reproduce::{Limits, NotReproduced, TrackedFailure, reproduce, with_check};
+use lookback_runner::run::{CaseResult, Options, Policy, Verdict, judge_program};
 
 use crate::hooks::modified_target::ModifiedTarget;
 use crate::model::unmodified;

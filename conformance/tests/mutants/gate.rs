@@ -3,13 +3,13 @@
 use std::io::Read as _;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Criteria, Expectations};
-use lookback_cases::finding::Tier;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_check::report::{Report, RunInfo, TargetReport, terminal};
+use lookback_findings::finding::Tier;
+use lookback_runner::run::CaseResult;
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::expectations::{Criteria, Expectations};
 
 use crate::prelude::*;
 use crate::{control, trial};
@@ -46,7 +46,7 @@ fn losing(positions: &'static [usize], case: &Case) -> Vec<CaseResult> {
 
 fn the_example_is_a_new_loss(corpus: &Corpus, id: &str) {
     let case = control::case(corpus, id);
-    let lost_item = |runs: &[CaseResult]| lookback_cases::words::wanted(&runs[0].failure.as_ref().unwrap().0[0]);
+    let lost_item = |runs: &[CaseResult]| lookback_findings::words::wanted(&runs[0].failure.as_ref().unwrap().0[0]);
     let [first, second, both] = [&[0][..], &[1], &[0, 1]].map(|it| losing(it, case));
     for (old, new) in [(&first, &second), (&second, &first)] {
         let mut file = Expectations::default();

@@ -4,15 +4,15 @@
 mod generated;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::found::{FOUND, Found};
-use lookback_cases::case::load;
-use lookback_cases::finding::Tier;
-use lookback_cases::program::Program;
-use lookback_cases::run::{Options, Verdict, judge_program};
+use lookback_case_format::case::found::{FOUND, Found};
+use lookback_case_format::case::load;
+use lookback_case_format::program::Program;
+use lookback_findings::finding::Tier;
 use lookback_in_process::model::Model;
 use lookback_machine::{Goal, GoalGroup, ProgramPlan};
 use lookback_reference::{Choices, Settings};
 use lookback_reproduce::{Limits, TrackedFailure, reproduce};
+use lookback_runner::run::{Options, Verdict, judge_program};
 
 use crate::model::unmodified;
 use crate::mutant::Layer;

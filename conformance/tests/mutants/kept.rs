@@ -13,7 +13,7 @@ mod limits;
 pub mod profile;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::paths::RecoveryPath;
+use lookback_case_format::recovery_paths;
 use lookback_check::check::Promise;
 use lookback_check::report::promises::{Answer, PromiseRow};
 use lookback_mutants::promises as defects;
@@ -154,7 +154,7 @@ fn rows_on_the_path_of(own: usize) -> Vec<usize> {
     let path = Promise::all()[own].path.unwrap();
     let takes_path = |id: &str| {
         let case = CORPUS.cases.iter().find(|it| it.id == id).unwrap();
-        RecoveryPath::all_of(case).contains(&path)
+        recovery_paths::all_of(case).contains(&path)
     };
     // Only the cases of survival restore a backup whose table is gone.
     let others = (0..Promise::all().len()).filter(|it| *it != own && own != SURVIVAL);

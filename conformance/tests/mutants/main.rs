@@ -63,24 +63,24 @@ use std::path::Path;
 
 use libtest_mimic::{Arguments, Trial};
 use lookback_allocator as _;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::stored::Failure;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_check::check::SmokeProfile;
+use lookback_judge::stored::Failure;
 use lookback_mutants::catalogue::{
     self, backups, content, export_files, item_reads, item_values, item_writes, legacy, list_backups, recovery,
     restore, restored_settings, transactions,
 };
 use lookback_mutants::mutant::{self, Layer, Mutant};
 use lookback_mutants::{json, prelude};
+use lookback_runner::run::{CaseResult, Verdict};
 use serde_json::Value;
 
 fn main() {
     let arguments = Arguments::from_args();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../corpus");
     let source = Source::Folder(folder.clone());
-    let whole_corpus = lookback_cases::corpus::shared().unwrap();
+    let whole_corpus = lookback_case_format::corpus::shared().unwrap();
     let smoke: &'static SmokeProfile = Box::leak(Box::new(SmokeProfile::read(&source).unwrap()));
     // Cases with generated data are slow, and have mutants of their own.
     let generated_data_cases = whole_corpus.part(|it| it.has_generated_data()).cases;

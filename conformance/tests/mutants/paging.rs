@@ -2,8 +2,8 @@
 //! catches the defect would not show this.
 
 use libtest_mimic::Trial;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::corpus::Corpus;
+use lookback_runner::run::{CaseResult, Verdict};
 
 use crate::mutant::MutantBuilder;
 use crate::prelude::*;

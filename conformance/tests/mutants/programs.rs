@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::RecoveryPath;
-use lookback_cases::run::Verdict;
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::Corpus;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_findings::finding::RecoveryPath;
 use lookback_machine::{Feature, ProgramPlan, Script};
 use lookback_mutants::catalogue::stories::{empty_histories, names_arn};
+use lookback_runner::run::Verdict;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::mutant::Layer;

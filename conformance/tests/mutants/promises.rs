@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::Verdict;
+use lookback_case_format::corpus::Corpus;
+use lookback_runner::run::Verdict;
 
 use crate::mutant::Layer;
 use crate::prelude::*;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use libtest_mimic::Trial;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::Verdict;
+use lookback_case_format::corpus::Corpus;
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Server};
+use lookback_runner::run::Verdict;
 
 use crate::model::{Behaviour, mutated_backend, unmodified};
 use crate::mutant::{Layer, Mutant};

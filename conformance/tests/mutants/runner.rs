@@ -3,14 +3,14 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, Options, Policy, Verdict};
+use lookback_case_format::case::Case;
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_client::{Identities, Need, Target};
 use lookback_engine::judge_many;
 use lookback_in_process::model::Model as ModelTarget;
 use lookback_in_process::reference;
 use lookback_reference::Settings;
+use lookback_runner::run::{CaseResult, Options, Policy, Verdict};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::hooks::modified_target::ModifiedTarget;

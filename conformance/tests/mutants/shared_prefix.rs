@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Standing;
-use lookback_cases::finding::{Kind, Mismatch};
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_findings::finding::{Kind, Mismatch};
 use lookback_mutants::objects::{Objects, gunzip, gzip};
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::Standing;
 use serde_json::json;
 
 use crate::export_files::rename_keys;

@@ -11,19 +11,19 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use async_trait::async_trait;
 use libtest_mimic::Trial;
-use lookback_cases::case::Case;
-use lookback_cases::case::dimension::Dimension;
-use lookback_cases::case::paths::RecoveryPath;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Expectations;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::case::dimension::Dimension;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::recovery_paths;
 use lookback_check::check::SmokeProfile;
 use lookback_check::cli::{CheckArgs, Profile};
 use lookback_check::report::paths::{self, PathsRow};
 use lookback_client::{Need, RawAnswer, Request, Target, Unreachable};
+use lookback_findings::finding::Tier;
 use lookback_in_process::model::Model;
 use lookback_reference::Settings;
+use lookback_runner::run::CaseResult;
+use lookback_stored_files::expectations::Expectations;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::mutant::{Layer, Mutant};
@@ -97,7 +97,7 @@ pub fn case_for<'p>(profile: &'p SmokeProfile, mutant: &str) -> &'p str {
 
 /// Whether a case can show that a mutant of this clause loses or changes data on a recovery path.
 fn is_about_data(case: &Case, clause: &str) -> bool {
-    let recovers_items = Tier::of_case(case) == Tier::Data && !RecoveryPath::all_of(case).is_empty();
+    let recovers_items = recovery_paths::tier_of(case) == Tier::Data && !recovery_paths::all_of(case).is_empty();
     case.clauses.iter().any(|it| it == clause)
         && (recovers_items || RETENTION_CLAUSES.contains(&clause))
         && !case.has_generated_data()
@@ -138,13 +138,13 @@ fn goals(mutants: &'static [Mutant], corpus: &'static Corpus) -> Vec<Goal> {
             let cases = corpus.cases.iter();
             let mut cases = cases.filter(|it| is_about_data(it, mutant.clause) && is_eligible(it) && !is_further(it));
             let case = cases.find(|it| catches(mutant, it));
-            case.map(RecoveryPath::all_of).unwrap_or_default()
+            case.map(recovery_paths::all_of).unwrap_or_default()
         });
         Goal {
             name: mutant.name.to_owned(),
             may_catch: Box::new(move |case| {
                 is_about_data(case, mutant.clause)
-                    || (case.kind().is_fixed() && !paths.is_disjoint(&RecoveryPath::all_of(case)))
+                    || (case.kind().is_fixed() && !paths.is_disjoint(&recovery_paths::all_of(case)))
             }),
             catches: Box::new(|case| catches(mutant, case)),
             run: Box::new(|case| runner::run(&mutant.layer, &[case]).remove(0)),

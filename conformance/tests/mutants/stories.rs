@@ -1,7 +1,7 @@
 //! The fixed scenarios catch slips that other cases find too.
 
 use libtest_mimic::Trial;
-use lookback_cases::corpus::Corpus;
+use lookback_case_format::corpus::Corpus;
 
 use crate::prelude::*;
 use crate::{control, trial};

@@ -18,7 +18,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use libtest_mimic::Trial;
-use lookback_cases::corpus::Corpus;
+use lookback_case_format::corpus::Corpus;
 use lookback_check::check::SmokeProfile;
 use lookback_formats::Md5;
 

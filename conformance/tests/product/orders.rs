@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use lookback_cases::run::Answer;
 use lookback_client::{Request, Target};
+use lookback_runner::run::Answer;
 use serde_json::{Value, json};
 
 const HOUR: Duration = Duration::from_secs(3600);

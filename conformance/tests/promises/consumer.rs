@@ -1,8 +1,8 @@
 //! A promise is judged as its consumer sees it: an export through its manifests, and a path on what the service offers.
 
-use lookback_cases::finding::Verdict;
-use lookback_cases::words;
 use lookback_check::report::promises::Answer;
+use lookback_findings::finding::Verdict;
+use lookback_findings::words;
 use lookback_mutants::objects::{Objects, edit_texts};
 
 use crate::prelude::*;

@@ -2,16 +2,16 @@
 
 use std::sync::{Arc, LazyLock};
 
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::expectations::Criteria;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Options};
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_check::check::Promise;
 use lookback_check::report::promises::{Answer, PromiseRow};
 use lookback_check::report::{Report, RunInfo, TargetReport};
 use lookback_client::{Need, Target};
 use lookback_engine::judge_many;
+use lookback_findings::finding::Tier;
+use lookback_runner::run::{CaseResult, Options};
+use lookback_stored_files::expectations::Criteria;
+use lookback_stored_files::expectations::standing::Rules;
 
 use crate::hooks::modified_target::ModifiedTarget;
 use crate::model;

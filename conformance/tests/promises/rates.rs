@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use lookback_cases::finding::Insight;
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::program::Program;
 use lookback_client::{Need, Target};
 use lookback_engine::pool::Pool;
 use lookback_engine::{Engine, RerunPolicy};
+use lookback_findings::finding::Insight;
 use lookback_in_process::model::Model as ModelTarget;
 use lookback_machine::{Feature, RateKind, rate_program};
 use lookback_reference::{Choices, Settings, Throttling};
+use lookback_runner::run::{CaseResult, Verdict};
 
 use crate::limits::Algorithm::*;
 use crate::limits::{DOCUMENTED, Limited};

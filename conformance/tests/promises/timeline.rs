@@ -4,11 +4,11 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_cases::finding::Verdict;
-use lookback_cases::margins::{BAND_S, INSTANT_S, NO_LAG_WAIT_S};
 use lookback_check::check::Promise;
 use lookback_check::report::promises::Answer;
 use lookback_client::{Need, Target, Unreachable};
+use lookback_findings::finding::Verdict;
+use lookback_findings::margins::{BAND_S, INSTANT_S, NO_LAG_WAIT_S};
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
 use crate::prelude::*;

@@ -8,16 +8,16 @@ mod waits;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::{self, Corpus, Source};
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_program};
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::{self, Corpus, Source};
+use lookback_case_format::program::Program;
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{RawAnswer, Request, Target};
 use lookback_in_process::model::Model;
 use lookback_reproduce::{
     Limits, NotReproduced, Reproduction, TrackedFailure, files, on_model, reproduce, spelled_out, test_of_whole_case,
 };
+use lookback_runner::run::{CaseResult, Options, Verdict, judge_program};
 use serde_json::{Value, json};
 
 /// Edits a response, given the operation, the request, and the number of restores so far.
@@ -287,7 +287,7 @@ async fn spelled_out_data_passes_on_the_model() {
     let cases = corpus::shared().unwrap().cases.iter().filter(|it| it.has_generated_data() && !it.has_bulk_data());
     for case in cases.step_by(47) {
         let run = on_model(&spelled_out(case).unwrap()).await.unwrap();
-        let findings = run.failure.as_ref().map(lookback_cases::words::summary);
+        let findings = run.failure.as_ref().map(lookback_findings::words::summary);
         assert_eq!(run.verdict, Verdict::Pass, "{}: {findings:?} {:?}", case.id, run.reason);
     }
 }

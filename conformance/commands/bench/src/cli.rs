@@ -12,7 +12,6 @@ use std::time::{Duration, Instant};
 use comfy_table::{CellAlignment, Table, presets};
 use indicatif::{ProgressBar, ProgressStyle};
 use jiff::Timestamp;
-use lookback_cases::run::Options;
 use lookback_client::clock::shared::ClockUse;
 use lookback_client::ledger::Resource;
 use lookback_command::{
@@ -22,6 +21,7 @@ use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::causes;
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
+use lookback_runner::run::Options;
 use lookback_service::connection::{At, REGION};
 use lookback_service::owned::{OwnedRun, supervise};
 

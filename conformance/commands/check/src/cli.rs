@@ -11,7 +11,7 @@ pub mod table;
 pub mod triage;
 
 pub use args::{CasesArgs, CheckArgs, ClausesArgs, TableArgs};
-use lookback_cases::corpus::{Corpus, Source};
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::CommandError;
 pub use profile::Profile;
 

@@ -19,12 +19,12 @@ mod steps;
 use std::path::{Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use lookback_cases::case::step::OtherCaller;
-use lookback_cases::case::{Case, TableSpec};
-use lookback_cases::corpus::Corpus;
-use lookback_cases::program::{Action, flattened};
-use lookback_cases::run::{generated_objects, relies_on_transient_status};
+use lookback_case_format::case::step::OtherCaller;
+use lookback_case_format::case::{Case, TableSpec};
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::program::{Action, flattened};
 use lookback_command::CommandError;
+use lookback_runner::run::{generated_objects, relies_on_transient_status};
 use serde_json::{Map, Value};
 
 use crate::check::{add_case_file, case_file_id, find_case};

@@ -1,4 +1,4 @@
-//! The `lookback check` command: selects cases, runs them with `lookback_cases`, and reports their verdicts.
+//! The `lookback check` command: selects cases, runs them with `lookback_runner`, and reports their verdicts.
 //!
 //! - [`check`]: the selection and the files of a run;
 //! - [`report`]: terminal, JSON, JUnit and HTML, starting from [`report::Report::of_results`];

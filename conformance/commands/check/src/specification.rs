@@ -1,8 +1,8 @@
 //! What a service has to do, as text for whoever builds it: one recovery path, or one clause.
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{Clause, Corpus, CorpusError, Source};
-use lookback_cases::finding::RecoveryPath;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{Clause, Corpus, CorpusError, Source};
+use lookback_findings::finding::RecoveryPath;
 use serde::Deserialize;
 
 use crate::check::path_rules;
@@ -103,7 +103,7 @@ mod tests {
     #[test]
     fn each_path_begins_with_its_items_and_has_readable_samples() {
         let (source, mut sample_count) = (Source::BuiltIn, 0);
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         for path in RecoveryPath::ALL {
             let text = of_path(&source, corpus, path).unwrap();
             let first_part = text.split(", part 2: ").next().unwrap();
@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn a_clause_is_shown_with_its_cases_and_sources() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         insta::assert_snapshot!(of_clause(corpus, "export-format-004").unwrap());
         assert_eq!(of_clause(corpus, "export-format/ion-lines"), None);
     }

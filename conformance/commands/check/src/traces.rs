@@ -3,7 +3,7 @@
 //! A trace is a saved history. `corpus/traces/NAME.jsonl` is one, and
 //! `corpus/traces/NAME.verdict.json` its [`ExpectedVerdict`].
 
-use lookback_cases::corpus::{CorpusError, Source};
+use lookback_case_format::corpus::{CorpusError, Source};
 use lookback_checker::history;
 use lookback_checker::judged::ExpectedVerdict;
 

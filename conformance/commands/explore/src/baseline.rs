@@ -25,16 +25,16 @@ mod shrink;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard};
 
-use lookback_cases::baseline::table_probe;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::CaseResult;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::CommandError;
 use lookback_engine::baseline::{Driver, Listing, Logs, LossRecords, Repeater as _, Rules, RunPair, Suspects};
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{BaselineStanding, Entry};
 use lookback_gate::evidence::Evidence;
+use lookback_judge::baseline::table_probe;
 use lookback_reporting::incidents::Incidents;
 use lookback_reporting::losses::Losses;
+use lookback_runner::run::CaseResult;
 
 use crate::judge::recovery::RecoverySummary;
 use crate::judge::services::Service;

@@ -26,8 +26,8 @@ use std::time::Instant;
 
 use futures::FutureExt as _;
 use lookback_account::names::now_ms;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Source;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Source;
 use lookback_command::{CommandError, columns, print};
 use lookback_gate::causes::{self, Gate};
 use lookback_reporting::incidents::IncidentLog;

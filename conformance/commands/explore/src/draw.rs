@@ -12,7 +12,7 @@ pub(crate) mod schedule;
 
 use std::sync::Arc;
 
-use lookback_cases::program::{Action, Circumstances, Program};
+use lookback_case_format::program::{Action, Circumstances, Program};
 use lookback_machine::{Feature, Origin, Script};
 use serde_json::json;
 

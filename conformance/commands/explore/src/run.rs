@@ -14,13 +14,13 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use lookback_cases::finding::RecoveryPath;
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::CommandError;
 use lookback_engine::Explanation;
 use lookback_engine::pool::Pool;
 pub use lookback_engine::pool::TargetFactory;
 pub(crate) use lookback_engine::pool::core_count;
+use lookback_findings::finding::RecoveryPath;
 use lookback_gate::baseline::Scope;
 use lookback_launch::started::{Instance, Launcher};
 

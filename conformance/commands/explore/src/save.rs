@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use lookback_cases::corpus::{Corpus, Source};
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::{CommandError, counted, print_diagnostic};
 use lookback_reproduce::files::Folder;
 

@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use lookback_cases::finding::Tier;
-use lookback_cases::knowledge::{Strictness, Weight};
-use lookback_cases::run::{Policy, Shared};
+use lookback_case_format::knowledge::{Strictness, Weight};
 use lookback_client::time_limit::TimeLimit;
 use lookback_command::Shard;
+use lookback_findings::finding::Tier;
 use lookback_gate::causes::not_offered;
 use lookback_reporting::incidents::IncidentLog;
+use lookback_runner::run::{Policy, Shared};
 use lookback_traffic::program;
 use lookback_traffic::program::tree::ValueTree as _;
 use serde::{Deserialize, Serialize};
@@ -60,7 +60,7 @@ pub struct Settings {
     /// money.
     pub confirms: bool,
     /// The kinds of failure to inject, such as a restart. Each random program gets one of them, in turn.
-    pub faults: Vec<lookback_cases::case::fault::Fault>,
+    pub faults: Vec<lookback_case_format::case::fault::Fault>,
     /// The time at which the search ends (`--minutes`). Two kinds of program run even after it, because the verdict
     /// needs them: the short test (*probe*) of each way to recover items, and the first program with each kind of
     /// fault.

@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Once, OnceLock};
 
-use lookback_cases::finding::Findings;
-use lookback_cases::json::Json;
-use lookback_cases::program::Program;
-use lookback_cases::run::{Answer, CaseResult, Options, PRINTED_LINES_MAX, TargetLost, Verdict};
+use lookback_case_format::program::Program;
 use lookback_client::ledger::created_table_pointer;
 use lookback_client::{Request, Target, Unreachable, retry};
+use lookback_findings::finding::Findings;
+use lookback_findings::json::Json;
 use lookback_launch::started::Instance;
+use lookback_runner::run::{Answer, CaseResult, Options, PRINTED_LINES_MAX, TargetLost, Verdict};
 use serde_json::json;
 use tokio::sync::OnceCell;
 

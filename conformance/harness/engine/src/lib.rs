@@ -1,5 +1,5 @@
-//! The engine of `check` and `explore`. It takes a [`Source`] of programs and a [`RerunPolicy`], and has the runner of
-//! [`lookback_cases`] send each program to a process of the service.
+//! The engine of `check` and `explore`. It takes a [`Source`] of programs and a [`RerunPolicy`], and has
+//! [`lookback_runner`] send each program to a process of the service.
 //!
 //! | module | job |
 //! | --- | --- |

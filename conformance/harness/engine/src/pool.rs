@@ -15,12 +15,12 @@ mod process;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 
-use lookback_cases::run::{Options, Slots};
 use lookback_client::fault::Shutdown;
 use lookback_client::{Identities, Target};
 use lookback_command::{CommandError, is_interrupted};
 use lookback_gate::baseline::Scope;
 use lookback_launch::started::{Instance, Launcher};
+use lookback_runner::run::{Options, Slots};
 use tokio::sync::{Notify, OnceCell};
 
 use crate::lock;

@@ -8,12 +8,12 @@ use std::sync::{Arc, Mutex};
 use futures::StreamExt as _;
 use futures::future::try_join_all;
 use futures::stream::FuturesUnordered;
-use lookback_cases::case::Case;
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Seat, Slot, TargetLost, Verdict, estimated_idle_s, judge_in};
-use lookback_cases::verdict::SeenLoss;
-use lookback_cases::verdict::reason::ReasonKind;
+use lookback_case_format::case::Case;
+use lookback_case_format::program::Program;
 use lookback_client::Target;
+use lookback_findings::verdict::SeenLoss;
+use lookback_findings::verdict::reason::ReasonKind;
+use lookback_runner::run::{CaseResult, Options, Seat, Slot, TargetLost, Verdict, estimated_idle_s, judge_in};
 
 use crate::health::may_break_target;
 use crate::pool::{Lease, Pool};

@@ -31,10 +31,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures::future::try_join_all;
-use lookback_cases::expectations;
-use lookback_cases::finding::{Finding, Findings};
-use lookback_cases::program::{Circumstances, Program};
-use lookback_cases::run::{CaseResult, Options, TargetLost, Verdict};
+use lookback_case_format::program::{Circumstances, Program};
+use lookback_findings::finding::{Finding, Findings};
+use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict};
+use lookback_stored_files::expectations;
 
 use crate::Engine;
 use crate::run::{Ended, Recorded, not_run};

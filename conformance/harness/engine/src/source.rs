@@ -1,9 +1,9 @@
 //! Where the programs of a run come from.
 
 use futures::future::BoxFuture;
-use lookback_cases::case::Case;
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::program::Program;
+use lookback_runner::run::CaseResult;
 
 /// Programs to run, each known by its position. A source may spare the run a program that earlier results have made
 /// needless.

@@ -5,15 +5,15 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Options, Verdict};
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::Corpus;
 use lookback_client::wrapper::Wrapper;
 use lookback_client::{Description, RawAnswer, Request, Target, Unreachable};
+use lookback_findings::finding::Tier;
 use lookback_in_process::model::Model;
+use lookback_runner::run::{CaseResult, Options, Verdict};
+use lookback_stored_files::expectations;
+use lookback_stored_files::expectations::standing::Rules;
 use serde_json::{Value, json};
 
 use crate::pool::Pool;
@@ -113,7 +113,7 @@ fn lists_exports() -> Case {
 async fn check(service: Service, cases: &[&Case]) -> CaseResult {
     let service = Arc::new(service);
     let pool = Pool::of_target(Arc::new(move || service.clone()), 1);
-    let corpus: &Corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus: &Corpus = lookback_case_format::corpus::shared().unwrap();
     let expectations = expectations::Criteria::new(corpus, &Rules::default(), Tier::Wording);
     let policy =
         RerunPolicy { expectations: Some(Arc::new(expectations)), repeats_often: true, ..RerunPolicy::default() };

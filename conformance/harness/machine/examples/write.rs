@@ -5,8 +5,8 @@
 
 use std::process::ExitCode;
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::json::Json;
+use lookback_case_format::case::fault::Fault;
+use lookback_findings::json::Json;
 use lookback_machine::{Feature, ProgramPlan, Script, fixed_scripts};
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 //! Most of these steps assert nothing themselves, because `explore` compares every field of every response with the
 //! reference model. Only random programs have them: the catalogue has its own cases for these responses.
 
-use lookback_cases::program::{Action, Call};
+use lookback_case_format::program::{Action, Call};
 use serde_json::json;
 
 use crate::apply::NO_CLAUSE;

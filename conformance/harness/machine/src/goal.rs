@@ -14,7 +14,7 @@ mod reached;
 use std::collections::BTreeSet;
 use std::fmt;
 
-use lookback_cases::case::fault::Fault;
+use lookback_case_format::case::fault::Fault;
 use lookback_client::ledger::created_table_pointer;
 use serde_json::json;
 

@@ -7,10 +7,10 @@
 //!
 //! `Machine::into_script` calls this module.
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::json::Json;
-use lookback_cases::margins::LAG_WAIT_S;
-use lookback_cases::program::{Action, Call};
+use lookback_case_format::case::fault::Fault;
+use lookback_case_format::program::{Action, Call};
+use lookback_findings::json::Json;
+use lookback_findings::margins::LAG_WAIT_S;
 
 use crate::Api;
 
@@ -116,7 +116,7 @@ fn wait_s(step: &Action) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::program::build::wait;
+    use lookback_case_format::program::build::wait;
 
     use super::*;
     use crate::Api::{CreateBackup, CreateTable, DeleteTable, ImportTable, Scan, TransactWriteItems, UpdateTable};

@@ -64,7 +64,7 @@ mod tests;
 mod time;
 mod write;
 
-use lookback_cases::finding::RecoveryPath as Path;
+use lookback_findings::finding::RecoveryPath as Path;
 // An `Api` is one request, such as PutItem. An `Operation` of the machine may take many steps.
 use lookback_protocol::wire::Operation as Api;
 

@@ -4,7 +4,7 @@
 //! Nothing is sent to a service here: to "send" a request means to append a step to the program. The modules under
 //! `apply` turn each operation into steps, with the helpers at the end of this file.
 
-use lookback_cases::program::{Action, Call, Program};
+use lookback_case_format::program::{Action, Call, Program};
 
 use crate::apply::PlannedFault;
 use crate::late_copies::remove_harmful_disconnects;

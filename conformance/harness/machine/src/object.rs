@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::files::{Compress, FLUSH};
-use lookback_cases::case::{PutStep, ion_line};
+use lookback_case_format::case::files::{Compress, FLUSH};
+use lookback_case_format::case::{PutStep, ion_line};
 use lookback_files::json::escape_non_ascii;
 use serde_json::{Value, json};
 

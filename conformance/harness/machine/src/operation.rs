@@ -5,8 +5,8 @@
 //! - The *period* of an incremental export is the time between two instants.
 //! - A *copy* is a table that was made by a restore or an import.
 
-use lookback_cases::case::fault::{Fault, Load};
-use lookback_cases::case::step::OtherCaller;
+use lookback_case_format::case::fault::{Fault, Load};
+use lookback_case_format::case::step::OtherCaller;
 use serde_json::{Value, json};
 
 use crate::Item;

@@ -13,8 +13,8 @@
 
 mod operations;
 
-use lookback_cases::finding::{Finding, Kind};
-use lookback_cases::program::{Action, Call};
+use lookback_case_format::program::{Action, Call};
+use lookback_findings::finding::{Finding, Kind};
 use serde_json::json;
 
 use crate::definition::{GLOBAL_INDEX, LOCAL_INDEX};

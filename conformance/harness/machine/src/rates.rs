@@ -8,9 +8,9 @@ mod patterns;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::case::TableSpec;
-use lookback_cases::program::build::body;
-use lookback_cases::program::{Action, Call, Program};
+use lookback_case_format::case::TableSpec;
+use lookback_case_format::program::build::body;
+use lookback_case_format::program::{Action, Call, Program};
 use lookback_client::Need;
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;

@@ -12,7 +12,7 @@ mod edits;
 mod obstacle;
 mod table;
 
-use lookback_cases::program::Action;
+use lookback_case_format::program::Action;
 use lookback_client::body::created_table;
 use lookback_client::tokens::token_field;
 pub use obstacle::Obstacle;

@@ -1,8 +1,8 @@
 //! The output of the machine: a program, and for each step an [`Origin`] that says what it checks. `explore` runs the
 //! program, and uses the origins to describe failures.
 
-use lookback_cases::json::Json;
-use lookback_cases::program::{Action, Program, build};
+use lookback_case_format::program::{Action, Program, build};
+use lookback_findings::json::Json;
 use serde_json::{Value, json};
 
 use crate::Path;

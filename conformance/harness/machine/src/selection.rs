@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::bind::Bindings;
-use lookback_cases::json::Json;
+use lookback_case_format::bind::Bindings;
+use lookback_findings::json::Json;
 use lookback_protocol::expression::{Condition, ExpressionKind, Placeholders, Projection};
 use lookback_protocol::value::{AttributeValue, Attributes};
 use lookback_protocol::wire::AnswerItem;

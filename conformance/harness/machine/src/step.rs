@@ -4,9 +4,9 @@
 //! Much is unknown until a program runs, such as the prefix of its names or the ARN of a backup. So its strings hold
 //! templates, such as `${case}` or `${backup0}`, which the runner expands when it executes the step.
 
-use lookback_cases::case::{Expectation, ExportStep, ItemsStep, OneOrMany};
-pub(crate) use lookback_cases::program::build::{body, status};
-use lookback_cases::program::{Action, Call, build};
+use lookback_case_format::case::{Expectation, ExportStep, ItemsStep, OneOrMany};
+pub(crate) use lookback_case_format::program::build::{body, status};
+use lookback_case_format::program::{Action, Call, build};
 use serde_json::{Value, json};
 
 use crate::Api;

@@ -8,7 +8,7 @@ mod programs;
 mod real_clock;
 mod refusals;
 
-use lookback_cases::program::Action;
+use lookback_case_format::program::Action;
 use serde_json::Value;
 
 use crate::machine::Purpose;

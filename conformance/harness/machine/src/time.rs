@@ -1,7 +1,7 @@
 //! The state machine's estimate of the elapsed time, and the durations by which it plans waits. All are whole seconds.
 
-use lookback_cases::margins;
-pub(crate) use lookback_cases::margins::RETENTION_DAYS;
+use lookback_findings::margins;
+pub(crate) use lookback_findings::margins::RETENTION_DAYS;
 
 pub(crate) const HOUR_S: i64 = 3_600;
 pub(crate) const DAY_S: i64 = 24 * HOUR_S;

@@ -8,8 +8,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::Case;
-use lookback_cases::finding::{Got, Harm, Insight};
+use lookback_case_format::case::Case;
+use lookback_findings::finding::{Got, Harm, Insight};
 use lookback_protocol::wire::Operation::{CreateTable, DeleteItem, PutItem};
 use serde_json::{Value, json};
 

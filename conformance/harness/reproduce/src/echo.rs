@@ -8,8 +8,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::OneOrMany;
-use lookback_cases::program::build;
+use lookback_case_format::case::OneOrMany;
+use lookback_case_format::program::build;
 use lookback_protocol::wire::Operation::{
     ExportTableToPointInTime, ImportTable, RestoreTableFromBackup, RestoreTableToPointInTime,
 };

@@ -13,8 +13,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use lookback_cases::finding::{Assertion, FROM_MODEL, VariableSource};
-use lookback_cases::program::{Program, build};
+use lookback_case_format::program::{Program, build};
+use lookback_findings::finding::{Assertion, FROM_MODEL, VariableSource};
 use serde_json::{Value, json};
 
 use crate::json::{Json, map_strings, substituted, template};

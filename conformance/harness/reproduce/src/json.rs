@@ -1,9 +1,9 @@
 //! Helpers for the JSON in steps, used throughout this crate: pointers, traversal of strings, and substitution of
 //! `${name}` variables.
 
-use lookback_cases::bind::text::{Piece, pieces};
-pub use lookback_cases::json::{Json, child, is_operator, only_field, operator, repetition};
+use lookback_case_format::bind::text::{Piece, pieces};
 use lookback_files::json::unescaped;
+pub use lookback_findings::json::{Json, child, is_operator, only_field, operator, repetition};
 use serde_json::{Map, Value};
 
 /// The names of the fields, or the indexes, along a JSON pointer.

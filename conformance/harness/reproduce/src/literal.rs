@@ -11,9 +11,9 @@ mod reads;
 
 use std::collections::BTreeMap;
 
-use lookback_cases::bind::Bindings;
-use lookback_cases::case::{Case, LetStep, TableSpec};
-use lookback_cases::program::{Each, Program, build};
+use lookback_case_format::bind::Bindings;
+use lookback_case_format::case::{Case, LetStep, TableSpec};
+use lookback_case_format::program::{Each, Program, build};
 use lookback_protocol::wire::Operation::{
     CreateBackup, CreateTable, DescribeTable, GetItem, PutItem, UpdateContinuousBackups,
 };

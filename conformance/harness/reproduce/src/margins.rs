@@ -11,7 +11,7 @@
 //! one of 30 s may not shrink at all. The failing last step, the *final check*, has a margin too, because a read may be
 //! stale.
 
-use lookback_cases::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
+use lookback_findings::margins::{BAND_S, INSTANT_S, LAG_WAIT_S};
 use lookback_protocol::wire::Operation::{
     CreateBackup, DeleteTable, ExportTableToPointInTime, ListBackups, RestoreTableToPointInTime, UpdateTimeToLive,
 };

@@ -12,12 +12,12 @@ mod question;
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::Case;
-use lookback_cases::finding::Findings;
-use lookback_cases::knowledge::RequestFlaw;
-use lookback_cases::program::{Program, build};
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::case::Case;
+use lookback_case_format::knowledge::RequestFlaw;
+use lookback_case_format::program::{Program, build};
+use lookback_findings::finding::Findings;
 use lookback_reference::Choices;
+use lookback_runner::run::{CaseResult, Verdict};
 
 use crate::sequence::Sequence;
 use crate::step::{Overlap, Step};

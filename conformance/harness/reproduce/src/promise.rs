@@ -1,14 +1,14 @@
 //! Chooses the *clause* that a shrunk failure breaks: a rule of DynamoDB with an id such as ITEM-007. The report of the
 //! failure and the docstring of its test cite it.
 //!
-//! Usually [`lookback_cases::knowledge`] chooses it, from a table that has a rule for each field and each error of the
-//! API. This file adds what only the values and waits of a shrunk case can show: that the failure needs a long number,
-//! or a key such as `1e2` for `100`, or that a missing SYSTEM backup cannot have expired.
+//! Usually [`lookback_case_format::knowledge`] chooses it, from a table that has a rule for each field and each error
+//! of the API. This file adds what only the values and waits of a shrunk case can show: that the failure needs a long
+//! number, or a key such as `1e2` for `100`, or that a missing SYSTEM backup cannot have expired.
 //!
 //! A failure *needs* whatever is left in a *minimal* case, because the shrinker has tried to remove all of it.
 
-use lookback_cases::finding::{Got, Tier};
-use lookback_cases::knowledge::{NeededCall, rule_of_finding, rule_of_shrunk};
+use lookback_case_format::knowledge::{NeededCall, rule_of_finding, rule_of_shrunk};
+use lookback_findings::finding::{Got, Tier};
 use lookback_protocol::number::Number;
 use lookback_protocol::wire::Operation::{DeleteTable, ExportTableToPointInTime, ListBackups};
 use serde_json::Value;

@@ -27,9 +27,9 @@ mod values;
 mod wire;
 mod writer;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{Corpus, links};
-use lookback_cases::run::relies_on_transient_status;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{Corpus, links};
+use lookback_runner::run::relies_on_transient_status;
 
 use crate::reproduction::Reproduction;
 use crate::step::Step;

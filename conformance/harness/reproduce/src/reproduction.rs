@@ -4,12 +4,12 @@
 //! This file has its fields, and its texts for reports and case files. The modules `title`, `pytest`, `defect` and
 //! `promise` add the methods for their own purposes.
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Clause;
-use lookback_cases::finding::{Finding, Insight, Wanted, mask_volatile};
-use lookback_cases::program::Program;
-use lookback_cases::words;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Clause;
+use lookback_case_format::program::Program;
 use lookback_client::shortened;
+use lookback_findings::finding::{Finding, Insight, Wanted, mask_volatile};
+use lookback_findings::words;
 use lookback_protocol::error::ErrorCode;
 use lookback_protocol::wire::Operation::{self, DescribeExport, DescribeTable, Scan};
 use lookback_reporting::story::{Story, plain};
@@ -190,7 +190,7 @@ impl Reproduction {
     /// The description of the failure for a report, without the commands to rerun it. `clause` is the rule that it
     /// violates.
     pub fn story(&self, clause: Option<&Clause>) -> Story {
-        let mut story = lookback_cases::story::of(self.finding());
+        let mut story = lookback_findings::story::of(self.finding());
         story.title = self.title();
         // The message of a failed condition adds nothing to the name of its error.
         let is_failed_condition = |it: &String| it == ErrorCode::ConditionalCheckFailedException.name();

@@ -14,8 +14,8 @@
 //! `oracle::completed` returns the sequence with those expectations filled in, or `None` if the sequence is not valid
 //! on the model.
 
-use lookback_cases::margins::BAND_S;
-use lookback_cases::program::build;
+use lookback_case_format::program::build;
+use lookback_findings::margins::BAND_S;
 use lookback_protocol::wire::Operation::{CreateTable, PutItem};
 use serde_json::{Value, json};
 

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::case::step::OtherCaller;
-use lookback_cases::case::{Case, load};
-use lookback_cases::program::Program;
+use lookback_case_format::case::fault::Fault;
+use lookback_case_format::case::step::OtherCaller;
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::program::Program;
 use lookback_client::Need;
 use lookback_protocol::wire::Operation;
 use serde_json::{Value, json};

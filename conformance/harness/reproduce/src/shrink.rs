@@ -32,9 +32,9 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
-use lookback_cases::case::Case;
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::program::Program;
+use lookback_runner::run::CaseResult;
 
 use crate::oracle::{self, Completed, OracleError, Rejections};
 use crate::reproduction::{Reproduction, ShrinkEnding};

@@ -8,8 +8,8 @@
 //! [`Step::sent`] gives the lines of a `put`. Each is a JSON value: a string is a line of text, and an object is a
 //! decoded item or a [`FLUSH`], which starts another gzip member or Zstandard frame.
 
-pub use lookback_cases::case::files::FLUSH;
-use lookback_cases::case::ion_line;
+pub use lookback_case_format::case::files::FLUSH;
+use lookback_case_format::case::ion_line;
 use lookback_files::json::escape_non_ascii;
 use lookback_formats::Format;
 use lookback_protocol::export::ExportRecord;

@@ -11,8 +11,8 @@
 
 mod narrow;
 
-use lookback_cases::finding::{Finding, Got, Kind, Mismatch, Place, ReadBy, StepKind, Wanted};
-use lookback_cases::program::build;
+use lookback_case_format::program::build;
+use lookback_findings::finding::{Finding, Got, Kind, Mismatch, Place, ReadBy, StepKind, Wanted};
 use lookback_protocol::wire::Operation::{BatchGetItem, DescribeExport, DescribeTable, GetItem};
 use serde_json::{Value, json};
 

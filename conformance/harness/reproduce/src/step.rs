@@ -18,12 +18,12 @@ mod request;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 
-use lookback_cases::bind::text::{Piece, pieces};
-pub use lookback_cases::case::operations::Access;
-use lookback_cases::case::{ExportStep, ItemsStep};
-use lookback_cases::margins::LAG_WAIT_S;
-use lookback_cases::program::build::{self, PAGES_OF_ITEMS};
-pub use lookback_cases::program::{Action, Call, Group, Overlap};
+use lookback_case_format::bind::text::{Piece, pieces};
+pub use lookback_case_format::case::operations::Access;
+use lookback_case_format::case::{ExportStep, ItemsStep};
+use lookback_case_format::program::build::{self, PAGES_OF_ITEMS};
+pub use lookback_case_format::program::{Action, Call, Group, Overlap};
+use lookback_findings::margins::LAG_WAIT_S;
 use lookback_protocol::wire::Operation::{self, Scan};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

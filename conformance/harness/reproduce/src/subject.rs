@@ -6,9 +6,9 @@
 //!
 //! Items are compared with `item::has(part, item)`, which says whether `item` has at least the attributes of `part`.
 
-use lookback_cases::bind::Bindings;
-use lookback_cases::finding::Mismatch;
-use lookback_cases::pattern::item;
+use lookback_case_format::bind::Bindings;
+use lookback_case_format::pattern::item;
+use lookback_findings::finding::Mismatch;
 use serde_json::Value;
 
 use crate::edit::{Item, sent_items};

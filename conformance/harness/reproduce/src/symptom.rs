@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 
-use lookback_cases::case::operations::Access;
-use lookback_cases::finding::{
+use lookback_case_format::case::operations::Access;
+use lookback_findings::finding::{
     Aspect, Blamed, Finding, Findings, Got, Insight, Kind, Mismatch, Place, Read, Tier, Wanted,
 };
 use serde_json::Value;

@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::case::Quantity;
-use lookback_cases::case::names::ALWAYS;
-use lookback_cases::program::build;
+use lookback_case_format::case::Quantity;
+use lookback_case_format::case::names::ALWAYS;
+use lookback_case_format::program::build;
 use lookback_protocol::wire::Operation::{DeleteTable, UpdateTable};
 use serde_json::{Value, json};
 

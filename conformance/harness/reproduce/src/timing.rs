@@ -13,8 +13,8 @@
 
 mod window;
 
-use lookback_cases::margins::PERIOD_S_MIN;
-use lookback_cases::program::build;
+use lookback_case_format::program::build;
+use lookback_findings::margins::PERIOD_S_MIN;
 
 use crate::json::{Json, any_string};
 use crate::oracle;

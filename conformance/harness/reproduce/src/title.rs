@@ -16,8 +16,9 @@ mod symptom;
 mod trigger;
 mod value;
 
-use lookback_cases::case::Case;
-use lookback_cases::{story, words};
+use lookback_case_format::case::Case;
+use lookback_findings::story;
+use lookback_findings::words;
 
 use crate::pytest::snake_case;
 use crate::reproduction::Reproduction;

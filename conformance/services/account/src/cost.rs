@@ -329,9 +329,9 @@ lookback_client::target_from_wrapper!(Meter);
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::case::load::parse;
-    use lookback_cases::run::{Options, Verdict, judge_case};
+    use lookback_case_format::case::load::parse;
     use lookback_in_process::model::Model;
+    use lookback_runner::run::{Options, Verdict, judge_case};
 
     use super::*;
 

@@ -6,11 +6,11 @@
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{Shared, UnsupportedCapabilities};
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings;
+use lookback_findings::finding::Tier;
+use lookback_runner::run::{Shared, UnsupportedCapabilities};
 
 use super::target::{Defect, damaged_model};
 

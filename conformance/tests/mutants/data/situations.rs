@@ -1,10 +1,10 @@
 //! Defects that lose data only in one situation. The case of that situation must catch each.
 
 use libtest_mimic::Trial;
-use lookback_cases::case::{Case, load};
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::stored::Failure;
+use lookback_case_format::case::{Case, load};
+use lookback_judge::stored::Failure;
 use lookback_mutants::situations::mutant_of;
+use lookback_runner::run::{CaseResult, Verdict};
 use lookback_traffic::recovery::Program;
 use lookback_traffic::recovery::situation::{Pair, Path, Situation};
 

@@ -2,14 +2,14 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_cases::case::load;
-use lookback_cases::finding::Harm;
-use lookback_cases::run::{Options, Verdict, judge_program};
+use lookback_case_format::case::load;
 use lookback_client::fault::Shutdown;
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{Description, RawAnswer, Request, Target};
+use lookback_findings::finding::Harm;
 use lookback_in_process::model::Model;
 use lookback_reference::Choices;
+use lookback_runner::run::{Options, Verdict, judge_program};
 use serde_json::{Value, json};
 
 use super::service::{Defect, RESTART, backend};

@@ -5,14 +5,14 @@
 use std::sync::Arc;
 
 use libtest_mimic::Trial;
-use lookback_cases::case::fault::Fault;
-use lookback_cases::finding::Findings;
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Policy, Verdict, judge_program};
+use lookback_case_format::case::fault::Fault;
+use lookback_case_format::program::Program;
 use lookback_client::Target;
+use lookback_findings::finding::Findings;
 use lookback_machine::{Feature, Goal, GoalGroup, PageChange, ProgramPlan};
 use lookback_reference::Choices;
 use lookback_reproduce::{TrackedFailure, with_check};
+use lookback_runner::run::{CaseResult, Options, Policy, Verdict, judge_program};
 
 use crate::faults::service::{self, Defect, RESTART};
 use crate::model::{Behaviour, mutated_backend, unmodified};

@@ -7,14 +7,14 @@ use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
 use clap::Parser;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::Verdict;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::cli::args::ExploreArgs;
 use lookback_explore::cli::one_by_one::PlannedRun;
 use lookback_explore::run::TargetFactory;
 use lookback_mutants::Mutated;
+use lookback_runner::run::Verdict;
 
 use super::words;
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};

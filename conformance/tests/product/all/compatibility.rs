@@ -8,11 +8,8 @@ mod recordings;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use lookback_cases::case::load;
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::expectations::Expectations;
-use lookback_cases::resume::ResumeStore;
-use lookback_cases::resume::file::StateFile;
+use lookback_case_format::case::load;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_check::report::file::ReportFile;
 use lookback_check::report::{Outcome, json as report_json};
 use lookback_check::traces;
@@ -20,6 +17,9 @@ use lookback_checker::{Contract, history};
 use lookback_explore as explore;
 use lookback_explore::judge::items::known::KnownCauses;
 use lookback_reference_server::scenario::Scenario;
+use lookback_stored_files::expectations::Expectations;
+use lookback_stored_files::resume::ResumeStore;
+use lookback_stored_files::resume::file::StateFile;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

@@ -7,7 +7,7 @@ mod items;
 mod late_listing;
 
 use clap::ValueEnum;
-use lookback_cases::case::Case;
+use lookback_case_format::case::Case;
 use lookback_client::Identities;
 use lookback_client::http::HttpClient;
 use lookback_client::pace::per_second;

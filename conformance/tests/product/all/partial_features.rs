@@ -53,10 +53,10 @@ async fn an_operation_that_is_refused_for_some_tables_fails() {
 
 #[tokio::test(start_paused = true)]
 async fn items_that_expire_only_in_some_tables_fail_a_story() {
-    use lookback_cases::run::{Options, Verdict, judge_case};
     use lookback_in_process::model::Model;
+    use lookback_runner::run::{Options, Verdict, judge_case};
 
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let mut cases = corpus.cases.iter();
     let story = cases.find(|it| it.id == "data-backup/story-time-to-live");
     for (spares_every_table, verdict) in [(false, Verdict::Fail), (true, Verdict::Unsupported)] {

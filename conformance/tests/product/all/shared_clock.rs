@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use lookback_cases::case::TableSpec;
+use lookback_case_format::case::TableSpec;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Identities, Request, Target as _};
 use lookback_reference_server::server::clock::ClockKind;

@@ -4,21 +4,21 @@
 use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
-use lookback_cases::case::Case;
-use lookback_cases::expectations::Criteria;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_case_format::case::Case;
 use lookback_check::cli::CheckArgs;
 use lookback_check::report::{Outcome, Report, terminal};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::judge::recovery::RecoverySummary;
 use lookback_explore::run::Explorer;
 use lookback_explore::settings::Settings as ExploreSettings;
+use lookback_findings::finding::Tier;
 use lookback_in_process::model::Model;
 use lookback_reference::{Choices, Settings};
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Server};
+use lookback_runner::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_stored_files::expectations::Criteria;
+use lookback_stored_files::expectations::standing::Rules;
 use serde_json::{Value, json};
 
 use crate::check::tiers::service::run_info;
@@ -71,7 +71,7 @@ impl Hooks for Pending {
 
 #[tokio::test(start_paused = true)]
 async fn slow_work_passes_and_endless_work_never_does() {
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     for (id, pointer, status) in [
         ("data-export/story-short", "/ExportDescription/ExportStatus", "IN_PROGRESS"),
         ("export-full/item-count", "/ExportDescription/ExportStatus", "IN_PROGRESS"),
@@ -114,7 +114,7 @@ impl Hooks for StuckRestores {
 
 #[tokio::test(start_paused = true)]
 async fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let mut cases = corpus.cases.iter();
     let case = cases.find(|it| it.id == "restore/indexes-hold-the-items");
     let model = Arc::new(Model::new(Settings::default()));
@@ -135,14 +135,14 @@ async fn a_restore_that_never_ends_fails_where_a_plainer_one_does_end() {
 }
 
 async fn assert_none_fails(is_chosen: impl Fn(&Case) -> bool) {
-    let (corpus, mut problems) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
+    let (corpus, mut problems) = (lookback_case_format::corpus::shared().unwrap(), Vec::new());
     let cases = Vec::from_iter(corpus.cases.iter().filter(|it| is_chosen(it)));
     assert!(!cases.is_empty());
     for case in cases {
         let run = run_as_on_aws(&on_real_clock(slowest()), case).await;
         let is_lost = matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate);
         if is_lost || !run.leftovers.is_empty() {
-            let failure = run.failure.map(|it| lookback_cases::words::summary(&it));
+            let failure = run.failure.map(|it| lookback_findings::words::summary(&it));
             problems.push(format!("{} {failure:?} {:?} {:?}", run.id, run.reason, run.leftovers));
         }
     }

@@ -4,9 +4,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_cases::run::{Options, Verdict, judge_case};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_in_process::model::Model;
+use lookback_runner::run::{Options, Verdict, judge_case};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -141,7 +141,7 @@ impl Hooks for Delay {
 
 #[tokio::test(start_paused = true)]
 async fn only_work_that_never_ends_is_held_against_a_service() {
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let seconds = Duration::from_secs;
     for work in WORKS {
         let case = corpus.cases.iter().find(|it| it.id == work.case_id);

@@ -1,10 +1,10 @@
 //! `check --profile promises` as a command, and its table in the README. `tests/promises` has the defects of each
 //! promise.
 
-use lookback_cases::corpus::{self, Source};
-use lookback_cases::expectations::Expectations;
-use lookback_cases::finding::Tier;
+use lookback_case_format::corpus::{self, Source};
 use lookback_check::check::Promise;
+use lookback_findings::finding::Tier;
+use lookback_stored_files::expectations::Expectations;
 use serde_json::Value;
 
 use crate::program::{lookback, program, run_to_end};

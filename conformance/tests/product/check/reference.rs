@@ -4,21 +4,21 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseResult, Options, Verdict};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_client::http::HttpClient;
 use lookback_client::{Identities, Request, Target};
 use lookback_engine::judge_many;
 use lookback_in_process::reference;
 use lookback_reference::{Choices, Settings};
+use lookback_runner::run::{CaseResult, Options, Verdict};
 use serde_json::{Value, json};
 
 use crate::program::lookback;
 
 /// Loads the test cases and clauses.
 pub fn corpus() -> &'static Corpus {
-    lookback_cases::corpus::shared().unwrap()
+    lookback_case_format::corpus::shared().unwrap()
 }
 
 /// Runs cases on a new reference server, and asserts that they leave no resources behind.

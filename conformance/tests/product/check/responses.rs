@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
-use lookback_cases::case::Case;
-use lookback_cases::run::{Options, Verdict, judge_case};
+use lookback_case_format::case::Case;
 use lookback_checker::{Contract, history, judge};
 use lookback_client::{Caller, RawAnswer, Request, Target, Unreachable};
 use lookback_in_process::model::Model;
 use lookback_reference::Settings;
+use lookback_runner::run::{Options, Verdict, judge_case};
 use serde_json::{Value, json};
 use wildmatch::WildMatch;
 
@@ -151,7 +151,7 @@ fn accusations(exchanges: &[Exchange], mutation: Option<&Mutation>) -> Vec<Strin
 
 /// Tries one in `step` of the changes that the responses of the `is_recorded` cases allow.
 async fn assert_noticed(is_recorded: fn(&Case) -> bool, step: u32) {
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let is_of_family = |case: &Case| GROUPS.iter().any(|it| case.id.starts_with(it));
     let mut cases = Vec::from_iter(&corpus.cases);
     cases.retain(|case| is_of_family(case) && is_recorded(case) && !case.has_generated_data());
@@ -202,7 +202,7 @@ async fn every_wrong_member_is_noticed() {
 /// A wrong echo must not hide whether the rest of the service works.
 #[tokio::test(start_paused = true)]
 async fn a_wrong_member_fails_only_the_cases_that_cite_its_clause() {
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let mutation = Mutation {
         operation: "RestoreTableFromBackup".to_owned(),
         path: "/TableDescription/KeySchema/KeyType".to_owned(),

@@ -5,7 +5,6 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use lookback_cases::finding::Tier;
 use lookback_explore::baseline::{Build, Builds};
 use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
@@ -14,6 +13,7 @@ use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save;
 use lookback_explore::search::regressions::load_regressions;
 use lookback_explore::settings::{CampaignControl, ItemSettings, Settings};
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{BaselineStanding, Comparison};
 use lookback_in_process::model::Model;
 use lookback_reference::{Answer, Buckets, Service};
@@ -183,7 +183,7 @@ async fn compare_accepting(
     let (mut summary, mut item_program_count) = (RecoverySummary::default(), 0);
     let search = async {
         let cases = accepted_cases.iter().map(|id| {
-            let corpus = lookback_cases::corpus::shared().unwrap();
+            let corpus = lookback_case_format::corpus::shared().unwrap();
             corpus.cases.iter().find(|it| it.id == *id).unwrap().clone()
         });
         builds.accept(&[], cases.collect()).await?;
@@ -196,7 +196,7 @@ async fn compare_accepting(
     let (folder, mut options) = (tempfile::tempdir().unwrap(), save::SaveOptions::default());
     (options.findings_max, options.tries_max) = (1, 200);
     options.folder = Some(folder.path().to_owned());
-    let source = lookback_cases::corpus::Source::BuiltIn;
+    let source = lookback_case_format::corpus::Source::BuiltIn;
     builds.save(&source, &options, "test", &Default::default()).await.unwrap();
     let comparison = Comparison {
         entries: builds.entries(focus == Focus::Recovery, focus == Focus::Items).await,

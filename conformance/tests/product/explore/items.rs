@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
-use lookback_cases::case::load;
-use lookback_cases::corpus::Source;
+use lookback_case_format::case::load;
+use lookback_case_format::corpus::Source;
 use lookback_client::Target;
 use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::judge::items::ServicePair;

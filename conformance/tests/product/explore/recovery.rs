@@ -4,10 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use async_trait::async_trait;
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::Source;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{Options, Shared, UnsupportedCapabilities, Verdict, judge_case};
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::Source;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_explore::judge::expectations::ExpectedCauses;
 use lookback_explore::judge::exploration::Exploration;
@@ -20,8 +18,10 @@ use lookback_explore::run::{Explorer, TargetFactory};
 use lookback_explore::save::{self, Saver};
 use lookback_explore::search::regressions::load_regressions;
 use lookback_explore::settings::{ItemSettings, Settings};
+use lookback_findings::finding::Tier;
 use lookback_in_process::model::Model;
 use lookback_reference::{Buckets, Choices, Service};
+use lookback_runner::run::{Options, Shared, UnsupportedCapabilities, Verdict, judge_case};
 use serde_json::{Value, json};
 
 use crate::hooks::modified_backend::{ModifiedBackend, response};

@@ -4,8 +4,8 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Source;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Source;
 use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::recovery::RecoverySummary;

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use lookback_cases::corpus::Source;
+use lookback_case_format::corpus::Source;
 use lookback_client::Target;
 use lookback_explore::judge::exploration::Exploration;
 use lookback_explore::judge::items::ServicePair;

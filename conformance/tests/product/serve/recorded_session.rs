@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::Verdict;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_reference::Choices;
+use lookback_runner::run::Verdict;
 
 use crate::check::reference::{corpus, run};
 

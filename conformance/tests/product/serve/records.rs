@@ -7,13 +7,13 @@
 
 mod scenarios;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Record;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_case};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Record;
 use lookback_client::Identities;
 use lookback_in_process::model::Model;
 use lookback_in_process::reference;
 use lookback_reference::{Choices, Settings};
+use lookback_runner::run::{CaseResult, Options, Verdict, judge_case};
 use regex::Regex;
 
 /// This record stands for a whole catalogue of messages, and states no fact that could be checked.
@@ -38,7 +38,7 @@ async fn run_on_typical(case: &Case) -> CaseResult {
 
 #[tokio::test]
 async fn every_record_is_shown_or_has_a_reason() {
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let pattern = |text| Regex::new(text).unwrap();
     let (numbered, worded) = (
         pattern(r"^(S\d|[1-6]\.|19\.|2[12]\.|12\.([0-9]|[12][0-9]|3[0-3]|4[01])$)"),
@@ -73,7 +73,7 @@ async fn every_record_is_shown_or_has_a_reason() {
 
 #[test]
 fn a_contradicted_record_names_another_record() {
-    let records = &lookback_cases::corpus::shared().unwrap().records;
+    let records = &lookback_case_format::corpus::shared().unwrap().records;
     for record in records.values() {
         let is_valid = |other: &String| *other != record.id && records.contains_key(other);
         assert!(record.contradicted_by.iter().all(is_valid), "{}", record.id);
@@ -83,7 +83,7 @@ fn a_contradicted_record_names_another_record() {
 /// The first test has checked each record that this figure counts.
 #[test]
 fn the_results_count_the_records() {
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let records = corpus.records.keys();
     let checked_count = records.filter(|it| *it != CATALOGUE_OF_MESSAGES).count();
     let count = |is_counted: fn(&&Record) -> bool| corpus.records.values().filter(is_counted).count();

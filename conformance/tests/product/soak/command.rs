@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use lookback_cases::run::Answer;
 use lookback_checker::history::read;
 use lookback_client::Request;
 use lookback_reference::Choices;
 use lookback_reference_server::server::clock::ClockKind;
+use lookback_runner::run::Answer;
 use lookback_traffic::Profile;
 use serde_json::{Value, json};
 

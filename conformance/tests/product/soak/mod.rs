@@ -44,7 +44,7 @@ fn plan(seed: u64) -> Plan {
         clients: 4,
         seconds: 30.0,
         wait_s_max: 60.0,
-        prefix: lookback_cases::run::Options::new().prefix,
+        prefix: lookback_runner::run::Options::new().prefix,
         restart: None,
         header: Header { version: VERSION, ..Header::default() },
         file: None,

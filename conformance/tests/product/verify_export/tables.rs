@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use lookback_cases::run::Answer;
 use lookback_client::{Identities, Request, Target};
 use lookback_in_process::reference;
 use lookback_reference::Settings;
+use lookback_runner::run::Answer;
 use serde_json::{Value, json};
 
 use crate::orders::OrdersFixture;

@@ -14,9 +14,6 @@ mod target;
 
 use std::path::Path;
 
-use args::SoakArgs;
-use gate::SoakGate;
-use lookback_cases::aws::plan;
 use lookback_checker::Contract;
 use lookback_checker::conclusion::VIOLATION;
 use lookback_checker::history::Header;
@@ -24,15 +21,19 @@ use lookback_command::{CommandError, INTERRUPTED, Signals, columns, print, print
 use lookback_gate::files::write_report;
 use lookback_reference_server::ChoiceMode;
 use lookback_reporting::incidents::IncidentLog;
+use lookback_runner::aws::plan;
 use lookback_service::aws::{Location, MODEL_IS_SUSPECT, confirm_cost};
 use lookback_soak::run::Progress;
 use lookback_soak::{MissingCapabilities, Report};
 use lookback_traffic::Profile;
 use lookback_verdict::contract;
+use serde_json::{Value, json};
+
+use args::SoakArgs;
+use gate::SoakGate;
 use progress::with_progress;
 use record::{Started, Unrecorded};
 use saved::SavedRun;
-use serde_json::{Value, json};
 
 /// The subject of `--faults`.
 const FAULTS: &str = "faults";

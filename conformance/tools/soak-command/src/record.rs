@@ -112,7 +112,7 @@ impl Started {
             prefix: soak_target
                 .owned
                 .as_ref()
-                .map_or_else(|| lookback_cases::run::Options::new().prefix, |run| run.prefix.clone()),
+                .map_or_else(|| lookback_runner::run::Options::new().prefix, |run| run.prefix.clone()),
             restart: args.restart_cmd.clone(),
             header: Header {
                 version: VERSION,

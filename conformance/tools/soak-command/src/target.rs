@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use lookback_cases::run::{Options, UnsupportedCapabilities};
 use lookback_client::{ConnectOptions, Need, Target, clock};
 use lookback_command::CommandError;
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Running, Server};
 use lookback_reporting::incidents::IncidentLog;
+use lookback_runner::run::{Options, UnsupportedCapabilities};
 use lookback_service::owned::{OwnedRun, check_clock};
 use lookback_service::setup::{self, Named, TargetSetup};
 use lookback_soak::faults::proxy::Proxy;

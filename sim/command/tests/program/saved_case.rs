@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use lookback_cases::case::{lint, load};
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::{Options, Verdict, judge_case};
+use lookback_case_format::case::{lint, load};
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_in_process::model::Model;
+use lookback_runner::run::{Options, Verdict, judge_case};
 
 /// Checks that the model passes the case in this file, and that it could join the corpus.
 pub fn assert_model_passes(file: &Path) {

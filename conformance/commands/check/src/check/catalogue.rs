@@ -6,11 +6,11 @@ mod rounds;
 use std::collections::BTreeMap;
 
 use futures::future::BoxFuture;
-use lookback_cases::case::Case;
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::program::Program;
 use lookback_engine::Source;
 use lookback_engine::pool::Pool;
+use lookback_runner::run::CaseResult;
 
 use replacements::Replacements;
 pub use rounds::PathQuestion;

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::expectations::Expectations;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::{CommandError, ensure_updatable, update};
 use lookback_gate::files;
+use lookback_runner::run::CaseResult;
+use lookback_stored_files::expectations::Expectations;
 
 use crate::report::{Report, promises};
 
@@ -179,7 +179,7 @@ impl ExpectationFile {
         if !unknown.is_empty() {
             lookback_command::warn(&format!(
                 "{file} expects a verdict of cases that do not exist: {}; --update-expectations takes them out",
-                lookback_cases::pattern::difference::shortened(&unknown, UNKNOWN_CHARS_MAX)
+                lookback_case_format::pattern::difference::shortened(&unknown, UNKNOWN_CHARS_MAX)
             ));
         }
         let failed = runs.iter().filter(|run| run.failure.is_some());

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, Options, TargetLost};
+use lookback_case_format::case::Case;
 use lookback_client::{Identities, Target};
 use lookback_engine::pool::Pool;
 use lookback_engine::{Engine, RerunPolicy};
 use lookback_in_process::reference;
 use lookback_reference::Settings;
+use lookback_runner::run::{CaseResult, Options, TargetLost};
 
 /// The typical running time of a case with many or large generated items ("bulk data"), relative to a case without
 /// generated data.
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn bulk_cases_share_one_thread_and_the_others_balance_the_load() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         let mut cases: Vec<&Case> = corpus.cases.iter().collect();
         let [first, second] = divide(&cases);
         assert_eq!(first.len() + second.len(), cases.len());

@@ -5,11 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::case::rates::sends_load;
-use lookback_cases::corpus::{Clause, Corpus};
-use lookback_cases::finding::{RecoveryPath, Tier};
-use lookback_cases::program::{Action, flattened};
+use lookback_case_format::case::Case;
+use lookback_case_format::case::rates::sends_load;
+use lookback_case_format::corpus::{Clause, Corpus};
+use lookback_case_format::program::{Action, flattened};
+use lookback_case_format::recovery_paths;
+use lookback_findings::finding::{RecoveryPath, Tier};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -46,7 +47,7 @@ impl PathCases {
     }
 
     pub(crate) fn includes(self, case: &Case) -> bool {
-        let takes_path = || RecoveryPath::all_of(case).contains(&self.path);
+        let takes_path = || recovery_paths::all_of(case).contains(&self.path);
         is_of_rule(case, self.path) || self.has_generated_data && takes_path()
     }
 }
@@ -95,7 +96,7 @@ pub(crate) fn path_of_step(case: &Case, step: &Action) -> Option<RecoveryPath> {
         Some("DeleteBackup") => Some(RecoveryPath::Backup),
         Some("ListExports") => Some(RecoveryPath::Export),
         Some("ListImports") => Some(RecoveryPath::Import),
-        _ => match RecoveryPath::served_by(case, step)? {
+        _ => match recovery_paths::served_by(case, step)? {
             RecoveryPath::SystemBackup if !leaves_system_backup() => Some(RecoveryPath::Backup),
             path => Some(path),
         },
@@ -130,7 +131,7 @@ fn stage(clause: &Clause, path: RecoveryPath, cases: &[&Case]) -> Stage {
         _ if clause.id == path.guarantee_clause() => Stage::Items,
         _ if clause.group == FILES => Stage::Files,
         Some(plainest) if refuses(plainest) => Stage::Refusals,
-        Some(plainest) if is_own && Tier::of_case(plainest) == Tier::Data => Stage::Items,
+        Some(plainest) if is_own && recovery_paths::tier_of(plainest) == Tier::Data => Stage::Items,
         _ => Stage::Responses,
     }
 }
@@ -171,7 +172,7 @@ mod tests {
 
     #[test]
     fn each_path_begins_with_its_guarantee() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         for path in RecoveryPath::ALL {
             let first = of(corpus, path).remove(0);
             assert_eq!(first.clause.id, path.guarantee_clause());
@@ -180,7 +181,7 @@ mod tests {
 
     #[test]
     fn a_case_belongs_to_the_last_path_that_it_needs() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         for (id, path) in [
             ("validation/export-arn", Some(RecoveryPath::Export)),
             ("export-format/lines-of-changes", Some(RecoveryPath::Incremental)),

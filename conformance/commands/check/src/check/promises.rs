@@ -17,7 +17,7 @@ pub(crate) mod search;
 
 use std::sync::LazyLock;
 
-use lookback_cases::finding::RecoveryPath;
+use lookback_findings::finding::RecoveryPath;
 use serde::Deserialize;
 
 /// One promise of `corpus/promises.json`.
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn each_case_of_a_promise_cites_one_of_its_clauses() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         assert_eq!(Promise::all().len(), 6);
         for promise in Promise::all() {
             for clause in &promise.clauses {

@@ -2,12 +2,13 @@
 
 use std::path::Path;
 
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::{Corpus, CorpusError};
-use lookback_cases::expectations::OWN;
-use lookback_cases::finding::Tier;
-use lookback_cases::program::GENERATED;
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::{Corpus, CorpusError};
+use lookback_case_format::program::GENERATED;
+use lookback_case_format::recovery_paths;
 use lookback_command::CommandError;
+use lookback_findings::finding::Tier;
+use lookback_stored_files::expectations::OWN;
 use wildmatch::WildMatch;
 
 use super::{PathCases, Promise, SmokeProfile};
@@ -80,7 +81,7 @@ impl Selection {
             && self.path.is_none_or(|it| it.includes(case))
             && self.gate.as_ref().is_none_or(|it| it.gate_includes(case))
             && (!self.is_of_promises || Promise::is_sampled(&case.id) || case.id.starts_with(GENERATED))
-            && Tier::of_case(case) <= self.tier
+            && recovery_paths::tier_of(case) <= self.tier
             && self.passes_filters(&case.id)
     }
 

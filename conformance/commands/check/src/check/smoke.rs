@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{CorpusError, Source};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{CorpusError, Source};
 use serde::{Deserialize, Serialize};
 
 use super::Promise;

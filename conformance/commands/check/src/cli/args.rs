@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::builder::ArgPredicate;
 use clap::{ArgGroup, Args};
-use lookback_cases::finding::{RecoveryPath, Tier};
+use lookback_findings::finding::{RecoveryPath, Tier};
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::args::{AwsArgs, BudgetArgs};
 use lookback_service::baseline::{BaselineArgs, BuildNames};

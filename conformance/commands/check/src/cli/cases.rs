@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::finding::RecoveryPath;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::{CommandError, print};
+use lookback_findings::finding::RecoveryPath;
 
 use super::args::CasesArgs;
 use crate::check::{PathCases, Selection};

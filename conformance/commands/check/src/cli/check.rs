@@ -24,17 +24,18 @@ mod select;
 
 use std::sync::Arc;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::program::GENERATED;
-use lookback_cases::resume::{ResumeStore, invocation};
-use lookback_cases::run::{CaseResult, Options, UnsupportedCapabilities};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{Corpus, Source};
+use lookback_case_format::program::GENERATED;
 use lookback_command::{CommandError, INTERRUPTED, Signals, columns, listen, print, print_diagnostic};
 use lookback_gate::baseline::publish_error;
 use lookback_reporting::incidents::IncidentLog;
 use lookback_reporting::losses::LossRecord;
+use lookback_runner::invocation;
+use lookback_runner::run::{CaseResult, Options, UnsupportedCapabilities};
 use lookback_service::aws;
 use lookback_service::setup::{self, TargetSetup};
+use lookback_stored_files::resume::ResumeStore;
 
 use super::args::CheckArgs;
 use crate::check::{ExpectationFile, Selection};

@@ -1,6 +1,6 @@
 //! `lookback clauses`: shows which clauses are covered by test cases.
 
-use lookback_cases::corpus::coverage;
+use lookback_case_format::corpus::coverage;
 use lookback_command::{CommandError, print};
 
 use super::args::ClausesArgs;

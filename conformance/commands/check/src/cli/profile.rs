@@ -1,8 +1,8 @@
 //! `--profile`: which cases a run has time for, and how long they may wait.
 
 use clap::ValueEnum;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::counted;
 use lookback_engine::pool::Pool;
 

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use indicatif::ProgressDrawTarget;
-use lookback_cases::program::GENERATED;
-use lookback_cases::run::{CaseResult, Options, Shared, Verdict};
+use lookback_case_format::program::GENERATED;
 use lookback_command::Bar;
 use lookback_engine::RerunPolicy;
+use lookback_runner::run::{CaseResult, Options, Shared, Verdict};
 use tokio::task::JoinHandle;
 
 /// A step that lasts this long is named.
@@ -52,7 +52,7 @@ impl Progress {
                 };
                 let message = progress_bar.message();
                 let failed = message.split(',').next().unwrap_or_default();
-                let state = lookback_command::sanitised(&lookback_cases::words::plain_names(&state));
+                let state = lookback_command::sanitised(&lookback_findings::words::plain_names(&state));
                 progress_bar.set_message(format!("{failed}, {state}"));
             }
         });

@@ -1,7 +1,7 @@
 //! `lookback table`: prints Markdown tables that compare the test results of several services.
 
-use lookback_cases::expectations::Expectations;
 use lookback_command::{CommandError, print};
+use lookback_stored_files::expectations::Expectations;
 
 use super::args::TableArgs;
 use super::load_corpus;

@@ -5,10 +5,10 @@ use std::io::{BufRead, IsTerminal};
 use std::path::PathBuf;
 
 use clap::Args;
-use lookback_cases::expectations::{Expectations, Expected, Standing};
-use lookback_cases::finding::Findings;
-use lookback_cases::run::Verdict;
 use lookback_command::{CommandError, columns, print};
+use lookback_findings::finding::Findings;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::{Expectations, Expected, Standing};
 
 use crate::report::file::ReportFile;
 use crate::report::{CaseReport, causes, terminal};

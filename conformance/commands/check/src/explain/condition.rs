@@ -1,8 +1,8 @@
 //! Translates the expectation that ends a poll into a jq condition. Paths and conditions are [templates](super::shell).
 
-use lookback_cases::case::Expectation;
-use lookback_cases::json::{elements, operator};
+use lookback_case_format::case::Expectation;
 use lookback_files::json::unescaped;
+use lookback_findings::json::{elements, operator};
 use serde_json::Value;
 
 use super::shell::Variables;

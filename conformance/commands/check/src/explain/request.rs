@@ -1,8 +1,8 @@
 //! The command that sends one request: with the AWS CLI where that sends and shows it faithfully, else with curl.
 
-use lookback_cases::case::step::OtherCaller;
-use lookback_cases::case::{CallStep, Expectation, Raw};
-use lookback_cases::json::{Json, anywhere};
+use lookback_case_format::case::step::OtherCaller;
+use lookback_case_format::case::{CallStep, Expectation, Raw};
+use lookback_findings::json::{Json, anywhere};
 use serde_json::Value;
 
 use super::shell::{Variables, quote, text_word};

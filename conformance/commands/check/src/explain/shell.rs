@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use lookback_cases::json::repetition;
+use lookback_findings::json::repetition;
 use serde_json::Value;
 
 pub use lookback_command::quote;
 
-use lookback_cases::bind::text::{Piece, pieces};
+use lookback_case_format::bind::text::{Piece, pieces};
 
 /// The longest repeated text that is written out, in bytes.
 const INLINE_BYTES_MAX: usize = 80;

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::bind::mentions;
-use lookback_cases::case::files::Compress;
-use lookback_cases::case::step::OtherCaller;
-use lookback_cases::case::{CallStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity};
-use lookback_cases::json::only_field;
-use lookback_cases::program::{Action, Each};
-use lookback_cases::run;
+use lookback_case_format::bind::mentions;
+use lookback_case_format::case::files::Compress;
+use lookback_case_format::case::step::OtherCaller;
+use lookback_case_format::case::{CallStep, Expectation, ExportStep, ItemsStep, LetStep, PagesStep, PutStep, Quantity};
+use lookback_case_format::program::{Action, Each};
+use lookback_findings::json::only_field;
+use lookback_runner::run;
 use serde_json::Value;
 
 use super::shell::{VariableKind, Variables, quote, text_word, variable, word};
@@ -210,7 +210,7 @@ impl ShellScript {
             .map(|line| self.variables.value_word(line))
             .chain(step.text.iter().map(|text| text_word(text)))
             .collect();
-        if step.put == lookback_cases::case::files::POLICY_KEY {
+        if step.put == lookback_case_format::case::files::POLICY_KEY {
             return self.line(&format!(
                 "aws s3api put-bucket-policy --bucket {} --policy {} --endpoint-url \"${{S3_ENDPOINT:-$ENDPOINT}}\" --region \"$region\"",
                 text_word(&step.bucket),

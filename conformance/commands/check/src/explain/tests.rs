@@ -1,4 +1,4 @@
-use lookback_cases::case::load;
+use lookback_case_format::case::load;
 use serde_json::json;
 
 use super::script;
@@ -222,7 +222,7 @@ fn a_printed_script_has_the_bytes_of_its_case() {
 #[test]
 #[cfg(unix)]
 fn a_verbose_script_saves_the_generated_objects_of_an_import() {
-    let mut corpus = lookback_cases::corpus::shared().unwrap().part(|it| it.id == "data-import/ion-many");
+    let mut corpus = lookback_case_format::corpus::shared().unwrap().part(|it| it.id == "data-import/ion-many");
     let script = super::script_by_name(&mut corpus, "data-import/ion-many", &[], None, true).unwrap();
     let script = format!("lookback() {{ gzip -dcf \"$objects/0\"; rm -r \"$objects\"; }}\n{script}");
     assert!(String::from_utf8_lossy(&printed_by(&script)).contains("{Item:"));

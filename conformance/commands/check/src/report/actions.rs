@@ -1,13 +1,12 @@
 //! Output for GitHub Actions: collapsible log groups, annotations, and a job summary in Markdown.
 
+use lookback_case_format::pattern::difference::shortened;
 use lookback_command::{counted, sanitised};
 use lookback_gate::actions::{ANNOTATIONS_MAX, SUMMARY_BYTES_MAX, annotation, escape_workflow_command};
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Standing;
 
 use super::changes::{CaseChange, worse_and_gained};
-use lookback_cases::expectations::Standing;
-use lookback_cases::pattern::difference::shortened;
-use lookback_cases::run::Verdict;
-
 use super::{CaseReport, Outcome, Report, causes};
 
 /// The length limit of one case's details, in characters.
@@ -153,7 +152,7 @@ fn escape_html(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::expectations::standing::Rules;
+    use lookback_stored_files::expectations::standing::Rules;
 
     use super::*;
     use crate::report::changes::between;

@@ -9,15 +9,15 @@ pub(crate) use defects::{is_harmful, name_of_cause};
 
 use std::collections::BTreeMap;
 
-use lookback_cases::baseline::CheckedRun;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Standing as CaseStanding;
-use lookback_cases::run::Verdict;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::counted;
 use lookback_engine::baseline::{LossRecords, RunPair, Sighting, Suspects};
 use lookback_gate::baseline::{BaselineStanding, ChangedRow, Comparison, Entry};
 use lookback_gate::evidence::Evidence;
+use lookback_judge::baseline::CheckedRun;
 use lookback_reporting::incidents::Incidents;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Standing as CaseStanding;
 
 use super::paths::{LIVE_TABLE, PathsRow};
 use super::{Outcome, Report};

@@ -2,15 +2,15 @@
 
 use std::ops::{Deref, DerefMut};
 
-use lookback_cases::case::dimension::Dimension;
-use lookback_cases::corpus::Strength;
-use lookback_cases::expectations::changes::{Change, CountsAtPlace};
-use lookback_cases::expectations::{OWN, Standing};
-use lookback_cases::finding::{Finding, Findings, Tier};
-use lookback_cases::program::ProgramKind;
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::words;
+use lookback_case_format::case::dimension::Dimension;
+use lookback_case_format::corpus::Strength;
+use lookback_case_format::program::ProgramKind;
+use lookback_findings::finding::{Finding, Findings, Tier};
+use lookback_findings::words;
 use lookback_reporting::story::Story;
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::changes::{Change, CountsAtPlace};
+use lookback_stored_files::expectations::{OWN, Standing};
 use serde::{Deserialize, Serialize};
 
 use super::NEW_CASE;

@@ -7,12 +7,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use lookback_command::counted;
+use lookback_findings::finding::{Finding, Tier, mask_volatile};
+use lookback_findings::words;
+use lookback_runner::run::Verdict;
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use lookback_cases::finding::{Finding, Tier, mask_volatile};
-use lookback_cases::run::Verdict;
-use lookback_cases::words;
 
 use super::{CaseReport, Report};
 pub(super) use order::size;

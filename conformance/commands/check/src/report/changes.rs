@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::expectations::KnownDifferences;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::Verdict;
 use lookback_command::counted;
+use lookback_findings::finding::Tier;
 use lookback_gate::evidence::Evidence;
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::KnownDifferences;
 
 use super::{CaseReport, Figures, Outcome, Report};
 

@@ -1,7 +1,7 @@
 //! Describes the evidence for a case: the sources of its clause, then its records.
 
-use lookback_cases::corpus::Corpus;
-use lookback_cases::corpus::record::Record;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::corpus::record::Record;
 
 use super::links;
 

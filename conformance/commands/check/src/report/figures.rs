@@ -4,8 +4,8 @@
 //! A case has *weak evidence* if its expected behaviour is inferred, disputed or reported by only one source. All other
 //! evidence is *strong*.
 
-use lookback_cases::run::Verdict;
-use lookback_cases::verdict::NOT_JUDGED;
+use lookback_findings::verdict::NOT_JUDGED;
+use lookback_runner::run::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

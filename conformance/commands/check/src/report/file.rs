@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use lookback_cases::finding::Tier;
 use lookback_command::CommandError;
+use lookback_findings::finding::Tier;
 
 use super::promises::StoredRow;
 use super::{Report, stored};

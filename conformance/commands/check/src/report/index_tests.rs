@@ -2,14 +2,14 @@
 
 use std::path::Path;
 
-use lookback_cases::case::dimension::Dimension;
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::index::{CaseIndex, CaseSummary};
-use lookback_cases::corpus::{Corpus, CorpusError, Source};
-use lookback_cases::expectations::Criteria;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::case::dimension::Dimension;
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::index::{CaseIndex, CaseSummary};
+use lookback_case_format::corpus::{Corpus, CorpusError, Source};
+use lookback_findings::finding::Tier;
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::Criteria;
+use lookback_stored_files::expectations::standing::Rules;
 
 use super::levels::Level;
 use super::paths::{PathsRow, column_of, columns, shares};
@@ -83,7 +83,7 @@ fn reported(corpus: &Corpus, part: &str) -> String {
 
 #[test]
 fn a_selection_is_reported_as_if_every_case_were_loaded() {
-    let whole = lookback_cases::corpus::shared().unwrap();
+    let whole = lookback_case_format::corpus::shared().unwrap();
     for part in [CASE, "survival/", "/story-short", "/shared-table", "-numbers"] {
         let partial = Corpus::load_selected(&Source::BuiltIn, &|id| id.contains(part)).unwrap();
         assert!(partial.cases.len() < partial.unloaded.len(), "{part}");

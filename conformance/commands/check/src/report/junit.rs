@@ -1,9 +1,8 @@
 //! The report as JUnit XML, with a suite for each capability. Known failures appear as skipped.
 
 use lookback_reporting::junit::{self, Status, Test};
-
-use lookback_cases::expectations::Standing;
-use lookback_cases::run::Verdict;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Standing;
 
 use super::{CaseReport, Outcome, Report, promises, terminal};
 

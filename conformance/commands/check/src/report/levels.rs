@@ -8,9 +8,9 @@ mod essential;
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::Verdict;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_runner::run::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -248,7 +248,7 @@ pub fn badge(levels: &[LevelReport]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::expectations::standing::Rules;
+    use lookback_stored_files::expectations::standing::Rules;
 
     use super::*;
     use crate::report::tests::{corpus, report};
@@ -307,7 +307,7 @@ mod tests {
 
     #[test]
     fn no_level_needs_a_key_management_service() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         for id in [
             "export-full/kms-key-that-is-missing",
             "export-full/kms-without-a-key",

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::expectations::{Criteria, Standing};
-use lookback_cases::run::CaseResult;
 use lookback_reporting::losses::{Loss, LossRecord, Losses};
+use lookback_runner::run::CaseResult;
+use lookback_stored_files::expectations::{Criteria, Standing};
 
 use super::Report;
 

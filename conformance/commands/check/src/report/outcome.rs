@@ -3,13 +3,13 @@
 //! A run is inconclusive if all its `data-*` cases, which send generated items through backups, exports and imports,
 //! are unsupported and the target's expectation file lists none of them.
 
-use lookback_cases::expectations::Standing;
-use lookback_cases::run::Verdict;
 use lookback_command::{INTERRUPTED, counted};
 use lookback_gate::evidence::Evidence;
 use lookback_gate::outcome::{FAILED, NOT_JUDGED, nothing_unexpected, worse};
 use lookback_reporting::incidents::Incidents;
 use lookback_reporting::losses::{Loss, Losses};
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Standing;
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -10,15 +10,14 @@ mod cases;
 mod head;
 mod matrix;
 
+use lookback_case_format::corpus::Corpus;
 use lookback_gate::baseline::Comparison;
 use lookback_page::document;
+use lookback_stored_files::expectations::Standing;
 use maud::{Html, html};
 
 use super::changes::between;
 use super::paths::PathsRow;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Standing;
-
 use super::{Outcome, Report, causes};
 
 /// What has decided the outcome of a run, besides its cases.

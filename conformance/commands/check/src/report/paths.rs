@@ -14,17 +14,18 @@ mod shows;
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::case::dimension::Dimension;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Expectations;
-use lookback_cases::expectations::known::KnownFinding;
-use lookback_cases::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
-use lookback_cases::pattern::difference::shortened;
-use lookback_cases::run::CaseResult;
-use lookback_cases::stored::reason::kind_of;
-use lookback_cases::words;
+use lookback_case_format::case::Case;
+use lookback_case_format::case::dimension::Dimension;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::pattern::difference::shortened;
+use lookback_case_format::recovery_paths;
 use lookback_command::counted;
+use lookback_findings::finding::{Blamed, Findings, RecoveryPath, Tier, Verdict};
+use lookback_findings::words;
+use lookback_judge::stored::reason::kind_of;
+use lookback_runner::run::CaseResult;
+use lookback_stored_files::expectations::Expectations;
+use lookback_stored_files::expectations::known::KnownFinding;
 
 use super::Report;
 use super::case::selector;
@@ -103,7 +104,7 @@ pub(super) fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
     if case.kind().is_data_case() {
         return columns().find(|it| case.capability() == it.map_or("data-chain", RecoveryPath::group));
     }
-    let mut paths = RecoveryPath::all_of(case);
+    let mut paths = recovery_paths::all_of(case);
     // An incremental export is applied to a full one, so a case with both counts for incremental exports alone.
     if paths.contains(&RecoveryPath::Incremental) {
         paths.remove(&RecoveryPath::Export);
@@ -113,7 +114,7 @@ pub(super) fn column_of(case: &Case) -> Option<Option<RecoveryPath>> {
 
 /// Whether a case counts for this column because its table serves several paths.
 pub(super) fn shares(case: &Case, column: Option<RecoveryPath>) -> bool {
-    case.has_shared_table() && column.is_some_and(|it| RecoveryPath::all_of(case).contains(&it))
+    case.has_shared_table() && column.is_some_and(|it| recovery_paths::all_of(case).contains(&it))
 }
 
 /// A case, the column in which it counts, and its ending if it has run.
@@ -149,7 +150,7 @@ fn blocking_ids(mut shown: Vec<(&Case, Shows)>, has_failed: impl Fn(&Case) -> bo
 }
 
 fn compares_items(case: &Case) -> bool {
-    case.unspecified.is_none() && Tier::of_case(case) == Tier::Data
+    case.unspecified.is_none() && recovery_paths::tier_of(case) == Tier::Data
 }
 
 /// The question of a run that only has to fill this table.

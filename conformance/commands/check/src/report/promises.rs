@@ -28,16 +28,16 @@ mod sparing;
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-pub use lookback_cases::expectations::PromiseAnswer as Answer;
-use lookback_cases::finding::{Finding, RecoveryPath, Verdict, Wanted};
-use lookback_cases::margins::DAY_S;
-use lookback_cases::words;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::counted;
+use lookback_findings::finding::{Finding, RecoveryPath, Verdict, Wanted};
+use lookback_findings::margins::DAY_S;
+use lookback_findings::words;
 use lookback_gate::evidence::{Coverage, Evidence};
 use lookback_gate::outcome::nothing_unexpected;
 use lookback_reporting::story::Story;
+pub use lookback_stored_files::expectations::PromiseAnswer as Answer;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -15,15 +15,17 @@ mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Standing;
-use lookback_cases::finding::{Finding, Insight, Kind, Place, RecoveryPath, Tier, Verdict};
-use lookback_cases::knowledge::{rule_of_files, rule_of_finding, rule_of_operation};
-use lookback_cases::program::flattened;
-use lookback_cases::verdict::reason::ReasonKind;
-use lookback_cases::{story, words};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::knowledge::{rule_of_files, rule_of_finding, rule_of_operation};
+use lookback_case_format::program::flattened;
+use lookback_case_format::recovery_paths;
+use lookback_findings::finding::{Finding, Insight, Kind, Place, RecoveryPath, Tier, Verdict};
+use lookback_findings::story;
+use lookback_findings::verdict::reason::ReasonKind;
+use lookback_findings::words;
 use lookback_reporting::story::Story;
+use lookback_stored_files::expectations::Standing;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -184,7 +186,7 @@ impl<'a> Judge<'a> {
 /// Whether a valid restore, export or import without options is rejected, at a step that is about no rule of its own.
 fn refuses_plain_recovery(case: &Case, finding: &Finding) -> bool {
     let step = finding.step.index.and_then(|it| case.steps.get(it));
-    let start = step.filter(|it| RecoveryPath::started_by(case, it).is_some());
+    let start = step.filter(|it| recovery_paths::started_by(case, it).is_some());
     let fields = start.and_then(|it| it.request()?.1.as_object());
     let is_plain = fields.is_some_and(|it| it.keys().all(|name| NAMING_FIELDS.contains(&&**name)));
     is_plain && finding.narrowed().is_wrong_rejection() && finding.asserted.is_none()
@@ -197,7 +199,7 @@ fn is_last(case: &Case, finding: &Finding) -> bool {
 /// The optional fields of the calls by which a case starts its restores, exports or imports.
 fn options(case: &Case) -> BTreeSet<&str> {
     let steps = flattened(&case.steps).into_iter();
-    let starts = steps.filter(|it| RecoveryPath::started_by(case, it).is_some());
+    let starts = steps.filter(|it| recovery_paths::started_by(case, it).is_some());
     let fields = starts.filter_map(|it| it.request()?.1.as_object()).flatten();
     let names = fields.map(|(name, _)| name.as_str());
     names.filter(|it| !NAMING_FIELDS.contains(it)).collect()
@@ -240,7 +242,7 @@ impl Defect<'_> {
         }
         // What needs an option, such as an earlier time, says nothing about a case without it.
         let step = own.step.index.and_then(|it| self.case.steps.get(it));
-        let is_start = step.is_none_or(|it| RecoveryPath::started_by(self.case, it).is_some());
+        let is_start = step.is_none_or(|it| recovery_paths::started_by(self.case, it).is_some());
         let depends_on_options = own.shows_wrong_items() || own.is_wrong_rejection() && is_start;
         !depends_on_options || options(self.case).is_subset(&options(other.case))
     }

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::dimension::Dimension;
-use lookback_cases::corpus::Strength;
-use lookback_cases::expectations::Standing;
-use lookback_cases::expectations::changes::{Change, CountsAtPlace};
-use lookback_cases::finding::{Finding, Findings, Kind};
-use lookback_cases::pattern::difference::shortened;
-use lookback_cases::run::{CaseResult, Observed, Verdict};
-use lookback_cases::stored::{Failure, reason, wording};
+use lookback_case_format::case::dimension::Dimension;
+use lookback_case_format::corpus::Strength;
+use lookback_case_format::pattern::difference::shortened;
+use lookback_findings::finding::{Finding, Findings, Kind};
+use lookback_judge::stored::{Failure, reason, wording};
+use lookback_runner::run::{CaseResult, Observed, Verdict};
+use lookback_stored_files::expectations::Standing;
+use lookback_stored_files::expectations::changes::{Change, CountsAtPlace};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

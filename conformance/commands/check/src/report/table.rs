@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Expectations;
-use lookback_cases::run::Verdict;
+use lookback_case_format::corpus::Corpus;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Expectations;
 
 use super::{Capability, Figures, Report};
 

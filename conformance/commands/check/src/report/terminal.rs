@@ -8,14 +8,13 @@ pub(super) mod stories;
 mod summary;
 
 use comfy_table::{CellAlignment, Table, presets};
+use lookback_case_format::corpus::Corpus;
 use lookback_command::{counted, sanitised};
+use lookback_findings::verdict::NOT_JUDGED;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Standing;
 
 use super::paths::PathsRow;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Standing;
-use lookback_cases::run::Verdict;
-use lookback_cases::verdict::NOT_JUDGED;
-
 use super::{CaseReport, Figures, Outcome, Report, actions, causes};
 pub use case::{details_of, headline};
 use lookback_reporting::lines::{self, Lines};

@@ -1,13 +1,13 @@
 use std::collections::BTreeMap;
 
-use lookback_cases::case::load;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Criteria, Expectations, Expected};
-use lookback_cases::finding::{Findings, Tier};
-use lookback_cases::pattern::Difference;
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::stored::Failure;
+use lookback_case_format::case::load;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::pattern::Difference;
+use lookback_findings::finding::{Findings, Tier};
+use lookback_judge::stored::Failure;
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::expectations::{Criteria, Expectations, Expected};
 
 use super::changes::outcome_between;
 use super::{Figures, Outcome, Report, RunInfo, TargetReport, json, junit, table, terminal};
@@ -229,7 +229,7 @@ fn a_run_of_mostly_unsupported_cases_warns() {
 fn repairs_are_counted_and_regressions_shown_in_full() {
     let mut report = report(&rules_with_known_failures());
     let mut changed = report.cases[0].clone();
-    changed.standing = lookback_cases::expectations::Standing::Unexpected;
+    changed.standing = lookback_stored_files::expectations::Standing::Unexpected;
     for (id, changes) in [("a/better", "gone: x"), ("a/worse", "new: y\ngone: x")] {
         changed.id = id.to_owned();
         changed.reason = Some(format!("the known failure has changed\n{changes}").into());

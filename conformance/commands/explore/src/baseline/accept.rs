@@ -4,11 +4,11 @@
 //! `cli/baseline.rs` calls [`Builds::accept`] before the search. An accepted regression is still listed in the report,
 //! but does not fail the run.
 
-use lookback_cases::baseline::cause::DefectCause;
-use lookback_cases::case::Case;
-use lookback_cases::finding::{Tier, mask_volatile};
+use lookback_case_format::case::Case;
 use lookback_command::CommandError;
 use lookback_engine::baseline::RunPair;
+use lookback_findings::finding::{Tier, mask_volatile};
+use lookback_judge::baseline::cause::DefectCause;
 
 use super::Builds;
 use super::build::Sample;

@@ -5,13 +5,13 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::{StreamExt as _, TryStreamExt as _};
-use lookback_cases::baseline::{self, CheckResults, CheckedRun};
-use lookback_cases::finding::checksum;
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::program::Program;
 use lookback_command::CommandError;
 use lookback_engine::baseline::SampleRun;
+use lookback_findings::finding::checksum;
 use lookback_gate::baseline::Scope;
+use lookback_judge::baseline::{self, CheckResults, CheckedRun};
+use lookback_runner::run::CaseResult;
 use lookback_traffic::program::Program as ItemProgram;
 
 use crate::draw::{Drawn, ONLY_POSITION};

@@ -9,10 +9,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::{StreamExt as _, TryStreamExt as _};
-use lookback_cases::case::Case;
-use lookback_cases::verdict::reason::Prerequisite;
+use lookback_case_format::case::Case;
 use lookback_command::{CommandError, Shard};
 use lookback_engine::baseline::{RunPair, SampleRun as _};
+use lookback_findings::verdict::reason::Prerequisite;
 
 use super::Builds;
 use super::build::{Sample, SampleResult};

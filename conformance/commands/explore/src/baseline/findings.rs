@@ -3,14 +3,15 @@
 //!
 //! A *check* is one judged result, such as the response to a step, and a [`Tier`] is the severity of a wrong one.
 
-use lookback_cases::baseline::cause::DefectCause;
-use lookback_cases::baseline::{self, CheckId};
-use lookback_cases::corpus::Strength;
-use lookback_cases::finding::{RecoveryPath, Tier, mask_volatile};
-use lookback_cases::knowledge::{self, Weight, rule_of_finding};
-use lookback_cases::{story, words};
+use lookback_case_format::corpus::Strength;
+use lookback_case_format::knowledge::{self, Weight, rule_of_finding};
 use lookback_engine::baseline::{EARLY_END, RunPair, SampleRun as _, Sighting, Suspect, Suspects};
+use lookback_findings::finding::{RecoveryPath, Tier, mask_volatile};
+use lookback_findings::story;
+use lookback_findings::words;
 use lookback_gate::baseline::{BaselineStanding, Entry, Sides};
+use lookback_judge::baseline::cause::DefectCause;
+use lookback_judge::baseline::{self, CheckId};
 use lookback_reporting::story::Event;
 
 use super::accept;

@@ -1,9 +1,9 @@
 //! Words one difference between two services: what each has returned, which is wrong, and what has decided that.
 
-use lookback_cases::finding::{Blamed, Tier};
-use lookback_cases::knowledge;
+use lookback_case_format::knowledge;
 use lookback_command::counted;
 use lookback_engine::baseline::{Sighting, Suspect};
+use lookback_findings::finding::{Blamed, Tier};
 use lookback_gate::baseline::Trial;
 use lookback_reporting::incidents::Group;
 

@@ -7,8 +7,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::finding::Tier;
 use lookback_engine::baseline::{Logs, RunPair, Suspects};
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::BaselineStanding;
 use lookback_reporting::incidents::{Excuse, IncidentKind};
 

@@ -8,16 +8,16 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use lookback_cases::baseline::CheckResults;
-use lookback_cases::corpus::Source;
-use lookback_cases::finding::{Findings, Got, Tier};
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
-use lookback_cases::words;
+use lookback_case_format::corpus::Source;
+use lookback_case_format::program::Program;
 use lookback_command::CommandError;
 use lookback_engine::baseline::{Repeater as _, SampleRun as _};
+use lookback_findings::finding::{Findings, Got, Tier};
+use lookback_findings::words;
 use lookback_gate::baseline::BaselineStanding;
+use lookback_judge::baseline::CheckResults;
 use lookback_reproduce::{NotReproduced, Reproduction, TrackedFailure, reproduce};
+use lookback_runner::run::CaseResult;
 
 use super::Builds;
 use super::build::{Sample, SampleResult};

@@ -15,8 +15,8 @@ use std::path::PathBuf;
 
 use clap::builder::Resettable;
 use clap::{Args, ValueEnum};
-use lookback_cases::finding::Tier;
 use lookback_command::Shard;
+use lookback_findings::finding::Tier;
 use lookback_reference_server::ChoiceMode;
 use lookback_service::aws::args::{AwsArgs, BudgetArgs};
 use lookback_service::baseline::{BaselineArgs, BuildNames};

@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use lookback_account::cost::Estimate;
-use lookback_cases::aws::plan;
-use lookback_cases::case::Case;
-use lookback_cases::run::Options;
+use lookback_case_format::case::Case;
 use lookback_command::CommandError;
+use lookback_runner::aws::plan;
+use lookback_runner::run::Options;
 use lookback_service::aws::confirm_cost;
 use lookback_service::connection::At;
 use lookback_service::setup::TargetSetup;

@@ -8,8 +8,8 @@
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::{
     CommandError, INTERRUPTED, Signals, columns, counted, listen, print, print_diagnostic, print_verbatim,
 };

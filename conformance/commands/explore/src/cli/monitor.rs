@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use lookback_cases::finding::RecoveryPath;
-use lookback_cases::run::Shared;
 use lookback_command::{Signals, counted};
+use lookback_findings::finding::RecoveryPath;
+use lookback_runner::run::Shared;
 
 use crate::run::{Explorer, lock};
 use crate::settings::CampaignControl;

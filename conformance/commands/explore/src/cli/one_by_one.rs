@@ -7,11 +7,11 @@
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::run::Shared;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::CommandError;
 use lookback_gate::outcome::FAILED;
 use lookback_reporting::incidents::IncidentLog;
+use lookback_runner::run::Shared;
 use lookback_traffic::program::Program;
 
 use super::args::ExploreArgs;

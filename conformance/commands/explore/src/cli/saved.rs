@@ -7,7 +7,7 @@
 
 use std::path::PathBuf;
 
-use lookback_cases::corpus::{Clause, Corpus};
+use lookback_case_format::corpus::{Clause, Corpus};
 use lookback_command::{columns, counted};
 use lookback_reporting::story::{self, Severity, Story};
 use lookback_reproduce::Reproduction;

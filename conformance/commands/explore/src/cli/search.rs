@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use lookback_cases::case::Case;
+use lookback_case_format::case::Case;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, print_diagnostic};
 use lookback_gate::outcome::NOT_JUDGED;

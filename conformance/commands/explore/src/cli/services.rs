@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use lookback_account::propagation_delay::PropagationDelayTarget;
-use lookback_cases::run::Options;
 use lookback_client::{Need, Target};
 use lookback_command::CommandError;
 use lookback_launch::no_tables::TableWatch;
 use lookback_launch::started::Instance;
 use lookback_reference::Settings;
 use lookback_reporting::incidents::IncidentLog;
+use lookback_runner::run::Options;
 use lookback_service::AwsArgs;
 use lookback_service::connection::At;
 use lookback_service::owned::OwnedRun;

@@ -9,8 +9,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use lookback_cases::finding::Tier;
 use lookback_command::CommandError;
+use lookback_findings::finding::Tier;
 use lookback_gate::causes::not_offered;
 use lookback_gate::release;
 use serde::{Deserialize, Serialize};

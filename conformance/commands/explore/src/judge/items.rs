@@ -23,11 +23,11 @@ mod symptom;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_cases::program::Circumstances;
-use lookback_cases::run::wait_for_time_of_day;
+use lookback_case_format::program::Circumstances;
 use lookback_client::retry::{ATTEMPTS_MAX, Backoff, STRIKES_MAX};
 use lookback_client::{Request, Target};
 use lookback_protocol::wire::Operation;
+use lookback_runner::run::wait_for_time_of_day;
 use lookback_traffic::program::Program;
 use serde_json::json;
 

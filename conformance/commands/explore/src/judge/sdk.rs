@@ -11,7 +11,7 @@ mod typed;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use lookback_cases::finding::Tier;
+use lookback_findings::finding::Tier;
 
 use super::recovery::{FailureGroup, RecoverySummary};
 use crate::run::{TargetFactory, lock};

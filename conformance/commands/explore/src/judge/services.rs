@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::Tier;
+use lookback_findings::finding::Tier;
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::story::Event;
 use serde::{Deserialize, Serialize};

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use jiff::Timestamp;
-use lookback_cases::corpus::Source;
+use lookback_case_format::corpus::Source;
 use lookback_command::CommandError;
 use lookback_command::replace_section;
 

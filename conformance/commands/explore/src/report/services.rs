@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::Tier;
 use lookback_command::counted;
+use lookback_findings::finding::Tier;
 use lookback_gate::causes::Gate;
 use lookback_gate::outcome::FAILED;
 use lookback_reporting::junit::Status;

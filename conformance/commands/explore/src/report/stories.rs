@@ -7,9 +7,9 @@ mod differences;
 
 use std::collections::BTreeSet;
 
-use lookback_cases::json::Json as _;
-use lookback_cases::knowledge::rule_of_finding;
-use lookback_cases::story;
+use lookback_case_format::knowledge::rule_of_finding;
+use lookback_findings::json::Json as _;
+use lookback_findings::story;
 use lookback_machine::Goal;
 use lookback_reporting::story::{Severity, Story, plain};
 use lookback_reproduce::Trigger;

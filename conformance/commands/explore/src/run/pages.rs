@@ -3,11 +3,11 @@
 //! A [`Side`] is one of the two services that a program of item operations is compared on. `Side::call` uses this for
 //! the steps that ask for all pages. Any other step gets one full page.
 
-use lookback_cases::json::Json as _;
-use lookback_cases::run::Answer;
 use lookback_client::Request;
 use lookback_client::pagination::short_page::ShortPage;
 use lookback_client::pagination::{Cursors, EndlessListing, cursor};
+use lookback_findings::json::Json as _;
+use lookback_runner::run::Answer;
 use lookback_traffic::program::ProgramStep;
 use serde_json::{Map, Value, json};
 

@@ -12,17 +12,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
-use lookback_cases::finding::{Finding, Findings};
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, TargetLost, Verdict, judge_program};
-use lookback_cases::verdict::trail::RunEnding;
-use lookback_cases::words;
+use lookback_case_format::program::Program;
 use lookback_client::Identities;
 use lookback_command::CommandError;
 use lookback_engine::{Engine, Explanation, FirstRun, RerunPolicy};
+use lookback_findings::finding::{Finding, Findings};
+use lookback_findings::verdict::trail::RunEnding;
+use lookback_findings::words;
 use lookback_in_process::model::Model;
 use lookback_machine::Feature;
 use lookback_reference::{Choices, Settings};
+use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict, judge_program};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 

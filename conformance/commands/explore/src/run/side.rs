@@ -9,17 +9,17 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use lookback_cases::json::Json;
-use lookback_cases::run::{Answer, temporary_error_s};
-use lookback_cases::stale::Change;
 use lookback_client::ledger::Ledger;
 use lookback_client::retry::{self, Backoff, is_read};
 use lookback_client::wait::grace::Awaited;
 use lookback_client::wait::{Wait, is_active};
 use lookback_client::{Request, Target, Unreachable};
+use lookback_differential::stale::Change;
+use lookback_findings::json::Json;
 use lookback_launch::unfinished::{self, Examination};
 use lookback_protocol::wire::Operation;
 use lookback_reporting::incidents::Incident;
+use lookback_runner::run::{Answer, temporary_error_s};
 use lookback_traffic::program::{Body, FIRST_TABLE, ProgramStep, Reading, SECOND_TABLE};
 use serde_json::{Map, Value, json};
 

@@ -4,10 +4,10 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use lookback_cases::case::Case;
-use lookback_cases::case::found::FOUND;
-use lookback_cases::json::Json as _;
+use lookback_case_format::case::Case;
+use lookback_case_format::case::found::FOUND;
 use lookback_command::CommandError;
+use lookback_findings::json::Json as _;
 use lookback_reproduce::Reproduction;
 use serde_json::{Value, json};
 

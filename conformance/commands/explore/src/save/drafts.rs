@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard};
 
-use lookback_cases::case::Case;
-use lookback_cases::case::found::Found;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::Findings;
+use lookback_case_format::case::Case;
+use lookback_case_format::case::found::Found;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::CommandError;
+use lookback_findings::finding::Findings;
 use lookback_reproduce::files::Folder;
 use lookback_reproduce::{LikelyDefect, Reproduction, TrackedFailure};
 

@@ -7,13 +7,13 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use lookback_cases::case::found::{FOUND, Found};
-use lookback_cases::case::{Case, load};
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::Tier;
-use lookback_cases::json::Json as _;
-use lookback_cases::program::Program;
+use lookback_case_format::case::found::{FOUND, Found};
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::program::Program;
 use lookback_command::CommandError;
+use lookback_findings::finding::Tier;
+use lookback_findings::json::Json as _;
 use lookback_machine::Script;
 use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::{LikelyDefect, Reproduction, TrackedFailure, case_text};

@@ -5,8 +5,8 @@
 //! without names or values. The mismatch says how an item is wrong, and is left out if the failure is not about an
 //! item. Users' files hold these ids, so their form must not change.
 
-use lookback_cases::finding::Findings;
-use lookback_cases::stored::outline::by_step;
+use lookback_findings::finding::Findings;
+use lookback_judge::stored::outline::by_step;
 use lookback_reproduce::TrackedFailure;
 use serde_json::json;
 

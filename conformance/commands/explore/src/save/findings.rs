@@ -6,9 +6,9 @@
 //!
 //! [`Drafts`] tracks the saved cases. The search saves one, not yet shrunk, as soon as it finds a new cause.
 
-use lookback_cases::case::found::Found;
-use lookback_cases::finding::{Finding, Findings, Got, StepId, Wanted};
-use lookback_cases::program::Program;
+use lookback_case_format::case::found::Found;
+use lookback_case_format::program::Program;
+use lookback_findings::finding::{Finding, Findings, Got, StepId, Wanted};
 use lookback_machine::Script;
 use lookback_reproduce::{TEST_RUNS_MIN, TrackedFailure, with_check};
 

@@ -14,9 +14,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use futures::StreamExt as _;
-use lookback_cases::corpus::Source;
-use lookback_cases::finding::RecoveryPath;
+use lookback_case_format::corpus::Source;
 use lookback_command::CommandError;
+use lookback_findings::finding::RecoveryPath;
 
 use super::{Drafts, FailingProgram, SaveEvent, SaveOptions, ShrinkProgress, clauses, origin};
 use crate::judge::exploration::Exploration;

@@ -13,8 +13,8 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::run::Verdict;
 use lookback_machine::{Feature, QUICK_PROBE_S};
+use lookback_runner::run::Verdict;
 
 use super::recovery::Search;
 use crate::draw::Planned;

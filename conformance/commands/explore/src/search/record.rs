@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::Tier;
+use lookback_findings::finding::Tier;
 
 use crate::judge::recovery::{FailureGroup, RecoverySummary};
 use crate::run::recovery::Execution;

@@ -13,16 +13,17 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-use lookback_cases::case::{Case, load};
-use lookback_cases::finding::{Findings, Tier};
-use lookback_cases::run::{TargetLost, Verdict};
-use lookback_cases::stored::outline::by_step;
-use lookback_cases::verdict::SeenLoss;
-use lookback_cases::{story, words};
+use lookback_case_format::case::{Case, load};
 use lookback_command::CommandError;
+use lookback_findings::finding::{Findings, Tier};
+use lookback_findings::story;
+use lookback_findings::verdict::SeenLoss;
+use lookback_findings::words;
 use lookback_gate::folder::Contents;
+use lookback_judge::stored::outline::by_step;
 use lookback_reproduce::replay::{ReplayOutcome, Replayed};
 use lookback_reproduce::{TrackedFailure, files};
+use lookback_runner::run::{TargetLost, Verdict};
 use lookback_traffic::recovery::RECOVERY_CLAUSES;
 
 use crate::judge::recovery::{FailureGroup, RecoverySummary, SavedFailure};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use lookback_cases::program::Action;
+use lookback_case_format::program::Action;
 use lookback_in_process::model::Model;
 use lookback_machine::{Feature, Script};
 use serde_json::json;

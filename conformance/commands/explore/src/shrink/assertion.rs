@@ -12,16 +12,16 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_cases::case::found::{FOUND, Found};
-use lookback_cases::case::{Case, load};
-use lookback_cases::finding::{Findings, Tier};
-use lookback_cases::json::Json as _;
-use lookback_cases::knowledge;
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_program, wait_for_time_of_day};
+use lookback_case_format::case::found::{FOUND, Found};
+use lookback_case_format::case::{Case, load};
+use lookback_case_format::knowledge;
+use lookback_case_format::program::Program;
+use lookback_findings::finding::{Findings, Tier};
+use lookback_findings::json::Json as _;
 use lookback_in_process::model::Model;
 use lookback_protocol::wire::Operation;
 use lookback_reproduce::{TrackedFailure, case_text, on_model};
+use lookback_runner::run::{CaseResult, Options, Verdict, judge_program, wait_for_time_of_day};
 use lookback_traffic::program::{ProgramStep, Reading};
 use serde_json::{Value, json};
 

@@ -6,8 +6,8 @@
 //!
 //! In a case, `"observe": true` makes a step accept any response.
 
-use lookback_cases::json::Json;
-use lookback_cases::knowledge::rule_of_operation;
+use lookback_case_format::knowledge::rule_of_operation;
+use lookback_findings::json::Json;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Map, Value, json};
 

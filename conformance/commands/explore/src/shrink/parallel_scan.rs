@@ -5,7 +5,7 @@
 //! Instead it checks the items of a Scan without segments, and then that the counts of the segments add up to the count
 //! of that Scan.
 
-use lookback_cases::json::Json as _;
+use lookback_findings::json::Json as _;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};

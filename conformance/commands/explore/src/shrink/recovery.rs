@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use lookback_cases::program::Program;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::program::Program;
 use lookback_reproduce::Limits;
+use lookback_runner::run::CaseResult;
 
 use crate::run::Explorer;
 

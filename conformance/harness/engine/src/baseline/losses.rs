@@ -5,10 +5,10 @@
 //! loss with the same cause on the baseline, or a baseline that has not got the same data back either. Any other loss
 //! leaves the gate without a verdict.
 
-use lookback_cases::baseline::CheckId;
-use lookback_cases::baseline::cause::DefectCause;
-use lookback_cases::finding::Tier;
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{BaselineStanding, Entry};
+use lookback_judge::baseline::CheckId;
+use lookback_judge::baseline::cause::DefectCause;
 use lookback_reporting::losses::{Excuse, Group, LossRecord, Losses};
 
 use super::{RunPair, SampleRun, Suspects};

@@ -1,8 +1,8 @@
 //! The runs of one sample on both builds, and how they differ.
 
-use lookback_cases::baseline::{CheckId, CheckResults, CheckedRun, RunDefect, WorseResult};
-use lookback_cases::finding::Tier;
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::BaselineStanding;
+use lookback_judge::baseline::{CheckId, CheckResults, CheckedRun, RunDefect, WorseResult};
 
 use super::Suspect;
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::baseline::CheckId;
-use lookback_cases::finding::Tier;
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{BaselineStanding, Charge, Scope, Trial, Turn};
+use lookback_judge::baseline::CheckId;
 
 /// How often a turn runs the sample of a suspect that has stayed away from an earlier turn. The worst run counts.
 const RARE_RUNS: usize = 3;

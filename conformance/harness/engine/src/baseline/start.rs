@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::baseline::CheckedRun;
-use lookback_cases::finding::Tier;
 use lookback_command::{CommandError, listen, print_diagnostic};
+use lookback_findings::finding::Tier;
+use lookback_judge::baseline::CheckedRun;
 use lookback_reporting::incidents::Incidents;
 
 use super::{Listing, Logs, Rules, Suspects};

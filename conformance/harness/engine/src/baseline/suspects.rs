@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::baseline::CheckId;
-use lookback_cases::baseline::cause::DefectCause;
-use lookback_cases::finding::Tier;
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{Badness, BaselineStanding, Scope, Trial, Turn};
+use lookback_judge::baseline::CheckId;
+use lookback_judge::baseline::cause::DefectCause;
 use lookback_reporting::losses::Excuse;
 
 use super::incidents::Accused;

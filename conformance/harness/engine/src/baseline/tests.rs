@@ -4,12 +4,12 @@ use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::FutureExt as _;
-use lookback_cases::baseline::{CheckId, CheckResults, CheckedResult};
-use lookback_cases::finding::Tier;
 use lookback_command::CommandError;
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::table::{BaselineRow, Damage};
 use lookback_gate::baseline::{BaselineStanding, Comparison, Entry};
 use lookback_gate::evidence::Evidence;
+use lookback_judge::baseline::{CheckId, CheckResults, CheckedResult};
 use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog};
 
 use super::*;
@@ -42,7 +42,7 @@ impl SampleRun for Restore {
         &self.0
     }
 
-    fn of_case(&self) -> Option<&lookback_cases::baseline::CheckedRun> {
+    fn of_case(&self) -> Option<&lookback_judge::baseline::CheckedRun> {
         None
     }
 

@@ -4,9 +4,9 @@
 //! the suspect. Each build is measured against the first runs. Against each other, one of two equal builds would be the
 //! only wrong one in every second turn, and the trial counts on at most one in four.
 
-use lookback_cases::baseline::CheckResults;
-use lookback_cases::finding::Tier;
+use lookback_findings::finding::Tier;
 use lookback_gate::baseline::{Badness, BaselineStanding, Scope, Turn};
+use lookback_judge::baseline::CheckResults;
 
 use super::{RunPair, SampleRun, Sighting, Suspect, Suspects};
 

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures::future::BoxFuture;
-use lookback_cases::program::{Circumstances, Program};
-use lookback_cases::run::{Seat, Slot, time_of_day_s, wait_for_time_of_day};
+use lookback_case_format::program::{Circumstances, Program};
 use lookback_client::wrapper::Wrapper;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
 use lookback_launch::started::Instance;
+use lookback_runner::run::{Seat, Slot, time_of_day_s, wait_for_time_of_day};
 
 use super::process::Process;
 use super::{Pool, TargetFactory, Wanted};

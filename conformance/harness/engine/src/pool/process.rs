@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use lookback_cases::program::Program;
+use lookback_case_format::program::Program;
 use lookback_launch::started::Instance;
 
 use crate::health::Health;

@@ -10,12 +10,12 @@
 use std::sync::Once;
 use std::time::Duration;
 
-use lookback_cases::finding::Place;
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, TargetLost, Verdict};
-use lookback_cases::verdict::trail::ClockDoubt;
-use lookback_cases::words;
+use lookback_case_format::program::Program;
+use lookback_findings::finding::Place;
+use lookback_findings::verdict::trail::ClockDoubt;
+use lookback_findings::words;
 use lookback_launch::started::{Care, Doubts, Instance, Monotonic};
+use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict};
 
 use crate::Engine;
 use crate::pool::Lease;

@@ -1,11 +1,11 @@
 //! Turns a crash into a failure: a request that has broken one instance, and then breaks a fresh one on which nothing
 //! else runs.
 
-use lookback_cases::finding::{Finding, Findings, Got, Harm, Kind, Place, StepId, StepKind, Wanted};
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, PROCESS_ENDED, TargetLost, Verdict};
+use lookback_case_format::program::Program;
 use lookback_client::{Request, Target as _, shortened};
+use lookback_findings::finding::{Finding, Findings, Got, Harm, Kind, Place, StepId, StepKind, Wanted};
 use lookback_launch::started::{BrokenRequest, Instance};
+use lookback_runner::run::{CaseResult, PROCESS_ENDED, TargetLost, Verdict};
 
 use crate::pool::Lease;
 use crate::run::{Ended, Recorded};
@@ -118,7 +118,7 @@ fn failed(program: &Program, mut run: CaseResult, failure: Findings) -> CaseResu
         // expectations.
         Some(why) if run.trail.outage.is_none() => CaseResult {
             verdict: Verdict::Unspecified,
-            reason: Some(format!("{why}; recorded at {}", lookback_cases::words::summary(&failure)).into()),
+            reason: Some(format!("{why}; recorded at {}", lookback_findings::words::summary(&failure)).into()),
             ..run
         },
         _ => run.failed(failure, None),

@@ -13,11 +13,11 @@
 
 use std::sync::Arc;
 
-use lookback_cases::finding::{Finding, Findings};
-use lookback_cases::program::{Circumstances, Program};
-use lookback_cases::run::{CaseResult, TargetLost};
-use lookback_cases::verdict::trail::{CheckId, ClockDoubt};
+use lookback_case_format::program::{Circumstances, Program};
 use lookback_command::CommandError;
+use lookback_findings::finding::{Finding, Findings};
+use lookback_findings::verdict::trail::{CheckId, ClockDoubt};
+use lookback_runner::run::{CaseResult, TargetLost};
 
 use crate::Engine;
 use crate::pool::Lease;

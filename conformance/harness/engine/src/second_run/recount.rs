@@ -6,10 +6,10 @@
 //! It runs up to five more times, and passes as flaky if its loss varies and has grown by no more than twice the
 //! spread.
 
-use lookback_cases::expectations::changes::Change;
-use lookback_cases::expectations::{Criteria, Standing};
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, TargetLost, Verdict};
+use lookback_findings::finding::Tier;
+use lookback_runner::run::{CaseResult, TargetLost, Verdict};
+use lookback_stored_files::expectations::changes::Change;
+use lookback_stored_files::expectations::{Criteria, Standing};
 
 use crate::Engine;
 use crate::run::Ended;

@@ -5,7 +5,7 @@
 //! a service time to store them. The steps here compare with the expected state instead, so they also follow a restart
 //! that comes at once. `draw::aim` calls them, and then compares the items of all tables.
 
-use lookback_cases::case::Expectation;
+use lookback_case_format::case::Expectation;
 use serde_json::json;
 
 use super::backups::{call_on_backup, with_backup_status};

@@ -4,7 +4,7 @@
 //! A service may forget a backup, or remove an expired one, in only some of its operations. So each lookup is an
 //! operation of its own.
 
-use lookback_cases::case::Expectation;
+use lookback_case_format::case::Expectation;
 use serde_json::json;
 
 use super::backups::{call_on_backup, with_backup_status};

@@ -4,8 +4,8 @@
 //! widens that range by what a correct service may need for a step. The time-out of the step itself may be longer,
 //! because slow is not wrong.
 
-use lookback_cases::case::Expectation;
-use lookback_cases::program::{Action, Call};
+use lookback_case_format::case::Expectation;
+use lookback_case_format::program::{Action, Call};
 use serde_json::{Value, json};
 
 use crate::operation::{Name, Number, Setting, Writers};

@@ -4,7 +4,7 @@
 //! Operations record what they request with `note_settings`. Descriptions are eventually consistent, so they are read
 //! only `DESCRIPTION_STALE_S` or more after the last change.
 
-use lookback_cases::json::Json;
+use lookback_findings::json::Json;
 use serde_json::{Value, json};
 
 use crate::definition::{Definition, GLOBAL_INDEXES, IndexDefinition};

@@ -1,7 +1,7 @@
 //! Appends the steps for time to live (TTL): turning it on or off, defining expiry timestamps, and checking that
 //! expired items are deleted. Called from `Machine::apply` and `settings`.
 
-use lookback_cases::program::build::absent;
+use lookback_case_format::program::build::absent;
 use serde_json::json;
 
 use crate::operation::{Name, Writers};

@@ -2,8 +2,8 @@
 //!
 //! `Machine::apply` starts an export, and `jobs` calls `read_export` when the program waits for it.
 
-use lookback_cases::case::ExportStep;
-use lookback_cases::program::{Action, Call};
+use lookback_case_format::case::ExportStep;
+use lookback_case_format::program::{Action, Call};
 use serde_json::{Value, json};
 
 use super::ItemsCheck;

@@ -1,7 +1,7 @@
 //! Appends exports and imports that must fail because their bucket does not exist. They test that a failed job does not
 //! damage later ones. Called from `Machine::apply`.
 
-use lookback_cases::program::Call;
+use lookback_case_format::program::Call;
 use serde_json::{Value, json};
 
 use super::NO_CLAUSE;

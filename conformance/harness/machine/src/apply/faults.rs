@@ -5,9 +5,9 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::{Fault, RestartInput};
-use lookback_cases::case::operations::Access;
-use lookback_cases::program::{self, Action, Call};
+use lookback_case_format::case::fault::{Fault, RestartInput};
+use lookback_case_format::case::operations::Access;
+use lookback_case_format::program::{self, Action, Call};
 use serde_json::{Value, json};
 
 use super::NO_CLAUSE;

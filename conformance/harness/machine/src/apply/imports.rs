@@ -1,8 +1,8 @@
 //! Appends the steps that upload objects to S3, and that import those objects or the files of an export. Called from
 //! `Machine::apply`. `jobs` compares the new table when the import has ended.
 
-use lookback_cases::case::files::Compress;
-use lookback_cases::program::{Action, Call};
+use lookback_case_format::case::files::Compress;
+use lookback_case_format::program::{Action, Call};
 use serde_json::{Value, json};
 
 use super::NO_CLAUSE;

@@ -4,7 +4,7 @@
 //! Other clients may add entries, so a step asserts that the known ones are listed, and that each filter leaves out one
 //! that it excludes.
 
-use lookback_cases::program::build;
+use lookback_case_format::program::build;
 use lookback_traffic::rng::SeededRng;
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@
 //! A [`Chooser`] begins with a Scan of the whole index, usually narrows it to a Query of one partition, and sometimes
 //! narrows that to a range of sort keys. At each stage it keeps the list of items that the read has to return.
 
-use lookback_cases::json::Json;
+use lookback_findings::json::Json;
 use lookback_protocol::number::Number;
 use lookback_protocol::value::AttributeValue;
 use lookback_traffic::rng::SeededRng;

@@ -3,8 +3,8 @@
 //!
 //! The expected [`TableContents`] are *certain* if a correct service can hold only one version of each item.
 
-use lookback_cases::case::ITSELF;
-use lookback_cases::program::Action;
+use lookback_case_format::case::ITSELF;
+use lookback_case_format::program::Action;
 use serde_json::{Value, json};
 
 use super::queries::QUERIED_MAX;

@@ -11,7 +11,7 @@
 //! - If the copy has the time 1,000, the time reported *after* the restore must be about 1,000 or later.
 //! - If the time reported *before* the restore was over a minute past 1,000, the copy must have the time 1,000.
 
-use lookback_cases::program::{Action, Call};
+use lookback_case_format::program::{Action, Call};
 use serde_json::{Value, json};
 
 use crate::attribute::{Scalar, with_attributes};

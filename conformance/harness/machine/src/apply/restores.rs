@@ -1,8 +1,8 @@
 //! Appends the request that starts a restore from a backup or to a point in time. Called from `Machine::apply`. `jobs`
 //! compares the *copy*, the restored table, when the restore has ended.
 
-use lookback_cases::json::Json;
-use lookback_cases::program::Call;
+use lookback_case_format::program::Call;
+use lookback_findings::json::Json;
 use serde_json::json;
 
 use crate::definition::Definition;

@@ -3,8 +3,8 @@
 //! `repeat` resends a request unchanged, which must have no further effect unless its token has expired. `reuse_token`
 //! sends a different request with the same token, which must be rejected.
 
-use lookback_cases::case::Expectation;
-use lookback_cases::program::Call;
+use lookback_case_format::case::Expectation;
+use lookback_case_format::program::Call;
 use lookback_client::tokens::token_field;
 use serde_json::json;
 

@@ -3,8 +3,8 @@
 //!
 //! `writers` are other clients that write while the request is in flight.
 
-use lookback_cases::json::Json;
-use lookback_cases::program::{Action, Call};
+use lookback_case_format::program::{Action, Call};
+use lookback_findings::json::Json;
 use serde_json::{Value, json};
 
 use super::NOT_READY_ERRORS;

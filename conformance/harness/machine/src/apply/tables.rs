@@ -3,8 +3,8 @@
 //!
 //! A *namesake* is a table with the same name in another region or account.
 
-use lookback_cases::case::step::OtherCaller;
-use lookback_cases::program::{Call, build};
+use lookback_case_format::case::step::OtherCaller;
+use lookback_case_format::program::{Call, build};
 use lookback_client::Need;
 use serde_json::{Value, json};
 

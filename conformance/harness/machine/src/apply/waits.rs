@@ -4,7 +4,7 @@
 //! The *lag* is how far the latest restorable time is behind the present. A table's *window* is the period that
 //! point-in-time recovery can reach.
 
-use lookback_cases::program::build;
+use lookback_case_format::program::build;
 use serde_json::json;
 
 use super::NO_CLAUSE;

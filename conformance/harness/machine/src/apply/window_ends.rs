@@ -6,8 +6,8 @@
 //! it has dropped. For that, some items are *stamps*, which hold the time of their own write. No stamp from after the
 //! recovered time may come back.
 
-use lookback_cases::case::ExportStep;
-use lookback_cases::program::Action;
+use lookback_case_format::case::ExportStep;
+use lookback_case_format::program::Action;
 use serde_json::{Value, json};
 
 use super::reported_time::{LATEST_TIME_POINTER, STAMP, describe_window};

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use lookback_cases::program::{Action, Call, Group, Overlap};
+use lookback_case_format::program::{Action, Call, Group, Overlap};
 use serde_json::json;
 
 use super::retries::Token;

@@ -17,7 +17,7 @@ mod restarts;
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::Fault;
+use lookback_case_format::case::fault::Fault;
 
 use super::Draw;
 use super::time_to_live::WAIT_FOR_ALL_DUE_S;

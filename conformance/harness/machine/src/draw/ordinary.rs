@@ -26,7 +26,7 @@ mod writes;
 
 use std::collections::BTreeSet;
 
-use lookback_cases::program::DAY_S;
+use lookback_case_format::program::DAY_S;
 use lookback_traffic::rng::SeededRng;
 
 use super::Draw;

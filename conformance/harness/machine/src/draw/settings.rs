@@ -22,7 +22,7 @@
 //! | an index that is added or changed later | its `units`, from 180 up | [`derive_maxima_from_units`] |
 //! | a table that is changed later | 500 to 900 | [`Draw::change_of_class_encryption_or_maxima`] |
 
-use lookback_cases::json::Json;
+use lookback_findings::json::Json;
 use serde_json::{Value, json};
 
 use super::Draw;

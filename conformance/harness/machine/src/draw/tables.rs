@@ -3,7 +3,7 @@
 //!
 //! One table is in *focus*: it gets most operations, so that they interact.
 
-use lookback_cases::case::step::OtherCaller;
+use lookback_case_format::case::step::OtherCaller;
 
 use super::{Draw, Generator};
 use crate::attribute::{Attribute, numbered_key};

@@ -15,7 +15,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::Fault;
+use lookback_case_format::case::fault::Fault;
 
 use super::ProgramPlan;
 use super::aim::Aim;

@@ -4,7 +4,7 @@
 //! A random object has a name such as `in0/ab/x.json`. It consists of a [`UploadFolder`], whose objects share one
 //! encoding and one key schema, one of [`PREFIXES`], and one of [`OBJECT_NAMES`].
 
-use lookback_cases::case::files::Compress;
+use lookback_case_format::case::files::Compress;
 
 use super::Draw;
 use super::imports::ImportSource;

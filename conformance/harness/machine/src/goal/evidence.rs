@@ -7,10 +7,10 @@
 //! Steps are identified by their positions in the program. The searches return such a position, or `None` if no step
 //! shows the result.
 
-use lookback_cases::json::Json;
-use lookback_cases::program::Action;
+use lookback_case_format::program::Action;
 use lookback_client::access::Access;
 use lookback_client::ledger::created_table_pointer;
+use lookback_findings::json::Json;
 use serde_json::Value;
 
 use crate::apply::SETTINGS_SUBJECT;

@@ -5,8 +5,8 @@
 //! A field is named by its *path*: a JSON pointer without the positions in lists, such as
 //! `/GlobalSecondaryIndexes/OnDemandThroughput` or `/InputCompressionType=ZSTD`.
 
-use lookback_cases::json::Json;
 use lookback_client::access::Access;
+use lookback_findings::json::Json;
 use lookback_protocol::shape::{self, Kind, Shape};
 use serde_json::Value;
 

@@ -6,12 +6,12 @@
 
 use std::ops::RangeInclusive;
 
-use lookback_cases::case::PagesStep;
-use lookback_cases::case::fault::{Fault, Load};
-use lookback_cases::json::Json;
-use lookback_cases::program::{Action, Call, Restart};
+use lookback_case_format::case::PagesStep;
+use lookback_case_format::case::fault::{Fault, Load};
+use lookback_case_format::program::{Action, Call, Restart};
 use lookback_client::access::Access;
 use lookback_client::ledger::created_table_pointer;
+use lookback_findings::json::Json;
 use serde_json::Value;
 
 use super::evidence::{StepsWithOrigins, changes_settings, is_change};

@@ -3,8 +3,8 @@
 //!
 //! An *instant* is a time that the program has saved. The *period* of an incremental export lies between two of them.
 
-use lookback_cases::case::ExportStep;
-use lookback_cases::program::Action;
+use lookback_case_format::case::ExportStep;
+use lookback_case_format::program::Action;
 use lookback_traffic::rng::SeededRng;
 use serde_json::json;
 

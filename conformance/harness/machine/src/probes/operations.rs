@@ -3,8 +3,8 @@
 //!
 //! Backups and instants (saved times) are numbered from 0 in the order of their creation, and tokens from 1.
 
-use lookback_cases::case::files::Compress;
-use lookback_cases::case::step::OtherCaller;
+use lookback_case_format::case::files::Compress;
+use lookback_case_format::case::step::OtherCaller;
 use serde_json::json;
 
 use crate::attribute::{Attribute, Scalar, with_attributes};

@@ -3,8 +3,8 @@
 //! A service that does not give a job's slot back, or takes one for a rejected request, runs out of slots. One whose
 //! quota is too low refuses a large wave. The note of each request says what its refusal means.
 
-use lookback_cases::program::build::wait;
-use lookback_cases::program::{Action, Call, Program};
+use lookback_case_format::program::build::wait;
+use lookback_case_format::program::{Action, Call, Program};
 use serde_json::{Value, json};
 
 use super::{Draw, create_backup, enable_recovery, variable};

@@ -12,8 +12,8 @@
 //! | steady polling | starts a new window only after a pause, or has a lower limit for an hour or a day |
 //! | many backups | caps their number, or cannot delete them at the documented rate |
 
-use lookback_cases::case::rates::{Beat, LIMITED, RatePattern, SameCalls, judged_rate};
-use lookback_cases::program::Program;
+use lookback_case_format::case::rates::{Beat, LIMITED, RatePattern, SameCalls, judged_rate};
+use lookback_case_format::program::Program;
 use serde_json::json;
 
 use super::{Draw, create_backup, enable_recovery, variable};

@@ -4,8 +4,8 @@
 //! to ARNs and times through [variables](variable), such as `${backup0}`, because their values are known only when the
 //! program runs.
 
-use lookback_cases::json::Json;
 use lookback_client::ledger::created_table_pointer;
+use lookback_findings::json::Json;
 use serde_json::{Value, json};
 
 use super::{Obstacle, PlannedRefusal};

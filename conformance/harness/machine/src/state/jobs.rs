@@ -1,7 +1,7 @@
 //! The state machine's record of *jobs*: the backups, exports, restores and imports that have started and have not been
 //! awaited yet.
 
-use lookback_cases::program::Call;
+use lookback_case_format::program::Call;
 
 use super::MachineState;
 use super::tables::{Shape, Snapshot};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::json::Json;
+use lookback_findings::json::Json;
 use serde_json::{Value, json};
 
 use super::MachineState;

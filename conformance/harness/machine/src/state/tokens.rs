@@ -1,7 +1,7 @@
 //! The requests that were sent with an idempotency token. The state machine uses them to resend a request and predict
 //! the response.
 
-use lookback_cases::program::Call;
+use lookback_case_format::program::Call;
 
 use super::MachineState;
 use super::exports::DESCRIBED_S_MAX;

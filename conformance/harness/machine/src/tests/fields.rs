@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::program::Action;
+use lookback_case_format::program::Action;
 use lookback_protocol::shape::{self, Kind, Member, Shape};
 use serde_json::{Value, json};
 

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::program::Action;
+use lookback_case_format::case::fault::Fault;
+use lookback_case_format::program::Action;
 use serde_json::Value;
 
 use super::{FULL_DATA, SEED, SMALL_DATA};

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::json::Json;
-use lookback_cases::program::Action;
+use lookback_case_format::program::Action;
+use lookback_findings::json::Json;
 use serde_json::Value;
 
 use crate::{Feature, OrdinaryPlan, Path, Script};

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::case::load;
+use lookback_case_format::case::fault::Fault;
+use lookback_case_format::case::load;
 use proptest::prelude::*;
 use serde_json::Value;
 

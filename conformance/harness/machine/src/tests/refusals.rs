@@ -1,7 +1,7 @@
 //! Tests requests that a service has to refuse because of an [`Obstacle`], such as a table name that is taken. The
 //! machine sends such a request only if the obstacle exists in its state, and then demands the right error.
 
-use lookback_cases::json::Json;
+use lookback_findings::json::Json;
 
 use super::machine_after;
 use crate::operation::Operation::{self, CreateBackup, SaveInstant, Wait};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::program::Call;
+use lookback_case_format::program::Call;
 use lookback_traffic::statements::{refused, statement};
 use serde_json::{Map, Value, json};
 

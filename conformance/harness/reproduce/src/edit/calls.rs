@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::pattern::item;
+use lookback_case_format::pattern::item;
 use lookback_protocol::wire::Operation::CreateTable;
 use serde_json::{Value, json};
 

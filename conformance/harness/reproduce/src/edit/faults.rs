@@ -2,7 +2,7 @@
 //! failure needs. They are listed in `edit::PASSES`. A *fault* is an injected failure, such as a lost response or a
 //! restart.
 
-use lookback_cases::case::fault::Fault;
+use lookback_case_format::case::fault::Fault;
 
 use super::{Edit, delete_step, edit_step};
 use crate::json::Json;

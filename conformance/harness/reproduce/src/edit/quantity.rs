@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use lookback_cases::bind::Bindings;
+use lookback_case_format::bind::Bindings;
 use lookback_protocol::wire::Operation::{BatchWriteItem, PutItem, Query};
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 //! of one pass, and compares the resulting steps. No service or model runs here, so the last step only stands in for a
 //! failing one.
 
-use lookback_cases::case::load;
+use lookback_case_format::case::load;
 use serde_json::{Value, json};
 
 use super::*;

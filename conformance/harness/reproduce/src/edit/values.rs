@@ -12,7 +12,7 @@ mod smaller;
 use std::collections::BTreeMap;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use lookback_cases::pattern::item::equal;
+use lookback_case_format::pattern::item::equal;
 use serde_json::{Value, json};
 
 use super::items::{Item, sent_items, visit_items, visit_objects_in};

@@ -10,13 +10,13 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::{LetStep, OneOrMany, PutStep};
-use lookback_cases::program::Round;
-use lookback_cases::program::build::{error, status};
-use lookback_cases::run::generated_objects;
+use lookback_case_format::case::{LetStep, OneOrMany, PutStep};
+use lookback_case_format::program::Round;
+use lookback_case_format::program::build::{error, status};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::AnswerItem;
 use lookback_protocol::wire::Operation::{DescribeTable, TransactWriteItems};
+use lookback_runner::run::generated_objects;
 use lookback_traffic::dataset::{Activity, Contents, Dataset, Expected, Schema, Write};
 use serde::Deserialize as _;
 use serde_json::{Value, json};

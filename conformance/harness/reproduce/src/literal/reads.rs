@@ -7,9 +7,9 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::finding::{Read, ReadBy};
-use lookback_cases::margins::INDEX_WITHIN_S;
-use lookback_cases::program::build;
+use lookback_case_format::program::build;
+use lookback_findings::finding::{Read, ReadBy};
+use lookback_findings::margins::INDEX_WITHIN_S;
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::Operation::{BatchGetItem, GetItem, Query, Scan};
 use lookback_traffic::dataset::{Contents, Index, Scalar, Schema};

@@ -10,7 +10,7 @@
 //!
 //! The update never adds a kind of assertion, such as an order of items, that the original check did not make.
 
-use lookback_cases::pattern::item;
+use lookback_case_format::pattern::item;
 use lookback_protocol::wire::Operation::Query;
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ use super::OracleError;
 use crate::json::{Json, as_text, children, escaped, has_string, operator};
 use crate::step::{self, Action, Step};
 
-pub use lookback_cases::finding::FROM_MODEL;
+pub use lookback_findings::finding::FROM_MODEL;
 
 /// A string with variables, such as `${case}-t`, and the value that it has had on the model.
 pub type Expansion<'t> = (&'t String, &'t Value);

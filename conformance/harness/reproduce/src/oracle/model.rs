@@ -8,15 +8,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use lookback_cases::case::Expectation;
-use lookback_cases::program::{Action, Program};
-use lookback_cases::run::{CaseResult, Options, Policy, judge_program};
+use lookback_case_format::case::Expectation;
+use lookback_case_format::program::{Action, Program};
 use lookback_client::wrapper::{Pending, Wrapper};
 use lookback_client::{Identities, RawAnswer, Request, Target};
 use lookback_in_process::model::Model;
 use lookback_in_process::reference;
 use lookback_protocol::wire::Operation::{DescribeImport, TransactWriteItems};
 use lookback_reference::{Choices, Settings};
+use lookback_runner::run::{CaseResult, Options, Policy, judge_program};
 use serde_json::Value;
 
 use super::OracleError;

@@ -10,8 +10,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::knowledge::flaws_of;
-use lookback_cases::program::build;
+use lookback_case_format::knowledge::flaws_of;
+use lookback_case_format::program::build;
 use lookback_protocol::wire::Operation::GetItem;
 use serde_json::{Value, json};
 

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::items_before_restart;
-use lookback_cases::finding::Finding;
+use lookback_case_format::case::fault::items_before_restart;
+use lookback_findings::finding::Finding;
 use serde_json::{Map, json};
 
 use super::delays::THROTTLES;

@@ -9,10 +9,10 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Expectation;
-use lookback_cases::finding::Finding;
-use lookback_cases::margins::DESCRIPTION_STALE_S;
-use lookback_cases::program::build;
+use lookback_case_format::case::Expectation;
+use lookback_case_format::program::build;
+use lookback_findings::finding::Finding;
+use lookback_findings::margins::DESCRIPTION_STALE_S;
 use lookback_protocol::wire::Operation::{
     self, DescribeBackup, DescribeContinuousBackups, DescribeExport, DescribeImport, ListBackups, ListExports,
     ListImports,

@@ -9,7 +9,7 @@
 mod part;
 mod patterns;
 
-use lookback_cases::case::{Crc, Expectation, OneOrMany};
+use lookback_case_format::case::{Crc, Expectation, OneOrMany};
 use serde_json::{Value, json};
 
 use super::layout::code_of;

@@ -13,10 +13,10 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::{Fault, Load, errors_of_overlap, errors_of_repetition};
-use lookback_cases::finding::{Finding, Harm};
-use lookback_cases::margins::INDEX_WITHIN_S;
-use lookback_cases::program::Restart;
+use lookback_case_format::case::fault::{Fault, Load, errors_of_overlap, errors_of_repetition};
+use lookback_case_format::program::Restart;
+use lookback_findings::finding::{Finding, Harm};
+use lookback_findings::margins::INDEX_WITHIN_S;
 use lookback_protocol::wire::Operation::{CreateBackup, ImportTable};
 use serde_json::{Value, json};
 

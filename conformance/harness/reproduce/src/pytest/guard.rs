@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::fault::Load;
+use lookback_case_format::case::fault::Load;
 use lookback_client::Request;
 use lookback_client::body::table_name;
 use lookback_client::ledger::reach::{self, Reached};

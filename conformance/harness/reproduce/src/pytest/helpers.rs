@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::checksum;
+use lookback_findings::finding::checksum;
 
 use super::layout::{self, code_of};
 

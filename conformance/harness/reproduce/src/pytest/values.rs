@@ -6,7 +6,7 @@
 mod strings;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use lookback_cases::bind::text::{Piece, pieces};
+use lookback_case_format::bind::text::{Piece, pieces};
 use serde_json::{Map, Value};
 
 use super::layout::escaped;
@@ -221,7 +221,7 @@ impl Python<'_> {
         }
     }
 
-    /// The expression for a function of a `let`, such as `{"$add": ["${now}", 5]}`. `LetStep` in `lookback_cases`
+    /// The expression for a function of a `let`, such as `{"$add": ["${now}", 5]}`. `LetStep` in `lookback_case_format`
     /// defines each function.
     fn function_call(&self, function: &str, arguments: &Value) -> String {
         // These are Python expressions already. Some arms look at their text, but only to write `a - 5` for `a + -5`

@@ -5,9 +5,9 @@
 //! `self.wire()` translates values and expectations into Python in the form that they have on the wire. A step *binds*
 //! a variable if it stores a part of its response for later steps.
 
-use lookback_cases::case::{Expectation, Quantity};
-use lookback_cases::finding::{Got, Wanted};
+use lookback_case_format::case::{Expectation, Quantity};
 use lookback_client::tokens::token_field;
+use lookback_findings::finding::{Got, Wanted};
 use serde_json::{Value, json};
 
 use super::conditions::{self, IfAbsent};

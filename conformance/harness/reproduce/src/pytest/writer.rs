@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::{Finding, Got};
+use lookback_findings::finding::{Finding, Got};
 
 use super::conditions::negation;
 use super::delays::THROTTLES;

@@ -16,7 +16,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::StepKind;
+use lookback_findings::finding::StepKind;
 
 use super::service::Likeness;
 use super::{Failing, NotReproduced, ServiceUnderTest, Shrinker, chance};

@@ -6,10 +6,10 @@
 
 use std::sync::atomic::Ordering;
 
-use lookback_cases::finding::Got;
-use lookback_cases::margins::INDEX_WITHIN_S;
-use lookback_cases::program::{Program, build};
-use lookback_cases::run::CaseResult;
+use lookback_case_format::program::{Program, build};
+use lookback_findings::finding::Got;
+use lookback_findings::margins::INDEX_WITHIN_S;
+use lookback_runner::run::CaseResult;
 
 use super::{Failing, NotReproduced, Shrinker};
 use crate::sequence::Sequence;

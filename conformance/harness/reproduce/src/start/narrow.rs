@@ -6,9 +6,9 @@
 //! step expects the status and the item count of a table, and the finding is about the count, the step will expect only
 //! the count.
 
-use lookback_cases::case::Expectation;
-use lookback_cases::finding::{Finding, Harm, Insight, Kind, Place, Wanted};
-use lookback_cases::program::build;
+use lookback_case_format::case::Expectation;
+use lookback_case_format::program::build;
+use lookback_findings::finding::{Finding, Harm, Insight, Kind, Place, Wanted};
 use serde_json::Value;
 
 use crate::json::{operator, segments};

@@ -4,8 +4,8 @@
 //! ordinary call has one in `expect`. A step that *polls* instead repeats its request until the response matches
 //! `until`, and each earlier response must match `always`.
 
-use lookback_cases::case::{Expectation, OneOrMany, Quantity};
-use lookback_cases::program::build::{body, status};
+use lookback_case_format::case::{Expectation, OneOrMany, Quantity};
+use lookback_case_format::program::build::{body, status};
 use lookback_protocol::wire::Operation::BatchWriteItem;
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 //!
 //! A mark that says "In a test" is set only for the steps of a generated pytest file.
 
-use lookback_cases::finding::Read;
+use lookback_findings::finding::Read;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

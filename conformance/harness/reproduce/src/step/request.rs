@@ -1,8 +1,8 @@
 //! Reads and changes the tables and items that a step sends, for the shrinker and the test writer. JSON pointers are
 //! relative to the request body, or to the lines of an uploaded S3 object.
 
-use lookback_cases::case::Raw;
-use lookback_cases::case::step::OtherCaller;
+use lookback_case_format::case::Raw;
+use lookback_case_format::case::step::OtherCaller;
 use lookback_client::body;
 use lookback_protocol::wire::Operation::{CreateTable, DeleteItem, PutItem, UpdateItem};
 use serde_json::Value;

@@ -9,12 +9,12 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::{Case, load};
-use lookback_cases::margins::WINDOW_WAITS_S;
-use lookback_cases::run::Verdict;
+use lookback_case_format::case::{Case, load};
+use lookback_findings::margins::WINDOW_WAITS_S;
 use lookback_protocol::wire::Operation::{
     DeleteTable, ExportTableToPointInTime, RestoreTableToPointInTime, UpdateContinuousBackups,
 };
+use lookback_runner::run::Verdict;
 use serde_json::json;
 
 use crate::json::Json;

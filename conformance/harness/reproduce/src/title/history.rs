@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::margins::DAY_S;
 use lookback_command::counted;
+use lookback_findings::margins::DAY_S;
 use lookback_protocol::wire::Operation::{
     self, BatchWriteItem, CreateBackup, DeleteBackup, DeleteItem, DeleteTable, ExportTableToPointInTime,
     RestoreTableFromBackup, RestoreTableToPointInTime, TagResource, TransactWriteItems, UpdateContinuousBackups,

@@ -6,8 +6,9 @@
 //! A *recovery* is a restore, an export or an import. A failure *needs* whatever the shrinker has tried to remove, and
 //! could not.
 
-use lookback_cases::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
-use lookback_cases::{story, words};
+use lookback_findings::finding::{Got, Insight, Mismatch, RecoveryPath, Tier, Wanted};
+use lookback_findings::story;
+use lookback_findings::words;
 use lookback_protocol::wire::Operation::{DescribeExport, GetItem, ListBackups, UpdateTimeToLive};
 
 use crate::json::Json;

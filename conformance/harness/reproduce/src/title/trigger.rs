@@ -5,9 +5,9 @@
 //! In a [minimal](Reproduction::is_minimal) case, shrinking has removed all that the failure can do without, so every
 //! unusual feature that remains is needed. Apart from faults, triggers are therefore named only for minimal cases.
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::finding::Harm;
-use lookback_cases::margins::TRANSACTION_TOKEN_S;
+use lookback_case_format::case::fault::Fault;
+use lookback_findings::finding::Harm;
+use lookback_findings::margins::TRANSACTION_TOKEN_S;
 use lookback_protocol::wire::Operation::{self, BatchWriteItem, CreateBackup, DeleteBackup, PutItem, UpdateTable};
 
 use super::request::Trigger;

@@ -4,7 +4,7 @@
 //! Shrinking replaces every value that it can by a plain one, such as `a` or `1`. So a value that is still unusual is
 //! one that the failure needs.
 
-use lookback_cases::bind::Bindings;
+use lookback_case_format::bind::Bindings;
 use serde_json::Value;
 
 use crate::edit;

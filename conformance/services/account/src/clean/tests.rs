@@ -1,9 +1,9 @@
 use std::time::Duration;
 
-use lookback_cases::run::Options;
 use lookback_client::{Answer, Caller, Request, Target};
 use lookback_in_process::model::Model;
 use lookback_reference::{Choices, Settings};
+use lookback_runner::run::Options;
 use serde_json::{Value, json};
 
 use super::{clean, dry_run};

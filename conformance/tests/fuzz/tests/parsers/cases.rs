@@ -1,6 +1,6 @@
 //! Fuzzes the JSON files of test cases: parsing, round trip, conversion to a script, and pattern matching.
 
-use lookback_cases::case::load::parse;
+use lookback_case_format::case::load::parse;
 use lookback_check::explain;
 use serde_json::Value;
 
@@ -24,7 +24,7 @@ pub fn check(input: &[u8]) {
     for step in steps {
         let body = &step["expect"]["body"];
         for actual in [Some(body), Some(&step["in"]), Some(&Value::Null), None] {
-            lookback_cases::pattern::findings(body, actual);
+            lookback_case_format::pattern::findings(body, actual);
         }
     }
 }

@@ -3,11 +3,11 @@
 
 use std::fmt::Debug;
 
-use lookback_cases::expectations::Expectations;
-use lookback_cases::resume::state::RunProgress;
 use lookback_check::report::Report;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
 use lookback_explore::report as explore_report;
+use lookback_stored_files::expectations::Expectations;
+use lookback_stored_files::resume::state::RunProgress;
 use lookback_traffic::Profile;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use lookback_cases::case::TableSpec;
+use lookback_case_format::case::TableSpec;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Identities, Request, Target as _};
 use lookback_reference_server::server::{Config, Server};

@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Criteria, Expectations, Standing};
-use lookback_cases::finding::Tier;
-use lookback_cases::pattern::Difference;
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::stored::Failure;
+use lookback_case_format::pattern::Difference;
 use lookback_check::report::file::ReportFile;
+use lookback_findings::finding::Tier;
+use lookback_judge::stored::Failure;
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::expectations::{Criteria, Expectations, Standing};
 
 use super::{RELEASES, lookback_in, unpacked};
 
@@ -17,7 +17,7 @@ fn read(release: &str, name: &str) -> Expectations {
     Expectations::read(&path.path().join(name)).unwrap().unwrap()
 }
 
-fn criteria_of(corpus: &lookback_cases::corpus::Corpus, file: Expectations) -> Criteria {
+fn criteria_of(corpus: &lookback_case_format::corpus::Corpus, file: Expectations) -> Criteria {
     let rules = Rules { expectations: Some(file), wants_everything: true, strict: false };
     Criteria::new(corpus, &rules, Tier::Wording)
 }
@@ -37,7 +37,7 @@ fn new_loss(id: &str) -> CaseResult {
 #[test]
 fn no_entry_of_any_release_hides_a_new_loss_or_is_erased_by_the_update_of_another() {
     const OTHER: &str = "wire/unknown-operation";
-    let catalogue = lookback_cases::corpus::shared().unwrap();
+    let catalogue = lookback_case_format::corpus::shared().unwrap();
     for release in RELEASES {
         let old = read(release, "expectations.json");
         let is_known = |id: &String| old.expectations.contains_key(id) || old.ran.contains_key(id);
@@ -75,7 +75,7 @@ fn a_recording_fails_in_the_ways_that_the_expectations_of_its_release_know() {
 #[ignore = "needs the emulators' reports of .ci/run, in the folder LOOKBACK_REPORTS"]
 fn unchanged_emulators_are_green_with_their_released_expectations() {
     let reports = PathBuf::from(std::env::var("LOOKBACK_REPORTS").unwrap());
-    let (corpus, mut red) = (lookback_cases::corpus::shared().unwrap(), Vec::new());
+    let (corpus, mut red) = (lookback_case_format::corpus::shared().unwrap(), Vec::new());
     // The gate measures later releases of moto and ministack, so only `full` has the reports of those that these files
     // describe.
     let names = ["moto.json", "ministack.json"].into_iter();

@@ -1,7 +1,7 @@
 //! Recordings and finished runs of `--resume` outlive their cases.
 
-use lookback_cases::case::load;
-use lookback_cases::recording::Recording;
+use lookback_case_format::case::load;
+use lookback_stored_files::recording::Recording;
 use serde_json::Value;
 
 use super::{RELEASES, folder, lookback_in, text, unpacked, value};
@@ -26,7 +26,7 @@ async fn each_recorded_case_keeps_its_verdict_and_those_of_the_latest_release_ar
             load::parse(id, id, &text(&file)).unwrap()
         }));
         let cases = Vec::from_iter(&cases);
-        let replay = Box::pin(recording.replay(&cases, |_| {})).await.unwrap();
+        let replay = Box::pin(lookback_runner::replay::replay(recording, &cases, |_| {})).await.unwrap();
         assert_eq!(replay.unrecorded + replay.changed.len(), 0, "{}", replay.text);
         not_replayed = Vec::from_iter(replay.not_replayed);
     }

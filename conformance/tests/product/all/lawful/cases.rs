@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_cases::case::load;
-use lookback_cases::run::{Options, Verdict, judge_case};
+use lookback_case_format::case::load;
 use lookback_client::Target;
 use lookback_client::wait::grace::GRACE;
 use lookback_in_process::model::Model;
 use lookback_protocol::time::SECOND_US;
 use lookback_reference::{Answer, Buckets, Service, Settings};
+use lookback_runner::run::{Options, Verdict, judge_case};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 

@@ -1,9 +1,9 @@
 //! A ListBackups that is two seconds late fails no case, except the one that asks for that.
 
-use lookback_cases::run::{Options, Verdict, judge_case};
 use lookback_in_process::model::Model;
 use lookback_protocol::time::SECOND_US;
 use lookback_reference::{Answer, Buckets, Service, Settings};
+use lookback_runner::run::{Options, Verdict, judge_case};
 use serde_json::{Value, json};
 
 use crate::check::reference::corpus;

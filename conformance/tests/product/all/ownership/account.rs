@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use lookback_cases::case::TableSpec;
-use lookback_cases::run::Options;
+use lookback_case_format::case::TableSpec;
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Answer, Caller, Identities, Request, Target};
+use lookback_runner::run::Options;
 use serde_json::{Value, json};
 
 use super::proxy::Call;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::program::Action;
+use lookback_case_format::program::Action;
 use serde_json::Value;
 
 use crate::all::stand_in::gateway::ACCOUNT;
@@ -149,7 +149,7 @@ fn the_policy_allows_exactly_the_dynamodb_actions_that_the_test_cases_use() {
             _ => Vec::new(),
         }
     }
-    let corpus = lookback_cases::corpus::shared().unwrap();
+    let corpus = lookback_case_format::corpus::shared().unwrap();
     let used: BTreeSet<String> = corpus.cases.iter().flat_map(|case| &case.steps).flat_map(step_actions).collect();
     let allowed: BTreeSet<String> =
         documented_policy("aws", false).into_iter().map(|it| it.0).filter(|it| it.starts_with("dynamodb:")).collect();

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use lookback_cases::run::Answer as ClientAnswer;
 use lookback_client::credentials::{Credentials, SharedCredentialsProvider};
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Caller as ClientCaller, Request, Target};
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Choices, Service, Settings, Throttling};
 use lookback_reference_server::server::Running as RunningServer;
+use lookback_runner::run::Answer as ClientAnswer;
 use serde_json::{Value, json};
 
 use crate::all::stand_in::command::{CommandOutput, Running};

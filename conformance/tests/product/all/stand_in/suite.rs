@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use futures::StreamExt;
-use lookback_cases::recording::{Recorder, Recording};
-use lookback_cases::run::{Options, Shared, Verdict};
 use lookback_check::cli::CheckArgs;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::{Need, RateLimitedTarget, Target, Unreachable};
 use lookback_engine::judge_many;
 use lookback_reference::{Choices, Settings, Throttling};
+use lookback_runner::run::{Options, Shared, Verdict};
+use lookback_stored_files::recording::Recording;
 
 use crate::all::stand_in::command::{CommandOutput, isolated_lookback, table_name_with_age};
 use crate::all::stand_in::gateway::{ACCOUNT, Gateway, TOKEN};
@@ -187,7 +187,7 @@ impl Hooks for FastForward {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "takes minutes; .ci/run full runs it"]
 async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
-    let (corpus, mut args) = (lookback_cases::corpus::shared().unwrap(), CheckArgs::default());
+    let (corpus, mut args) = (lookback_case_format::corpus::shared().unwrap(), CheckArgs::default());
     args.aws.aws = true;
     let cases: Vec<_> = corpus
         .cases
@@ -225,7 +225,9 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
                 poll_s_max: Some(args.wait_s_max()),
                 ..Options::new()
             };
-            let recorder = Recorder::create(file.path(), target.as_ref(), case, &options, &[], "").unwrap();
+            let recorder =
+                lookback_runner::replay::start_recording(file.path(), target.as_ref(), case, &options, &[], "")
+                    .unwrap();
             options.shared = Arc::new(Shared::default().with_recorder(Some(recorder)));
             options.wait_s_max = f64::INFINITY;
             let shared_target = target.clone();
@@ -239,11 +241,16 @@ async fn all_short_cases_run_within_the_policy_and_their_recordings_replay() {
                     "{} {:?} {:?}",
                     run.id,
                     run.reason,
-                    run.failure.map(|it| lookback_cases::words::summary(&it))
+                    run.failure.map(|it| lookback_findings::words::summary(&it))
                 ));
             }
             assert!(!std::fs::read_to_string(file.path()).unwrap().contains(&format!(":{ACCOUNT}:")), "{}", run.id);
-            problems.extend(Recording::open(file.path()).unwrap().replay(case, |_| {}).await.unwrap().changed);
+            problems.extend(
+                lookback_runner::replay::replay(Recording::open(file.path()).unwrap(), case, |_| {})
+                    .await
+                    .unwrap()
+                    .changed,
+            );
         }
         problems.extend(
             crate::all::stand_in::policy::denied(&gateway.log().accesses, "aws", false)

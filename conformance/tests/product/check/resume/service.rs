@@ -3,13 +3,13 @@
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use lookback_cases::run::Answer as ParsedAnswer;
 use lookback_client::clock::{self, MovableClock};
 use lookback_client::endpoint::Endpoint;
 use lookback_client::{Identities, Request, Target};
 use lookback_protocol::error::{ErrorCode, ServiceError};
 use lookback_reference::{Answer, Service as Model, Settings};
 use lookback_reference_server::server::Running;
+use lookback_runner::run::Answer as ParsedAnswer;
 use serde_json::{Value, json};
 
 use crate::hang::wait_until;

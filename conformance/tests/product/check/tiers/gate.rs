@@ -1,11 +1,11 @@
 //! Tests what turns a gate red, with expectations that say which cases ran and with those of earlier releases.
 
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Criteria, Expectations, Standing};
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Verdict};
 use lookback_check::report::table::Column;
 use lookback_check::report::terminal::Layout;
+use lookback_findings::finding::Tier;
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::expectations::{Criteria, Expectations, Standing};
 use serde_json::json;
 
 use super::service::{CORPUS, Defect, expectations_from, printed, report, run, run_where};
@@ -75,7 +75,7 @@ async fn only_a_case_that_is_newer_than_the_file_and_loses_nothing_may_fail() {
     let other = run(&[], "wire/unknown-operation").await;
     let written_by = |release: &[_], runs: &[CaseResult]| {
         let mut known = Expectations::default();
-        known.record(runs, release, &lookback_cases::case::Case::ids(release), "unused", "2026-01-01");
+        known.record(runs, release, &lookback_case_format::case::Case::ids(release), "unused", "2026-01-01");
         known
     };
     let edited = |edit: fn(&mut serde_json::Value)| {

@@ -6,17 +6,19 @@ mod short_statuses;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use lookback_cases::case::paths::RecoveryPath;
-use lookback_cases::expectations::{KnownDifferences, Standing};
-use lookback_cases::finding::Tier;
-use lookback_cases::pattern::Difference;
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::stored::Failure;
+use lookback_case_format::pattern::Difference;
+use lookback_case_format::recovery_paths;
+use lookback_case_format::recovery_paths::RecoveryPath;
 use lookback_check::report::levels::Level;
 use lookback_check::report::paths::{self, PathsRow};
 use lookback_check::report::terminal::Layout;
 use lookback_check::report::{Outcome, Report, actions, causes, changes, junit, page};
+use lookback_findings::finding::Tier;
+use lookback_judge::stored::Failure;
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::{KnownDifferences, Standing};
 use serde_json::{Value, json};
+
 use service::{CORPUS, Defect, GENERATED_DATA_CASE, expectations_from, printed, report, run, run_where};
 
 const RESTORE_CASE: &str = "restore/all-items";
@@ -98,7 +100,7 @@ async fn different_messages_and_extra_members_do_not_affect_conformance_levels()
         let case = CORPUS.cases.iter().find(|case| case.id == run.id).unwrap();
         case.waits_s() <= 61.0
             && case.needs.is_empty()
-            && RecoveryPath::all_of(case).iter().all(|it| *it == RecoveryPath::Backup)
+            && recovery_paths::all_of(case).iter().all(|it| *it == RecoveryPath::Backup)
     };
     let levels = default_report(&runs.into_iter().filter(runs_anywhere).collect::<Vec<_>>()).levels.clone();
     // Those cases are enough for the second conformance level, but not for the third.
@@ -362,7 +364,7 @@ fn a_rejected_query_after_a_correct_scan_is_not_a_data_failure() {
     let tier = |at: &str, expected: &str| {
         let mismatch = at.split('/').nth(2).unwrap();
         let got = format!("x (1 {mismatch}, 9 expected in all)");
-        lookback_cases::finding::Findings::from(&Failure {
+        lookback_findings::finding::Findings::from(&Failure {
             step: "steps/1 items of t".to_owned(),
             differences: vec![Difference::words(at, expected, got)],
             request: None,

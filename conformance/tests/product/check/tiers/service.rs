@@ -3,15 +3,15 @@
 use std::sync::{Arc, LazyLock};
 
 use async_trait::async_trait;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Criteria, Expectations};
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Options, judge_case};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_check::report::{Outcome, Report, RunInfo, TargetReport, terminal};
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_findings::finding::Tier;
 use lookback_in_process::model::Model;
+use lookback_runner::run::{CaseResult, Options, judge_case};
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::expectations::{Criteria, Expectations};
 use serde_json::Value;
 
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
@@ -21,7 +21,9 @@ pub const GENERATED_DATA_CASE: &str = "data-backup/restores-numbers";
 
 /// The built-in test suite, with only one of the slow `data-*` cases.
 pub static CORPUS: LazyLock<Corpus> = LazyLock::new(|| {
-    lookback_cases::corpus::shared().unwrap().part(|case| !case.kind().is_data_case() || case.id == GENERATED_DATA_CASE)
+    lookback_case_format::corpus::shared()
+        .unwrap()
+        .part(|case| !case.kind().is_data_case() || case.id == GENERATED_DATA_CASE)
 });
 
 /// Takes an operation's name and changes the JSON body of its response. A body that gets a `__type` member becomes an

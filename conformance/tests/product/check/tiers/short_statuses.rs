@@ -5,13 +5,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use lookback_cases::case::Case;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Criteria, Standing};
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Options, Verdict, judge_case, relies_on_transient_status};
+use lookback_case_format::case::Case;
 use lookback_client::{RawAnswer, Request, Target, Unreachable};
+use lookback_findings::finding::Tier;
 use lookback_in_process::model::Model;
+use lookback_runner::run::{CaseResult, Options, Verdict, judge_case, relies_on_transient_status};
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::expectations::{Criteria, Standing};
 
 use super::service::{CORPUS, expectations_from};
 use crate::hooks::modified_target::{Hooks, ModifiedTarget};
@@ -74,7 +74,7 @@ async fn each_run_is_green_with_the_file_of_each_other() {
     let mut corpus = CORPUS.clone();
     corpus.cases.retain(is_chosen);
     let summary = |run: &CaseResult| {
-        run.reason.clone().map(|it| it.text).or(run.failure.as_ref().map(lookback_cases::words::summary))
+        run.reason.clone().map(|it| it.text).or(run.failure.as_ref().map(lookback_findings::words::summary))
     };
     let mut red = std::collections::BTreeMap::new();
     for recorded in &all {

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use lookback_cases::case::fault::Fault;
+use lookback_case_format::case::fault::Fault;
 use lookback_client::Identities;
 
 use super::*;

@@ -7,11 +7,11 @@
 
 use std::collections::BTreeMap;
 
+use lookback_case_format::case::Case;
+use lookback_runner::run::CaseResult;
 use tokio::sync::watch;
 
 use super::rounds::Round;
-use lookback_cases::case::Case;
-use lookback_cases::run::CaseResult;
 
 pub(super) struct Replacements<'a> {
     /// For each case that may be left out, those that replace it together.
@@ -69,7 +69,7 @@ mod tests {
 
     #[test]
     fn a_case_is_left_out_only_once_its_replacement_has_found_every_item_right() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         let cases @ [replacing, replaced] = ["data-export/shared-table-many", "data-export/ion-many"]
             .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
         let by_replaced = corpus.replacements();
@@ -80,7 +80,7 @@ mod tests {
             assert_eq!(replacements.is_needed(replaced).now_or_never(), None);
             let run = verdict.map(|verdict| {
                 let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
-                CaseResult::from(&serde_json::from_value::<lookback_cases::stored::StoredResult>(run).unwrap())
+                CaseResult::from(&serde_json::from_value::<lookback_judge::stored::StoredResult>(run).unwrap())
             });
             replacements.finish(replacing, run.as_ref());
             let decision = replacements.is_needed(replaced).now_or_never();

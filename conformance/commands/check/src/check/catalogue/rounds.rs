@@ -7,12 +7,11 @@
 
 use std::collections::BTreeMap;
 
+use lookback_case_format::case::Case;
+use lookback_case_format::case::dimension::Dimension;
 use lookback_engine::may_break_target;
+use lookback_runner::run::CaseResult;
 use tokio::sync::watch;
-
-use lookback_cases::case::Case;
-use lookback_cases::case::dimension::Dimension;
-use lookback_cases::run::CaseResult;
 
 /// The question that a run has to answer for each recovery path: does the right data come back?
 pub trait PathQuestion: Sync {
@@ -122,7 +121,7 @@ mod tests {
     use futures::FutureExt as _;
 
     use super::*;
-    use lookback_cases::run::Verdict;
+    use lookback_runner::run::Verdict;
 
     struct ByName;
 
@@ -138,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_case_waits_for_earlier_rounds_and_is_left_out_only_after_final_wrong_data() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         let cases @ [listed, other_listed, generated, bulk, other_path] = [
             "backup-create/later-writes-do-not-change-it",
             "backup-create/second-backup-is-full-again",
@@ -149,7 +148,7 @@ mod tests {
         .map(|id| corpus.cases.iter().find(|it| it.id == id).unwrap());
         let run = |verdict| {
             let run = serde_json::json!({ "id": "", "verdict": verdict, "took_s": 0 });
-            CaseResult::from(&serde_json::from_value::<lookback_cases::stored::StoredResult>(run).unwrap())
+            CaseResult::from(&serde_json::from_value::<lookback_judge::stored::StoredResult>(run).unwrap())
         };
         for (result, is_needed) in [(Some(run("fail")), false), (Some(run("pass")), true), (None, true)] {
             let rounds = Rounds::new(Some(&ByName), &cases, false);

@@ -4,10 +4,11 @@
 //! too late, or a recovery that is refused, fails, leaves an index unusable, or is of a time that cannot be recovered.
 //! A wrong description or a wrong error is none, and neither is what the live table had wrong before.
 
-use lookback_cases::case::Case;
-use lookback_cases::case::operations::Access;
-use lookback_cases::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, Tier, Wanted};
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::case::operations::Access;
+use lookback_case_format::recovery_paths;
+use lookback_findings::finding::{Blamed, Finding, Findings, Kind, RecoveryPath, Tier, Wanted};
+use lookback_runner::run::CaseResult;
 
 /// The rule by which the indexes of a restored table become ACTIVE.
 const USABLE_INDEXES: &str = "RESTORE-032";
@@ -46,11 +47,11 @@ fn damaged_path(case: &Case, finding: &Finding) -> Option<RecoveryPath> {
     match finding.blamed {
         Blamed::Path(path) if finding.kind != Kind::NotCompared => Some(path),
         Blamed::Step if finding.asserted.as_deref() == Some(USABLE_INDEXES) => {
-            RecoveryPath::of_job_at(case, finding.step.index?)
+            recovery_paths::of_job_at(case, finding.step.index?)
         }
         Blamed::Step => {
             let step = case.steps.get(finding.step.index?)?;
-            let path = RecoveryPath::served_by(case, step)?;
+            let path = recovery_paths::served_by(case, step)?;
             let is_of_listing = finding.operation() == "ListBackups" && finding.pointer().is_some();
             let has_failed_job = finding.got.string().is_some_and(|it| it == "FAILED");
             let is_of_data = finding.tier() == Some(Tier::Data);

@@ -12,9 +12,9 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::Case;
-use lookback_cases::finding::RecoveryPath;
-use lookback_cases::program::{Action, GENERATED};
+use lookback_case_format::case::Case;
+use lookback_case_format::program::{Action, GENERATED};
+use lookback_findings::finding::RecoveryPath;
 use lookback_machine::{Feature, OrdinaryPlan, RateKind};
 
 use super::rates::{self, RatePlan};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::Case;
-use lookback_cases::case::rates::tests_full_rates;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::case::Case;
+use lookback_case_format::case::rates::tests_full_rates;
 use lookback_machine::{Feature, RateKind, rate_program};
+use lookback_runner::run::{CaseResult, Verdict};
 
 use super::Promise;
 

@@ -11,11 +11,11 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use futures::future::{join, maybe_done, select};
-use lookback_cases::case::Case;
-use lookback_cases::finding::{Findings, RecoveryPath};
-use lookback_cases::run::{CaseResult, TargetLost, Verdict};
-use lookback_cases::verdict::reason::ReasonKind;
+use lookback_case_format::case::Case;
+use lookback_findings::finding::{Findings, RecoveryPath};
+use lookback_findings::verdict::reason::ReasonKind;
 use lookback_machine::{Feature, OrdinaryPlan, RateKind};
+use lookback_runner::run::{CaseResult, TargetLost, Verdict};
 use tokio::time::timeout;
 
 use super::damage;

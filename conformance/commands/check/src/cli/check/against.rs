@@ -8,16 +8,16 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use lookback_cases::baseline::RunDefect;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::CaseResult;
-use lookback_cases::verdict::Throttles;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::{CommandError, INTERRUPTED, listen, print_diagnostic};
 use lookback_engine::baseline::{Driver, Listing, Logs, LossRecords, Repeater as _, Rules, name_of_loss, try_starts};
+use lookback_findings::verdict::Throttles;
 use lookback_gate::baseline::{BaselineStanding, Comparison};
+use lookback_judge::baseline::RunDefect;
 use lookback_reporting::incidents::{IncidentLog, Incidents};
 use lookback_reporting::losses::{Excuse, LossRecord};
+use lookback_runner::run::CaseResult;
 use tokio::sync::OnceCell;
 
 use super::{CheckCommand, generated};

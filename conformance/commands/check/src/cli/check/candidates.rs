@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, judge_program};
+use lookback_case_format::program::Program;
 use lookback_client::Target;
 use lookback_command::{CommandError, listen};
 use lookback_engine::pool::Pool;
 use lookback_reporting::losses::LossRecord;
+use lookback_runner::run::{CaseResult, Options, judge_program};
 use lookback_service::owned::{Completion, supervise};
 use lookback_service::setup::TargetSetup;
 

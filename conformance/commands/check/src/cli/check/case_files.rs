@@ -4,10 +4,10 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use lookback_cases::expectations::OWN;
 use lookback_command::CommandError;
 use lookback_files::limits::CASE_FILE;
 use lookback_gate::folder::Contents;
+use lookback_stored_files::expectations::OWN;
 use serde_json::Value;
 
 use crate::check::case_file_id;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::expectations::Expectations;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
 use lookback_client::Need;
 use lookback_command::counted;
+use lookback_runner::run::CaseResult;
+use lookback_stored_files::expectations::Expectations;
 
 use crate::cli::args::CheckArgs;
 

@@ -1,10 +1,10 @@
 //! Ends the run of `check` on one service: decides its outcome, and prints and writes its report.
 
-use lookback_cases::expectations::Standing;
-use lookback_cases::resume::invocation;
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, columns, counted, print};
 use lookback_gate::evidence::Evidence;
+use lookback_runner::invocation;
 use lookback_service::setup::TargetSetup;
+use lookback_stored_files::expectations::Standing;
 
 use super::results::Results;
 use super::{CheckCommand, clock, evidence, own_cases, pytest};

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use lookback_account::names::now_ms;
-use lookback_cases::run::{CaseResult, Verdict};
-use lookback_cases::verdict::reason::{Prerequisite, ReasonKind};
 use lookback_command::{counted, quote};
+use lookback_findings::verdict::reason::{Prerequisite, ReasonKind};
+use lookback_runner::run::{CaseResult, Verdict};
 use lookback_service::aws::MODEL_IS_SUSPECT;
 
 use crate::check::Promise;

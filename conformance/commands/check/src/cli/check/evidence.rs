@@ -1,8 +1,8 @@
 //! What a run of cases was asked for beyond their verdicts, and how far it has got with that.
 
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseResult, PartialRefusal, Verdict};
+use lookback_case_format::corpus::Corpus;
 use lookback_gate::evidence::{Coverage, Evidence, RESTARTS};
+use lookback_runner::run::{CaseResult, PartialRefusal, Verdict};
 
 use crate::check::Selection;
 use crate::cli::args::CheckArgs;

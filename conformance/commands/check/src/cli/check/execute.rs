@@ -4,13 +4,13 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use lookback_cases::case::Case;
-use lookback_cases::run::{CaseResult, Options, TargetLost, Verdict};
+use lookback_case_format::case::Case;
 use lookback_client::{RateLimitedTarget, Target};
 use lookback_command::{CommandError, INTERRUPTED, Signals, print_diagnostic};
 use lookback_engine::RerunPolicy;
 use lookback_engine::pool::{Pool, TargetFactory};
 use lookback_launch::no_tables::TableWatch;
+use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict};
 use lookback_service::owned::{Completion, supervise};
 use lookback_service::setup::TargetSetup;
 

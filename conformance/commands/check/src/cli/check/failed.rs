@@ -1,10 +1,10 @@
 //! `check --failed`: says what has become of the failures in an earlier report.
 
-use lookback_cases::expectations::KnownDifferences;
-use lookback_cases::run::Verdict;
-use lookback_cases::words;
 use lookback_command::counted;
+use lookback_findings::words;
 use lookback_reproduce::replay::{ReplayListing, ReplayOutcome, Replayed};
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::KnownDifferences;
 
 use crate::report::{CaseReport, Report};
 
@@ -31,7 +31,7 @@ fn new_cause(before: &CaseReport, now: &CaseReport) -> Option<String> {
     let (known, findings) = (KnownDifferences::of(before.failure.as_ref()?), now.failure.as_ref()?);
     let mut counted = findings.counted().into_iter();
     let new = counted.find(|it| {
-        let alone = KnownDifferences::of(&lookback_cases::finding::Findings(vec![(*it).clone()]));
+        let alone = KnownDifferences::of(&lookback_findings::finding::Findings(vec![(*it).clone()]));
         alone.not_covered_by(&known).next().is_some()
     });
     new.map(words::cause)

@@ -3,11 +3,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::RecoveryPath;
-use lookback_cases::run::{CaseResult, Options, TargetLost};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::CommandError;
+use lookback_findings::finding::RecoveryPath;
+use lookback_runner::run::{CaseResult, Options, TargetLost};
 use lookback_service::setup::TargetSetup;
 
 use crate::check::Selection;

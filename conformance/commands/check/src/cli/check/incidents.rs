@@ -1,12 +1,12 @@
 //! Hands the incidents of a service, such as its crashes, to the reports of `check`.
 
-use lookback_cases::expectations::Standing;
-use lookback_cases::run::{CaseResult, Verdict};
 use lookback_command::{CommandError, columns, print, print_diagnostic};
 use lookback_gate::evidence::Evidence;
 use lookback_gate::outcome::worse;
 use lookback_reporting::incidents::{Excuse, Incident, Incidents};
+use lookback_runner::run::{CaseResult, Verdict};
 use lookback_service::setup::TargetSetup;
+use lookback_stored_files::expectations::Standing;
 
 use super::CheckCommand;
 use crate::report::{Outcome, Report};

@@ -3,22 +3,22 @@
 use std::sync::Arc;
 
 use lookback_account::cost::Estimate;
-use lookback_cases::aws::plan::estimate_batches;
-use lookback_cases::case::Case;
-use lookback_cases::case::rates::sends_load;
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::expectations::Criteria;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::finding::RecoveryPath;
-use lookback_cases::resume::{ResumeStore, TargetIdentity};
-use lookback_cases::run::{Options, Shared, UnsupportedCapabilities};
+use lookback_case_format::case::Case;
+use lookback_case_format::case::rates::sends_load;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_client::Need;
 use lookback_command::{CommandError, counted};
+use lookback_findings::finding::RecoveryPath;
 use lookback_reference::{Settings, Throttling};
 use lookback_reference_server::ChoiceMode;
 use lookback_reporting::incidents::IncidentLog;
 use lookback_reporting::losses::LossRecord;
+use lookback_runner::aws::plan::estimate_batches;
+use lookback_runner::run::{Options, Shared, UnsupportedCapabilities};
 use lookback_service::setup::{Named, TargetSetup, model_settings};
+use lookback_stored_files::expectations::Criteria;
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::resume::{ResumeStore, TargetIdentity};
 
 use crate::check::{ExpectationFile, Selection};
 use crate::cli::args::CheckArgs;
@@ -208,7 +208,7 @@ impl CheckArgs {
         shared.losses = losses.clone();
         Ok(Options {
             shared: Arc::new(shared),
-            policy: lookback_cases::run::Policy {
+            policy: lookback_runner::run::Policy {
                 makes_every_check: self.against.name().is_some(),
                 skips_real_timers: self.is_smoke() || self.profile == Profile::Promises,
                 ..Default::default()

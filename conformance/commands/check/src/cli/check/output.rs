@@ -3,16 +3,16 @@
 use std::borrow::Cow;
 use std::path::Path;
 
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Criteria;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::{CommandError, columns, print, print_verbatim};
 use lookback_gate::actions::{append_job_summary, is_in_github_actions};
 use lookback_gate::baseline::{Comparison, Files};
 use lookback_gate::evidence::Evidence;
 use lookback_gate::files::{write_junit, write_report};
 use lookback_reporting::losses::LossRecord;
+use lookback_runner::run::CaseResult;
 use lookback_service::aws::Location;
+use lookback_stored_files::expectations::Criteria;
 
 use super::case_files::OwnCaseFile;
 use crate::check::Selection;

@@ -1,10 +1,10 @@
 //! Tells a mistake in a user's own case from a defect of the service.
 
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::OWN;
-use lookback_cases::finding::{Finding, Got, Kind};
-use lookback_cases::run::CaseResult;
-use lookback_cases::words;
+use lookback_case_format::corpus::Corpus;
+use lookback_findings::finding::{Finding, Got, Kind};
+use lookback_findings::words;
+use lookback_runner::run::CaseResult;
+use lookback_stored_files::expectations::OWN;
 
 /// Gives a reason to each failure of an own case at a step which the reference model fails too.
 pub async fn note_doubts(corpus: &Corpus, runs: &mut [CaseResult]) {

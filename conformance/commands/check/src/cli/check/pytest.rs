@@ -4,15 +4,15 @@ use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use lookback_cases::case::Case;
-use lookback_cases::expectations::Standing;
-use lookback_cases::finding::{Insight, Tier};
-use lookback_cases::knowledge::rule_of_finding;
-use lookback_cases::words;
+use lookback_case_format::case::Case;
+use lookback_case_format::knowledge::rule_of_finding;
 use lookback_command::{Bar, CommandError, counted, print, print_diagnostic};
+use lookback_findings::finding::{Insight, Tier};
+use lookback_findings::words;
 use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::{LikelyDefect, Limits, NotReproduced, Reproduction, TrackedFailure, reproduce};
 use lookback_service::setup::TargetSetup;
+use lookback_stored_files::expectations::Standing;
 use serde_json::Value;
 
 use super::CheckCommand;

@@ -1,8 +1,8 @@
 //! Shrinks the failures that have broken promises, so that each row names what its failure needs.
 
-use lookback_cases::case::Case;
-use lookback_cases::finding::Finding;
+use lookback_case_format::case::Case;
 use lookback_command::{Bar, CommandError, counted};
+use lookback_findings::finding::Finding;
 use lookback_reproduce::{Limits, TrackedFailure, reproduce};
 use lookback_service::owned::Completion;
 use lookback_service::setup::TargetSetup;

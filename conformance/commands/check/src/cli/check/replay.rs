@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Instant;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{Corpus, Source};
-use lookback_cases::finding::Tier;
-use lookback_cases::recording::{Recording, Replay};
-use lookback_cases::run::Options;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{Corpus, Source};
 use lookback_command::{CommandError, columns, counted, print};
+use lookback_findings::finding::Tier;
 use lookback_reporting::losses::LossRecord;
+use lookback_runner::replay::Replay;
+use lookback_runner::run::Options;
+use lookback_stored_files::recording::Recording;
 
 use super::output::RequestedReports;
 use crate::check::{Promise, Selection};
@@ -42,7 +43,7 @@ pub async fn run(
 
     let (started, options) = (Instant::now(), Options::new());
     let mut progress = Progress::of(true, cases.len(), &options);
-    let replay = recording.replay(&cases, |run| progress.record_finished_case(run)).await;
+    let replay = lookback_runner::replay::replay(recording, &cases, |run| progress.record_finished_case(run)).await;
     progress.finish();
     let mut replay = replay?;
     for case in std::mem::take(&mut replay.carried) {

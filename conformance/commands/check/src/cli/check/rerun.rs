@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use lookback_cases::finding::{RecoveryPath, Tier};
 use lookback_command::{program, quote, relative};
+use lookback_findings::finding::{RecoveryPath, Tier};
 use lookback_reference_server::ChoiceMode;
 use lookback_service::connection::REGION;
 

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use lookback_cases::case::Case;
-use lookback_cases::recording::Recorder;
-use lookback_cases::resume::invocation;
-use lookback_cases::run::{CaseResult, Options, Shared};
+use lookback_case_format::case::Case;
 use lookback_command::{CommandError, Signals, print_diagnostic};
 use lookback_engine::RerunPolicy;
+use lookback_runner::invocation;
+use lookback_runner::run::{CaseResult, Options, Shared};
 use lookback_service::aws::Location;
 use lookback_service::owned::Completion;
 use lookback_service::setup::TargetSetup;
+use lookback_stored_files::recording::Recorder;
 
 use super::disagreement::{self, SpareRecording};
 use super::execute::{self, Steering};
@@ -58,7 +58,8 @@ impl CheckCommand<'_> {
         }
 
         let account = &setup.account_description;
-        let create = |path| Recorder::create(path, &*target, &cases, &options, &args.lacks, account);
+        let create =
+            |path| lookback_runner::replay::start_recording(path, &*target, &cases, &options, &args.lacks, account);
         let recorder = args.record.as_deref().map(create).transpose()?;
         let spare = (args.aws.aws && recorder.is_none()).then(SpareRecording::new);
         // Nobody has asked for this recording, so a run does without it if it must.

@@ -13,14 +13,14 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use lookback_cases::case::Case;
-use lookback_cases::case::rates::sends_load;
-use lookback_cases::run::{CaseResult, Options, TargetLost, Verdict};
+use lookback_case_format::case::Case;
+use lookback_case_format::case::rates::sends_load;
 use lookback_client::Target;
 use lookback_engine::pool::{Pool, TargetFactory};
 use lookback_engine::{Engine, RerunPolicy};
 use lookback_in_process::model::Model;
 use lookback_machine::RateKind;
+use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict};
 use lookback_service::setup::TargetSetup;
 
 use super::execute::{Steering, pool};

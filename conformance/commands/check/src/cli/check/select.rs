@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::case::lint;
-use lookback_cases::corpus::{Corpus, CorpusError, Source};
-use lookback_cases::expectations::{OWN, Standing};
-use lookback_cases::finding::Tier;
-use lookback_cases::run::Verdict;
+use lookback_case_format::case::lint;
+use lookback_case_format::corpus::{Corpus, CorpusError, Source};
 use lookback_command::CommandError;
+use lookback_findings::finding::Tier;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::{OWN, Standing};
 
 use super::case_files::OwnCaseFile;
 use crate::check::promises::generated::Generated;

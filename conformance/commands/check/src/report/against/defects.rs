@@ -2,18 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::baseline::RunDefect;
-use lookback_cases::baseline::cause::DefectCause;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::{Criteria, OWN};
-use lookback_cases::finding::{Aspect, Finding, Findings, Insight, Tier, mask_volatile};
-use lookback_cases::knowledge::rule_of_finding;
-use lookback_cases::pattern::difference::shortened;
-use lookback_cases::program::flattened;
-use lookback_cases::{story, words};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::knowledge::rule_of_finding;
+use lookback_case_format::pattern::difference::shortened;
+use lookback_case_format::program::flattened;
 use lookback_command::counted;
+use lookback_findings::finding::{Aspect, Finding, Findings, Insight, Tier, mask_volatile};
+use lookback_findings::story;
+use lookback_findings::words;
 use lookback_gate::baseline::{BaselineStanding, Entry, Sides};
+use lookback_judge::baseline::RunDefect;
+use lookback_judge::baseline::cause::DefectCause;
+use lookback_stored_files::expectations::{Criteria, OWN};
 
 use super::sides::{self, SHOWN_CHARS_MAX};
 use super::{CaseSighting, Sources};

@@ -3,13 +3,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::baseline::CheckedRun;
-use lookback_cases::case::Case;
-use lookback_cases::finding::mask_volatile;
-use lookback_cases::program::Action;
+use lookback_case_format::case::Case;
+use lookback_case_format::program::Action;
 use lookback_command::counted;
 use lookback_engine::baseline::{RunPair, Suspect};
+use lookback_findings::finding::mask_volatile;
 use lookback_gate::baseline::{BaselineStanding, Entry};
+use lookback_judge::baseline::CheckedRun;
 
 use super::Sources;
 use crate::report::{CaseReport, Report};

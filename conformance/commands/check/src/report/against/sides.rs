@@ -5,11 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::{Aspect, Finding};
-use lookback_cases::pattern::difference::shortened;
-use lookback_cases::verdict::trail::{Trail, TrailExchange};
-use lookback_cases::words;
+use lookback_case_format::pattern::difference::shortened;
 use lookback_command::counted;
+use lookback_findings::finding::{Aspect, Finding};
+use lookback_findings::verdict::trail::{Trail, TrailExchange};
+use lookback_findings::words;
 
 use super::CaseSighting;
 
@@ -41,7 +41,7 @@ fn request_of_step(trail: &Trail, position: &str) -> Option<String> {
 
 /// What the build with the defect has returned, and in how many more items or places only this build is wrong.
 pub(super) fn wrong(sighting: &CaseSighting<'_>, finding: &Finding) -> String {
-    if let Some(error) = lookback_cases::story::error_of_creation(finding) {
+    if let Some(error) = lookback_findings::story::error_of_creation(finding) {
         return error;
     }
     let defects = &sighting.difference.defects;

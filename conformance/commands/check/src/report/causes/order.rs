@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::case::dimension::Dimension;
-use lookback_cases::finding::{Finding, Insight, Kind, RecoveryPath};
-use lookback_cases::words;
+use lookback_case_format::case::dimension::Dimension;
+use lookback_findings::finding::{Finding, Insight, Kind, RecoveryPath};
+use lookback_findings::words;
 
 use super::most_important;
 use crate::report::CaseReport;

@@ -9,12 +9,12 @@
 //!   agree.
 //! - Settings read back in the groups `infrastructure` and `restored-settings`.
 
-use lookback_cases::case::Case;
-use lookback_cases::finding::{Finding, Tier};
-use lookback_cases::json::{Json, anywhere};
-use lookback_cases::run::Verdict;
-use lookback_cases::verdict::counting_only;
+use lookback_case_format::case::Case;
 use lookback_client::Need;
+use lookback_findings::finding::{Finding, Tier};
+use lookback_findings::json::{Json, anywhere};
+use lookback_findings::verdict::counting_only;
+use lookback_runner::run::Verdict;
 use serde_json::Value;
 
 use super::Level;

@@ -1,6 +1,6 @@
 //! Renders a response as indented JSON, and highlights the values that differ from the expected ones.
 
-use lookback_cases::json::child;
+use lookback_findings::json::child;
 use maud::{Html, html};
 use serde_json::Value;
 

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Standing;
-use lookback_cases::finding::{Finding, Tier, Verdict};
-use lookback_cases::pattern::difference::shortened;
-use lookback_cases::words;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::pattern::difference::shortened;
 use lookback_command::counted;
+use lookback_findings::finding::{Finding, Tier, Verdict};
+use lookback_findings::words;
+use lookback_stored_files::expectations::Standing;
 use maud::{Html, html};
 
 use super::answer;

@@ -1,8 +1,8 @@
 //! The top of the HTML report: the target, its totals and conformance levels, and the changes since the baseline (an
 //! earlier run).
 
-use lookback_cases::expectations::Standing;
 use lookback_command::counted;
+use lookback_stored_files::expectations::Standing;
 use maud::{Html, html};
 
 use super::PageGate;

@@ -1,4 +1,4 @@
-use lookback_cases::pattern::Difference;
+use lookback_case_format::pattern::Difference;
 
 use crate::report::tests::{corpus, findings, report};
 use crate::report::{Outcome, Report};
@@ -25,7 +25,7 @@ fn the_page_is_self_contained_and_escaped() {
 fn known_failures_are_not_headed_by_a_green_word() {
     let mut report = report(&Default::default());
     report.cases.retain(|case| case.id == "backup/creating");
-    report.cases[0].standing = lookback_cases::expectations::Standing::Expected;
+    report.cases[0].standing = lookback_stored_files::expectations::Standing::Expected;
     let page = text(&report, None);
     assert_eq!(report.exit_status(), 0);
     assert!(page.contains(">1 failure</dd>") && !page.contains("as expected"));
@@ -37,7 +37,7 @@ fn wrong_data_in_a_case_that_was_unsupported_is_worse_in_every_format() {
     let before = report(&Default::default());
     let mut now = before.clone();
     let wrong = Difference::words("/Items", "\"CREATING\"", "\"AVAILABLE\"");
-    now.cases[3].verdict = lookback_cases::run::Verdict::Fail;
+    now.cases[3].verdict = lookback_runner::run::Verdict::Fail;
     now.cases[3].failure = Some(findings("steps/1 Scan", vec![wrong]));
     assert!(text(&now, Some(&before)).contains("1 got worse"));
     assert_eq!(changes::outcome_between(&before, &now).status, 1);

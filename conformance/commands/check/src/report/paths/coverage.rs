@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::Standing;
-use lookback_cases::finding::{RecoveryPath, Verdict};
-use lookback_cases::verdict::coverage::{of_crash, of_ending};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_findings::finding::{RecoveryPath, Verdict};
+use lookback_findings::verdict::coverage::{of_crash, of_ending};
 use lookback_gate::evidence::{Coverage, EXPECTATIONS, Evidence};
+use lookback_stored_files::expectations::Standing;
 
 use super::shows::{CaseEnding, Shows, of_path};
 use super::{column_of, shares};

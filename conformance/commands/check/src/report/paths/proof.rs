@@ -2,9 +2,9 @@
 //!
 //! Without that, a service that copies the live table whenever it is asked for the past would pass.
 
-use lookback_cases::case::{CallStep, Case};
-use lookback_cases::finding::RecoveryPath;
-use lookback_cases::program::{Action, flattened};
+use lookback_case_format::case::{CallStep, Case};
+use lookback_case_format::program::{Action, flattened};
+use lookback_findings::finding::RecoveryPath;
 
 /// What none of the cases that found right data has done, if anything.
 pub fn missing<'c>(path: Option<RecoveryPath>, mut right: impl Iterator<Item = &'c Case>) -> Option<&'static str> {

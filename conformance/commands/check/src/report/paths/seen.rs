@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::case::dimension::Dimension;
-use lookback_cases::finding::RecoveryPath;
+use lookback_case_format::case::Case;
+use lookback_case_format::case::dimension::Dimension;
+use lookback_findings::finding::RecoveryPath;
 
 use super::shows::Shows;
 

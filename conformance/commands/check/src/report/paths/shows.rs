@@ -1,13 +1,14 @@
 //! What the ending of one case shows about the live table and about its path.
 
-use lookback_cases::blame::strength::CaseEvidence;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::KnownDifferences;
-use lookback_cases::expectations::known::KnownFinding;
-use lookback_cases::finding::{Blamed, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
-use lookback_cases::run::CaseResult;
-use lookback_cases::verdict::reason::ReasonKind;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::recovery_paths;
+use lookback_findings::finding::{Blamed, Kind, RecoveryPath, StepId, StepKind, Tier, Verdict};
+use lookback_findings::verdict::reason::ReasonKind;
+use lookback_judge::blame::strength::CaseEvidence;
+use lookback_runner::run::CaseResult;
+use lookback_stored_files::expectations::KnownDifferences;
+use lookback_stored_files::expectations::known::KnownFinding;
 
 /// What one case shows about the data of the live table, or of its recovery path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,7 +92,7 @@ pub(super) fn live_defect(
     let follows_a_loss = first_loss.is_some() && entry.step.index > first_loss;
     // The same holds for a copy that lacks an index. Its source has had each kind of generated write before.
     let writes_to_a_copy = entry.step.kind == StepKind::GeneratedWrites
-        && (entry.step.index).is_some_and(|it| RecoveryPath::last_started(case.program(), it).is_some());
+        && (entry.step.index).is_some_and(|it| recovery_paths::last_started(case.program(), it).is_some());
     let is_own = entry.blamed == Blamed::Step && !follows_a_loss && !corpus.strength(case).is_weak();
     if writes_to_a_copy || !(is_own || entry.blamed.is_live_table()) {
         return None;
@@ -100,7 +101,7 @@ pub(super) fn live_defect(
         && (entries.iter()).any(|it| it.tier.is_none() && it.blamed.is_live_table());
     let is_rejection = entry.blamed.is_live_table()
         || entry.step.kind == StepKind::Preparation
-        || (!RecoveryPath::all_of(case).is_empty()
+        || (!recovery_paths::all_of(case).is_empty()
             && (is_of_table(&entry.step) || has_stopped_case)
             && entry.is_wrong_status_or_error());
     match entry.tier? {
@@ -137,7 +138,7 @@ pub(super) fn of_path(corpus: &Corpus, case: &Case, column: Option<RecoveryPath>
     let is_strong = |it: &KnownFinding| !evidence.case_strength.is_weak() || evidence.stronger_clause(it).is_some();
     // Items that nobody is blamed for leave open the path by which they came, and no other.
     let unjudged = entries.iter().filter(|it| it.blamed == Blamed::Unjudged);
-    let unjudged = Vec::from_iter(unjudged.map(|it| RecoveryPath::of_comparison(case, &it.step)));
+    let unjudged = Vec::from_iter(unjudged.map(|it| recovery_paths::of_comparison(case, &it.step)));
     let uncompared = Vec::from_iter(entries.iter().filter(|it| it.kind == Kind::NotCompared));
     if own.iter().any(|it| is_strong(it)) {
         let has_no_items = own.iter().all(|it| it.kind == Kind::NotReturned);
@@ -171,7 +172,7 @@ pub(super) fn of_path(corpus: &Corpus, case: &Case, column: Option<RecoveryPath>
 /// What a case of another column shows against a path. Its right items say less than those of the path's own cases.
 pub(super) fn against_path(corpus: &Corpus, case: &Case, path: RecoveryPath, ending: &CaseEnding) -> Option<Shows> {
     let is_about_path = |it: &&KnownFinding| match it.blamed {
-        Blamed::Unjudged => RecoveryPath::of_comparison(case, &it.step) == Some(path),
+        Blamed::Unjudged => recovery_paths::of_comparison(case, &it.step) == Some(path),
         blamed => blamed == Blamed::Path(path) && it.tier == Some(Tier::Data),
     };
     let is_about_path = ending.has_evidence_of_blame && entries(ending)?.iter().any(is_about_path);
@@ -181,18 +182,18 @@ pub(super) fn against_path(corpus: &Corpus, case: &Case, path: RecoveryPath, end
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::finding::{Finding, Got, Place, Wanted};
+    use lookback_findings::finding::{Finding, Got, Place, Wanted};
 
     use super::*;
 
     #[test]
     fn a_restore_that_crashes_the_service_shows_no_right_data() {
-        let corpus = lookback_cases::corpus::shared().unwrap();
+        let corpus = lookback_case_format::corpus::shared().unwrap();
         let case = corpus.cases.iter().find(|it| it.id == "data-pitr/story-short");
         let operation = "RestoreTableToPointInTime";
         let step = StepId { kind: StepKind::Crash(operation.to_owned()), ..StepId::of_any_call("crash", operation) };
         let crash = Finding::new(Place::Status, Wanted::words("a response"), Got::NoResponse { has_crashed: true });
-        let findings = lookback_cases::finding::Findings(vec![crash]).in_step(&step);
+        let findings = lookback_findings::finding::Findings(vec![crash]).in_step(&step);
         let mut run = CaseResult::new("", Verdict::Fail, None);
         run.failure = Some(findings);
         let ending = CaseEnding::of_run(&run);

@@ -8,9 +8,9 @@
 //! - a case of the promise that it [rests on](Promise::rests_on) has the same failure. A backup that is wrong while its
 //!   table exists says nothing about the deletion of that table.
 
-use lookback_cases::case::Case;
-use lookback_cases::finding::{Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier, Wanted};
-use lookback_cases::words;
+use lookback_case_format::case::Case;
+use lookback_findings::finding::{Blamed, Finding, Insight, Kind, Place, RecoveryPath, StepId, StepKind, Tier, Wanted};
+use lookback_findings::words;
 
 use crate::check::Promise;
 
@@ -155,11 +155,11 @@ pub fn reason(promise: &Promise, otherwise: Option<&str>, case: &Case, finding: 
         (Some(Insight::Generated(cause)), _) => cause.clone(),
         _ if finding.is_wrong_acceptance() => format!("{operation} still finds it"),
         _ if let Some(words) = otherwise => words.to_owned(),
-        _ if let Some(how) = lookback_cases::story::wrong_items(finding) => {
+        _ if let Some(how) = lookback_findings::story::wrong_items(finding) => {
             is_count = true;
             format!("{copy} {how}")
         }
-        _ => lookback_cases::story::title(finding),
+        _ => lookback_findings::story::title(finding),
     };
     Breach { words, is_count, finding: Box::new(finding.clone()) }
 }

@@ -10,9 +10,9 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::{Expectations, ExpectedRow, Standing};
-use lookback_cases::finding::Finding;
+use lookback_case_format::corpus::Corpus;
+use lookback_findings::finding::Finding;
+use lookback_stored_files::expectations::{Expectations, ExpectedRow, Standing};
 
 use super::{Answer, PromiseRow, breach, case_of, run_of};
 use crate::check::Promise;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::program::GENERATED;
+use lookback_case_format::program::GENERATED;
 use lookback_command::{counted, sanitised};
 use lookback_reporting::junit::{Status, Test};
 use lookback_reporting::lines::Lines;

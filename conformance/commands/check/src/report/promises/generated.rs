@@ -9,11 +9,13 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Blamed, Finding, RecoveryPath, Verdict};
-use lookback_cases::program::GENERATED;
-use lookback_cases::{story, words};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::program::GENERATED;
+use lookback_case_format::recovery_paths;
+use lookback_findings::finding::{Blamed, Finding, RecoveryPath, Verdict};
+use lookback_findings::story;
+use lookback_findings::words;
 
 use super::shrunk::{self, Shrunk};
 use super::{Answer, PromiseRow, breach, other_defect, rates};
@@ -167,7 +169,7 @@ impl<'a> Recoveries<'a> {
         };
         let mut by_path = BTreeMap::new();
         for (index, step) in case.steps.iter().enumerate() {
-            let Some(path) = RecoveryPath::started_by(case, step) else {
+            let Some(path) = recovery_paths::started_by(case, step) else {
                 continue;
             };
             let counted = by_path.entry(path).or_insert(Self {
@@ -194,7 +196,7 @@ impl<'a> Recoveries<'a> {
         }
         let is_unjudged = |it: &&Finding| it.blamed == Blamed::Unjudged && it.shows_wrong_items();
         let mut unjudged = run.findings().into_iter().filter(is_unjudged);
-        let of_path = unjudged.find(|it| RecoveryPath::of_comparison(case, &it.step) == Some(self.path));
+        let of_path = unjudged.find(|it| recovery_paths::of_comparison(case, &it.step) == Some(self.path));
         of_path.map(words::cause)
     }
 }

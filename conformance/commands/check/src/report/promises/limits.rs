@@ -1,7 +1,7 @@
 //! What a whole run says about the rate limits, beyond the cases and programs of that promise.
 
-use lookback_cases::finding::Verdict;
-use lookback_cases::verdict::Throttles;
+use lookback_findings::finding::Verdict;
+use lookback_findings::verdict::Throttles;
 
 use super::{Answer, PromiseRow, breach, run_of};
 use crate::check::Promise;

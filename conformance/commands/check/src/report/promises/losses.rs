@@ -1,7 +1,7 @@
 //! What the record of losses adds to the rows. Any case may see a loss, also one of another promise, or a run whose
 //! result was replaced.
 
-use lookback_cases::finding::RecoveryPath;
+use lookback_findings::finding::RecoveryPath;
 use lookback_reporting::losses::Loss;
 
 use super::{Answer, PromiseRow};

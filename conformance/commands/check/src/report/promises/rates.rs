@@ -3,9 +3,9 @@
 //! A call that any of them has had refused for a limit breaks it. It is kept only if the patterns have passed. A series
 //! of jobs that another defect or the time has ended is named as left out.
 
-use lookback_cases::case::Case;
-use lookback_cases::finding::{Finding, Place, Verdict};
-use lookback_cases::words;
+use lookback_case_format::case::Case;
+use lookback_findings::finding::{Finding, Place, Verdict};
+use lookback_findings::words;
 use lookback_machine::RateKind;
 
 use super::{Answer, PromiseRow, breach, other_defect};

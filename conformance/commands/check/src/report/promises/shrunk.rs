@@ -1,9 +1,9 @@
 //! The reason of a row that a long history has broken. The history has much that its failure does not need, so only
 //! what is left after shrinking may be named.
 
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Finding, StepId};
+use lookback_case_format::corpus::Corpus;
 use lookback_command::counted;
+use lookback_findings::finding::{Finding, StepId};
 use lookback_reporting::story::Story;
 use lookback_reproduce::Reproduction;
 

@@ -1,11 +1,11 @@
 //! What the result of one case shows of the promise in whose sample it is.
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::{Finding, StepKind, Tier, Verdict, Wanted};
-use lookback_cases::verdict::reason::{Prerequisite, Reason, ReasonKind};
-use lookback_cases::words;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_client::Need;
+use lookback_findings::finding::{Finding, StepKind, Tier, Verdict, Wanted};
+use lookback_findings::verdict::reason::{Prerequisite, Reason, ReasonKind};
+use lookback_findings::words;
 
 use super::breach::{self, Breach};
 use super::{case_of, run_of};

@@ -1,9 +1,9 @@
 //! Spares a run the long histories of a promise that a short case has already broken.
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::finding::Findings;
-use lookback_cases::run::CaseResult;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
+use lookback_findings::finding::Findings;
+use lookback_runner::run::CaseResult;
 
 use super::breach;
 use crate::check::{PathQuestion, Promise};

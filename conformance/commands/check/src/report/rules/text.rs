@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::finding::RecoveryPath;
 use lookback_command::{counted, sanitised};
+use lookback_findings::finding::RecoveryPath;
 use lookback_gate::outcome::FAILED;
 use lookback_reporting::lines::Lines;
 use lookback_reporting::story::plain;

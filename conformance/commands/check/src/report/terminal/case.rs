@@ -3,12 +3,12 @@
 //!
 //! A case's [`Standing`] says whether its verdict is the one that the user's file of expectations lists.
 
-use lookback_cases::expectations::Standing;
-use lookback_cases::finding::{Finding, Kind, RecoveryPath};
-use lookback_cases::pattern::difference::shortened;
-use lookback_cases::run::Verdict;
-use lookback_cases::words;
+use lookback_case_format::pattern::difference::shortened;
+use lookback_findings::finding::{Finding, Kind, RecoveryPath};
+use lookback_findings::words;
 use lookback_reporting::lines::Lines;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Standing;
 
 use crate::report::{CaseReport, links};
 

@@ -9,9 +9,10 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::{Blamed, Finding, Kind, Tier};
-use lookback_cases::{knowledge, story};
+use lookback_case_format::knowledge;
 use lookback_command::counted;
+use lookback_findings::finding::{Blamed, Finding, Kind, Tier};
+use lookback_findings::story;
 use lookback_reporting::lines::wrapped;
 use lookback_reporting::story::{Severity, Story, plain};
 

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::expectations::Standing;
-use lookback_cases::pattern::difference::shortened;
-use lookback_cases::run::Verdict;
-use lookback_cases::verdict::NOT_JUDGED;
-use lookback_cases::verdict::reason::ReasonKind;
+use lookback_case_format::pattern::difference::shortened;
 use lookback_command::counted;
+use lookback_findings::verdict::NOT_JUDGED;
+use lookback_findings::verdict::reason::ReasonKind;
 use lookback_reporting::lines::Lines;
+use lookback_runner::run::Verdict;
+use lookback_stored_files::expectations::Standing;
 
 use super::Layout;
 use crate::report::paths::PathsRow;
@@ -98,7 +98,7 @@ fn why_unsupported(report: &Report) -> String {
     let Some((reason, count)) = counts.iter().max_by_key(|(_, count)| **count) else {
         return String::new();
     };
-    let reason = shortened(&lookback_cases::words::plain_names(reason), REASON_CHARS_MAX);
+    let reason = shortened(&lookback_findings::words::plain_names(reason), REASON_CHARS_MAX);
     match counts.values().sum::<usize>() {
         all if all == *count => format!("{}: {reason}", counted(all, "case")),
         all => format!("{all} cases; {count} of them: {reason}"),

@@ -1,12 +1,12 @@
 //! The terminal report of a catalogue of 600 cases.
 
-use lookback_cases::case::load;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::expectations::standing::Rules;
-use lookback_cases::expectations::{Criteria, Expectations};
-use lookback_cases::finding::Tier;
-use lookback_cases::pattern::Difference;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::case::load;
+use lookback_case_format::corpus::Corpus;
+use lookback_case_format::pattern::Difference;
+use lookback_findings::finding::Tier;
+use lookback_runner::run::{CaseResult, Verdict};
+use lookback_stored_files::expectations::standing::Rules;
+use lookback_stored_files::expectations::{Criteria, Expectations};
 
 use super::{Layout, of_run};
 use crate::report::tests::{corpus as small_corpus, findings, run};

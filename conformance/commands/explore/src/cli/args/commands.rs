@@ -7,9 +7,9 @@
 use std::path::Path;
 
 use clap::ValueEnum;
-use lookback_cases::case::load;
-use lookback_cases::finding::Tier;
+use lookback_case_format::case::load;
 use lookback_command::{Shard, quote};
+use lookback_findings::finding::Tier;
 
 use super::ExploreArgs;
 

@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::run::{Shared, UnsupportedCapabilities};
+use lookback_case_format::case::fault::Fault;
 use lookback_command::CommandError;
 use lookback_reference::Settings;
 use lookback_reporting::incidents::IncidentLog;
+use lookback_runner::run::{Shared, UnsupportedCapabilities};
 
 use super::{ExploreArgs, Focus, MODEL};
 use crate::judge::expectations::ExpectedCauses;

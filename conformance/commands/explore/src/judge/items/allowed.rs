@@ -11,9 +11,9 @@
 
 use std::time::Duration;
 
-use lookback_cases::json::Json;
-use lookback_cases::knowledge::{self, Proviso, States};
+use lookback_case_format::knowledge::{self, Proviso, States};
 use lookback_client::wait::grace::Awaited;
+use lookback_findings::json::Json;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{ProgramStep, Reading};
 use serde_json::{Value, json};

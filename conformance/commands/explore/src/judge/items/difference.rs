@@ -1,5 +1,5 @@
 //! Compares the reference service's response with that of the *target*, the service under test, and groups the
-//! differences into classes. Such a class is called a [`ItemCause`], although it only describes a symptom.
+//! differences into classes. Such a class is called an [`ItemCause`], although it only describes a symptom.
 //!
 //! Differences have the same cause if they agree in the operation, the kind, the place in the body, and the two
 //! responses without their names and values. The kind is `accepted` or `refused` if only the target accepts or rejects
@@ -9,8 +9,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::Tier;
-use lookback_cases::knowledge;
+use lookback_case_format::knowledge;
+use lookback_findings::finding::Tier;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep, Reading};
 use serde::{Deserialize, Serialize};
@@ -274,7 +274,7 @@ fn summarise_outcome(outcome: &CallOutcome) -> String {
     }
 }
 
-/// Parses a text of [`summarise_outcome`] back into its outcome, because a [`ItemCause`] keeps only that text. For
+/// Parses a text of [`summarise_outcome`] back into its outcome, because an [`ItemCause`] keeps only that text. For
 /// example, `accepted` is an acceptance, `HTTP 500 InternalFailure: ...` a server error, and `ValidationException: ...`
 /// a rejection with that error type.
 pub(super) fn outcome_of_summary(summary: &str) -> knowledge::AnswerKind<'_> {

@@ -15,9 +15,9 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::baseline::{CheckId, CheckResults};
 use lookback_client::Unreachable;
 use lookback_client::retry::is_limited_per_minute;
+use lookback_judge::baseline::{CheckId, CheckResults};
 use lookback_reporting::incidents::{Incident, IncidentKind, IncidentLog};
 use lookback_traffic::program::ProgramStep;
 

@@ -13,7 +13,7 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::corpus::{CorpusError, Source};
+use lookback_case_format::corpus::{CorpusError, Source};
 use regex::Regex;
 use serde::{Deserialize, Serialize};
 

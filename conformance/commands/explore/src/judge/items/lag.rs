@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use lookback_cases::finding::Tier;
-use lookback_cases::margins::INDEX_WITHIN_S;
-use lookback_cases::stale::{ItemStates, is_eventually_consistent, responses_over_time};
 use lookback_client::wait::grace::Awaited;
+use lookback_differential::stale::{ItemStates, is_eventually_consistent, responses_over_time};
+use lookback_findings::finding::Tier;
+use lookback_findings::margins::INDEX_WITHIN_S;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep};
 

@@ -7,10 +7,9 @@
 
 use std::sync::LazyLock;
 
+use lookback_case_format::corpus::{CorpusError, Source};
 use regex::Regex;
 use serde::Deserialize;
-
-use lookback_cases::corpus::{CorpusError, Source};
 
 /// The newest supported format version of `exploration/messages.json`.
 const FILE_VERSION: u32 = 1;

@@ -5,7 +5,7 @@
 //! Scan consumes. For example, `{"TableId": "4f1c", "ItemCount": 3, "TableName": "t"}` in a description becomes
 //! `{"TableId": "~", "TableName": "t"}`.
 
-use lookback_cases::json::Json;
+use lookback_findings::json::Json;
 use lookback_protocol::number::Number;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, Program, ProgramStep};

@@ -11,10 +11,10 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::baseline::is_selective;
-use lookback_cases::finding::Tier;
-use lookback_cases::json::Json;
+use lookback_findings::finding::Tier;
+use lookback_findings::json::Json;
 use lookback_gate::baseline::table::{BaselineRow, Damage};
+use lookback_judge::baseline::is_selective;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Program, ProgramStep};
 use serde_json::Value;

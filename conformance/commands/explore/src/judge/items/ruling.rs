@@ -6,15 +6,16 @@
 //! *record* (a recorded response of AWS). The [`Weight`] of the ruling says whether the difference fails the run. One
 //! without a ruling does.
 //!
-//! This file translates a [`ItemCause`], the class of a difference, into the terms of [`lookback_cases::knowledge`].
-//! Reports store a cause as text, so the code has to inspect that text. For two bodies that differ, `at` is the place,
-//! such as `/Item/../S`, where `..` stands for the names of attributes. `expected` and `found` are the *shapes* of the
-//! model's and the service's values there, such as `a list`, `{}` or `nothing`.
+//! This file translates an [`ItemCause`], the class of a difference, into the terms of
+//! [`lookback_case_format::knowledge`]. Reports store a cause as text, so the code has to inspect that text. For two
+//! bodies that differ, `at` is the place, such as `/Item/../S`, where `..` stands for the names of attributes.
+//! `expected` and `found` are the *shapes* of the model's and the service's values there, such as `a list`, `{}` or
+//! `nothing`.
 
-use lookback_cases::baseline::harm::protects_items;
-use lookback_cases::finding::Tier;
-use lookback_cases::json::{Json as _, anywhere};
-use lookback_cases::knowledge::{self, AnswerKind, DifferingRequest, MemberDeviation, RowRuling, Weight};
+use lookback_case_format::knowledge::{self, AnswerKind, DifferingRequest, MemberDeviation, RowRuling, Weight};
+use lookback_findings::finding::Tier;
+use lookback_findings::json::{Json as _, anywhere};
+use lookback_judge::baseline::harm::protects_items;
 use lookback_traffic::program::{FIRST_TABLE, SECOND_TABLE};
 use serde_json::Value;
 

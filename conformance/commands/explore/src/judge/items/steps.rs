@@ -1,7 +1,7 @@
 //! Builds the extra requests that an item program needs, which create its tables and read back what it has updated.
 //! Also tells writes from reads.
 
-use lookback_cases::json::Json as _;
+use lookback_findings::json::Json as _;
 use lookback_protocol::wire::Operation;
 use lookback_traffic::program::{Body, ProgramStep, Reading};
 use serde_json::{Value, json};

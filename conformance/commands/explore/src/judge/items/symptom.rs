@@ -1,12 +1,12 @@
-//! Says in plain words what a [`ItemCause`] means, and how it ranks among the failures of a report. The reports of
+//! Says in plain words what an [`ItemCause`] means, and how it ranks among the failures of a report. The reports of
 //! `explore` call these methods for their headings and stories.
 //!
 //! A cause is a class of differences between the responses of the target (`found`) and of the reference service
 //! (`expected`) to the calls of an item program. For a difference in the body, `at` is its path, such as
 //! `/Table/ItemCount`.
 
-use lookback_cases::finding::Tier;
-use lookback_cases::knowledge::AnswerKind;
+use lookback_case_format::knowledge::AnswerKind;
+use lookback_findings::finding::Tier;
 use lookback_reporting::story::{Event, Severity, plain};
 
 use super::difference::{DifferenceKind, ItemCause, NUMBER_SPELLING, outcome_of_summary};

@@ -10,13 +10,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use lookback_cases::finding::RecoveryPath;
-use lookback_cases::run::Verdict;
-use lookback_cases::verdict::coverage::{of_crash, of_ending};
-use lookback_cases::verdict::reason::Reason;
+use lookback_findings::finding::RecoveryPath;
+use lookback_findings::verdict::coverage::{of_crash, of_ending};
+use lookback_findings::verdict::reason::Reason;
 use lookback_gate::causes::not_offered;
 use lookback_gate::evidence::{Coverage, EXPECTATIONS};
 use lookback_machine::Feature;
+use lookback_runner::run::Verdict;
 
 use super::RecoverySummary;
 use crate::run::recovery::{Execution, explanation};

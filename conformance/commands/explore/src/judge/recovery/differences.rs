@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::{Finding, Findings, Got, Kind, StepKind};
-use lookback_cases::stored::outline::{StepDifference, by_step};
+use lookback_findings::finding::{Finding, Findings, Got, Kind, StepKind};
+use lookback_judge::stored::outline::{StepDifference, by_step};
 use lookback_protocol::wire::Operation;
 
 use crate::draw::Drawn;

@@ -13,10 +13,11 @@
 
 use std::sync::Arc;
 
-use lookback_cases::finding::{self, Blamed, RecoveryPath, Tier};
-use lookback_cases::knowledge::rule_of_files;
-use lookback_cases::stored::outline::StepDifference;
-use lookback_cases::words;
+use lookback_case_format::knowledge::rule_of_files;
+use lookback_case_format::recovery_paths;
+use lookback_findings::finding::{self, Blamed, RecoveryPath, Tier};
+use lookback_findings::words;
+use lookback_judge::stored::outline::StepDifference;
 use lookback_machine::Origin;
 use lookback_reproduce::TrackedFailure;
 
@@ -79,7 +80,7 @@ impl<'a> FailedStep<'a> {
     fn own_path(&self) -> Option<RecoveryPath> {
         let case = &self.execution.case;
         let index = self.difference.step?;
-        RecoveryPath::of_compared_items(case, index, case.steps.get(index)?)
+        recovery_paths::of_compared_items(case, index, case.steps.get(index)?)
     }
 
     /// The step's own subject and clause, unless the runner blames something else.

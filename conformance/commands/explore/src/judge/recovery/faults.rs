@@ -8,11 +8,11 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::case::fault::Fault;
-use lookback_cases::finding::Blamed;
-use lookback_cases::run::CaseResult;
-use lookback_cases::stored::outline::by_step;
-use lookback_cases::words;
+use lookback_case_format::case::fault::Fault;
+use lookback_findings::finding::Blamed;
+use lookback_findings::words;
+use lookback_judge::stored::outline::by_step;
+use lookback_runner::run::CaseResult;
 
 use super::FailureGroup;
 use super::failed_step::{LIVE_TABLE, LIVE_TABLE_CLAUSE};
@@ -124,7 +124,7 @@ fn also_occurs_in(run: &CaseResult, finding: &FailureGroup) -> bool {
     others.iter().any(|it| it.step.index == observed.step.index && it.has_place_of(observed))
 }
 
-/// A [`Harm`](lookback_cases::finding::Harm) is a known kind of damage that faults do, such as an outage or a lost
+/// A [`Harm`](lookback_findings::finding::Harm) is a known kind of damage that faults do, such as an outage or a lost
 /// table. If the finding is one, its cause, clause, tier and detail become those of the harm, regardless of the step
 /// that saw it. Returns whether it is one.
 fn rename_after_harm(finding: &mut FailureGroup) -> bool {

@@ -11,8 +11,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use lookback_cases::finding::{self, Findings, Tier};
-use lookback_cases::words;
+use lookback_findings::finding::{self, Findings, Tier};
+use lookback_findings::words;
 use lookback_reproduce::TrackedFailure;
 
 use super::{FailureGroup, RecoverySummary};

@@ -9,12 +9,12 @@
 //! A *live table* is one that clients write to, as opposed to a recovered copy. The *cause* of a finding is the text
 //! that names its class, such as `point in time: missing items`.
 
-use lookback_cases::finding::{Blamed, Harm, Tier};
-use lookback_cases::run::Verdict;
-use lookback_cases::stored::outline::StepDifference;
-use lookback_cases::verdict::reason::Reason;
 use lookback_engine::{Explanation, Ruling};
+use lookback_findings::finding::{Blamed, Harm, Tier};
+use lookback_findings::verdict::reason::Reason;
+use lookback_judge::stored::outline::StepDifference;
 use lookback_reproduce::TrackedFailure;
+use lookback_runner::run::Verdict;
 
 use super::FailureGroup;
 use super::differences::of_literal_items;

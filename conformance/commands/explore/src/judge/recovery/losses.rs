@@ -3,8 +3,8 @@
 //! short time limit, or in a finding that a second run has withdrawn. They become findings here, so that every report
 //! and the expectations treat them like any other.
 
-use lookback_cases::finding::Tier;
-use lookback_cases::verdict::SeenLoss;
+use lookback_findings::finding::Tier;
+use lookback_findings::verdict::SeenLoss;
 use lookback_reporting::losses::{LossRecord, Losses};
 
 use super::{FailureGroup, RecoverySummary};

@@ -6,8 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use lookback_cases::finding::{self, Blamed, Findings, RecoveryPath, Tier};
-use lookback_cases::program::{Action, Program};
+use lookback_case_format::program::{Action, Program};
+use lookback_case_format::recovery_paths;
+use lookback_findings::finding::{self, Blamed, Findings, RecoveryPath, Tier};
 use lookback_gate::evidence::Coverage;
 use lookback_machine::{Feature, Origin};
 use serde::{Deserialize, Serialize};
@@ -89,7 +90,7 @@ impl Execution {
 /// The path whose items the step of `finding` compares.
 fn compared_path(case: &Program, finding: &finding::Finding) -> Option<RecoveryPath> {
     let index = finding.step.index?;
-    RecoveryPath::of_compared_items(case, index, case.steps.get(index)?)
+    recovery_paths::of_compared_items(case, index, case.steps.get(index)?)
 }
 
 /// What each path that is blamed in `losses` returned. The key `None` is the live table. If a path has several losses,
@@ -217,7 +218,7 @@ impl RecoverySummary {
 
 #[cfg(test)]
 mod tests {
-    use lookback_cases::finding::{Got, StepKind, Wanted};
+    use lookback_findings::finding::{Got, StepKind, Wanted};
 
     use super::*;
 

@@ -1,8 +1,8 @@
 //! Decides from the result of a *probe*, a short program that tests one [`Feature`], whether that feature works, is
 //! broken or is missing. The search uses this to choose the features of later programs.
 
-use lookback_cases::run::Verdict;
 use lookback_machine::Feature;
+use lookback_runner::run::Verdict;
 
 use crate::run::recovery::Execution;
 use crate::settings::Support;

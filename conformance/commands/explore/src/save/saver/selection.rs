@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use lookback_cases::finding::RecoveryPath;
+use lookback_findings::finding::RecoveryPath;
 use lookback_reporting::story::Severity;
 
 use crate::judge::exploration::Exploration;

@@ -7,9 +7,9 @@
 //! [`reproduce`] shrinks the case, whether it comes from a recovery program or from an item program. There is one
 //! exception: if no case can assert the difference that an item program has found, the item program itself is shrunk.
 
-use lookback_cases::program::{Circumstances, DAY_S, Program};
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::program::{Circumstances, DAY_S, Program};
 use lookback_reproduce::{NotReproduced, Reproduction, TEST_RUNS_MIN, TimesOfDay, reproduce};
+use lookback_runner::run::{CaseResult, Verdict};
 
 use super::selection::UnshrunkFinding;
 use crate::judge::items::ServicePair;

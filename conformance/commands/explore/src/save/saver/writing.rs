@@ -9,7 +9,7 @@
 
 use std::path::Path;
 
-use lookback_cases::corpus::Corpus;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::CommandError;
 use lookback_reproduce::files::write_new;
 use lookback_reproduce::{NotReproduced, Reproduction, TrackedFailure};

@@ -14,13 +14,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use lookback_cases::finding::{self, Harm};
-use lookback_cases::program::Program;
-use lookback_cases::run::{CaseResult, Options, TargetLost};
-use lookback_cases::verdict::trail::CheckId;
+use lookback_case_format::program::Program;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_engine::{Explanation, Recheck, Ruling};
+use lookback_findings::finding::{self, Harm};
+use lookback_findings::verdict::trail::CheckId;
 use lookback_reproduce::TrackedFailure;
+use lookback_runner::run::{CaseResult, Options, TargetLost};
 
 use crate::judge::recovery::FailureGroup;
 use crate::run::recovery::{Execution, explanation, model_failure};

@@ -2,7 +2,7 @@
 //! operation, and adds what has to follow. A try may miss its goal. `Draw::try_for` calls this file, and then undoes
 //! such a try.
 
-use lookback_cases::case::fault::{Fault, Load};
+use lookback_case_format::case::fault::{Fault, Load};
 
 use super::operations::Disturbance;
 use crate::Api;

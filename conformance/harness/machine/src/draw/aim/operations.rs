@@ -2,7 +2,7 @@
 //! are likely to send it. The sibling modules `goals` and `obstacles` call `prepare_for`, and then `perform` or
 //! `perform_disturbed`.
 
-use lookback_cases::case::fault::Fault;
+use lookback_case_format::case::fault::Fault;
 
 use crate::Api;
 use crate::apply::PlannedFault;

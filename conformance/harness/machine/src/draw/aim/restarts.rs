@@ -4,7 +4,7 @@
 //!
 //! A restart takes seconds, so a try for a setting makes many settings before its one restart.
 
-use lookback_cases::case::fault::Fault;
+use lookback_case_format::case::fault::Fault;
 
 use crate::Api;
 use crate::definition::Definition;

@@ -1,8 +1,8 @@
 //! The *events* of ordinary programs: whatever can lie between a write and its recovery. Each is one row of [`EVENTS`],
 //! and `lives` takes it through every path. None may change what a capture holds.
 
-use lookback_cases::case::step::OtherCaller;
-use lookback_cases::json::Json;
+use lookback_case_format::case::step::OtherCaller;
+use lookback_findings::json::Json;
 
 use super::captures::Capture;
 use crate::attribute::{Scalar, with_attributes};

@@ -6,8 +6,8 @@
 //! a case expands to 100 times `x`.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use lookback_cases::bind::Bindings;
-use lookback_cases::bind::text::{Piece, pieces};
+use lookback_case_format::bind::Bindings;
+use lookback_case_format::bind::text::{Piece, pieces};
 use serde_json::{Value, json};
 
 use super::plain_values_like;

@@ -5,10 +5,10 @@
 //! be present or absent, and `changes` has the records of an incremental export. The functions that the Python calls
 //! are in `helpers.py`.
 
-use lookback_cases::case::files::{Compress, POLICY_KEY};
-use lookback_cases::case::{ExportStep, ItemsStep, PutStep};
-use lookback_cases::finding::Got;
-use lookback_cases::margins::INDEX_WITHIN_S;
+use lookback_case_format::case::files::{Compress, POLICY_KEY};
+use lookback_case_format::case::{ExportStep, ItemsStep, PutStep};
+use lookback_findings::finding::Got;
+use lookback_findings::margins::INDEX_WITHIN_S;
 use serde_json::Value;
 
 use super::TestWriter;

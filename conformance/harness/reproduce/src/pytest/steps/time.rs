@@ -4,9 +4,9 @@
 //! An emulator has none of those, so a test shortens each wait to its `marks.timing.short_s`, unless the user asks for
 //! *full waits*.
 
-use lookback_cases::case::Quantity;
-use lookback_cases::margins::{DAY_S, LAG_WAIT_S};
-use lookback_cases::program::build;
+use lookback_case_format::case::Quantity;
+use lookback_case_format::program::build;
+use lookback_findings::margins::{DAY_S, LAG_WAIT_S};
 
 use super::TestWriter;
 use crate::pytest::values::quoted;

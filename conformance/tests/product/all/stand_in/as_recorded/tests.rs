@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use futures::FutureExt as _;
 use futures::future::join_all;
-use lookback_cases::case::Case;
-use lookback_cases::corpus::{self, Source};
-use lookback_cases::run::{Options, Verdict, judge_case};
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::{self, Source};
 use lookback_client::{Answer, Identities, Request, Target};
 use lookback_explore::judge::items::ServicePair;
 use lookback_explore::judge::items::known::{KnownCauses, Matchers};
@@ -21,6 +20,7 @@ use lookback_explore::settings::{CampaignControl, FailingCauses, ItemSettings, S
 use lookback_in_process::model::Model;
 use lookback_in_process::reference;
 use lookback_reference::Settings;
+use lookback_runner::run::{Options, Verdict, judge_case};
 use lookback_traffic::program::Programs;
 use serde_json::{Value, json};
 
@@ -134,7 +134,7 @@ async fn assert_none_fails(is_chosen: fn(&Case) -> bool) {
         passed_count += usize::from(run.verdict == Verdict::Pass);
         let is_lost = matches!(run.verdict, Verdict::Fail | Verdict::Indeterminate);
         if is_lost || !run.leftovers.is_empty() {
-            let failure = run.failure.map(|it| lookback_cases::words::summary(&it));
+            let failure = run.failure.map(|it| lookback_findings::words::summary(&it));
             let (id, reason, leftovers) = (run.id, run.reason, run.leftovers);
             problems.push(format!("{id} {failure:?} {reason:?} {leftovers:?}"));
         }

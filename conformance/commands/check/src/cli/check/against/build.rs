@@ -4,16 +4,16 @@
 use std::cell::{Cell, RefCell};
 use std::sync::Arc;
 
-use lookback_cases::case::Case;
-use lookback_cases::corpus::Corpus;
-use lookback_cases::run::{CaseResult, Options, Shared};
-use lookback_cases::verdict::Throttles;
+use lookback_case_format::case::Case;
+use lookback_case_format::corpus::Corpus;
 use lookback_command::{CommandError, listen};
 use lookback_engine::RerunPolicy;
 use lookback_engine::pool::core_count;
+use lookback_findings::verdict::Throttles;
 use lookback_launch::started::{Instance, Launcher};
 use lookback_reporting::incidents::IncidentLog;
 use lookback_reporting::losses::LossRecord;
+use lookback_runner::run::{CaseResult, Options, Shared};
 use lookback_service::setup::TargetSetup;
 use tokio::sync::Semaphore;
 

@@ -6,12 +6,12 @@ use std::time::Instant;
 
 use futures::FutureExt as _;
 use futures::future::join_all;
-use lookback_cases::baseline::{CheckId, CheckedRun, table_probe};
-use lookback_cases::case::Case;
-use lookback_cases::finding::Tier;
-use lookback_cases::run::{CaseResult, Verdict};
+use lookback_case_format::case::Case;
 use lookback_command::{Bar, CommandError, Signals, counted, print_diagnostic};
 use lookback_engine::baseline::{Job, Repeater, RunPair};
+use lookback_findings::finding::Tier;
+use lookback_judge::baseline::{CheckId, CheckedRun, table_probe};
+use lookback_runner::run::{CaseResult, Verdict};
 use lookback_service::baseline::{creates_no_table, of_baseline};
 use tokio::sync::{OnceCell, oneshot};
 

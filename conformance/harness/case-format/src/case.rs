@@ -1,0 +1,155 @@
+//! A case file tests one behaviour with calls and expectations. The format is specified in `docs/cases.md`.
+//!
+//! - `fields` and the types of the steps define the format, and `corpus/case.schema.json` is generated from them;
+//! - [`load`]: parses and validates a [`Case`]; every error names the file, the line and the remedy;
+//! - [`check`]: validation beyond the types (patterns, pointers, unbound names);
+//! - [`lint`]: checks that need the whole corpus (unknown clause ids, table names that clean-up would miss).
+
+pub mod check;
+mod datasets;
+pub mod dimension;
+pub mod error;
+pub mod expectation;
+mod expressions;
+pub mod fault;
+mod fields;
+pub mod files;
+mod fixed;
+pub mod found;
+pub mod generated;
+pub mod lint;
+pub mod load;
+pub mod locate;
+pub mod names;
+pub mod operations;
+mod programs;
+pub mod rates;
+pub mod schema;
+mod size;
+pub mod step;
+pub mod table;
+pub mod typed;
+mod walk;
+
+use std::collections::BTreeSet;
+use std::ops::{Deref, DerefMut};
+
+use lookback_findings::json::Json;
+use serde_json::Value;
+
+use crate::program::{GENERATED, Program, ProgramKind};
+pub use expectation::{Crc, Expectation, OneOrMany, Quantity};
+pub use files::{ExportStep, ObjectStep, ObjectsStep, PutStep};
+
+pub(crate) use fixed::DETOURS;
+pub use fixed::{ITSELF, ion_line};
+pub use step::{CallStep, ItemsStep, LetStep, PagesStep, Raw, TableStep, WaitStep};
+pub use table::TableSpec;
+
+/// A program with the description that its file gives. It dereferences to the program.
+#[derive(Clone, Debug, Default)]
+pub struct Case {
+    program: Program,
+    /// The whole file, for checksums and for saving the case as it was written.
+    pub source: Value,
+    /// One sentence that states the expected behaviour.
+    pub title: String,
+    /// Background for the reader.
+    pub why: Option<String>,
+    /// Ids of the recorded observations of DynamoDB that support the expected responses.
+    pub records: Vec<String>,
+    /// What `explore` has noted when it saved the case.
+    pub found: Option<found::Found>,
+    is_slow: bool,
+    replaces: Vec<String>,
+    /// `Some(None)` if the file says that the case varies nothing.
+    dimension: Option<Option<dimension::Dimension>>,
+}
+
+impl Deref for Case {
+    type Target = Program;
+
+    fn deref(&self) -> &Program {
+        &self.program
+    }
+}
+
+impl DerefMut for Case {
+    fn deref_mut(&mut self) -> &mut Program {
+        &mut self.program
+    }
+}
+
+impl Case {
+    /// Stands in reports for a case of which a stored file has only the id.
+    pub fn placeholder(id: &str) -> Self {
+        let mut case = Self { title: "A case that is no longer in the catalogue".to_owned(), ..Self::default() };
+        case.id = id.to_owned();
+        case.kind = crate::program::ProgramKind::of_id(id);
+        case
+    }
+
+    pub fn is_placeholder(&self) -> bool {
+        self.steps.is_empty()
+    }
+
+    /// The case of a program that Lookback has drawn.
+    pub fn of_program(program: Program, title: String) -> Self {
+        let mut source = program.file();
+        source.set("title", title.as_str());
+        source.set("clauses", program.clauses.clone());
+        Self { program, source, title, ..Self::default() }
+    }
+
+    /// Whether it has much more than its failure can need, so that only shrinking tells what that is.
+    pub fn is_long_history(&self) -> bool {
+        self.id.starts_with(GENERATED) || generated::history::is_history_id(&self.id)
+    }
+
+    pub fn program(&self) -> &Program {
+        &self.program
+    }
+
+    pub fn kind(&self) -> ProgramKind {
+        self.program.kind
+    }
+
+    pub fn ids(cases: &[Self]) -> BTreeSet<&str> {
+        cases.iter().map(|it| it.id.as_str()).collect()
+    }
+
+    /// The id of the clause that a failure is reported under; empty if the case cites none.
+    pub fn clause(&self) -> &str {
+        self.program.clause().unwrap_or_default()
+    }
+
+    /// The feature area that the case belongs to: the first part of its id, such as `restore`.
+    pub fn capability(&self) -> &str {
+        self.id.split('/').next().unwrap_or_default()
+    }
+
+    /// Whether the case is marked as too slow for runs with `--profile quick`.
+    pub fn is_slow(&self) -> bool {
+        self.is_slow
+    }
+
+    /// Its steps as they are written in its file.
+    pub fn written_steps(&self) -> &[Value] {
+        self.source.list("steps")
+    }
+}
+
+/// How the ids of a user's own cases begin.
+pub const OWN: &str = "file/";
+
+impl WaitStep {
+    pub fn is_for_lag(&self) -> bool {
+        matches!(&self.wait_s, Quantity::Binding(name) if name == "lag")
+    }
+
+    /// A length that is only known at run time counts as 0.
+    pub fn length_s(&self, lag_s: f64) -> f64 {
+        let unknown_s = if self.is_for_lag() { lag_s } else { 0.0 };
+        self.wait_s.number().unwrap_or(unknown_s)
+    }
+}

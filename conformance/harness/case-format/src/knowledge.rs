@@ -1,0 +1,120 @@
+//! What we know about each member of a request or a response, and about each error: the rule that it follows, and the
+//! outcomes that this allows.
+//!
+//! `corpus/api/fields.txt` has a row for each of these [`ApiSubject`]s. Where we doubt that DynamoDB answers as the
+//! reference model does, the row allows a set of outcomes. Anything else breaks the rule of the row, which a story or a
+//! test then cites.
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `table` | reads the rows |
+//! | `api` | lists the subjects of the API model, and finds them in a body |
+//! | `request` | says what is invalid or irregular about a request, from the request alone |
+//! | `differences` | chooses the row for a difference between two responses |
+//! | `doubts`, `changes` | the outcomes that some requests allow, and the states that a changing table may show |
+//! | `citation` | chooses the rule that a finding of a case cites |
+//! | `weight` | says whether a difference has the evidence to fail a run |
+//! | `loss` | says whether it is a lost or wrong item, backup or table |
+
+mod api;
+pub mod changes;
+mod citation;
+mod differences;
+mod doubts;
+mod loss;
+mod request;
+pub mod table;
+#[cfg(test)]
+mod tests;
+mod weight;
+
+pub use api::{is_number, subjects};
+pub use changes::{States, expect_nearest_state};
+pub use citation::{NeededCall, rule_of_files, rule_of_finding, rule_of_items, rule_of_shrunk};
+pub use differences::{
+    AnswerKind, DifferingRequest, MemberDeviation, is_wrongly_valid, rule_of_operation, rule_of_request,
+    ruling_of_error, ruling_of_member, ruling_of_message, ruling_of_outcomes, ruling_of_spelling,
+};
+pub use differences::{is_unknown_member, row_of_member};
+pub use doubts::{Proviso, is_allowed};
+pub use loss::losses_in;
+pub use loss::{cause_of_items, losses_at, rule_of_loss};
+pub use request::{RequestFlaw, flaws_of};
+pub use weight::{Strictness, Weight};
+
+use std::sync::LazyLock;
+
+use crate::corpus::{Clause, Corpus, Source};
+
+/// Something that the API model declares for an operation.
+///
+/// A `path` has the names from the top of the body, without the indices of lists and the keys of maps, such as
+/// `TransactItems/Put/Item`. Attribute values have no members.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ApiSubject {
+    Request {
+        operation: String,
+        path: String,
+    },
+    /// The members of an error's body count too, such as `CancellationReasons`.
+    Response {
+        operation: String,
+        path: String,
+    },
+    Error {
+        operation: String,
+        name: String,
+    },
+}
+
+/// What a row says about its subject.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RowRuling {
+    /// The id of the clause or the record that the subject follows.
+    Rule(&'static str),
+    /// The service's outcome is among those that the row allows, for the reason in this sentence.
+    Doubt(&'static str),
+    /// The response has a member that the API lacks.
+    UnknownMember,
+}
+
+impl RowRuling {
+    pub fn rule(self) -> Option<&'static str> {
+        match self {
+            Self::Rule(id) => Some(id),
+            Self::Doubt(_) | Self::UnknownMember => None,
+        }
+    }
+}
+
+impl ApiSubject {
+    pub fn operation(&self) -> &str {
+        match self {
+            Self::Request { operation, .. } | Self::Response { operation, .. } | Self::Error { operation, .. } => {
+                operation
+            }
+        }
+    }
+}
+
+impl std::fmt::Display for ApiSubject {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Request { operation, path } => write!(out, "{operation} request {path}"),
+            Self::Response { operation, path } => write!(out, "{operation} response {path}"),
+            Self::Error { operation, name } => write!(out, "{operation} error {name}"),
+        }
+    }
+}
+
+/// The built-in clause with this id, for a report that has no corpus at hand.
+pub fn clause(id: &str) -> Option<&'static Clause> {
+    static WITHOUT_CASES: LazyLock<Option<Corpus>> =
+        LazyLock::new(|| Corpus::load_selected(&Source::BuiltIn, &|_| false).ok());
+    WITHOUT_CASES.as_ref()?.clauses.get(id)
+}
+
+/// Whether this is the id of a clause that is only about the text of a message.
+pub fn is_wording(id: &str) -> bool {
+    clause(id).is_some_and(|it| it.is_wording)
+}

@@ -1,0 +1,239 @@
+//! Chooses the row of the table for a difference between the expected response and that of a service.
+//!
+//! | what differs | its row |
+//! | --- | --- |
+//! | a member of the response | that of the member |
+//! | the service rejects a valid request | that of the request's most specific option, or else of the operation |
+//! | the service accepts an invalid request | that of the request's fault, or else of the member that it must lie in |
+//! | any other error is missing, or is replaced | that of the expected error |
+//! | the message of an error | a doubt, unless the row of the error has a record for it |
+//!
+//! The section `doubts` allows single pairs of outcomes before that. Nothing excuses a server error.
+
+use lookback_findings::json::Json;
+use lookback_protocol::error::ErrorCode;
+use serde_json::Value;
+
+use super::RowRuling;
+use super::api::{is_about_items, is_number, path_in_response};
+use super::changes::reason_for_absence;
+use super::doubts::doubt_about_request;
+use super::request::{RequestFlaw, Survey};
+use super::table::{self, FieldClass, KnowledgeRow, Presence, Topic};
+
+const WORDING: &str = "The wording of a message varies by region and release.";
+const APPROXIMATE: &str = "The value is approximate, or differs between accounts.";
+const EMPTY_AS_ABSENT: &str = "An empty or false member says no more than an absent one.";
+const MAY_BE_ADDED: &str = "No document forbids the member here.";
+const NOT_YET_ACTIVE: &str = "No record shows whether a table has the member while it is restored.";
+const MAY_BE_MISSING: &str = "No document demands the member here.";
+
+/// The rule by which the ARN of a table may stand for its name.
+const ARN_AS_NAME: &str = "VALIDATION-004";
+
+/// The members that a table judges by its key schema. A request about one item has one of them.
+const KEYED_MEMBERS: [&str; 2] = ["Item", "Key"];
+
+/// How a service has answered.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AnswerKind<'n> {
+    Accepted,
+    /// With the name of the error.
+    Rejected(&'n str),
+    /// An HTTP status from 500.
+    ServerError,
+}
+
+/// How a member of a response differs from the expected one. It `is_empty` if it is an empty list or map, or false.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MemberDeviation {
+    Missing {
+        is_empty: bool,
+    },
+    Extra {
+        is_empty: bool,
+    },
+    Value,
+    /// It has another JSON type than the API declares.
+    Type,
+}
+
+/// A request whose outcome differs.
+#[derive(Clone, Copy, Debug)]
+pub struct DifferingRequest<'c> {
+    pub operation: &'c str,
+    /// With real names in place of any placeholders, or null if it is not JSON.
+    pub request: &'c Value,
+    /// Whether it names a table that does not exist.
+    pub has_missing_table: bool,
+    /// Whether it was shrunk, so that the difference needs each option that it still has.
+    pub is_minimal: bool,
+}
+
+/// The path and the row of the member that `pointer` leads to or into. `None` if the API has no such member.
+fn documented_member(operation: &str, pointer: &str) -> Option<(String, &'static KnowledgeRow)> {
+    let row = row_of_member(Topic::Response, operation, pointer)?;
+    Some((path_in_response(operation, pointer)?, row))
+}
+
+/// Its row alone, among those of a topic.
+pub fn row_of_member(topic: Topic, operation: &str, pointer: &str) -> Option<&'static KnowledgeRow> {
+    let row = table::row(topic, operation, &path_in_response(operation, pointer)?)?;
+    (row.class != FieldClass::Undocumented).then_some(row)
+}
+
+/// Whether `pointer` leads to a member of a response that the API does not have.
+pub fn is_unknown_member(operation: &str, pointer: &str) -> bool {
+    documented_member(operation, pointer).is_none()
+}
+
+/// The ruling on a member of a response, which `pointer` leads to or into.
+pub fn ruling_of_member(operation: &str, pointer: &str, deviation: MemberDeviation) -> RowRuling {
+    let Some((path, row)) = documented_member(operation, pointer) else {
+        return RowRuling::UnknownMember;
+    };
+    if let MemberDeviation::Missing { .. } = deviation
+        && let Some(reason) = reason_for_absence(operation, &path)
+    {
+        return RowRuling::Doubt(reason);
+    }
+    let rule = RowRuling::Rule(row.clause);
+    let doubt = match (deviation, row.presence) {
+        (MemberDeviation::Value, _) if row.class == FieldClass::Statistic && is_number(operation, pointer) => {
+            APPROXIMATE
+        }
+        (MemberDeviation::Value, _) if row.class == FieldClass::Text => WORDING,
+        (MemberDeviation::Value | MemberDeviation::Type, _) | (_, Presence::Literal) => {
+            return rule;
+        }
+        (MemberDeviation::Missing { is_empty: true } | MemberDeviation::Extra { is_empty: true }, _) => EMPTY_AS_ABSENT,
+        (MemberDeviation::Missing { .. }, Presence::Optional) => MAY_BE_MISSING,
+        // Only the response to a restore has such rows here, and its table is not ACTIVE yet.
+        (_, Presence::Active) => NOT_YET_ACTIVE,
+        (MemberDeviation::Extra { .. }, Presence::Optional | Presence::Required) => MAY_BE_ADDED,
+        _ => return rule,
+    };
+    RowRuling::Doubt(row.doubt.unwrap_or(doubt))
+}
+
+/// The ruling on a number that has the right value, and is written in another way.
+pub fn ruling_of_spelling() -> Option<RowRuling> {
+    table::rule_named(Topic::Faults, "number").map(RowRuling::Rule)
+}
+
+/// The ruling on another message for the same error.
+pub fn ruling_of_message(operation: &str, error: &str) -> RowRuling {
+    let record = table::row_of_error(operation, error).and_then(|it| it.message_record);
+    record.map_or(RowRuling::Doubt(WORDING), RowRuling::Rule)
+}
+
+/// The rule by which a valid request without options succeeds.
+pub fn rule_of_operation(operation: &str) -> Option<&'static str> {
+    table::rule_named(Topic::Operations, operation)
+}
+
+/// The ruling on an outcome other than the expected one. `None` if it is wrong, but no row is known to be the broken
+/// one.
+pub fn ruling_of_outcomes(
+    call: DifferingRequest<'_>,
+    expected: AnswerKind<'_>,
+    found: AnswerKind<'_>,
+) -> Option<RowRuling> {
+    let survey = Survey::of(call.operation, call.request);
+    // What is certainly invalid has to be rejected, whatever else the request has.
+    let is_certainly_wrong = is_wrongly_valid(expected, found) && survey.fault(call.operation, call.request).is_some();
+    match doubt_about_request(call, &survey, expected, found) {
+        Some(reason) if !is_certainly_wrong => Some(RowRuling::Doubt(reason)),
+        _ => ruling_of_rows(call, expected, found),
+    }
+}
+
+/// Like [`ruling_of_outcomes`], without the section `doubts`.
+pub(super) fn ruling_of_rows(
+    call: DifferingRequest<'_>,
+    expected: AnswerKind<'_>,
+    found: AnswerKind<'_>,
+) -> Option<RowRuling> {
+    let operation = call.operation;
+    let survey = Survey::of(operation, call.request);
+    match expected {
+        AnswerKind::Accepted => rule_of_rejection(call, &survey).map(RowRuling::Rule),
+        AnswerKind::Rejected(_) if found == AnswerKind::ServerError => {
+            ruling_of_error(operation, ErrorCode::InternalServerError.name(), found)
+        }
+        AnswerKind::Rejected(error) if is_wrongly_valid(expected, found) => rule_of_invalid_member(call, &survey)
+            .map(RowRuling::Rule)
+            .or_else(|| ruling_of_error(operation, error, found)),
+        AnswerKind::Rejected(error) => ruling_of_error(operation, error, found),
+        AnswerKind::ServerError => None,
+    }
+}
+
+/// Whether the service has taken an invalid request for valid. So it has if it has evaluated the condition of that
+/// request.
+pub fn is_wrongly_valid(expected: AnswerKind<'_>, found: AnswerKind<'_>) -> bool {
+    let failed_condition = AnswerKind::Rejected(ErrorCode::ConditionalCheckFailedException.name());
+    expected == AnswerKind::Rejected(ErrorCode::ValidationException.name())
+        && (found == AnswerKind::Accepted || found == failed_condition)
+}
+
+/// The ruling on an outcome in place of an error, for a request that has nothing unusual.
+pub fn ruling_of_error(operation: &str, error: &str, found: AnswerKind<'_>) -> Option<RowRuling> {
+    let row = table::row_of_error(operation, error)?;
+    let doubt = row.doubt.filter(|_| found.is_among(&row.alternatives));
+    Some(doubt.map_or(RowRuling::Rule(row.clause), RowRuling::Doubt))
+}
+
+/// The rule of a member of a request, which a service must neither ignore nor reject.
+pub fn rule_of_request(operation: &str, path: &str) -> Option<&'static str> {
+    Some(table::row(Topic::Request, operation, path)?.clause)
+}
+
+/// The rule of the request's most specific option.
+fn rule_of_options(operation: &str, survey: &Survey<'_>) -> Option<&'static str> {
+    Some(survey.rows_of_options(operation).pop()?.row.clause)
+}
+
+/// The rule that the rejection of a valid request breaks.
+fn rule_of_rejection(call: DifferingRequest<'_>, survey: &Survey<'_>) -> Option<&'static str> {
+    let has_arn = call.request.text("TableName").is_some_and(|it| it.starts_with("arn:"));
+    match rule_of_options(call.operation, survey) {
+        Some(rule) => call.is_minimal.then_some(rule),
+        None if !call.request.is_object() => None,
+        None if has_arn => Some(ARN_AS_NAME),
+        None => rule_of_operation(call.operation),
+    }
+}
+
+/// The rule of the member that makes a request invalid, where that can be told.
+fn rule_of_invalid_member(call: DifferingRequest<'_>, survey: &Survey<'_>) -> Option<&'static str> {
+    match survey.fault(call.operation, call.request) {
+        Some(RequestFlaw::Named(name)) => return table::rule_named(Topic::Faults, name),
+        Some(RequestFlaw::Member(path)) => return rule_of_request(call.operation, &path),
+        None => {}
+    }
+    // Only the rules of the requests about items say which values are invalid too.
+    if !is_about_items(call.operation) {
+        return None;
+    }
+    match rule_of_options(call.operation, survey) {
+        Some(rule) => call.is_minimal.then_some(rule),
+        None => {
+            let keyed = KEYED_MEMBERS.iter().find(|it| survey.members.contains(**it))?;
+            rule_of_request(call.operation, keyed)
+        }
+    }
+}
+
+impl AnswerKind<'_> {
+    /// Whether one of these words of the table stands for it.
+    pub(super) fn is_among(self, words: &[&str]) -> bool {
+        let word = match self {
+            Self::Accepted => "accepted",
+            Self::Rejected(error) => error,
+            Self::ServerError => return false,
+        };
+        let is_any_rejection = self != Self::Accepted && words.contains(&"rejected");
+        words.contains(&word) || words.contains(&"any") || is_any_rejection
+    }
+}

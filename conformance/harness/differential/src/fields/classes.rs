@@ -1,0 +1,39 @@
+//! The part of `corpus/api/fields.txt` that says how the responses and files of a recovery program are compared.
+
+use std::sync::LazyLock;
+
+pub(super) use lookback_case_format::knowledge::table::{FieldClass, KnowledgeRow, Presence, Section};
+use lookback_case_format::knowledge::table::{Root, TABLE, Topic};
+
+/// The operations that respond with the description of a table that they create, change or delete.
+const TABLE_CHANGES: [&str; 3] = ["CreateTable", "UpdateTable", "DeleteTable"];
+
+/// One section for each of the [`TABLE_CHANGES`]. The file spreads their rows over several sections, and a row of one
+/// may be an exception to a row of another, so they have to be looked up together.
+static SECTIONS_OF_TABLE_CHANGES: LazyLock<[Section; 3]> = LazyLock::new(|| TABLE_CHANGES.map(joined_section));
+
+fn joined_section(operation: &'static str) -> Section {
+    let mut rows = Vec::new();
+    for section in &TABLE.sections {
+        let is_of_operation = section.roots.iter().any(|root| root.name == operation);
+        if section.topic == Topic::Response && is_of_operation {
+            rows.extend_from_slice(&section.rows);
+        }
+    }
+    Section {
+        topic: Topic::Response,
+        subject: "table",
+        roots: vec![Root { name: operation, path: "TableDescription" }],
+        rows,
+    }
+}
+
+/// The sections about an operation or a file, each with its root there.
+pub(super) fn sections_of(name: &str) -> impl Iterator<Item = (&'static Section, &'static str)> {
+    let of_recovery = TABLE.sections.iter().filter(|it| it.topic == Topic::Recovery);
+    let sections = of_recovery.chain(&*SECTIONS_OF_TABLE_CHANGES);
+    sections.filter_map(move |section| {
+        let root = section.roots.iter().find(|it| it.name == name)?;
+        Some((section, root.path))
+    })
+}

@@ -1,0 +1,120 @@
+//! Repeats on the model a change that the service has accepted, and compares the two responses.
+
+use lookback_case_format::knowledge::changes::changes_of;
+use lookback_case_format::knowledge::{States, expect_nearest_state};
+use lookback_client::Answer;
+use lookback_client::Request;
+use lookback_findings::json::{Json, body_of};
+use lookback_findings::verdict::trail::NotCompared::*;
+use serde_json::Value;
+
+use super::flaw::Flaw;
+use super::open::{SETTINGS_LAG_S, SHAPE};
+use super::{Copy, Shadow};
+use crate::fields::Differences;
+use crate::fields::LiveService;
+use crate::fields::compare::DescribedCall;
+use crate::fields::description::{arn_of, changed_table, description, source_table};
+
+impl Shadow {
+    pub(super) async fn after_change(
+        &mut self,
+        service: &dyn LiveService,
+        step: usize,
+        request: &Request,
+        answer: &Answer,
+    ) -> Differences {
+        let (operation, input) = (&*request.operation, &body_of(request));
+        let shown = answer.json.as_ref().ok_or(UnusableResponse)?;
+        let sent_s = self.unsettled.take().ok_or(NoClock)?.sent_s;
+        let now_s = self.note_time(service).await?;
+        self.memory.latency_s = self.memory.latency_s.max(now_s - sent_s);
+        let equipped = self.equip(service, input, shown, sent_s).await;
+        equipped.ok_or(UnknownToModel)?;
+        let open = self.note_change(operation, input, sent_s).await;
+        let model_s = self.advance(sent_s).await.ok_or(UnknownToModel)?;
+        self.memory.changes.push((model_s, step));
+        let Some(model) = self.repeat(operation, input, shown).await else {
+            self.make_stale(operation, input);
+            return Err(UnknownToModel);
+        };
+        if self.note_repeated_token(operation, input, [&model, shown]) {
+            return Err(RepeatedToken);
+        }
+        self.note_result(operation, input, &model, sent_s, &open);
+        let table = source_table(input).unwrap_or_default();
+        if operation == "UpdateContinuousBackups" && self.open_windows.contains(table) {
+            return Err(OpenRecoveryPeriod);
+        }
+        // After a fault, the response may be that to another request.
+        let given = if self.is_disturbed { &Value::Null } else { input };
+        let call = DescribedCall { open: &open, ..DescribedCall::new(operation, given, step, now_s) };
+        let found = self.compare_responses(call, [&model, shown]);
+        if operation == "CreateTable" {
+            let flaws = found.iter().filter_map(|it| Flaw::of(it, step));
+            self.flaws.extend(flaws);
+        }
+        Ok(found)
+    }
+
+    /// Makes the change on the model, and returns what the service has to show for it. `None` if the model cannot
+    /// follow.
+    async fn repeat(&self, operation: &str, input: &Value, shown: &Value) -> Option<Value> {
+        let tables = [source_table(input), changed_table(operation, input)];
+        if tables.iter().flatten().any(|it| self.stale_tables.contains(*it)) {
+            return None;
+        }
+        if changes_of(operation).next().is_none() {
+            return self.ask(operation, input).await;
+        }
+        let table = source_table(input)?;
+        let before = &self.describe_table(table).await;
+        let mut response = self.ask(operation, input).await?;
+        let after = &self.describe_table(table).await;
+        expect_nearest_state(operation, &mut response, shown, States { before, after });
+        Some(response)
+    }
+
+    /// Whether either side has returned an earlier job for the request's token. If only one has, they disagree from now
+    /// on.
+    fn note_repeated_token(&mut self, operation: &str, input: &Value, responses: [&Value; 2]) -> bool {
+        let [model, shown] = responses.map(|it| arn_of(description(it)).unwrap_or_default());
+        let counterpart = self.memory.arns.get(shown);
+        let is_known = self.memory.arn(model).is_some() || counterpart.is_some();
+        let is_repeated = input.has("ClientToken") && is_known;
+        if is_repeated && counterpart.is_none_or(|it| it != model) {
+            self.make_stale(operation, input);
+        }
+        is_repeated
+    }
+
+    /// Notes the table or the backup that a change has made or deleted. `model` is the model's response.
+    fn note_result(&mut self, operation: &str, input: &Value, model: &Value, sent_s: f64, open: &[&'static str]) {
+        let arn = arn_of(description(model)).unwrap_or_default().to_owned();
+        match operation {
+            "CreateTable" if self.writes.are_complete => {
+                let id = description(model).text("TableId");
+                self.writes.empty_tables.extend(id.map(str::to_owned));
+            }
+            "CreateBackup" => {
+                let changed_s = source_table(input).and_then(|it| self.reconfigured_s.get(it));
+                if changed_s.is_some_and(|it| sent_s - it < SETTINGS_LAG_S) {
+                    self.early_backups.insert(arn);
+                }
+            }
+            "DeleteBackup" => {
+                self.deleted.insert(arn);
+            }
+            "RestoreTableFromBackup" | "RestoreTableToPointInTime" | "ImportTable" => {
+                if SHAPE.iter().any(|it| open.contains(it)) {
+                    self.make_stale(operation, input);
+                }
+                let copy =
+                    Copy { summary: model.pointer("/TableDescription/RestoreSummary").cloned(), open: open.to_vec() };
+                let table = changed_table(operation, input).unwrap_or_default();
+                self.copies.insert(table.to_owned(), copy);
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Says which fields are *open*: the model cannot know them after some changes, so they are not compared.
+
+use lookback_findings::json::Json;
+use lookback_findings::margins::LAG_WAIT_S;
+use serde_json::{Value, json};
+
+use super::Shadow;
+use crate::fields::description::source_table;
+
+/// What a SYSTEM backup may or may not record (SYSTEM-BACKUP-011), and what a restore to a time before an update may
+/// take from either time (PITR-RESTORE-021, RESTORED-SETTINGS-005).
+pub(super) const SHAPE: [&str; 9] = [
+    "SourceTableFeatureDetails",
+    "AttributeDefinitions",
+    "GlobalSecondaryIndexes",
+    "LocalSecondaryIndexes",
+    "BillingMode",
+    "BillingModeSummary",
+    "ProvisionedThroughput",
+    "OnDemandThroughput",
+    "SSEDescription",
+];
+
+/// How long a backup may record a table's former settings: "minutes" (BACKUP-CREATE-019).
+pub(super) const SETTINGS_LAG_S: f64 = 600.0;
+
+/// How long before its instant a restore may already take the settings of a later update.
+const RESTORE_MARGIN_S: f64 = 60.0;
+
+const RECOVERY_PERIOD: &str = "/ContinuousBackupsDescription/PointInTimeRecoveryDescription/RecoveryPeriodInDays";
+const DEFAULT_PERIOD_DAYS: u8 = 35;
+
+impl Shadow {
+    /// Notes what a change leaves open from now on, and returns the fields that are open in its own response.
+    pub(super) async fn note_change(&mut self, operation: &str, input: &Value, sent_s: f64) -> Vec<&'static str> {
+        let table = source_table(input).unwrap_or_default().to_owned();
+        let mut open = self.open_fields(input);
+        if matches!(operation, "UpdateTable" | "DeleteTable") {
+            // A restored table may keep its summary when it is ACTIVE (RESTORE-004).
+            open.push("RestoreSummary");
+            self.copies.remove(&table);
+        }
+        match operation {
+            "UpdateTable" => {
+                self.reconfigured_s.insert(table.clone(), sent_s);
+                self.updated_s.insert(table, sent_s);
+            }
+            "UpdateTimeToLive" => {
+                self.writes.has_expiry = true;
+                self.reconfigured_s.insert(table, sent_s);
+            }
+            "DeleteTable" => {
+                self.note_period(&table).await;
+                self.memory.lengthened.remove(&table);
+                self.open_windows.remove(&table);
+            }
+            "UpdateContinuousBackups" => self.note_window(table, input).await,
+            "RestoreTableToPointInTime" if self.was_updated_since(&table, input, sent_s) => {
+                open.extend(SHAPE);
+            }
+            _ => {}
+        }
+        open
+    }
+
+    /// Enabling recovery again without a period may keep a shorter one, or not (PITR-CFG-013).
+    async fn note_window(&mut self, table: String, input: &Value) {
+        let asked = input.at("PointInTimeRecoverySpecification");
+        let request = json!({ "TableName": table });
+        let current = self.ask("DescribeContinuousBackups", &request).await;
+        let days = current.as_ref().and_then(|it| it.pointer(RECOVERY_PERIOD));
+        let has_own_period = days.is_some_and(|it| *it != DEFAULT_PERIOD_DAYS);
+        let asked_days = asked.at("RecoveryPeriodInDays").as_i64();
+        if let Some(days) = days.and_then(Value::as_i64)
+            && asked_days > Some(days)
+        {
+            self.memory.lengthened.insert(table.clone());
+        }
+        if *asked.at("PointInTimeRecoveryEnabled") != true {
+            self.memory.lengthened.remove(&table);
+            self.open_windows.remove(&table);
+        } else if has_own_period && !asked.has("RecoveryPeriodInDays") {
+            self.open_windows.insert(table);
+        }
+    }
+
+    /// Whether a table may have been updated after the instant of the restore with this input.
+    fn was_updated_since(&self, table: &str, input: &Value, sent_s: f64) -> bool {
+        let instant_s = input.at("RestoreDateTime").as_f64();
+        let instant_s = instant_s.unwrap_or(sent_s - LAG_WAIT_S);
+        let from_s = instant_s - self.memory.latency_s - RESTORE_MARGIN_S;
+        self.updated_s.get(table).is_some_and(|it| *it >= from_s)
+    }
+
+    /// The fields that are open in what a request's backup describes or restores.
+    pub(in crate::fields) fn open_fields(&self, input: &Value) -> Vec<&'static str> {
+        let arn = input.text("BackupArn");
+        let backup = arn.and_then(|it| self.memory.arns.get(it));
+        let has_open_settings = |it: &String| self.system_backups.contains(it) || self.early_backups.contains(it);
+        match backup.is_some_and(has_open_settings) {
+            true => SHAPE.into(),
+            false => Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! A log of a program's writes of items, and of when each was sent. It bounds the [`count`] of a backup's items, and
+//! the [`times`] of an incremental export's records.
+//!
+//! Only plain puts and deletes are understood. Any other write widens the bounds.
+
+mod count;
+mod times;
+
+use std::collections::BTreeSet;
+use std::sync::OnceLock;
+
+use lookback_case_format::program::{self, Overlap, Program};
+use lookback_client::Request;
+use lookback_client::access::Access;
+use lookback_client::body::{ItemWrite, WriteKind, item_writes, table_name};
+use lookback_findings::json::body_of;
+use serde_json::Value;
+
+/// By how much the times of an export may differ from the service's clock (CONSISTENCY-010).
+const BAND_S: f64 = 60.0;
+
+struct KeyWrite {
+    step: usize,
+    /// It was sent between this reading of the clock and the next.
+    reading: usize,
+    is_accepted: bool,
+    request: Request,
+    /// Parsed when a record or a count is first checked.
+    actions: OnceLock<Vec<KeyAction>>,
+    is_statement: bool,
+}
+
+/// What a request does to one key.
+struct KeyAction {
+    table: String,
+    item_or_key: Value,
+    /// For a plain put or delete: whether it leaves an item. A transaction may be the repetition of an earlier one.
+    leaves_item: Option<bool>,
+    may_delete: bool,
+}
+
+#[derive(Default)]
+pub(super) struct KeyWrites {
+    /// False if a step that is no operation, such as a restart under load, may write by itself.
+    pub are_complete: bool,
+    /// The steps whose writes may overtake each other.
+    racing_steps: BTreeSet<usize>,
+    /// The model's ids of the tables that began without items.
+    pub empty_tables: BTreeSet<String>,
+    /// Whether an item may be deleted without a write.
+    pub has_expiry: bool,
+    /// Each reading of the service's clock.
+    readings_s: Vec<f64>,
+    list: Vec<KeyWrite>,
+}
+
+impl KeyWrite {
+    fn actions(&self) -> &[KeyAction] {
+        self.actions.get_or_init(|| {
+            let input = body_of(&self.request);
+            let writes = item_writes(&self.request.operation, &input);
+            writes.iter().map(KeyAction::of).collect()
+        })
+    }
+}
+
+impl KeyAction {
+    fn of(write: &ItemWrite<'_>) -> Self {
+        let has_field = |name: &str| write.fields.get(name).is_some();
+        let is_plain = !write.is_in_transaction && write.kind != WriteKind::Update;
+        let leaves_item = has_field("Item");
+        let sets_attributes = has_field("UpdateExpression") || has_field("AttributeUpdates");
+        Self {
+            table: table_name(write.table).to_owned(),
+            item_or_key: write.item_or_key.clone(),
+            leaves_item: is_plain.then_some(leaves_item),
+            may_delete: !leaves_item && !sets_attributes,
+        }
+    }
+}
+
+impl KeyWrites {
+    pub fn of(program: &Program) -> Self {
+        let races = program.groups().filter(|(_, overlap, _)| *overlap == Overlap::Together);
+        let is_special = |it: &_| matches!(it, program::Action::Round(_) | program::Action::Restart(_));
+        Self {
+            are_complete: !program.steps.iter().any(is_special),
+            racing_steps: races.flat_map(|(first, _, steps)| first..first + steps.len()).collect(),
+            ..Self::default()
+        }
+    }
+
+    pub fn note_time(&mut self, now_s: f64) {
+        self.readings_s.push(now_s);
+    }
+
+    pub fn note(&mut self, step: usize, request: &Request, is_accepted: bool) {
+        self.list.push(KeyWrite {
+            step,
+            reading: self.readings_s.len().saturating_sub(1),
+            is_accepted,
+            request: request.clone(),
+            actions: OnceLock::new(),
+            is_statement: Access::of(&request.operation) == Access::Statement,
+        });
+    }
+
+    fn reading_s(&self, index: usize) -> f64 {
+        self.readings_s.get(index).copied().unwrap_or(f64::INFINITY)
+    }
+
+    /// The earliest time at which a write may have been sent.
+    fn sent_s(&self, write: &KeyWrite) -> f64 {
+        self.reading_s(write.reading)
+    }
+
+    /// The latest time at which it may have been answered.
+    fn done_s(&self, write: &KeyWrite) -> f64 {
+        self.reading_s(write.reading + 1)
+    }
+
+    fn sent_until(&self, end_s: f64) -> impl Iterator<Item = &KeyWrite> {
+        self.list.iter().take_while(move |it| self.sent_s(it) <= end_s)
+    }
+}

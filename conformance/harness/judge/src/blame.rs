@@ -1,0 +1,116 @@
+//! Decides whose fault a wrong item is, from the case and its [transcript](crate::transcript) alone.
+//!
+//! An item is a path's fault if it differs from what the case expects *and* from the control: what the table showed
+//! before the path got it. It is the live table's if the control has that very item wrong in the same way. Without such
+//! evidence it is [not judged](Blamed::Unjudged). Evidence that can still be had is returned as a
+//! [`Lack`](crate::transcript::readings::Lack).
+//!
+//! | what came back | its control | decided in |
+//! | --- | --- | --- |
+//! | a restored table, an export, the import of an export | the source table; for a period, at both ends | [`trace`] |
+//! | an import of uploaded files, a copy that was written to | a twin | [`trace`] |
+//! | an index, a Query, a lookup | the same read of a twin | [`reads`] |
+//! | an export that has to match a pattern, or an earlier read | none: the live table has to be right | [`indirect`] |
+//! | a table, after a path has had it, or after a wait or a removal | the same table before | [`source`] |
+//!
+//! [`live`] judges the controls themselves. [`strength`] finds the clause that a finding breaks, and how well that is
+//! supported.
+
+pub mod indirect;
+pub mod live;
+pub mod reads;
+pub mod source;
+pub mod strength;
+pub mod trace;
+
+use std::collections::BTreeSet;
+
+use lookback_case_format::case::ItemsStep;
+use lookback_case_format::program::{Action, Program};
+use lookback_case_format::recovery_paths;
+use lookback_findings::equality::{are_equal, differing_names, equal};
+use lookback_findings::finding::{Blamed, Finding, Findings, Insight, Kind, Place};
+use lookback_findings::finding::{StepId, StepKind, Tier};
+use serde_json::Value;
+
+use crate::judge::wrong::ComparedItems;
+use crate::transcript::{State, Transcript};
+
+/// The blame for an item that is wrong in a table whose writes are the cause.
+fn of_live_table(transcript: &Transcript, state: State, key: &Value) -> Blamed {
+    match transcript.is_misanswered(state, key) {
+        true => Blamed::MisansweredWrite,
+        false => Blamed::LiveTable,
+    }
+}
+
+/// Whether every attribute in which `found` differs from `expected` is as `live` has it. One that both have in excess
+/// may have any value, as a timestamp does.
+fn explains(expected: Option<&Value>, found: Option<&Value>, live: Option<&Value>) -> bool {
+    let Some((found, live)) = found.zip(live) else {
+        return are_equal(found, live);
+    };
+    differing_names(expected, found).all(|name| match (found.get(name), live.get(name)) {
+        (Some(own), Some(live)) => equal(own, live) || expected.is_some_and(|it| it.get(name).is_none()),
+        (own, live) => own == live,
+    })
+}
+
+/// The findings of a comparison at a step. If the live table has shown none of the items either, the path was not
+/// judged.
+pub fn findings(step: StepId, compared: &ComparedItems, blames: &[Blamed], insight: Option<Insight>) -> Vec<Finding> {
+    let mut findings = compared.findings(blames);
+    if let Some(first) = findings.first_mut() {
+        first.insight = insight;
+    }
+    let is_whole = match &compared.place {
+        Place::Read(read) => *read == Default::default(),
+        _ => step.kind != StepKind::Items { reads_index: true },
+    };
+    if is_whole && compared.shows_nothing() && blames.iter().all(|it| it.is_live_table()) {
+        let why = match compared.is_all_missing() {
+            true => "none to compare, since the live table showed none either".to_owned(),
+            false => "none to compare, since the live table could not be read either".to_owned(),
+        };
+        findings.push(Finding { blamed: Blamed::LiveTable, ..Finding::unchecked(step, Kind::NotCompared, why) });
+    }
+    findings
+}
+
+/// Names the path by which the items of a step came, within the top-level step `index`, in the findings that are that
+/// path's fault. Where they came by none, there is nothing to choose between.
+pub fn name_path(program: &Program, index: usize, step: &Action, findings: &mut Findings) {
+    let is_data = findings.tier() == Tier::Data;
+    let path = recovery_paths::of_compared_items(program, index, step);
+    for finding in &mut findings.0 {
+        finding.blamed = match (finding.blamed, path) {
+            (Blamed::Step, Some(path)) if is_data => Blamed::Path(path),
+            (Blamed::Unjudged, None) => Blamed::Step,
+            (Blamed::Unjudged, _) if !is_data && !finding.is_wrong_rejection() => Blamed::Step,
+            (blamed, _) => blamed,
+        };
+    }
+}
+
+/// An index cannot have the entries of items that its table lacks. So if the Scan of a copy has just shown what an
+/// earlier path had lost, that path is blamed for the copy's indexes too.
+pub fn follow_table<'f>(step: &Action, earlier: impl Iterator<Item = &'f Findings>, findings: &mut Findings) {
+    let Action::Items(ItemsStep { items: table, index: Some(_), .. }) = step else {
+        return;
+    };
+    let label = Action::label_of_scan(table);
+    let is_of_scan = |it: &&Findings| it.first().is_some_and(|it| it.step.label == label);
+    let of_scan = earlier.filter(is_of_scan).last();
+    let blames = BTreeSet::from_iter(of_scan.iter().flat_map(|it| &it.0).map(|it| it.blamed));
+    let (Some(&blamed @ Blamed::Path(_)), 1) = (blames.first(), blames.len()) else {
+        return;
+    };
+    for finding in &mut findings.0 {
+        if finding.blamed.path().is_some() && finding.shows_wrong_items() {
+            finding.blamed = blamed;
+        }
+    }
+}
+
+#[cfg(test)]
+pub mod tests;

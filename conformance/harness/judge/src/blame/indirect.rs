@@ -1,0 +1,143 @@
+//! Blames an export that is compared with a pattern, or with what earlier steps have read.
+//!
+//! Such a step does not say what the live table had to hold, so no control can acquit the path. A path is blamed only
+//! if the live table was what the writes had asked for.
+
+use lookback_case_format::bind::Bindings;
+use lookback_case_format::program::{Action, Program};
+use lookback_findings::equality::{are_equal, has};
+use lookback_findings::finding::{Blamed, Findings, Insight};
+use lookback_findings::json::Json;
+use serde_json::Value;
+
+use crate::judge::wrong::{ComparedItems, FoundItem};
+use crate::transcript::writes::KeyEffect;
+use crate::transcript::{CopySource, State, Transcript};
+
+/// The items or records that an earlier step has read from a copy or an export.
+pub struct EarlierRead<'t> {
+    label: String,
+    source: &'t CopySource,
+    list: Vec<Value>,
+}
+
+/// What the top-level steps before `index` have bound.
+pub fn earlier_reads<'t>(
+    transcript: &'t Transcript,
+    program: &Program,
+    index: usize,
+    bindings: &Bindings,
+) -> Vec<EarlierRead<'t>> {
+    let reads = program.steps.iter().take(index).filter_map(|step| {
+        let (source, bind) = match step {
+            Action::Export(it) => (transcript.source_of_export(&bindings.string(&it.export).ok()?), &it.bind),
+            Action::Call(it) => {
+                let table = bindings.string(it.input.text("TableName")?).ok()?;
+                (transcript.source_of(transcript.state_of(&table)?), &it.bind)
+            }
+            _ => return None,
+        };
+        let pointers = ["/items", "/records", "/Items"];
+        let (name, _) = bind.iter().find(|(_, it)| pointers.contains(&it.as_str()))?;
+        Some(EarlierRead { label: step.label(), source: source?, list: bindings.get(name)?.as_array()?.clone() })
+    });
+    reads.collect()
+}
+
+/// What a key held in a state; `None` if that is not known, or if the Scan was wrong, as that of an earlier step may be
+/// too.
+fn item<'t>(transcript: &'t Transcript, state: State, key: &Value) -> Option<Option<&'t Value>> {
+    let control = transcript.control(state).ok()??;
+    let is_repeated = control.entry(key).is_some_and(|it| it.len() > 1);
+    control.item(key).filter(|_| !is_repeated && !control.hides_items())
+}
+
+/// Whether a key held what its last write had asked for, in every state that an export may be of.
+fn is_right(transcript: &Transcript, source: &CopySource, key: &Value) -> bool {
+    let mut states = source.states.iter().chain(&source.since);
+    let is_right_in = |state: &State| match (transcript.effect(*state, key), item(transcript, *state, key)) {
+        (KeyEffect::Item(written), Some(shown)) => are_equal(Some(written), shown),
+        (KeyEffect::Absent, Some(None)) => true,
+        _ => false,
+    };
+    !source.states.is_empty() && states.all(is_right_in)
+}
+
+/// Leaves the items or records that do not match a pattern unjudged, unless the live table was right.
+pub fn of_pattern(transcript: Option<&Transcript>, arn: &str, findings: &mut Findings) {
+    if transcript.is_some_and(|it| has_right_source(it, arn)) {
+        return;
+    }
+    for finding in &mut findings.0 {
+        if finding.shows_wrong_items() && finding.pointer() != Some("") {
+            finding.blamed = Blamed::Unjudged;
+        }
+    }
+}
+
+/// Whether the table of an export is known to have been right in every key.
+fn has_right_source(transcript: &Transcript, arn: &str) -> bool {
+    let Some(source) = transcript.source_of_export(arn) else {
+        return false;
+    };
+    let mut states = source.states.iter().chain(&source.since).peekable();
+    let is_right_in = |state: &State| {
+        let Ok(Some(control)) = transcript.control(*state) else {
+            return false;
+        };
+        let written = transcript.keys(*state, &Vec::new).into_values();
+        let mut keys = written.chain(control.keys());
+        keys.all(|key| is_right(transcript, source, &key))
+    };
+    states.peek().is_some() && states.all(is_right_in)
+}
+
+/// Corrects the `blames` of an export whose expected items come from earlier reads. If it agrees with a right live
+/// table, the first read that does not is wrong.
+pub fn beside_earlier_reads(
+    transcript: &Transcript,
+    arn: &str,
+    reads: &[EarlierRead<'_>],
+    compared: &ComparedItems,
+    blames: &mut [Blamed],
+) -> Option<Insight> {
+    let source = transcript.source_of_export(arn)?;
+    let mut insight = None;
+    let wrongs = compared.wrongs.iter().zip(blames);
+    for (wrong, blamed) in wrongs.filter(|(it, _)| it.found != FoundItem::Failure) {
+        let is_known = is_right(transcript, source, &wrong.key);
+        let mut reads = reads.iter();
+        *blamed = match reads.find(|it| it.differs(transcript, &wrong.key) == Some(true)) {
+            Some(read) if is_known && blamed.is_live_table() => {
+                insight.get_or_insert(Insight::EarlierRead(read.label.clone()));
+                Blamed::Path(read.source.path)
+            }
+            _ if is_known && !blamed.is_live_table() => *blamed,
+            _ => Blamed::Unjudged,
+        };
+    }
+    insight
+}
+
+impl EarlierRead<'_> {
+    /// Whether it has a key in another way than its source had it in any of its states; `None` if that is not known.
+    fn differs(&self, transcript: &Transcript, key: &Value) -> Option<bool> {
+        let source = self.source;
+        let mut list = self.list.iter();
+        let found = list.find(|it| has(key, source.since.and(it.get("keys")).unwrap_or(it)));
+        let before = source.since.map_or(Some(None), |it| item(transcript, it, key))?;
+        let mut agrees = false;
+        for state in &source.states {
+            let [old, new] = source.filter.images([before, item(transcript, *state, key)?]);
+            let (old, new) = (old.as_ref(), new.as_ref());
+            agrees |= match found.filter(|_| source.since.is_some()) {
+                Some(record) => {
+                    are_equal(record.get("new"), new)
+                        && are_equal(record.get("old"), old.filter(|_| source.has_old_images))
+                }
+                None => are_equal(found.or(old), new),
+            };
+        }
+        Some(!agrees && !source.states.is_empty())
+    }
+}

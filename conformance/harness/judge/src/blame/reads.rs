@@ -1,0 +1,120 @@
+//! Finds whose fault it is that a Query, a lookup or an index of a restored or imported table returns wrong items.
+//!
+//! The same read is repeated on a live table, its *stand-in*. What is wrong there too is not the fault of the restore
+//! or import.
+
+use std::collections::BTreeMap;
+
+use lookback_findings::finding::Blamed;
+
+use super::of_live_table;
+use crate::judge::wrong::{ComparedItems, FoundItem, Wrong};
+use crate::transcript::{State, Transcript};
+
+/// The stand-ins, the cheapest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StandIn {
+    /// The source of the copy, if it is still the same. The path may have damaged it, so it explains only a rejection.
+    Source,
+    /// A twin, which has the history that an index may be wrong by.
+    Twin,
+    /// A new table with the items of the copy, which an earlier path may have changed.
+    Refilled,
+}
+
+/// The wrong items of a read, and those of its repetitions.
+pub struct Repeated<'a> {
+    /// The table that was read; `None` if the transcript does not know it.
+    pub state: Option<State>,
+    found: &'a [ComparedItems],
+    /// Whether a wrong item cannot have come with the items of the copy, so that [`StandIn::Refilled`] can explain it.
+    is_of_read_alone: fn(&Wrong) -> bool,
+    tried_count: usize,
+    /// For each stand-in that was read, which of the wrong items it shows.
+    shown: Vec<(StandIn, Vec<bool>)>,
+}
+
+impl<'a> Repeated<'a> {
+    pub fn new(state: Option<State>, found: &'a [ComparedItems], is_of_read_alone: fn(&Wrong) -> bool) -> Self {
+        Self { state, found, is_of_read_alone, tried_count: 0, shown: Vec::new() }
+    }
+
+    fn wrongs(&self) -> impl Iterator<Item = (usize, &'a Wrong)> {
+        self.found.iter().flat_map(|it| &it.wrongs).enumerate()
+    }
+
+    fn can_explain(&self, stand_in: StandIn, wrong: &Wrong) -> bool {
+        match stand_in {
+            StandIn::Source => wrong.found == FoundItem::Failure,
+            StandIn::Twin => true,
+            StandIn::Refilled => (self.is_of_read_alone)(wrong),
+        }
+    }
+
+    /// The stand-ins that show the wrong item at this position.
+    fn showing(&self, position: usize) -> impl Iterator<Item = StandIn> {
+        let shown = self.shown.iter();
+        shown.filter_map(move |(it, shows)| (shows.get(position) == Some(&true)).then_some(*it))
+    }
+
+    fn is_explained(&self, (position, wrong): (usize, &Wrong)) -> bool {
+        self.showing(position).any(|it| self.can_explain(it, wrong))
+    }
+
+    /// The next stand-in that can decide something.
+    pub fn next_stand_in(&mut self) -> Option<StandIn> {
+        let all = [StandIn::Source, StandIn::Twin, StandIn::Refilled];
+        for next in all.into_iter().skip(self.tried_count) {
+            self.tried_count += 1;
+            let is_last_resort = next == StandIn::Refilled && self.shown.is_empty();
+            let mut open = self.wrongs().filter(|it| !self.is_explained(*it));
+            if open.any(|(_, wrong)| is_last_resort || self.can_explain(next, wrong)) {
+                return Some(next);
+            }
+        }
+        None
+    }
+
+    /// Notes what was wrong in a stand-in.
+    pub fn note(&mut self, stand_in: StandIn, live: &[ComparedItems]) {
+        let shown = self.found.iter().flat_map(|compared| {
+            let live = live.iter().filter(|it| it.place == compared.place);
+            let mut by_key = BTreeMap::<_, Vec<_>>::new();
+            for wrong in live.flat_map(|it| &it.wrongs) {
+                by_key.entry(wrong.key.to_string()).or_default().push(wrong);
+            }
+            compared.wrongs.iter().map(move |wrong| {
+                let mut alike = by_key.get(&wrong.key.to_string()).into_iter().flatten();
+                alike.any(|it| it.is_like(wrong))
+            })
+        });
+        self.shown.push((stand_in, shown.collect()));
+    }
+
+    /// For each comparison, whose fault each of its wrong items is.
+    pub fn blames(&self, transcript: Option<&Transcript>) -> Vec<Vec<Blamed>> {
+        let mut blames = self.wrongs().map(|(position, wrong)| {
+            let Some((transcript, state)) = transcript.zip(self.state) else {
+                return Blamed::Unjudged;
+            };
+            let live = || of_live_table(transcript, state, &wrong.key);
+            if transcript.source_of(state).is_none() {
+                return match live() {
+                    Blamed::LiveTable => Blamed::Step,
+                    blamed => blamed,
+                };
+            }
+            if self.is_explained((position, wrong)) {
+                return live();
+            }
+            let showing = Vec::from_iter(self.showing(position));
+            let is_shown_by_all = showing.len() == self.shown.len();
+            if is_shown_by_all || showing.contains(&StandIn::Source) {
+                return Blamed::Unjudged;
+            }
+            Blamed::Step
+        });
+        let each = self.found.iter();
+        each.map(|it| blames.by_ref().take(it.wrongs.len()).collect()).collect()
+    }
+}

@@ -1,0 +1,195 @@
+//! A step that waits passes over the responses before the one that it wants. They may show an earlier state, but not an
+//! impossible one.
+//!
+//! | a response that was passed over | is impossible if |
+//! | --- | --- |
+//! | any | it calls a request invalid that succeeds later, and that no state of its table makes invalid |
+//! | a description | it lacks its status |
+//! | that of a backup or a job | it differs from the last response in one of the [`members`] that cannot change |
+//! | that of a table or of one of its settings | it differs from the last response in a member that no [state](states) of the table explains |
+//! | a listing | it has one of the [`entries`] that its request excludes, or that describes something wrongly |
+//!
+//! The response that ends a wait is judged only in what the step has waited for. So if the next request repeats it, it
+//! counts as passed over too. A step that fails has reported its last response, so only one that passes needs this.
+
+mod entries;
+mod members;
+mod states;
+#[cfg(test)]
+mod tests;
+
+use lookback_client::Request;
+use lookback_client::access::Access;
+use lookback_differential::fields::description::source_table;
+use lookback_findings::finding::{Finding, Got, Wanted};
+use lookback_findings::json::{Json, body_of};
+use lookback_judge::journal::Stop;
+use serde_json::Value;
+
+use self::entries::Listing;
+use self::members::Comparison;
+use self::states::{Change, History};
+use super::session::Session;
+use crate::run::Answer;
+
+/// Where the response to each of these operations has the status of its subject.
+const STATUSES: [(&str, &str); 4] = [
+    ("DescribeTable", "/Table/TableStatus"),
+    ("DescribeBackup", "/BackupDescription/BackupDetails/BackupStatus"),
+    ("DescribeExport", "/ExportDescription/ExportStatus"),
+    ("DescribeImport", "/ImportTableDescription/ImportStatus"),
+];
+
+/// The reads of a table that are valid in all its states.
+const ALWAYS_VALID: [&str; 2] = ["DescribeTable", "DescribeContinuousBackups"];
+
+/// A description or a listing with its responses, without those that repeat the one before.
+struct Repetitions {
+    request: Request,
+    answers: Vec<Answer>,
+}
+
+/// The reads of the current step, and the changes that may explain their responses.
+#[derive(Default)]
+pub struct PassedOver {
+    reads: Vec<Repetitions>,
+    /// The position of the last request among them, if it was such a read.
+    last_position: Option<usize>,
+    /// All that the service has accepted since the program began or was resumed.
+    changes: Vec<Change>,
+}
+
+impl PassedOver {
+    pub(super) fn note(&mut self, request: &Request, answer: &Answer) {
+        self.last_position = None;
+        match Access::of(&request.operation) {
+            Access::Description | Access::Listing => self.note_read(request, answer),
+            Access::Change if answer.is_ok() => self.changes.push(Change::of(request, answer)),
+            _ => {}
+        }
+    }
+
+    fn note_read(&mut self, request: &Request, answer: &Answer) {
+        let is_same = |it: &Repetitions| {
+            let other = &it.request;
+            other.operation == request.operation && other.caller == request.caller && other.body == request.body
+        };
+        let position = self.reads.iter().position(is_same);
+        self.last_position = position.or(Some(self.reads.len()));
+        match position.and_then(|it| self.reads.get_mut(it)) {
+            Some(read) => read.add(answer),
+            None => self.reads.push(Repetitions { request: request.clone(), answers: vec![answer.clone()] }),
+        }
+    }
+
+    /// Forgets the reads of a step that has passed, except for the response to its last request.
+    fn end_step(&mut self) {
+        let mut reads = std::mem::take(&mut self.reads).into_iter();
+        let Some(mut read) = self.last_position.take().and_then(|it| reads.nth(it)) else {
+            return;
+        };
+        read.answers = Vec::from_iter(read.answers.pop());
+        (self.reads, self.last_position) = (vec![read], Some(0));
+    }
+}
+
+impl Repetitions {
+    fn add(&mut self, answer: &Answer) {
+        let last = self.answers.last();
+        if last.is_none_or(|it| it.raw.body != answer.raw.body) {
+            self.answers.push(answer.clone());
+        }
+    }
+
+    /// The first impossible response, with its request and what is wrong with it.
+    fn impossible(&self, history: History<'_>) -> Option<(Request, Answer, Finding)> {
+        let (last, others) = self.answers.split_last()?;
+        others.iter().find_map(|earlier| {
+            let finding = finding(&self.request, earlier, last, history)?;
+            Some((self.request.clone(), earlier.clone(), finding))
+        })
+    }
+}
+
+/// What makes an `earlier` response to a read impossible, given the `last` one.
+fn finding(read: &Request, earlier: &Answer, last: &Answer, history: History<'_>) -> Option<Finding> {
+    let (operation, input) = (read.operation.as_str(), body_of(read));
+    let listing = Listing::of(operation);
+    let table = table_of(&input).filter(|_| !listing.is_some_and(Listing::is_of_recoveries));
+    if is_invalid(earlier) && !is_invalid(last) {
+        let depends_on_state = table.filter(|_| !ALWAYS_VALID.contains(&operation));
+        let may_be_invalid = depends_on_state.is_some_and(|table| {
+            let states = history.replay(read, table);
+            states.is_none_or(|it| it.iter().any(is_invalid))
+        });
+        return (!may_be_invalid).then(|| Finding::rejection(operation, earlier));
+    }
+    let shown = earlier.json.as_ref().filter(|_| earlier.is_ok())?;
+    let status = STATUSES.iter().find(|it| it.0 == operation).map(|it| it.1);
+    if let Some(pointer) = status.filter(|it| !shown.has(it)) {
+        let wanted = Wanted::words("a status");
+        return Some(Finding::at(pointer, wanted, Got::Nothing));
+    }
+    let later = last.json.as_ref().filter(|_| last.is_ok())?;
+    let of_listing = listing.and_then(|it| it.finding(&input, shown, later, history));
+    of_listing.or_else(|| match (table, status) {
+        (Some(table), _) => finding_of_table(read, table, shown, later, history),
+        (None, Some(_)) => Comparison::new(operation, shown, later, history).of_one_state(""),
+        (None, None) => None,
+    })
+}
+
+fn finding_of_table(
+    read: &Request,
+    table: &str,
+    shown: &Value,
+    later: &Value,
+    history: History<'_>,
+) -> Option<Finding> {
+    let comparison = Comparison::new(&read.operation, shown, later, history);
+    // The replay has no copies, so it cannot describe them.
+    if read.operation == "DescribeTable" && history.is_copy(table) {
+        let has_one_state = history.is_unchanged(table);
+        return has_one_state.then(|| comparison.of_copy())?;
+    }
+    // Most polls only see a status change, and need no replay.
+    comparison.of_one_state("")?;
+    let states = history.replay(read, table)?;
+    let accepted = states.into_iter().filter(Answer::is_ok);
+    let states = Vec::from_iter(accepted.filter_map(|it| it.json));
+    (!states.is_empty()).then(|| comparison.of_states(&states))?
+}
+
+/// The table that a request is about.
+fn table_of(input: &Value) -> Option<&str> {
+    let of_arn = input.text("ResourceArn");
+    source_table(input).or(of_arn.map(lookback_client::body::table_name))
+}
+
+fn is_invalid(answer: &Answer) -> bool {
+    answer.error() == Some("ValidationException")
+}
+
+/// Records a failure if a step has passed only because it has passed over an impossible response. Call it after each
+/// step.
+pub fn judge_passed_over(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
+    let noted = &mut session.calls.passed_over;
+    if outcome.is_err() || session.env.program.unspecified.is_some() {
+        (noted.reads, noted.last_position) = (Vec::new(), None);
+        return;
+    }
+    let history = History {
+        changes: &noted.changes,
+        is_complete: session.attempt.ambiguous_write.is_none(),
+        prefix: &session.resources.prefix,
+    };
+    let impossible = noted.reads.iter().find_map(|it| it.impossible(history));
+    noted.end_step();
+    let Some((request, answer, finding)) = impossible else {
+        return;
+    };
+    let operation = request.operation.clone();
+    let last = session.calls.last_exchange.replace((request, Some(answer)));
+    session.record_mismatch(session.of_any_step(&operation, finding));
+    session.calls.last_exchange = last;
+}

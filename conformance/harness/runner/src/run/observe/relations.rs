@@ -1,0 +1,82 @@
+//! Passes the calls of a case through the relations between the fields of requests and responses.
+//!
+//! A relation counts only in the cases that cite its clause, and only once the case is over. One wrong echo therefore
+//! fails a few cases and stops none.
+
+use std::collections::BTreeSet;
+
+use lookback_case_format::program::Program;
+use lookback_checker::relations::{self, Exchange, Relations};
+use lookback_client::{Caller, Request};
+use lookback_findings::finding::{Finding, Got, Wanted};
+use lookback_findings::json::body_of;
+
+use crate::run::Answer;
+
+/// The relations that a case judges.
+pub struct CitedRelations<'a> {
+    clauses: BTreeSet<&'a str>,
+    relations: Relations,
+}
+
+impl<'a> CitedRelations<'a> {
+    /// `has_shadow` says that all its fields are [compared](lookback_differential::fields) anyway.
+    pub fn of(program: &'a Program, prefix: &str, has_shadow: bool) -> Self {
+        // A case is as strong as its first clause, so a weak clause counts only there.
+        let counts =
+            |it: &&str| relations::has_clause(it) && (Some(*it) == program.clause() || !relations::is_weak(it));
+        let mut clauses: BTreeSet<&str> = program.clauses.iter().map(String::as_str).filter(counts).collect();
+        // A random program cites a clause for each of its steps, and is about none of their responses.
+        let is_program = has_shadow || program.is_random();
+        if !clauses.is_empty() && (program.unspecified.is_some() || is_program || program.has_generated_data()) {
+            clauses.clear();
+        }
+        Self { clauses, relations: Relations::of_tables(prefix) }
+    }
+
+    pub fn concern(&self, operation: &str) -> bool {
+        !self.clauses.is_empty() && relations::concerns(operation)
+    }
+
+    /// A finding for each relation that a response breaks.
+    pub fn judge(&mut self, request: &Request, answer: &Answer) -> Vec<Finding> {
+        let operation = &*request.operation;
+        let is_rejected = !answer.is_ok() && answer.raw.status < 500;
+        if is_rejected || !self.concern(operation) {
+            return Vec::new();
+        }
+        let input = body_of(request);
+        let tables = ["TableName", "TableArn", "SourceTableName", "SourceTableArn"];
+        let breaches = self.relations.judge(&Exchange {
+            id: 0,
+            operation,
+            input: &input,
+            output: answer.json.as_ref().filter(|_| answer.is_ok()),
+            scope: match request.caller {
+                Caller::Own => 0,
+                Caller::OtherAccount => 1,
+                Caller::OtherRegion => 2,
+            },
+            table: tables.iter().find_map(|it| input.get(it)?.as_str()),
+            is_undisturbed: true,
+            sent_us: 0,
+            returned_us: 0,
+        });
+        let is_poll = operation.starts_with("Describe") || operation.starts_with("List");
+        let mut findings = Vec::new();
+        for breach in breaches {
+            // Whether a poll sees a job in progress depends on latency, and a verdict must not.
+            if !self.clauses.contains(breach.clause) || is_poll && breach.is_transient {
+                continue;
+            }
+            let basis = breach.basis.map(|it| format!(", as in {}", it.1));
+            let wanted = Wanted::Words(format!("{}{}", breach.expected, basis.unwrap_or_default()));
+            let finding = Finding {
+                clause: Some(breach.clause.to_owned()),
+                ..Finding::at(&breach.at, wanted, Got::of(breach.got.as_ref()))
+            };
+            findings.push(finding);
+        }
+        findings
+    }
+}

@@ -1,0 +1,93 @@
+//! Whether a case can go on after a step has failed, and with which values.
+
+use lookback_case_format::program::Action;
+use lookback_client::Request;
+use lookback_client::access::Access;
+use lookback_findings::finding::{Finding, Tier};
+use lookback_findings::json::{Json as _, anywhere};
+use serde_json::Value;
+
+use super::files::into_answer;
+use crate::run::Answer;
+
+/// Statuses that end without any further request.
+const TRANSIENT_STATUSES: [&str; 6] = ["CREATING", "UPDATING", "DELETING", "ENABLING", "DISABLING", "IN_PROGRESS"];
+
+/// Whether later steps can still be checked despite these findings.
+pub(super) fn can_continue_after(step: &Action, findings: &[&Finding], answer: Option<&Answer>) -> bool {
+    if findings.iter().any(|it| it.harm().is_some()) {
+        return false;
+    }
+    let mut findings = findings.iter().filter(|it| it.tier() != Some(Tier::Wording));
+    let has_failed = |it: &Finding| it.got.string().is_some_and(|it| it == "FAILED");
+    match step {
+        Action::Call(call) if is_read(step) && step.polls() => {
+            let json = answer.and_then(|answer| answer.json.as_ref());
+            let describe_operations = ["DescribeImport", "DescribeExport", "DescribeBackup", "DescribeTable"];
+            let reports_status = describe_operations.contains(&call.call.as_str()) || call.call.starts_with("List");
+            let has_final_status = reports_status && !json.is_some_and(has_transient_status);
+            findings.all(|it| has_final_status && !it.is_wrong_status_or_error() && !has_failed(it))
+        }
+        Action::Call(_) | Action::Pages(_) if is_read(step) => {
+            let mut values = findings.filter_map(|it| it.got.string());
+            !values.any(|it| it == "FAILED" || TRANSIENT_STATUSES.contains(&&*it))
+        }
+        Action::Call(_) => {
+            // After a server error it is unknown whether the write took effect.
+            let is_unknown = answer.is_none_or(|answer| answer.raw.status >= 500);
+            !findings.any(|it| {
+                is_unknown
+                    || it.is_wrong_rejection()
+                    || it.is_wrong_acceptance()
+                    || it.pointer().is_some_and(|it| it.contains("/Unprocessed"))
+            })
+        }
+        Action::Export(_) => !findings.any(|it| it.pointer() == Some("/ExportDescription/ExportStatus")),
+        Action::Items(_) | Action::Objects(_) | Action::Object(_) => true,
+        // A round of generated writes records a few wrong responses itself, and fails only if its data cannot be used.
+        _ => false,
+    }
+}
+
+/// A listing of backups without those that its request rules out. A case that went on with one of those would judge its
+/// path by the items of another. `None` for any other response.
+pub(super) fn requested_backups((request, answer): &(Request, Option<Answer>)) -> Option<Answer> {
+    if request.operation != "ListBackups" {
+        return None;
+    }
+    let mut body = answer.as_ref()?.json.clone()?;
+    let summaries = body.get_mut("BackupSummaries")?.as_array_mut()?;
+    let input: Value = serde_json::from_slice(&request.body).ok()?;
+    summaries.retain(|summary| is_requested(summary, &input));
+    Some(into_answer(body))
+}
+
+pub(super) fn lists_backup(listing: &Answer) -> bool {
+    listing.at("/BackupSummaries/0").is_some()
+}
+
+fn is_requested(summary: &Value, input: &Value) -> bool {
+    let sides = |field| input.text(field).zip(summary.text(field));
+    let has_type = sides("BackupType").is_none_or(|(asked, own)| asked == "ALL" || asked == own);
+    // The table may be given by its ARN.
+    let has_table = sides("TableName").is_none_or(|(asked, own)| asked.rsplit('/').next() == Some(own));
+    let since_s = input.get("TimeRangeLowerBound").and_then(Value::as_f64);
+    let created_s = summary.get("BackupCreationDateTime").and_then(Value::as_f64);
+    let times_s = created_s.zip(since_s);
+    let is_recent = times_s.is_none_or(|(created_s, since_s)| created_s >= since_s.floor());
+    has_type && has_table && is_recent
+}
+
+fn has_transient_status(value: &Value) -> bool {
+    anywhere(value, &|it| TRANSIENT_STATUSES.iter().any(|status| it == status))
+}
+
+/// Whether a step is read-only.
+pub fn is_read(step: &Action) -> bool {
+    match step.operation() {
+        Some(name) => {
+            step.access() == Some(Access::ItemRead) || name.starts_with("Describe") || name.starts_with("List")
+        }
+        None => matches!(step, Action::Items(_) | Action::Objects(_) | Action::Object(_) | Action::Let(_)),
+    }
+}

@@ -1,0 +1,61 @@
+//! Notes in the journal what a step was about, and how it has ended.
+
+use lookback_case_format::program::Action;
+use lookback_case_format::recovery_paths;
+use lookback_case_format::recovery_paths::compares_data;
+use lookback_client::ledger::created_table_pointer;
+use lookback_findings::finding::{Finding, Got, Wanted};
+use lookback_findings::verdict::trail::TrailExchange;
+use lookback_judge::journal::{Fact, Stop, Weight};
+use serde_json::Value;
+
+use crate::run::observe::session::Session;
+
+/// Where the response that starts a job has its ARN.
+const JOB_ARNS: [&str; 2] = ["/ImportTableDescription/ImportArn", "/ExportDescription/ExportArn"];
+
+/// Notes that the current step has passed, or has ended the case without failing it although the service is the cause.
+pub fn note_outcome(session: &mut Session<'_>, outcome: &Result<(), Stop>) {
+    if let Some((request, answer)) = &session.calls.last_exchange
+        && session.env.policy().makes_every_check
+    {
+        session.note(Fact::Exchange(TrailExchange::of(request, answer.as_ref())));
+    }
+    let (wanted, got) = match (outcome, &session.calls.last_exchange) {
+        (Ok(()), _) => return session.note_checked(),
+        (Err(Stop::Unsupported(_)), Some((request, Some(answer)))) if !answer.is_ok() => {
+            (Wanted::Success(request.operation.to_string()), answer.into())
+        }
+        (Err(Stop::NotPromised(_)), Some((_, Some(answer)))) => {
+            (Wanted::words("the response that DynamoDB is seen to give"), Got::Words(answer.shown()))
+        }
+        _ => return,
+    };
+    let refusal = session.findings(vec![Finding::at("", wanted, got)]);
+    session.note(Fact::Wrong(Weight::BesideBaseline, refusal));
+}
+
+/// Notes the job that a step has started, or that it is about.
+pub(super) fn note_job(session: &mut Session<'_>, step: &Action) {
+    let text = |value: Option<&Value>| Some(value?.as_str()?.to_owned());
+    let input = match step {
+        _ if let Some((_, input)) = step.request() => session.bindings.value(input),
+        Action::Items(it) => session.bindings.text(&it.items),
+        Action::Table(it) => session.bindings.text(&it.table),
+        Action::Export(it) => session.bindings.text(&it.export),
+        _ => return,
+    };
+    let input = input.unwrap_or_default();
+    if let (Action::Call(call), Some(_)) = (step, recovery_paths::started_by(session.env.program, step)) {
+        let answer = session.calls.last_answer();
+        let table = created_table_pointer(&call.call).and_then(|at| input.pointer(at));
+        let arns = JOB_ARNS.map(|at| answer?.at(at));
+        let names = arns.into_iter().chain([table]).filter_map(text);
+        session.note(Fact::StartedJob(names.collect()));
+    } else if let Some(arn) = text(input.get("ImportArn").or(input.get("ExportArn"))) {
+        session.note(Fact::DescribedJob(arn));
+    } else if let Some(name) = text(input.get("TableName").or(Some(&input))) {
+        let compares = compares_data(step);
+        session.note(Fact::Used { name, compares });
+    }
+}

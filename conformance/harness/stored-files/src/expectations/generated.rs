@@ -1,0 +1,68 @@
+//! What a file of expectations says about generated programs. Their ids contain the seed and the features that work, so
+//! an id is nearly always new. The file lists the *causes* of their failures instead, which are symptoms without names
+//! or values.
+
+use std::collections::BTreeSet;
+
+use lookback_case_format::knowledge::cause_of_items;
+use lookback_case_format::program::GENERATED;
+use lookback_findings::finding::{Finding, Findings, Tier, mask_volatile};
+use lookback_findings::verdict::{CaseResult, Verdict};
+use lookback_findings::words;
+
+use super::changes::Change;
+use super::{Expectations, Standing};
+
+fn cause(finding: &Finding) -> String {
+    match finding.shows_wrong_items() {
+        true => cause_of_items(finding),
+        false => mask_volatile(&words::cause(finding)),
+    }
+}
+
+impl Expectations {
+    /// Whether the causes decide about a program. The user may also have listed one by its id.
+    pub(super) fn goes_by_causes(&self, id: &str) -> bool {
+        id.starts_with(GENERATED) && !self.expectations.contains_key(id)
+    }
+
+    pub(super) fn lists_cause_of(&self, finding: &Finding) -> bool {
+        self.generated.contains(&cause(finding))
+    }
+
+    /// Each finding of `tier` or a more severe one whose cause is not listed is new.
+    pub(super) fn compare_causes(&self, failure: &Findings, tier: Tier) -> (Standing, Vec<Change>) {
+        let counted = failure.counted();
+        let mut changes = Vec::new();
+        for (position, finding) in failure.0.iter().enumerate() {
+            let is_in_scope = finding.tier().is_some_and(|it| it <= tier);
+            if is_in_scope && counted.contains(&finding) && !self.lists_cause_of(finding) {
+                let counts = None;
+                changes.push(Change::New { position, counts });
+            }
+        }
+        let standing = match failure.ending() {
+            _ if !changes.is_empty() => Standing::Unexpected,
+            Some((Verdict::Indeterminate, _)) => Standing::Unsettled,
+            _ => Standing::Expected,
+        };
+        (standing, changes)
+    }
+
+    /// Adds the causes of a generated program, in place of an entry with its id.
+    pub(super) fn record_causes(&mut self, run: &CaseResult) {
+        let reported = run.failure.iter().flat_map(Findings::counted);
+        let findings = reported.chain(run.losses.iter().map(|it| &*it.finding));
+        self.generated.extend(findings.filter(|it| it.tier().is_some()).map(cause));
+        self.expectations.remove(&run.id);
+        self.ran.remove(&run.id);
+    }
+
+    /// Takes out all that is listed of generated programs, before the results of all the programs of a seed are
+    /// recorded.
+    pub fn forget_generated(&mut self) {
+        self.generated = BTreeSet::new();
+        self.expectations.retain(|id, _| !id.starts_with(GENERATED));
+        self.ran.retain(|id, _| !id.starts_with(GENERATED));
+    }
+}
