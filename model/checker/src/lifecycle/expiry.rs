@@ -87,9 +87,11 @@ fn wrong_expiry_summary(backup: &Backup<'_>, lifetime_us: i64, period: Period) -
     let arn = backup.arn;
     if is_known_short(period) {
         return format!(
-            "The lifetime of a SYSTEM backup is neither 35 days nor its recovery period. {arn} reports an expiry {} {} its creation.",
+            "The lifetime of a SYSTEM backup is neither 35 days nor its recovery period. {arn} reports an expiry {} {} its creation, which is {} {} than 35 days.",
             format_duration(lifetime_us),
-            if lifetime_us < 0 { "before" } else { "after" }
+            if lifetime_us < 0 { "before" } else { "after" },
+            format_duration(lifetime_us - RETENTION_US),
+            if lifetime_us < RETENTION_US { "less" } else { "more" }
         );
     }
     let error_us = lifetime_us - RETENTION_US;
