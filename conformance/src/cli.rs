@@ -29,11 +29,11 @@ use lookback_drill::cli as drill;
 use lookback_explore::cli as explore;
 use lookback_history as history;
 use lookback_reference_server::storage::Location;
-use lookback_rehearse::cli as rehearse;
+use lookback_runbook_search::cli as rehearse;
 use lookback_serve::cli as serve;
-use lookback_service::AwsArgs;
-use lookback_service::connection::{self, At};
-use lookback_soak_command as soak;
+use lookback_setup::AwsArgs;
+use lookback_setup::connection::{self, At};
+use lookback_soak as soak;
 use lookback_verify_export::cli as verify_export;
 use tracing::Level;
 

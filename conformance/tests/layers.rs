@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 const LAYERS: [&[&str]; 9] = [
     &["model/"],
     &["conformance/support/"],
-    &["conformance/services/"],
+    &["conformance/access/"],
     &["conformance/server/"],
     &["conformance/harness/", "conformance/rehearsal"],
-    &["conformance/service"],
+    &["conformance/setup"],
     &["sim"],
     &["conformance/commands/", "conformance/tools/"],
     &["conformance"],
@@ -121,7 +121,7 @@ fn only_loading_saving_and_checksums_read_the_json_of_a_case() {
         is_read_of("case") || is_read_of("plain") || (code.contains("impl Case {") && is_read_of("self"))
     };
     let crates =
-        ["commands", "tools", "harness", "services", "server", "support"].map(|it| root.join(it).read_dir().unwrap());
+        ["commands", "tools", "harness", "access", "server", "support"].map(|it| root.join(it).read_dir().unwrap());
     let mut readers =
         Vec::from_iter(crates.into_iter().flatten().flat_map(|it| sources(&it.unwrap().path().join("src"))));
     readers.retain(|path| {

@@ -11,10 +11,10 @@ use lookback_command::with_short_help;
 use lookback_drill::cli::args::DrillArgs;
 use lookback_explore::cli::args::{self as explore, ExploreArgs};
 use lookback_history::args::HistoryArgs;
-use lookback_rehearse::cli::{self as rehearse, RehearseArgs};
-use lookback_service::values::url;
+use lookback_runbook_search::cli::{self as rehearse, RehearseArgs};
+use lookback_setup::values::url;
 use lookback_simulate_options::Simulate;
-use lookback_soak_command::args::{self as soak, SoakArgs};
+use lookback_soak::args::{self as soak, SoakArgs};
 use lookback_verify_export::cli::{self as verify, VerifyExportArgs};
 
 use super::overview::with_commands_by_job;

@@ -4,8 +4,8 @@ use clap::{Args as _, FromArgMatches as _};
 use lookback_check::cli::args::CheckArgs;
 use lookback_command::CommandError;
 use lookback_gate::outcome::NOT_JUDGED;
-use lookback_soak_command as soak;
-use lookback_soak_command::args::SoakArgs;
+use lookback_soak as soak;
+use lookback_soak::args::SoakArgs;
 
 /// Runs the load test with faults that a conformance level requires in addition to its cases, and
 /// returns its exit status.

@@ -3,7 +3,7 @@
 use lookback_command::modes::Unread::{self, AllBut, Only};
 use lookback_command::modes::{Given, Mode};
 use lookback_explore::cli::args::MODEL;
-use lookback_verifier::table::SCHEME;
+use lookback_export_files::table::SCHEME;
 
 /// `check` is also the program without a command.
 const CHECK: &[&str] = &["check"];

@@ -13,8 +13,8 @@ use lookback_client::clock::shared::ClockUse;
 use lookback_client::{RateLimitedTarget, Target};
 use lookback_command::{CommandError, EXIT_ERROR, print};
 use lookback_drill::sweep::Sweep;
-use lookback_service::aws::args::AwsArgs;
-use lookback_service::setup;
+use lookback_setup::aws::args::AwsArgs;
+use lookback_setup::setup;
 
 use args::SweepArgs;
 

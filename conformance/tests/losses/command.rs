@@ -36,7 +36,7 @@ pub async fn status_of(words: &[String]) -> u8 {
 pub fn endpoint_of(service: impl Target + 'static) -> String {
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     let url = format!("{}/{}", crate::closed_port::url(), COUNT.fetch_add(1, Ordering::Relaxed));
-    lookback_service::setup::serve_in_process(&url, Arc::new(service));
+    lookback_setup::setup::serve_in_process(&url, Arc::new(service));
     url
 }
 

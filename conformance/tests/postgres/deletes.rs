@@ -2,11 +2,11 @@
 //! writes of its key, even if it finds no row.
 
 use lookback_checker::history::Header;
-use lookback_soak::recorder::Recorder;
-use lookback_soak::time::Time;
 use lookback_sql::client::call;
 use lookback_sql::load::{Operation, RowId, TransactionOptions};
 use lookback_sql::store::{Store, connect, rows};
+use lookback_workload::recorder::Recorder;
+use lookback_workload::time::Time;
 
 use crate::server::Server;
 

@@ -22,8 +22,8 @@ use lookback_gate::causes;
 use lookback_gate::evidence::Evidence;
 use lookback_reporting::incidents::Incidents;
 use lookback_runner::run::Options;
-use lookback_service::connection::{At, REGION};
-use lookback_service::owned::{OwnedRun, supervise};
+use lookback_setup::connection::{At, REGION};
+use lookback_setup::owned::{OwnedRun, supervise};
 
 use crate::field::ACCESS_KEY;
 use crate::gate::{Gate, GateReport};

@@ -167,7 +167,7 @@ impl ExploreCommand<'_> {
         // Only the error matters here: contradictory options are rejected before any service starts.
         args.focus()?;
         let has_address = args.at.endpoint.is_some() || args.aws.aws || args.start_cmd.is_some();
-        lookback_service::setup::require_address(args.target.as_deref(), has_address)?;
+        lookback_setup::setup::require_address(args.target.as_deref(), has_address)?;
         let saved_cases = match &args.regressions {
             Some(folder) => load_regressions(folder)?,
             None => Vec::new(),

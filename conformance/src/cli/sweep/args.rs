@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use clap::Args;
 use lookback_account::names;
-use lookback_service::aws::args::AwsArgs;
-use lookback_service::connection::At;
-use lookback_service::values::{Seconds, age, seconds};
+use lookback_setup::aws::args::AwsArgs;
+use lookback_setup::connection::At;
+use lookback_setup::values::{Seconds, age, seconds};
 
 pub const SWEEP_EXAMPLES: &str = "\
 Examples:

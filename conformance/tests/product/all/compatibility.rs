@@ -124,7 +124,7 @@ fn open(folder: &Path, name: &str) -> Option<String> {
             return Some(explore::judge::expectations::ExpectedCauses::read(&path).unwrap().text());
         }
         "soak-expectations.json" => {
-            return Some(lookback_soak::Expectations::read(&path).unwrap().text());
+            return Some(lookback_workload::Expectations::read(&path).unwrap().text());
         }
         "bench.json" => {
             let report = lookback_bench::report::Report::read(&text(&path)).unwrap();

@@ -176,7 +176,7 @@ fn no_command_depends_on_another() {
     let package = |manifest: &str| manifest.split('"').nth(1).unwrap().to_owned();
     let commands = manifests("commands");
     let command_packages = Vec::from_iter(commands.iter().map(|it| package(it)));
-    let shared = ["harness", "services", "server", "support"].map(manifests);
+    let shared = ["harness", "access", "server", "support"].map(manifests);
     for manifest in commands.iter().chain(shared.iter().flatten()) {
         let mut keys = manifest.lines().filter_map(|it| it.split(['.', ' ']).next());
         let used = keys.find(|key| command_packages.iter().any(|it| it == key));

@@ -17,7 +17,7 @@ use lookback_client::limits::BODY_BYTES_MAX;
 use lookback_formats::{Format, RecordReader};
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Server};
-use lookback_soak::faults::proxy::Proxy;
+use lookback_workload::faults::proxy::Proxy;
 use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

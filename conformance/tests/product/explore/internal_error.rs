@@ -39,7 +39,7 @@ fn report_of(focus: &str, operation: &'static str, rejected_count: usize) -> Str
     let hooks = Arc::new(Panics { operation, rejected_count, call_count: AtomicUsize::new(0) });
     let service = ModifiedTarget::with_hooks(Arc::new(Model::new(Default::default())), hooks);
     let url = format!("{}/{focus}-{rejected_count}", crate::closed_port::url());
-    lookback_service::setup::serve_in_process(&url, Arc::new(service));
+    lookback_setup::setup::serve_in_process(&url, Arc::new(service));
     let folder = tempfile::tempdir().unwrap();
     let [junit, saved] = ["junit.xml", "saved"].map(|it| folder.path().join(it).display().to_string());
     let line = format!("lookback explore --seed 4711 --small-data --focus {focus} --endpoint {url}");

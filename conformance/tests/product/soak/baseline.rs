@@ -7,7 +7,7 @@ use lookback_reference::{Buckets, Choices, Service, Settings};
 use lookback_reference_server::server::Running;
 use lookback_reference_server::server::backend::Backend;
 use lookback_reference_server::server::clock::ClockKind;
-use lookback_soak::Report;
+use lookback_workload::Report;
 use serde_json::Value;
 
 use super::defective::{Defect, backend};
@@ -91,7 +91,7 @@ fn any_former_kind_of_wrong_items_stands_for_all() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let text = r#"{"version": 1, "seed": 7, "causes": ["a: extra items", "a: duplicate items"], "intermittent": ["b: changed items"]}"#;
     std::fs::write(&file, text).unwrap();
-    let causes = lookback_soak::Expectations::read(file.path()).unwrap().all();
+    let causes = lookback_workload::Expectations::read(file.path()).unwrap().all();
     let expected = ["a: duplicate items", "a: wrong items", "b: wrong items"];
     assert_eq!(causes, BTreeSet::from(expected.map(str::to_owned)));
 }

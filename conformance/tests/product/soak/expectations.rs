@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use lookback_checker::{Contract, history};
 use lookback_gate::causes::{Gate, GateOptions};
-use lookback_soak::{Listed, Recorded, Report};
+use lookback_workload::{Listed, Recorded, Report};
 use serde_json::{Value, json};
 
 const BACKUP: &str = "on-demand-backup";

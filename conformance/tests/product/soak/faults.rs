@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use lookback_reference::Answer;
-use lookback_soak::{Options as SoakOptions, soak_with};
 use lookback_traffic::AdminOperationKind;
+use lookback_workload::{Options as SoakOptions, soak_with};
 use serde_json::{Value, json};
 
 use super::*;

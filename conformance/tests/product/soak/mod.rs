@@ -25,10 +25,10 @@ use lookback_reference::{Buckets, Choices, Service, Settings};
 use lookback_reference_server::server::backend::Backend;
 use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Running, Server};
-use lookback_soak::faults::proxy::Proxy;
-use lookback_soak::run::Progress;
-use lookback_soak::{Plan, Recorded, soak};
 use lookback_traffic::Profile;
+use lookback_workload::faults::proxy::Proxy;
+use lookback_workload::run::Progress;
+use lookback_workload::{Plan, Recorded, soak};
 
 use crate::hooks::modified_backend::ModifiedBackend;
 use crate::hooks::modified_target::ModifiedTarget;

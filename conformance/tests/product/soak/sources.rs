@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use lookback_checker::Contract;
 use lookback_reference::{Buckets, Choices, Service, Settings};
-use lookback_soak::Report;
 use lookback_traffic::AdminOperationKind::{Backup, DeleteTable, RecoveryOn, RestoreToLatest};
 use lookback_traffic::{Family, Mix};
+use lookback_workload::Report;
 use serde_json::{Value, json};
 
 use super::expectations::{STEPS, status};

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
+use lookback_export_files::compare::DifferenceKind;
+use lookback_export_files::{Options, Report};
 use lookback_formats::Format;
-use lookback_verifier::compare::DifferenceKind;
-use lookback_verifier::{Options, Report};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use tempfile::{TempDir, tempdir};

@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use indicatif::ProgressBar;
 use lookback_command::CommandError;
+use lookback_export_files::place::S3;
+use lookback_export_files::{Options, Report, verify};
 use lookback_formats::{ExportPlan, Format, Sink, write_export};
 use lookback_protocol::export::{Change, ExportRecord};
 use lookback_protocol::key::{KeyAttribute, KeySchema, KeyType};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::item_from_wire;
-use lookback_verifier::place::S3;
-use lookback_verifier::{Options, Report, verify};
 use serde_json::{Value, json};
 
 /// Hour 0 of the fixtures, 2027-02-03T05:00:00Z, in seconds since the Unix epoch.

@@ -6,10 +6,10 @@ use indicatif::ProgressBar;
 use lookback_client::Identities;
 use lookback_client::s3::{Buckets, S3Client};
 use lookback_command::CommandError;
+use lookback_export_files::place::S3;
+use lookback_export_files::{Options, Report, verify};
 use lookback_formats::Format;
 use lookback_reference_server::server::{Config, Running, Server};
-use lookback_verifier::place::S3;
-use lookback_verifier::{Options, Report, verify};
 use tempfile::tempdir;
 use tokio::runtime::Handle;
 

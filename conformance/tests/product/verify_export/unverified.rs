@@ -6,17 +6,17 @@ use std::sync::Arc;
 
 use flate2::read::GzDecoder;
 use indicatif::ProgressBar;
+use lookback_export_files::band::RestoreWindow;
+use lookback_export_files::finding::Findings;
+use lookback_export_files::objects::Objects;
+use lookback_export_files::place::{ExportLocation, S3};
+use lookback_export_files::scan::Scan;
+use lookback_export_files::spill::{PLAIN_BYTES, Spill};
+use lookback_export_files::table::TableScan;
+use lookback_export_files::{Extras, manifests, verify_with};
 use lookback_formats::Format;
 use lookback_in_process::model::Model;
 use lookback_reference::Settings;
-use lookback_verifier::band::RestoreWindow;
-use lookback_verifier::finding::Findings;
-use lookback_verifier::objects::Objects;
-use lookback_verifier::place::{ExportLocation, S3};
-use lookback_verifier::scan::Scan;
-use lookback_verifier::spill::{PLAIN_BYTES, Spill};
-use lookback_verifier::table::TableScan;
-use lookback_verifier::{Extras, manifests, verify_with};
 use tempfile::tempdir;
 use tokio::runtime::Runtime;
 

@@ -14,9 +14,9 @@ use lookback_client::clock::shared::{self as shared_clock, ClockUse, cleaning_up
 use lookback_client::credentials::{CredentialCache, credentials};
 use lookback_client::environment::Environment;
 use lookback_command::{CommandError, INTERRUPTED, listen, print, print_diagnostic, quote, sanitised, write_report};
-use lookback_service::aws::args::AwsArgs;
-use lookback_service::connection::{At, users_region};
-use lookback_service::setup;
+use lookback_setup::aws::args::AwsArgs;
+use lookback_setup::connection::{At, users_region};
+use lookback_setup::setup;
 
 use crate::layout::row;
 use crate::report::{Check, Status};

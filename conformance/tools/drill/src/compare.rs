@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use lookback_command::CommandError;
-use lookback_verifier::table::TableScan;
+use lookback_export_files::table::TableScan;
 
 use crate::json::JsonPointerExt;
 use crate::plan::{Point, SettingsThen, capacity};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use lookback_account::shared_bucket::split_bucket_location;
 use lookback_command::Shard;
-use lookback_verifier::place::S3;
+use lookback_export_files::place::S3;
 use object_store::aws::AwsCredentialProvider;
 
 /// The point in time or the backup to restore from.

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use lookback_export_files::compare::DifferenceKind;
+use lookback_export_files::lookup::Difference;
 use lookback_formats::manifest::ManifestTime;
-use lookback_verifier::compare::DifferenceKind;
-use lookback_verifier::lookup::Difference;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -13,7 +13,7 @@ use lookback_client::s3::{Buckets, S3Error};
 use lookback_client::wait::Wait;
 use lookback_client::{Answer, Caller, Request, Target, Unreachable, aws_backup};
 use lookback_command::CommandError;
-use lookback_verifier::table::PATIENCE;
+use lookback_export_files::table::PATIENCE;
 use serde_json::{Value, json};
 
 use crate::json::{JsonPointerExt, with_member};

@@ -3,7 +3,7 @@
 use std::num::NonZero;
 
 use lookback_command::CommandError;
-use lookback_verifier::{self as verify, Extras};
+use lookback_export_files::{self as verify, Extras};
 use tokio::runtime::Handle;
 
 use crate::options::Options;

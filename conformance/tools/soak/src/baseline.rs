@@ -1,144 +1,193 @@
-//! Compares a change with its baseline. It has no clock and sends nothing.
-//!
-//! A history cannot be repeated, so runs are compared by their causes. The first pair of runs raises the suspects of
-//! the [`Trial`]. Each further pair is a turn for those that it is made for, and may raise more if it shows wrong data
-//! or a crash. A feature that the change no longer offers is a cause.
+//! `lookback soak` with a baseline: runs both builds side by side, and again for as long as a suspect is open.
 
-mod entries;
+use std::time::Instant;
 
-use std::collections::{BTreeMap, BTreeSet};
+use lookback_checker::Contract;
+use lookback_command::{CommandError, INTERRUPTED, columns, print_diagnostic};
+use lookback_gate::baseline::{BaselineStanding, Comparison, Entry, Files, Scope};
+use lookback_gate::files::write_report;
+use lookback_launch::started::Launcher;
+use lookback_reporting::incidents::IncidentLog;
+use lookback_setup::baseline::of_baseline;
+use lookback_workload::Report;
+use lookback_workload::baseline::{Shown, Subject, Suspects};
+use lookback_workload::run::Progress;
+use serde_json::json;
 
-use lookback_gate::baseline::{Badness, Charge, Scope, Trial, Turn};
-use lookback_reporting::incidents::IncidentKind;
+use crate::args::SoakArgs;
+use crate::progress::with_progress;
+use crate::record::{Started, Unrecorded};
+use crate::{FAULTS, LoadSettings, chosen_contract, command, report};
 
-use crate::lacks::SYSTEM_BACKUPS;
-pub use crate::report::shown::Shown;
-use crate::report::shown::{Defect, SYSTEM_BACKUP};
+/// The load of the first turn on a movable clock, in seconds. The paths that follow any load are judged exactly there,
+/// so only a race needs more.
+const SHORT_TURN_S: f64 = 30.0;
 
-/// What the change may get wrong.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Subject {
-    Cause(String),
-    /// It brings back no item on this path.
-    Path(String),
-    /// Some of its checks are not completed.
-    Unjudged,
+/// The baseline and the change, in this order.
+struct Builds {
+    args: [SoakArgs; 2],
+    launchers: [Option<Launcher>; 2],
+    logs: [IncidentLog; 2],
+    contract: Contract,
+    moves_clocks: bool,
 }
 
-#[derive(Clone, Debug)]
-struct Suspect {
-    defect: Defect,
-    /// What the baseline did in the pair that raised it.
-    baseline: String,
+/// One run of each build.
+struct Pair {
+    shown: [Shown; 2],
+    of_change: Option<Report>,
+    is_interrupted: bool,
 }
 
-/// A comparison that is being made.
-#[derive(Debug)]
-pub struct Suspects {
-    /// The first run of the baseline, and of the change.
-    first: [Shown; 2],
-    suspects: BTreeMap<Subject, Suspect>,
-    trial: Trial<Subject>,
-    /// The causes of all runs of the baseline, and those of the change.
-    causes: [BTreeSet<String>; 2],
-    turn_count: usize,
-}
-
-impl Suspects {
-    /// Begins with a run of the baseline and one of the change.
-    pub fn new(first: [Shown; 2]) -> Self {
-        let mut suspects = Self {
-            first: first.clone(),
-            suspects: BTreeMap::new(),
-            trial: Trial::default(),
-            causes: Default::default(),
-            turn_count: 0,
+impl Builds {
+    /// Runs `load` on both, each in a new process if Lookback starts them. The first pair settles its length. The inner
+    /// error says that a build has not started.
+    async fn run(
+        &mut self,
+        load: &mut LoadSettings,
+        is_first: bool,
+    ) -> Result<Result<Pair, CommandError>, CommandError> {
+        let [baseline_args, args] = &self.args;
+        let [baseline_launcher, launcher] = &mut self.launchers;
+        let [baseline_log, log] = &self.logs;
+        let (baseline, change) = tokio::join!(
+            Box::pin(Started::new(baseline_args, load, baseline_launcher, baseline_log)),
+            Box::pin(Started::new(args, load, launcher, log))
+        );
+        let (baseline, change) = match (baseline.map_err(of_baseline), change) {
+            (Ok(baseline), Ok(change)) => (baseline, change),
+            (Err(error), _) | (_, Err(error)) => return Ok(Err(error)),
         };
-        suspects.raise_causes(&first, |_| true);
-        let [baseline, change] = &first;
-        let mut raise = |subject, example: &str, of_baseline: &str| {
-            let defect = Defect { example: example.trim_end().to_owned(), ..Defect::default() };
-            suspects.raise(subject, Charge::NoVerdict, defect, of_baseline.to_owned());
+        if is_first {
+            self.moves_clocks = baseline.moves_clock(args) && change.moves_clock(args);
+            load.seconds = args.load_s(self.moves_clocks);
+        }
+        let (contract, [unshown, progress]) = (&self.contract, <[Progress; 2]>::default());
+        let both = async {
+            tokio::join!(
+                Box::pin(baseline.record(baseline_args, load, contract, &unshown)),
+                Box::pin(change.record(args, load, contract, &progress))
+            )
         };
-        let reasons = change.unjudged.join("\n");
-        for path in baseline.routes().difference(&change.routes()) {
-            let example = format!("no item came back\n{reasons}");
-            raise(Subject::Path(path.clone()), &example, "items came back");
-        }
-        if baseline.unjudged.is_empty() && !reasons.is_empty() {
-            raise(Subject::Unjudged, &reasons, "every check was completed");
-        }
-        suspects
-    }
-
-    fn raise(&mut self, subject: Subject, charge: Charge, defect: Defect, baseline: String) {
-        // A crash often needs much work, and is no part of a run that could be repeated alone.
-        let scope = match defect.incident {
-            Some(IncidentKind::Crash | IncidentKind::FailedRestart) => Scope::WholeRun,
-            _ => Scope::Alone,
-        };
-        self.trial.raise(subject.clone(), charge, scope);
-        (self.suspects.entry(subject)).or_insert(Suspect { defect, baseline });
-    }
-
-    fn raise_causes(&mut self, pair @ [baseline, change]: &[Shown; 2], counts: impl Fn(&Defect) -> bool) {
-        for (causes, run) in self.causes.iter_mut().zip(pair) {
-            causes.extend(run.defects.keys().cloned());
-        }
-        for (cause, defect) in &change.defects {
-            if counts(defect) && !self.causes[0].contains(cause) && baseline.reaches(defect) {
-                let charge = if defect.is_grave { Charge::Grave } else { Charge::Defect };
-                let of_baseline = entries::what_went_right(baseline, defect);
-                self.raise(Subject::Cause(cause.clone()), charge, defect.clone(), of_baseline);
-            }
-        }
-    }
-
-    /// `None` once every suspect has its standing.
-    pub fn next_turn(&self) -> Option<Turn<Subject>> {
-        self.trial.next_turns(1, true).pop()
-    }
-
-    /// Whether a suspect of this turn has stayed away from an earlier one, which may have been too short for it.
-    pub fn needs_longer(&self, turn: &Turn<Subject>) -> bool {
-        turn.suspects.iter().any(|it| self.trial.has_missed_a_rerun(it))
-    }
-
-    /// The values of `--lacks` that spare a turn the wait for what the baseline cannot show.
-    pub fn needless_features(&self) -> Vec<String> {
-        let [baseline, _] = &self.first;
-        let is_needless = !baseline.paths.contains_key(SYSTEM_BACKUP);
-        Vec::from_iter(is_needless.then(|| SYSTEM_BACKUPS.to_owned()))
-    }
-
-    /// Notes a turn that could not be run.
-    pub fn note_unjudged_turn(&mut self, turn: &Turn<Subject>) {
-        for subject in &turn.suspects {
-            self.trial.note(subject, turn.scope, None);
-        }
-    }
-
-    /// Notes a further run of the baseline and one of the change.
-    pub fn note_turn(&mut self, turn: &Turn<Subject>, pair: &[Shown; 2]) {
-        self.turn_count += 1;
-        for (subject, suspect) in self.suspects.iter().filter(|it| turn.suspects.contains(it.0)) {
-            let [baseline, change] = pair.each_ref().map(|run| match subject {
-                Subject::Cause(cause) if run.defects.contains_key(cause) => Some(true),
-                Subject::Cause(cause) => {
-                    let mut defects = pair.iter().filter_map(|it| it.defects.get(cause));
-                    run.reaches(defects.next().unwrap_or(&suspect.defect)).then_some(false)
+        let (baseline, change) = with_progress(load.seconds, args.max_wait, &progress, both).await;
+        let recordings = [baseline.map_err(of_baseline)?, change?];
+        let mut is_interrupted = false;
+        let [baseline, change] = recordings.map(|recording| {
+            is_interrupted |= !recording.completion.is_complete();
+            match recording.run {
+                Ok(run) => {
+                    let mut report = run.judge(contract, args.search_steps);
+                    is_interrupted |= report.recorded.interrupted && report.outage.is_none();
+                    report.judge_remaining_paths(args.search_steps);
+                    (report.shown(), Some(report))
                 }
-                Subject::Path(path) => Some(!run.routes().contains(path)),
-                Subject::Unjudged => Some(!run.unjudged.is_empty()),
-            });
-            // What the baseline shows counts, even if the change has not reached it.
-            let change = change.or(baseline.filter(|is_wrong| *is_wrong));
-            let both = baseline.zip(change).map(|it| <[bool; 2]>::from(it).map(Badness::of));
-            self.trial.note(subject, turn.scope, both);
-        }
-        self.raise_causes(pair, |it| it.is_grave);
+                Err(Unrecorded::Clock(why)) => (Shown::nothing(format!("the clock: {why}")), None),
+                Err(Unrecorded::Abandoned) => (Shown::default(), None),
+            }
+        });
+        Ok(Ok(Pair { shown: [baseline.0, change.0], of_change: change.1, is_interrupted }))
     }
 }
 
-#[cfg(test)]
-mod tests;
+/// Compares the builds, and returns the exit status. The incidents of each build go to its log.
+pub async fn run(args: &SoakArgs, seed: u64, [baseline_log, log]: [&IncidentLog; 2]) -> Result<u8, CommandError> {
+    let begun = Instant::now();
+    let (start_cmd, at) = args.baseline.in_place_of(&args.start_cmd, &args.at)?;
+    let baseline_args = SoakArgs { start_cmd, at, history: None, ..args.clone() };
+    let mut builds = Builds {
+        args: [baseline_args, args.clone()],
+        launchers: [None, None],
+        logs: [baseline_log.clone(), log.clone()],
+        contract: chosen_contract(args)?,
+        moves_clocks: false,
+    };
+    let mut load = LoadSettings::requested(args, seed)?;
+    let first = builds.run(&mut load, true).await??;
+    let (mut suspects, mut is_interrupted) = (Suspects::new(first.shown), first.is_interrupted);
+    builds.args.iter_mut().for_each(|it| it.history = None);
+    // A turn keeps the tables and the mix of operations, on which a suspect may depend.
+    let mut short = load.clone();
+    if builds.moves_clocks {
+        short.seconds = load.seconds.min(SHORT_TURN_S);
+    }
+    for number in 1.. {
+        let Some(turn) = suspects.next_turn().filter(|_| !is_interrupted) else {
+            break;
+        };
+        if suspects.needs_longer(&turn) {
+            short.seconds = load.seconds.min(2.0 * short.seconds);
+        }
+        short.seed = seed.wrapping_add(number);
+        let (mut of_turn, needless, work) = match turn.scope {
+            Scope::Alone => (short.clone(), suspects.needless_features(), "the load"),
+            Scope::WholeRun => (load.clone(), Vec::new(), "the whole run"),
+        };
+        for of_build in &mut builds.args {
+            of_build.lacks = [&args.lacks[..], &needless].concat();
+        }
+        let titles = Vec::from_iter(turn.suspects.iter().map(Subject::title)).join("; ");
+        print_diagnostic(&format!("progress: repetition {number}, of {work}, for {titles}"));
+        let pair = match builds.run(&mut of_turn, false).await? {
+            Ok(pair) => pair,
+            Err(error) => {
+                lookback_command::warn(&format!("a repetition is not judged: {error}"));
+                is_interrupted = lookback_command::is_interrupted();
+                suspects.note_unjudged_turn(&turn);
+                continue;
+            }
+        };
+        is_interrupted = pair.is_interrupted;
+        if !is_interrupted {
+            suspects.note_turn(&turn, &pair.shown);
+        }
+    }
+    let mut entries = suspects.entries();
+    let repeat = command::repeat_command(args, &load, &builds.contract);
+    for entry in entries.iter_mut().filter(|it| it.sides.is_some()) {
+        entry.repeat = Some(repeat.clone());
+    }
+    if is_interrupted {
+        entries.insert(0, Entry::new(BaselineStanding::Undecided, "the run was interrupted"));
+    }
+    let mut evidence = suspects.evidence();
+    if let Some(report) = first.of_change.as_ref().filter(|_| load.faults) {
+        evidence.add(FAULTS, report.coverage_of_faults());
+    }
+    evidence.add_incidents(suspects.incidents(log.incidents(), &baseline_log.incidents()));
+    let took_s = begun.elapsed().as_secs_f64();
+    let [baseline, change] = args.names.of(&args.baseline, args.start_cmd.as_ref(), &args.at);
+    let comparison = Comparison {
+        baseline,
+        change,
+        is_verbose: args.verbose,
+        extent: format!("{}; seed {seed}, {took_s:.0} s", suspects.extent()),
+        entries,
+        ..Comparison::default()
+    }
+    .resting_on(evidence);
+    let status = publish(args, &comparison, (first.of_change, &load), took_s)?;
+    Ok(if is_interrupted { INTERRUPTED } else { status })
+}
+
+/// The page and the JSON go on with the first run of the change, if that could be judged.
+fn publish(
+    args: &SoakArgs,
+    comparison: &Comparison,
+    (report, load): (Option<Report>, &LoadSettings),
+    took_s: f64,
+) -> Result<u8, CommandError> {
+    let files = Files { junit: args.junit.as_ref(), html: args.html.as_ref().filter(|_| report.is_none()) };
+    let status = comparison.publish("soak", files, columns(), took_s)?;
+    if let Some(path) = &args.json {
+        let json = match &report {
+            Some(report) => report::json(report, &json!(load.profile), Some(comparison)),
+            None => format!("{:#}\n", json!({ "version": 1, "against_baseline": comparison })),
+        };
+        write_report(path, &comparison.evidence.incidents().add_to_json(json))?;
+    }
+    if let Some((path, report)) = args.html.as_ref().zip(report) {
+        let history_file = args.history.as_ref().map(|it| it.display().to_string());
+        write_report(path, &report.html_below(comparison, history_file.as_deref()))?;
+    }
+    Ok(status)
+}

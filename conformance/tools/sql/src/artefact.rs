@@ -8,9 +8,9 @@ use jiff::Timestamp;
 use lookback_checker::Contract;
 use lookback_checker::contract::{Anchor, Scope};
 use lookback_checker::history::Artefact;
-use lookback_soak::artefact::Notes;
-use lookback_soak::recorder::{CallOutcome, Recorder, raw};
-use lookback_soak::time::Time;
+use lookback_workload::artefact::Notes;
+use lookback_workload::recorder::{CallOutcome, Recorder, raw};
+use lookback_workload::time::Time;
 use oorandom::Rand64;
 use tokio::sync::RwLock;
 

@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
-use lookback_soak::recorder::{CallOutcome, Recorder};
-use lookback_soak::time::Time;
+use lookback_workload::recorder::{CallOutcome, Recorder};
+use lookback_workload::time::Time;
 use serde_json::{Value, json};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};

@@ -3,9 +3,9 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use lookback_soak::estimate::{ClockReading, Estimator};
-use lookback_soak::recorder::Recorder;
-use lookback_soak::time::Time;
+use lookback_workload::estimate::{ClockReading, Estimator};
+use lookback_workload::recorder::Recorder;
+use lookback_workload::time::Time;
 use tokio_postgres::Client;
 
 use crate::store::connect;

@@ -1,7 +1,7 @@
 //! Checks the backups and restores of a PostgreSQL-compatible database under load.
 //!
 //! [`Profile::load`] reads the user's backup and restore commands. [`soak`] runs a [`Plan`] and returns a history for
-//! `lookback_soak::Report`. [`dry::dry_run`] checks the commands without running them.
+//! `lookback_workload::Report`. [`dry::dry_run`] checks the commands without running them.
 //!
 //! The other modules are the parts of a run. [`load`] generates operations and [`client`] runs them on the tables of
 //! the [`store`]. [`artefact`] takes and restores backups through [`command`]. [`row`] maps rows to DynamoDB items, so

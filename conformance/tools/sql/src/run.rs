@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use lookback_checker::Contract;
 use lookback_checker::history::Header;
-use lookback_soak::Recorded;
-use lookback_soak::recorder::{CallOutcome, Recorder};
-use lookback_soak::run::Progress;
-use lookback_soak::tasks::join_all;
-use lookback_soak::time::Time;
+use lookback_workload::Recorded;
+use lookback_workload::recorder::{CallOutcome, Recorder};
+use lookback_workload::run::Progress;
+use lookback_workload::tasks::join_all;
+use lookback_workload::time::Time;
 use tempfile::TempDir;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

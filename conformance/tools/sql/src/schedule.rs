@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use futures::future::join_all;
 use lookback_checker::Contract;
 use lookback_checker::contract::Promise;
-use lookback_soak::time::Time;
+use lookback_workload::time::Time;
 use tokio::sync::{Mutex, watch};
 
 use crate::artefact::{Driver, FIRST_CLIENT, PlannedRestore, plan_restores};

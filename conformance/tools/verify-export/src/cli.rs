@@ -11,14 +11,14 @@ use clap::Args;
 use indicatif::{FormattedDuration, HumanBytes, ProgressBar, ProgressState, ProgressStyle};
 use lookback_client::environment::Environment;
 use lookback_command::{CommandError, Shard, counted, print, print_diagnostic};
+use lookback_export_files::access::{bucket_region, s3_credentials, table_client};
+use lookback_export_files::place::S3;
+use lookback_export_files::progress::items_text;
+use lookback_export_files::table::{SCHEME, TableScan, sparing_rate};
+use lookback_export_files::{Extras, Options, verify_with};
 use lookback_formats::laws::KeyNames;
 use lookback_formats::manifest::ManifestTime;
-use lookback_service::connection::{REGION, trust_ca_bundle, users_region};
-use lookback_verifier::access::{bucket_region, s3_credentials, table_client};
-use lookback_verifier::place::S3;
-use lookback_verifier::progress::items_text;
-use lookback_verifier::table::{SCHEME, TableScan, sparing_rate};
-use lookback_verifier::{Extras, Options, verify_with};
+use lookback_setup::connection::{REGION, trust_ca_bundle, users_region};
 use tokio::runtime::Handle;
 
 use crate::text::text_under;
@@ -115,7 +115,7 @@ pub struct VerifyExportArgs {
     unfiltered: bool,
     /// Fail if the export, or the last one of its chain, shows the table as of longer ago than this, such as 26h; of
     /// several full exports, check the newest
-    #[arg(long, value_name = "TIME", value_parser = lookback_service::values::age)]
+    #[arg(long, value_name = "TIME", value_parser = lookback_setup::values::age)]
     max_age: Option<Duration>,
     /// Compare only part K of N of the keys, K from 0; with --parts, read only that part of the data
     #[arg(long, value_name = "K/N", help_heading = LIMITS_HEADING)]
@@ -129,14 +129,14 @@ pub struct VerifyExportArgs {
     #[arg(long, value_name = "DIR", help_heading = LIMITS_HEADING)]
     parts: Option<PathBuf>,
     /// The DynamoDB endpoint, where it is not that of AWS; also the default for S3 [default: AWS_ENDPOINT_URL]
-    #[arg(long, value_name = "URL", value_parser = lookback_service::values::url, help_heading = TABLES_HEADING)]
+    #[arg(long, value_name = "URL", value_parser = lookback_setup::values::url, help_heading = TABLES_HEADING)]
     endpoint: Option<String>,
     /// Read units per second on each table [default: half of its provisioned capacity or of its maximum on demand,
     /// divided among the shards]
     #[arg(long, value_name = "UNITS", help_heading = TABLES_HEADING)]
     read_rate: Option<NonZero<u32>>,
     /// Segments of a parallel Scan
-    #[arg(long, value_name = "N", default_value = "4", value_parser = lookback_service::values::segments, help_heading = TABLES_HEADING)]
+    #[arg(long, value_name = "N", default_value = "4", value_parser = lookback_setup::values::segments, help_heading = TABLES_HEADING)]
     segments: NonZero<u32>,
     /// Print the report as JSON, or with `--json FILE.json` after the export, write it there
     #[arg(long)]
@@ -145,7 +145,7 @@ pub struct VerifyExportArgs {
     #[arg(hide = true, requires = "json", value_name = "FILE", value_parser = report_file)]
     json_file: Option<PathBuf>,
     /// The S3 endpoint, where it is not that of AWS [default: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL]
-    #[arg(long, value_name = "URL", value_parser = lookback_service::values::url, help_heading = S3_HEADING)]
+    #[arg(long, value_name = "URL", value_parser = lookback_setup::values::url, help_heading = S3_HEADING)]
     pub s3_endpoint: Option<String>,
     /// The certificate authorities to trust instead of the system's, a PEM file [default: AWS_CA_BUNDLE]
     #[arg(long, value_name = "FILE", help_heading = S3_HEADING)]

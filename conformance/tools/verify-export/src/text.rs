@@ -3,11 +3,11 @@
 use std::fmt::Write;
 
 use lookback_command::counted;
-use lookback_verifier::compare::DifferenceKind;
-use lookback_verifier::finding::Finding;
-use lookback_verifier::invariant;
-use lookback_verifier::lookup::{Difference, Location};
-use lookback_verifier::report::{Circumstances, Comparison, ExportReport, Report};
+use lookback_export_files::compare::DifferenceKind;
+use lookback_export_files::finding::Finding;
+use lookback_export_files::invariant;
+use lookback_export_files::lookup::{Difference, Location};
+use lookback_export_files::report::{Circumstances, Comparison, ExportReport, Report};
 use serde_json::Value;
 
 /// How much of a value is shown, in characters.
@@ -61,7 +61,7 @@ fn write_export(text: &mut String, export: &ExportReport) {
     if let [_, _, _, region, account, _] = *Vec::from_iter(stats.export_arn.splitn(6, ':')) {
         let _ = writeln!(text, "            region {region}, account {account}");
     }
-    if location.starts_with(lookback_verifier::table::SCHEME) {
+    if location.starts_with(lookback_export_files::table::SCHEME) {
         let _ = writeln!(text, "            table, {}", counted(stats.records, "item"));
         return;
     }
@@ -154,7 +154,7 @@ fn mere_difference(report: &Report, circumstances: Circumstances) -> Option<Stri
         true => "the files are sound",
         false => "no damage was found in the files",
     };
-    let is_table = |it: &&ExportReport| it.place.starts_with(lookback_verifier::table::SCHEME);
+    let is_table = |it: &&ExportReport| it.place.starts_with(lookback_export_files::table::SCHEME);
     let statement = match report.exports.iter().filter(is_table).count() {
         0 if circumstances.are_times_different => {
             format!("{files}, and the exports of the two times differ")

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::builder::ArgPredicate;
 use lookback_command::CommandError;
-use lookback_service::baseline::BaselineArgs;
-use lookback_service::values::{start_command, url};
+use lookback_setup::baseline::BaselineArgs;
+use lookback_setup::values::{start_command, url};
 
 /// The text after the options in the help.
 pub const EXAMPLES: &str = "\
@@ -57,7 +57,7 @@ pub struct BenchArgs {
     /// has its verdict
     #[arg(default_value_ifs(["baseline_cmd", "baseline_endpoint"].map(|it| (it, ArgPredicate::IsPresent, "10"))))]
     #[arg(default_value_if("max_slowdown", ArgPredicate::IsPresent, "2"))]
-    #[arg(long, value_name = "N", default_value = "9", value_parser = lookback_service::values::minutes)]
+    #[arg(long, value_name = "N", default_value = "9", value_parser = lookback_setup::values::minutes)]
     pub minutes: f64,
     /// Write the figures as JSON
     #[arg(long, value_name = "FILE")]

@@ -6,10 +6,10 @@ use clap::builder::ArgPredicate;
 use clap::{ArgGroup, Args};
 use lookback_findings::finding::{RecoveryPath, Tier};
 use lookback_reference_server::ChoiceMode;
-use lookback_service::aws::args::{AwsArgs, BudgetArgs};
-use lookback_service::baseline::{BaselineArgs, BuildNames};
-use lookback_service::connection::At;
-use lookback_service::values::{Seconds, seconds, start_command};
+use lookback_setup::aws::args::{AwsArgs, BudgetArgs};
+use lookback_setup::baseline::{BaselineArgs, BuildNames};
+use lookback_setup::connection::At;
+use lookback_setup::values::{Seconds, seconds, start_command};
 
 use crate::cli::profile::Profile;
 use crate::report::levels::{LEVELS, Level};

@@ -33,8 +33,8 @@ use lookback_reporting::incidents::IncidentLog;
 use lookback_reporting::losses::LossRecord;
 use lookback_runner::invocation;
 use lookback_runner::run::{CaseResult, Options, UnsupportedCapabilities};
-use lookback_service::aws;
-use lookback_service::setup::{self, TargetSetup};
+use lookback_setup::aws;
+use lookback_setup::setup::{self, TargetSetup};
 use lookback_stored_files::resume::ResumeStore;
 
 use super::args::CheckArgs;

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use lookback_command::{CommandError, INTERRUPTED, Signals, columns, listen, print, print_diagnostic};
 use lookback_engine::baseline::Logs;
-use lookback_service::owned::supervise;
+use lookback_setup::owned::supervise;
 
 use super::args::{Focus, MODEL};
 use super::baseline::Searched;

@@ -18,10 +18,10 @@ use clap::{Args, ValueEnum};
 use lookback_command::Shard;
 use lookback_findings::finding::Tier;
 use lookback_reference_server::ChoiceMode;
-use lookback_service::aws::args::{AwsArgs, BudgetArgs};
-use lookback_service::baseline::{BaselineArgs, BuildNames};
-use lookback_service::connection::At;
-use lookback_service::values::start_command;
+use lookback_setup::aws::args::{AwsArgs, BudgetArgs};
+use lookback_setup::baseline::{BaselineArgs, BuildNames};
+use lookback_setup::connection::At;
+use lookback_setup::values::start_command;
 
 use crate::judge::services::Service;
 pub use crate::settings::MODEL;
@@ -157,7 +157,7 @@ pub struct ExploreArgs {
     /// is not judged. Shrinking then has N minutes of its own, at least one, and on a real clock three times --max-wait
     /// more; its last try ends by the same rule. The first start of a service, and its first restart, always have 180 s
     /// each.
-    #[arg(long, value_name = "N", value_parser = lookback_service::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
+    #[arg(long, value_name = "N", value_parser = lookback_setup::values::minutes, conflicts_with_all = ["expectations", "aws", "report"])]
     pub(crate) minutes: Option<f64>,
     /// Continue after a new difference, and group differences by cause
     #[arg(long)]
@@ -315,5 +315,5 @@ fn url_or_model(text: &str) -> Result<String, String> {
     if text == MODEL {
         return Ok(text.to_owned());
     }
-    lookback_service::values::url(text).map_err(|error| format!("{error}, or model"))
+    lookback_setup::values::url(text).map_err(|error| format!("{error}, or model"))
 }

@@ -8,9 +8,9 @@ use lookback_case_format::case::Case;
 use lookback_command::CommandError;
 use lookback_runner::aws::plan;
 use lookback_runner::run::Options;
-use lookback_service::aws::confirm_cost;
-use lookback_service::connection::At;
-use lookback_service::setup::TargetSetup;
+use lookback_setup::aws::confirm_cost;
+use lookback_setup::connection::At;
+use lookback_setup::setup::TargetSetup;
 
 use super::args::{Focus, MODEL};
 use super::services::OpenedService;

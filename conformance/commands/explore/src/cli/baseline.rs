@@ -17,8 +17,8 @@ use lookback_engine::baseline::Logs;
 use lookback_gate::baseline::{BaselineStanding, Comparison, Entry, Files};
 use lookback_reporting::incidents::Incidents;
 use lookback_reporting::story::{Severity, Story};
-use lookback_service::baseline::{creates_no_table, of_baseline};
-use lookback_service::owned::supervise;
+use lookback_setup::baseline::{creates_no_table, of_baseline};
+use lookback_setup::owned::supervise;
 
 use super::args::{ExploreArgs, Focus, MODEL};
 use super::monitor::{Monitor, recovery_progress};

@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use lookback_command::{CommandError, EXIT_ERROR, columns, print};
 use lookback_gate::outcome::FAILED;
 use lookback_gate::release::update_line;
-use lookback_service::aws::{Location, MODEL_IS_SUSPECT};
+use lookback_setup::aws::{Location, MODEL_IS_SUSPECT};
 
 use super::saved::Failures;
 use super::{ExploreCommand, page};

@@ -12,7 +12,7 @@ use lookback_case_format::case::Case;
 use lookback_client::time_limit::GIVEN_UP;
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, Signals, listen, print_diagnostic};
 use lookback_gate::outcome::NOT_JUDGED;
-use lookback_service::owned::supervise;
+use lookback_setup::owned::supervise;
 
 use super::args::Focus;
 use super::monitor::{Monitor, recovery_progress};

@@ -10,10 +10,10 @@ use lookback_launch::started::Instance;
 use lookback_reference::Settings;
 use lookback_reporting::incidents::IncidentLog;
 use lookback_runner::run::Options;
-use lookback_service::AwsArgs;
-use lookback_service::connection::At;
-use lookback_service::owned::OwnedRun;
-use lookback_service::setup::{Named, TargetSetup};
+use lookback_setup::AwsArgs;
+use lookback_setup::connection::At;
+use lookback_setup::owned::OwnedRun;
+use lookback_setup::setup::{Named, TargetSetup};
 
 use super::args::{ExploreArgs, MODEL};
 use crate::run::{Explorer, TargetFactory};

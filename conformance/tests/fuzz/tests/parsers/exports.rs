@@ -11,9 +11,9 @@ use std::sync::LazyLock;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use indicatif::ProgressBar;
+use lookback_export_files::place::S3;
+use lookback_export_files::{Options, Report, verify};
 use lookback_formats::{Md5, part_etag};
-use lookback_verifier::place::S3;
-use lookback_verifier::{Options, Report, verify};
 use lookback_verify_export::text;
 use tokio::runtime::Runtime;
 

@@ -121,6 +121,6 @@ pub async fn start(row: &Row, defect: Defect, servers: &mut Vec<Running>) -> (bo
     };
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     let url = format!("{}/{}", crate::closed_port::url(), COUNT.fetch_add(1, Ordering::Relaxed));
-    lookback_service::setup::serve_in_process(&url, Arc::new(service));
+    lookback_setup::setup::serve_in_process(&url, Arc::new(service));
     (false, url)
 }

@@ -58,7 +58,7 @@ pub fn run_in_this_process() {
         };
         let handle = sockets.handle().clone();
         let service = InVirtualTime::new(&gateway, clock, handle, &bill, outage_s);
-        lookback_service::setup::serve_in_process(&gateway.url, as_recorded::wrap(Arc::new(service)));
+        lookback_setup::setup::serve_in_process(&gateway.url, as_recorded::wrap(Arc::new(service)));
         let started = tokio::time::Instant::now();
         (run(&line, &gateway).await, started.elapsed().as_secs())
     };

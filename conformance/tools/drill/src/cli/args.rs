@@ -8,8 +8,8 @@ use clap::builder::Resettable;
 use clap::{ArgGroup, Args};
 use lookback_client::prices::Dollars;
 use lookback_command::{CommandError, Shard};
-use lookback_service::connection::{At, region_warning};
-use lookback_service::values::{age, segments};
+use lookback_setup::connection::{At, region_warning};
+use lookback_setup::values::{age, segments};
 
 use super::values;
 use super::values::{instant_us, word};

@@ -19,13 +19,13 @@ use std::time::Instant;
 
 use indicatif::ProgressBar;
 use lookback_command::{CommandError, Shard, counted};
+use lookback_export_files::band::{DifferenceClassification, Refinements, RestoreWindow};
+use lookback_export_files::lookup::Difference;
+use lookback_export_files::scan::is_in_shard;
+use lookback_export_files::table::TableScan;
+use lookback_export_files::{self as verify, Expiry, Extent, Extras, Verified};
 use lookback_formats::manifest::ManifestTime;
 use lookback_formats::verify::JsonItem;
-use lookback_verifier::band::{DifferenceClassification, Refinements, RestoreWindow};
-use lookback_verifier::lookup::Difference;
-use lookback_verifier::scan::is_in_shard;
-use lookback_verifier::table::TableScan;
-use lookback_verifier::{self as verify, Expiry, Extent, Extras, Verified};
 use serde_json::Value;
 
 use super::{expiry, export};

@@ -1,8 +1,8 @@
 //! Finds out whether the time to live of a given copy may have deleted the items that it lacks.
 
 use lookback_command::{CommandError, counted};
-use lookback_verifier::Expiry;
-use lookback_verifier::compare::DifferenceKind;
+use lookback_export_files::Expiry;
+use lookback_export_files::compare::DifferenceKind;
 use serde_json::json;
 
 use crate::json::JsonPointerExt;

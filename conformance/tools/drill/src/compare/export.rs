@@ -1,8 +1,8 @@
 //! Checks that an export is evidence for the copy: of the whole of its table, at its instant.
 
+use lookback_export_files::{Extent, Verified};
 use lookback_formats::manifest::ManifestTime;
 use lookback_protocol::time::MINUTE_US;
-use lookback_verifier::{Extent, Verified};
 
 use crate::json::JsonPointerExt;
 use crate::plan::{ComparedWith, Plan};

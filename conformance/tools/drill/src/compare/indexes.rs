@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use lookback_command::{CommandError, counted};
+use lookback_export_files::table::TableScan;
 use lookback_formats::laws::KeyNames;
 use lookback_formats::verify::{Digest, JsonItem};
 use lookback_protocol::key::KeyType;
-use lookback_verifier::table::TableScan;
 use serde_json::Value;
 
 use super::index_queries::IndexQueries;

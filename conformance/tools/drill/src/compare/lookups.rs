@@ -5,12 +5,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use lookback_command::{CommandError, counted};
+use lookback_export_files::table::TableScan;
 use lookback_formats::laws::KeyNames;
 use lookback_formats::verify::{Digest, JsonItem};
 use lookback_protocol::value::AttributeValue::{self, B, N, S};
 use lookback_protocol::value::Item;
 use lookback_protocol::wire::item_from_wire;
-use lookback_verifier::table::TableScan;
 use serde_json::{Value, json};
 
 use crate::json::JsonPointerExt;

@@ -5,7 +5,7 @@
 //! job keeps the capacity that the table had at its recovery point.
 
 use lookback_client::prices::READ_UNIT_BYTES;
-use lookback_verifier::table::{read_capacity, sparing_rate};
+use lookback_export_files::table::{read_capacity, sparing_rate};
 use serde_json::{Value, json};
 
 use super::{ComparedWith, Plan};

@@ -2,7 +2,7 @@
 
 use lookback_client::shortened;
 use lookback_command::counted;
-use lookback_verifier::lookup::Difference;
+use lookback_export_files::lookup::Difference;
 use serde_json::Value;
 
 use crate::layout::{duration, row};

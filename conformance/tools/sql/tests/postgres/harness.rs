@@ -2,10 +2,10 @@
 
 use lookback_checker::history::{Header, VERSION};
 use lookback_checker::{Contract, Options, Verdict, judge};
-use lookback_soak::artefact::Notes;
-use lookback_soak::run::Progress;
 use lookback_sql::profile::ArtefactCommands;
 use lookback_sql::{Plan, Profile, soak};
+use lookback_workload::artefact::Notes;
+use lookback_workload::run::Progress;
 
 /// A plan that uses the built-in `postgres` profile.
 pub fn plan(seed: u64, seconds: f64) -> Plan {

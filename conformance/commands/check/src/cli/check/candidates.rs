@@ -9,8 +9,8 @@ use lookback_command::{CommandError, listen};
 use lookback_engine::pool::Pool;
 use lookback_reporting::losses::LossRecord;
 use lookback_runner::run::{CaseResult, Options, judge_program};
-use lookback_service::owned::{Completion, supervise};
-use lookback_service::setup::TargetSetup;
+use lookback_setup::owned::{Completion, supervise};
+use lookback_setup::setup::TargetSetup;
 
 use super::CheckCommand;
 

@@ -3,7 +3,7 @@
 use lookback_command::{CommandError, EXIT_ERROR, INTERRUPTED, columns, counted, print};
 use lookback_gate::evidence::Evidence;
 use lookback_runner::invocation;
-use lookback_service::setup::TargetSetup;
+use lookback_setup::setup::TargetSetup;
 use lookback_stored_files::expectations::Standing;
 
 use super::results::Results;

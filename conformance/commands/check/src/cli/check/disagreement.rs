@@ -8,7 +8,7 @@ use lookback_account::names::now_ms;
 use lookback_command::{counted, quote};
 use lookback_findings::verdict::reason::{Prerequisite, ReasonKind};
 use lookback_runner::run::{CaseResult, Verdict};
-use lookback_service::aws::MODEL_IS_SUSPECT;
+use lookback_setup::aws::MODEL_IS_SUSPECT;
 
 use crate::check::Promise;
 use crate::cli::args::CheckArgs;

@@ -11,8 +11,8 @@ use lookback_engine::RerunPolicy;
 use lookback_engine::pool::{Pool, TargetFactory};
 use lookback_launch::no_tables::TableWatch;
 use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict};
-use lookback_service::owned::{Completion, supervise};
-use lookback_service::setup::TargetSetup;
+use lookback_setup::owned::{Completion, supervise};
+use lookback_setup::setup::TargetSetup;
 
 use super::generated::Generation;
 use super::schedule::Run;

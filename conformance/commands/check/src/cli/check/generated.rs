@@ -8,7 +8,7 @@ use lookback_case_format::corpus::Corpus;
 use lookback_command::CommandError;
 use lookback_findings::finding::RecoveryPath;
 use lookback_runner::run::{CaseResult, Options, TargetLost};
-use lookback_service::setup::TargetSetup;
+use lookback_setup::setup::TargetSetup;
 
 use crate::check::Selection;
 use crate::check::promises::generated::is_history;

@@ -5,7 +5,7 @@ use lookback_gate::evidence::Evidence;
 use lookback_gate::outcome::worse;
 use lookback_reporting::incidents::{Excuse, Incident, Incidents};
 use lookback_runner::run::{CaseResult, Verdict};
-use lookback_service::setup::TargetSetup;
+use lookback_setup::setup::TargetSetup;
 use lookback_stored_files::expectations::Standing;
 
 use super::CheckCommand;

@@ -15,7 +15,7 @@ use lookback_reporting::incidents::IncidentLog;
 use lookback_reporting::losses::LossRecord;
 use lookback_runner::aws::plan::estimate_batches;
 use lookback_runner::run::{Options, Shared, UnsupportedCapabilities};
-use lookback_service::setup::{Named, TargetSetup, model_settings};
+use lookback_setup::setup::{Named, TargetSetup, model_settings};
 use lookback_stored_files::expectations::Criteria;
 use lookback_stored_files::expectations::standing::Rules;
 use lookback_stored_files::resume::{ResumeStore, TargetIdentity};

@@ -11,7 +11,7 @@ use lookback_gate::evidence::Evidence;
 use lookback_gate::files::{write_junit, write_report};
 use lookback_reporting::losses::LossRecord;
 use lookback_runner::run::CaseResult;
-use lookback_service::aws::Location;
+use lookback_setup::aws::Location;
 use lookback_stored_files::expectations::Criteria;
 
 use super::case_files::OwnCaseFile;

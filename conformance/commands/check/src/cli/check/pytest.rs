@@ -11,7 +11,7 @@ use lookback_findings::finding::{Insight, Tier};
 use lookback_findings::words;
 use lookback_reproduce::files::{self, Folder};
 use lookback_reproduce::{LikelyDefect, Limits, NotReproduced, Reproduction, TrackedFailure, reproduce};
-use lookback_service::setup::TargetSetup;
+use lookback_setup::setup::TargetSetup;
 use lookback_stored_files::expectations::Standing;
 use serde_json::Value;
 

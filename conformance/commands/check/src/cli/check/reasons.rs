@@ -4,8 +4,8 @@ use lookback_case_format::case::Case;
 use lookback_command::{Bar, CommandError, counted};
 use lookback_findings::finding::Finding;
 use lookback_reproduce::{Limits, TrackedFailure, reproduce};
-use lookback_service::owned::Completion;
-use lookback_service::setup::TargetSetup;
+use lookback_setup::owned::Completion;
+use lookback_setup::setup::TargetSetup;
 
 use super::CheckCommand;
 use super::candidates::CandidateRunner;

@@ -5,7 +5,7 @@ use std::path::Path;
 use lookback_command::{program, quote, relative};
 use lookback_findings::finding::{RecoveryPath, Tier};
 use lookback_reference_server::ChoiceMode;
-use lookback_service::connection::REGION;
+use lookback_setup::connection::REGION;
 
 use super::case_files::OwnCaseFile;
 use crate::cli::args::CheckArgs;

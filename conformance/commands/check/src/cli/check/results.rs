@@ -9,9 +9,9 @@ use lookback_command::{CommandError, Signals, print_diagnostic};
 use lookback_engine::RerunPolicy;
 use lookback_runner::invocation;
 use lookback_runner::run::{CaseResult, Options, Shared};
-use lookback_service::aws::Location;
-use lookback_service::owned::Completion;
-use lookback_service::setup::TargetSetup;
+use lookback_setup::aws::Location;
+use lookback_setup::owned::Completion;
+use lookback_setup::setup::TargetSetup;
 use lookback_stored_files::recording::Recorder;
 
 use super::disagreement::{self, SpareRecording};

@@ -21,7 +21,7 @@ use lookback_engine::{Engine, RerunPolicy};
 use lookback_in_process::model::Model;
 use lookback_machine::RateKind;
 use lookback_runner::run::{CaseResult, Options, TargetLost, Verdict};
-use lookback_service::setup::TargetSetup;
+use lookback_setup::setup::TargetSetup;
 
 use super::execute::{Steering, pool};
 use super::generated;

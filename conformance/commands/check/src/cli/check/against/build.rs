@@ -14,7 +14,7 @@ use lookback_launch::started::{Instance, Launcher};
 use lookback_reporting::incidents::IncidentLog;
 use lookback_reporting::losses::LossRecord;
 use lookback_runner::run::{CaseResult, Options, Shared};
-use lookback_service::setup::TargetSetup;
+use lookback_setup::setup::TargetSetup;
 use tokio::sync::Semaphore;
 
 use crate::check::Sparing;

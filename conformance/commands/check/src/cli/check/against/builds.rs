@@ -12,7 +12,7 @@ use lookback_engine::baseline::{Job, Repeater, RunPair};
 use lookback_findings::finding::Tier;
 use lookback_judge::baseline::{CheckId, CheckedRun, table_probe};
 use lookback_runner::run::{CaseResult, Verdict};
-use lookback_service::baseline::{creates_no_table, of_baseline};
+use lookback_setup::baseline::{creates_no_table, of_baseline};
 use tokio::sync::{OnceCell, oneshot};
 
 use super::CheckCommand;

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::builder::ArgPredicate::IsPresent;
 use lookback_reference_server::ChoiceMode;
-use lookback_service::aws::args::{AwsArgs, BudgetArgs};
-use lookback_service::baseline::{BaselineArgs, BuildNames};
-use lookback_service::connection::At;
-use lookback_service::values::start_command;
+use lookback_setup::aws::args::{AwsArgs, BudgetArgs};
+use lookback_setup::baseline::{BaselineArgs, BuildNames};
+use lookback_setup::connection::At;
+use lookback_setup::values::start_command;
 
 /// The text after the options in the help.
 pub const EXAMPLES: &str = "\

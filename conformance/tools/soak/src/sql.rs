@@ -6,12 +6,12 @@ use lookback_checker::history::Entry;
 use lookback_checker::history::{Header, Stats, VERSION};
 use lookback_checker::verdict::Witness;
 use lookback_command::{CommandError, counted, listen, print, quote};
-use lookback_soak::Report;
-use lookback_soak::run::Progress;
 use lookback_sql::dry::dry_run;
 use lookback_sql::store::without_password;
 use lookback_sql::{Plan, Profile, check_commands, soak};
 use lookback_verdict::contract;
+use lookback_workload::Report;
+use lookback_workload::run::Progress;
 use serde_json::json;
 
 use crate::args::SoakArgs;

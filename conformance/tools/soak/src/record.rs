@@ -9,10 +9,10 @@ use lookback_command::{CommandError, Signals, counted, listen, print_diagnostic}
 use lookback_launch::started::{Launcher, Outage};
 use lookback_launch::unfinished::{self, Examination};
 use lookback_reporting::incidents::{IncidentLog, Incidents};
-use lookback_service::aws::Location;
-use lookback_service::owned::{Completion, supervise};
-use lookback_soak::run::Progress;
-use lookback_soak::{MissingCapabilities, Options, Plan, Recorded, Report, soak_with};
+use lookback_setup::aws::Location;
+use lookback_setup::owned::{Completion, supervise};
+use lookback_workload::run::Progress;
+use lookback_workload::{MissingCapabilities, Options, Plan, Recorded, Report, soak_with};
 
 use crate::args::SoakArgs;
 use crate::target::SoakTarget;

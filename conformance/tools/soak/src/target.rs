@@ -9,9 +9,9 @@ use lookback_reference_server::server::clock::ClockKind;
 use lookback_reference_server::server::{Config, Running, Server};
 use lookback_reporting::incidents::IncidentLog;
 use lookback_runner::run::{Options, UnsupportedCapabilities};
-use lookback_service::owned::{OwnedRun, check_clock};
-use lookback_service::setup::{self, Named, TargetSetup};
-use lookback_soak::faults::proxy::Proxy;
+use lookback_setup::owned::{OwnedRun, check_clock};
+use lookback_setup::setup::{self, Named, TargetSetup};
+use lookback_workload::faults::proxy::Proxy;
 
 use crate::LoadSettings;
 use crate::args::SoakArgs;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use lookback_command::Bar;
 use lookback_command::counted;
-use lookback_soak::run::Progress;
+use lookback_workload::run::Progress;
 
 /// Shows the progress of a load of `seconds` until `work` completes.
 pub async fn with_progress<T>(seconds: f64, wait_s_max: f64, progress: &Progress, work: impl Future<Output = T>) -> T {

@@ -3,7 +3,7 @@
 use lookback_checker::Contract;
 use lookback_command::quote;
 use lookback_reference_server::ChoiceMode;
-use lookback_service::connection::REGION;
+use lookback_setup::connection::REGION;
 
 use crate::args::{DEFAULT_MAX_WAIT_S, SoakArgs};
 use crate::{LoadSettings, default_contract};

@@ -9,7 +9,7 @@ use lookback_gate::files::write_report;
 use lookback_gate::outcome::{FAILED, NOT_JUDGED};
 use lookback_gate::release::update_line;
 use lookback_reporting::incidents::{IncidentLog, Incidents};
-use lookback_soak::{Expectations, Listed, Report};
+use lookback_workload::{Expectations, Listed, Report};
 use serde_json::json;
 
 use crate::args::SoakArgs;
