@@ -129,6 +129,7 @@ fn a_trace_has_requests_faults_and_the_finding_in_short_lines() {
     for words in ["  fault    crash  ", "  service  restart\n", "<backup 1 of table-", "\n  expected  the item {"] {
         assert!(printed.contains(words), "{words}");
     }
+    assert!(printed.contains("\nseed 1 of "), "the summary starts a line");
     for line in printed.lines() {
         assert!(line.chars().count() < 1_000 && !line.contains("arn:aws:dynamodb"), "{line}");
     }
