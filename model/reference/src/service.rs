@@ -140,6 +140,12 @@ impl Service {
         Self { history_us_max, ..self }
     }
 
+    /// Switches the rate limits off or on again, and returns whether they were off. Code that wraps the service uses
+    /// this for requests of its own, which must not count against its clients.
+    pub fn suspend_rate_limits(&mut self, is_suspended: bool) -> bool {
+        std::mem::replace(&mut self.throttle.is_suspended, is_suspended)
+    }
+
     /// Runs a request at `now_us`, in microseconds since the Unix epoch. If time goes backwards, the latest time seen
     /// is used.
     ///

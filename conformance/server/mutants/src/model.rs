@@ -252,9 +252,13 @@ impl Model<'_> {
         self.forward(call)
     }
 
-    /// Makes an extra call, at the same instant and as the same caller.
+    /// Makes an extra call, at the same instant and as the same caller. It does not count against the rate limits,
+    /// because the mutant would then be caught for throttling, and not for its defect.
     pub fn call(&mut self, operation: &str, body: Value) -> Reply {
-        self.forward(&Call::of(operation, &body))
+        let was_suspended = self.service.suspend_rate_limits(true);
+        let reply = self.forward(&Call::of(operation, &body));
+        self.service.suspend_rate_limits(was_suspended);
+        reply
     }
 
     /// Advances the model's clock, so that pending work finishes.

@@ -187,11 +187,8 @@ fn wrong_window(spec: &Specification<'_>, call: &ControlCall, mut table: Table) 
     let now = spec.present(call);
     let due = table.window.earliest(now);
     let (clause, fault, expected) = if is_enabled.is_some_and(|it| Truth::of(!it, it) == table.has_recovery) {
-        (
-            "PITR-CFG-005",
-            "a status other than the one that was set".to_owned(),
-            format!("the status {}", if table.has_recovery == Truth::Yes { "ENABLED" } else { "DISABLED" }),
-        )
+        let [shown, set] = if is_enabled == Some(true) { ["ENABLED", "DISABLED"] } else { ["DISABLED", "ENABLED"] };
+        ("PITR-CFG-005", format!("the status {shown}, which was not set"), format!("the status {set}"))
     } else if is_enabled == Some(false) {
         return None;
     } else if let Some(days) = period_days.filter(|it| !(days_min..=days_max).contains(it)) {

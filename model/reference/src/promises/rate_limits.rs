@@ -56,6 +56,8 @@ impl Rate {
 #[derive(Debug, Default)]
 pub(crate) struct Throttle {
     throttling: Throttling,
+    /// While this is set, calls pass and take no tokens.
+    pub is_suspended: bool,
     /// Each bucket's tokens (see [`TOKENS_PER_CALL`]) and the time of its last refill.
     buckets: BTreeMap<(Caller, &'static str), (i64, i64)>,
 }
@@ -66,7 +68,7 @@ const TOKENS_PER_CALL: i64 = 60 * SECOND_US;
 
 impl Throttle {
     pub fn new(throttling: Throttling) -> Self {
-        Self { throttling, buckets: BTreeMap::new() }
+        Self { throttling, ..Self::default() }
     }
 
     /// Which rates and quotas are enforced.
@@ -76,7 +78,7 @@ impl Throttle {
 
     /// Takes the tokens for one call from its bucket, or rejects the call (ERRORS-015).
     pub fn try_acquire(&mut self, now_us: i64, caller: &Caller, operation: &'static str) -> Result<(), ServiceError> {
-        let Some(rate) = rate(self.throttling, operation) else {
+        let Some(rate) = rate(self.throttling, operation).filter(|_| !self.is_suspended) else {
             return Ok(());
         };
         let capacity = rate.burst * TOKENS_PER_CALL;

@@ -117,6 +117,7 @@ fn add_faults(story: &mut Story, report: &Report, noticed_us: Option<i64>) {
         };
         let is_of_call = |kind: &str| FaultKind::ALL.iter().any(|it| it.name() == kind && it.is_of_client());
         faults.retain(|(fault, event)| period_s.contains(&event.at_s) && !is_of_call(&fault.kind));
+        faults.retain(|(fault, _)| noticed_us.is_none_or(|it| fault.at_us <= it));
         if noticed_us.is_none() && faults.len() > FAULTS_SHOWN_MAX {
             return;
         }

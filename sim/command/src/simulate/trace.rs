@@ -43,7 +43,7 @@ pub fn render(report: &Report, stories: &[Story]) -> String {
         let _written = writeln!(text, "{}", line.trim_end());
     }
     for story in stories {
-        let _written = writeln!(text, "\n{}", story.text(None));
+        let _written = writeln!(text, "\n{}", names.in_text(&story.text(None)));
     }
     text
 }

@@ -240,7 +240,7 @@ impl Injector {
         let count = calls.iter().filter(|(at_us, _)| *at_us >= since_us).count();
         match calls.last().filter(|_| count > 0) {
             Some((at_us, operation)) => format!(
-                "; S3 got its last call, a {operation} and number {count} since the request, after {}",
+                "; calls to S3 in that time: {count}, the last a {operation} after {}",
                 format_duration(at_us - since_us)
             ),
             None => String::new(),

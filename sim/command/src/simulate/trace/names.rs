@@ -30,7 +30,8 @@ impl Names {
     /// The short form of an ARN or of the key of an exported object.
     fn of_word(&mut self, word: &str) -> Option<String> {
         if let Some(key) = word.strip_prefix(EXPORT_FOLDER) {
-            let (id, file) = key.split_once('/')?;
+            // Incremental exports share the folder `data`.
+            let (id, file) = key.split_once('/').filter(|(id, _)| *id != "data")?;
             return Some(format!("<export {}>/{file}", self.number("export", id)));
         }
         let (_, resource) = word.strip_prefix(ARN_PREFIX)?.split_once(":table/")?;
@@ -98,5 +99,6 @@ mod tests {
             names.in_text("PutObject of AWSDynamoDB/01-b/_started fails"),
             "PutObject of <export 2>/_started fails"
         );
+        assert_eq!(names.in_text("AWSDynamoDB/data/a.json.gz"), "AWSDynamoDB/data/a.json.gz");
     }
 }

@@ -129,8 +129,10 @@ fn each_bug_is_caught_by_a_seed_that_passes_without_its_faults() {
     for bug in bugs() {
         let row = table.lines().find(|it| it.starts_with(&format!("| `{}` ", bug.name())));
         let known_seed = row.and_then(|it| it.split('|').nth(3)?.trim().parse().ok());
-        let (mut plan, _) = first_failure(bug, known_seed.into_iter().chain(1..=SEEDS), &[])
+        let (mut plan, found) = first_failure(bug, known_seed.into_iter().chain(1..=SEEDS), &[])
             .unwrap_or_else(|| panic!("{bug:?} is not caught"));
+        let is_throttling = matches!(&found, Finding::Violation { rule, .. } if rule.starts_with("RATE-"));
+        assert_eq!(is_throttling, bug.name().starts_with("rate-"), "{bug:?} is caught for another defect: {found}");
         plan.scenario.faults = Faults::default();
         assert_eq!(finding(&plan), None, "{bug:?}");
     }
