@@ -50,6 +50,7 @@ pub fn shrink(system: &dyn System, scenario: &Scenario, finding: &Finding, budge
     loop {
         let scenario_before_pass = search.best.scenario.clone();
         search.remove_faults();
+        search.replace_faults();
         for simplify in SIMPLIFICATIONS {
             search.try_change(simplify);
         }
@@ -157,6 +158,34 @@ impl Search<'_, '_> {
                 start += if is_removed { 0 } else { length };
             }
             length /= 2;
+        }
+    }
+
+    /// Removes faults that only prepare another: one that stretches the work until a later fault strikes, and changes
+    /// of the clock that bring it to its bound, where the next change turns round.
+    fn replace_faults(&mut self) {
+        let Faults::Listed(faults) = self.best.scenario.faults.clone() else {
+            return;
+        };
+        let is_of_clock = |it: &PlannedFault| matches!(it.kind, FaultKind::ClockStep | FaultKind::ClockDrift);
+        let mut candidates = Vec::new();
+        for index in (0..faults.len()).rev() {
+            let (earlier, [fault, later @ ..]) = faults.split_at(index) else {
+                continue;
+            };
+            let with = |earlier: Vec<PlannedFault>, changed| [earlier, vec![changed], later.to_vec()].concat();
+            if is_of_clock(fault) && earlier.iter().any(is_of_clock) {
+                let others = earlier.iter().filter(|it| !is_of_clock(it)).cloned().collect();
+                candidates.push(with(others, PlannedFault { size_ms: -fault.size_ms, ..fault.clone() }));
+            }
+            if let (Some((_, others)), Some(1..)) = (earlier.split_last(), fault.after_ms) {
+                candidates.push(with(others.to_vec(), PlannedFault { after_ms: Some(0), ..fault.clone() }));
+            }
+        }
+        for candidate in candidates {
+            if self.try_change(|it| it.faults = Faults::Listed(candidate)) {
+                return self.replace_faults();
+            }
         }
     }
 

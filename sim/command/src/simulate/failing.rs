@@ -70,7 +70,7 @@ impl FailingPlan {
             format_duration(before.load_us),
             counted(shrunk.runs, "run"),
         );
-        if let Some(mut story) = stories::of(&shrunk.plan, &result, &command).into_iter().next() {
+        if let Some(mut story) = stories::take(stories::of(&shrunk.plan, &result, &command), &self.finding) {
             for file in &files.others {
                 story.command("saved", &file.display().to_string());
             }

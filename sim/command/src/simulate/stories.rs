@@ -9,7 +9,7 @@ use lookback_command::columns;
 use lookback_reporting::story::{self, Event, Story, plain};
 use lookback_sim::recovery::FaultKind;
 use lookback_sim::time::EPOCH_US;
-use lookback_sim::{Report, recovery};
+use lookback_sim::{Finding, Report, recovery};
 use lookback_verdict::story::{Teller, failure};
 
 use super::systems::AnyPlan;
@@ -34,6 +34,15 @@ pub fn of(plan: &AnyPlan, result: &Result<Report, String>, command: &str) -> Vec
         story.command("repeat", command);
     }
     stories
+}
+
+/// The story of one finding. A shrunk run may have others, which its original did not have.
+pub fn take(stories: Vec<Story>, finding: &Finding) -> Option<Story> {
+    let position = match finding {
+        Finding::Broken(promise) => stories.iter().position(|it| it.title == failure(promise).title),
+        _ => None,
+    };
+    stories.into_iter().nth(position.unwrap_or(0))
 }
 
 /// The first stories in full, and a line for each of the next.
@@ -67,6 +76,7 @@ pub fn of_report(report: &Report, contract: &Contract) -> Vec<Story> {
         if exact.is_empty() {
             let mut story = failure(broken.promise);
             story.events = teller.calls_about(&broken.subject);
+            story.events.retain(|it| it.at_s <= seconds(broken.at_us) as u64);
             if let (true, Some((at_us, operation, input))) = (story.events.is_empty(), &broken.origin) {
                 story.events.push(Event::new(seconds(*at_us), operation, &plain::request_text(input)));
             }

@@ -17,8 +17,8 @@ use crate::simulate::reference::ReferencePlan;
 const SEEDS: u64 = 200;
 /// A bug counts as out of the reach of some kinds of fault if it passes this many seeds with them.
 const SEEDS_OF_OTHER_KINDS: u64 = 100;
-/// Enough to remove the faults, which the shrinker begins with.
-const SHRINK_RUNS: u32 = 60;
+/// The default of `--shrink-runs`.
+const SHRINK_RUNS: u32 = 400;
 
 fn bugs() -> Vec<ReferenceBug> {
     Vec::from_iter(ReferenceBug::planted().filter(|bug| bug.clause().is_none()))
@@ -57,7 +57,8 @@ fn needed_faults(plan: &ReferencePlan, finding: &Finding) -> Vec<FaultKind> {
 
 struct Row {
     seed: u64,
-    /// The faults of the first shrunk run, then those of one without its first kind, and so on until the bug passes.
+    /// The faults of the first shrunk run, then those of one without the kind of its last fault, and so on until the
+    /// bug passes.
     catchers: Vec<Vec<FaultKind>>,
 }
 
@@ -70,10 +71,10 @@ fn measure(bug: ReferenceBug) -> Result<Row, String> {
     let (mut catchers, mut off) = (Vec::new(), Vec::new());
     while let Some((plan, finding)) = failure {
         let needed = needed_faults(&plan, &finding);
-        if !(1..=2).contains(&needed.len()) {
+        let ([last] | [_, last]) = needed[..] else {
             return Err(format!("seed {} shrinks to {needed:?}", plan.scenario.seed));
-        }
-        off.push(needed[0]);
+        };
+        off.push(last);
         catchers.push(needed);
         failure = first_failure(bug, 1..=SEEDS_OF_OTHER_KINDS, &off);
     }
@@ -86,7 +87,7 @@ fn each_kind_of_fault_has_a_bug_that_only_it_reveals() {
     let mut table = format!(
         "# Which fault catches which bug\n\n\
          Each of these planted bugs of the reference model passes seeds 1 to {SEEDS} without faults. The second column has the faults of its first\n\
-         failing seed, after shrinking. With the kinds in that column switched off and all others on, it passes seeds 1 to {SEEDS_OF_OTHER_KINDS}.\n\
+         failing seed, after shrinking. With the last kind of each alternative switched off and all others on, it passes seeds 1 to {SEEDS_OF_OTHER_KINDS}.\n\
          [A test](command/src/simulate/reference/bugs/fault_tests.rs) writes this page.\n\n\
          | `--bug` | caught by | first seed | what is wrong |\n| --- | --- | --: | --- |\n"
     );
@@ -95,10 +96,8 @@ fn each_kind_of_fault_has_a_bug_that_only_it_reveals() {
     let add_row = |_: &_, bug: &ReferenceBug, row: Result<Row, String>| {
         match row {
             Ok(Row { seed, catchers }) => {
-                if let [only] = &catchers[..]
-                    && only.len() == 1
-                {
-                    unproven.remove(&only[0]);
+                if let [only] = &catchers[..] {
+                    unproven.remove(only.last().unwrap());
                 }
                 let names = |kinds: &Vec<FaultKind>| {
                     Vec::from_iter(kinds.iter().map(|it| format!("`{}`", it.name()))).join(" and ")
@@ -117,7 +116,7 @@ fn each_kind_of_fault_has_a_bug_that_only_it_reveals() {
         std::fs::write(table_path(), &table).unwrap();
     }
     assert_eq!(problems, [""; 0]);
-    assert_eq!(unproven, BTreeSet::new(), "no bug needs just these kinds");
+    assert_eq!(unproven, BTreeSet::new(), "no bug needs these kinds");
     let is_current = table == std::fs::read_to_string(table_path()).unwrap();
     assert!(is_current, "sim/faults.md is stale: run this test with LOOKBACK_UPDATE_DOCS=1");
 }
