@@ -25,6 +25,8 @@ enum Behaviour {
     /// Only the first table that is restored has that attribute.
     StampsOnce,
     CannotRestore,
+    /// The description of an export counts one item too many.
+    MiscountsExports,
 }
 use Behaviour::*;
 
@@ -63,6 +65,13 @@ async fn respond(state: Arc<State>, request: Incoming) -> Response {
             let items = body.get_mut("Items").and_then(Value::as_array_mut);
             for item in items.into_iter().flatten() {
                 item["stamp"] = json!({ "S": stamp });
+            }
+        });
+    }
+    if let (MiscountsExports, Some("DescribeExport")) = (state.behaviour, request.operation()) {
+        proxy::edit_json(&mut answer, |body| {
+            if let Some(count) = body.pointer_mut("/ExportDescription/ItemCount") {
+                *count = json!(count.as_u64().unwrap() + 1);
             }
         });
     }
@@ -149,6 +158,15 @@ async fn a_wrong_recovery_of_either_service_is_a_difference_and_is_saved_for_tha
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_field_that_is_judged_by_the_files_of_an_export_is_a_difference() {
+    let run = compare(TYPICAL, MiscountsExports, RECOVERY).await;
+    assert_eq!(run.status, Some(1), "{}", run.text);
+    let difference = run.difference_with("wrong", "against");
+    let count = |service: &str| difference[service].as_str().unwrap().parse::<u64>().unwrap();
+    assert_eq!(count("against"), count("endpoint") + 1, "{}", run.text);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn two_wrong_values_in_one_place_differ() {
     let run = compare(StampsRestored("x"), StampsRestored("y"), RECOVERY).await;
     assert_eq!(run.status, Some(1), "{}", run.text);
@@ -171,6 +189,7 @@ async fn correct_services_with_other_choices_do_not_differ() {
     assert_eq!(run.status, Some(0), "{}", run.text);
     let extent = run.comparison()["extent"].to_string();
     assert!(extent.contains("recovery program") && extent.contains("item program"));
+    assert_eq!(run.comparison()["wrong_alike"], json!([]));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -219,9 +219,19 @@ pub(super) fn headlines_in_common(pair: &RunPair<SampleResult>, tier: Tier) -> V
     let checks = pair.change.results.checks.iter();
     let defects = checks.filter_map(|(id, own)| {
         let other = pair.baseline.results.checks.get(id)?;
-        own.in_common(other, tier).find(|it| is_firm(it))
+        own.in_common(other, tier).find(|it| is_firm(it) && !is_missing_operation(it))
     });
     Vec::from_iter(defects.map(|it| Discrepancy::of_defect(it).headline))
+}
+
+/// A service is not wrong for lacking an operation, although that is a difference beside one that has it.
+fn is_missing_operation(defect: &Defect) -> bool {
+    let Defect::OfCase(defect) = defect else { return false };
+    defect
+        .finding
+        .got
+        .reply()
+        .is_some_and(|it| it.status == 501 || it.error.as_deref() == Some("UnknownOperationException"))
 }
 
 /// Only a saved case has the same id in the runner as in the comparison.

@@ -15,6 +15,8 @@ const TIME: &str = "Time";
 /// A service may round its times to whole seconds.
 const ROUNDING_S: f64 = 1.5;
 
+const EXPORT_DESCRIPTION: &str = "/ExportDescription";
+
 /// So much of a request tells it from the others of its case.
 const REQUEST_BYTES_MAX: usize = 1_000;
 
@@ -26,7 +28,11 @@ impl CheckedRun {
         if !is_about_one_response(finding) || finding.got == Got::OtherFormat {
             return None;
         }
-        response_text(exchange_at(self, wrong, finding)?, finding)
+        let exchange = exchange_at(self, wrong, finding)?;
+        match finding.pointer().filter(|it| !it.is_empty()) {
+            Some(pointer) => response_text(exchange, Some(&pointer_in_response(exchange, pointer)?)),
+            None => response_text(exchange, None),
+        }
     }
 
     /// Whether this run has got the value that is wrong in a finding of the run `wrong`, or none that could have been
@@ -35,8 +41,13 @@ impl CheckedRun {
         let finding = &*finding.narrowed();
         let is_same = || {
             let pointer = finding.pointer().filter(|it| !it.is_empty())?;
-            let body = exchange_at(self, wrong, finding)?.json()?;
-            let value = value_at(&body, pointer);
+            let exchange = exchange_at(self, wrong, finding)?;
+            let body = exchange.json()?;
+            // A run that could not read the files of an export has judged nothing that depends on them.
+            let value = match self.run.trail.unread_exports.is_empty() {
+                true => value_at(&body, &pointer_in_response(exchange, pointer)?),
+                false => value_at(&body, pointer),
+            };
             // A member that the model gives is compared only where a response has it.
             let is_unjudged = value.is_none()
                 && finding.step.index.is_none()
@@ -86,15 +97,23 @@ fn exchange_at<'r>(run: &'r CheckedRun, wrong: &CheckedRun, finding: &Finding) -
     request.starts_with(&exchange.operation).then_some(exchange)
 }
 
-/// The field of a successful response that a finding is about, or else the whole response. `None` if there was no
+/// Where the field of a finding is in the response of its step. A step that reads an export judges a document, of which
+/// only the member `description` is in that response. `None` for the other members, which come from the files.
+fn pointer_in_response(exchange: &TrailExchange, pointer: &str) -> Option<String> {
+    if exchange.operation != "DescribeExport" || pointer.starts_with(EXPORT_DESCRIPTION) {
+        return Some(pointer.to_owned());
+    }
+    Some(format!("{EXPORT_DESCRIPTION}{}", pointer.strip_prefix("/description")?))
+}
+
+/// The field of a successful response at `pointer`, or else the whole response. `None` if there was no
 /// response.
-fn response_text(exchange: &TrailExchange, finding: &Finding) -> Option<String> {
+fn response_text(exchange: &TrailExchange, pointer: Option<&str>) -> Option<String> {
     let (status, raw_body) = exchange.response.as_ref()?;
     let json = exchange.json();
     if *status == 200
         && let Some(json) = &json
-        && let Some(pointer) = finding.pointer()
-        && !pointer.is_empty()
+        && let Some(pointer) = pointer
     {
         return Some(match value_at(json, pointer) {
             Some(value) => Shown::of(value).json,
