@@ -63,7 +63,7 @@ def item_programs(shell: Shell, explore: Part) -> None:
 
 @example("exploration", "--against")
 def two_services(shell: Shell, explore: Part) -> None:
-    """The first service is the reference server, and the second is moto. Without long waits, the programs compare backups."""
+    """The reference server beside moto. Without long waits, the programs compare backups."""
     shell.serve()
     shell.hold(start_moto(shell), 5001)
     options = "--seed 7 --steps 10 --small-data --max-wait 2 --shrink 0"
