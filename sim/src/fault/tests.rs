@@ -12,7 +12,8 @@ use crate::system::RunContext;
 #[test]
 fn every_kind_is_in_the_manual() {
     let page = include_str!("../../README.md");
-    let rows = page.lines().skip_while(|it| !it.starts_with("| in a plan |"));
+    let (_, section) = page.split_once("## The specimen").unwrap();
+    let rows = section.lines().skip_while(|it| !it.starts_with("| in a plan |"));
     let rows = rows.take_while(|it| it.starts_with('|'));
     let mut listed = Vec::from_iter(rows.filter_map(|it| it.split('`').nth(1)));
     let mut names = Vec::from_iter(KINDS.iter().map(|kind| kind.name));
